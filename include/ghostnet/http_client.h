@@ -105,7 +105,7 @@ struct gn_http_client_config {
     const char *http_proxy;
     const char *https_proxy;
     const char *no_proxy; /* List of the hosts that are contacted without a proxy. It can be up to 1,023 bytes long. */
-    /* Limits. An open WebSocket or other tunnel counts only towards asks_max. */
+    /* Limits. A tunnel, such as a WebSocket, and a connection with an overdue PING count only towards asks_max. */
     uint32_t links_per_origin;     /* Maximum connections to one origin. 0 means 8. */
     uint32_t links_max;            /* Maximum connections in total. 0 means 256, or links_per_origin if greater. */
     uint32_t asks_max;             /* Maximum requests that are active or waiting. 0 means 4,096. */

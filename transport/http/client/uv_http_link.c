@@ -14,6 +14,7 @@
 #define FLIGHT_MAX 65536U          /* Maximum bytes to take from the session for one libuv write. */
 #define PROBE_AFTER GN_SECONDS(15) /* Send an HTTP/2 PING after this much silence during a request. */
 #define CHECK_EVERY GN_SECONDS(5)  /* The interval between the checks of a silent HTTP/2 connection. */
+#define PING_TIMEOUT GN_SECONDS(5) /* A PING is overdue if the server sends nothing in this time. */
 #define VANISHED_MS 19000U         /* The first check after an unacknowledged PING finds this time exceeded. */
 
 static const struct gn_alloc *alloc_of(const struct gn_http_link *l)
@@ -59,7 +60,7 @@ static void free_link(struct gn_http_link *l)
         gn_h1_fini(&l->tunnel);
     gn_buffer_fini(&l->out, c->config.alloc);
     gn_buffer_fini(&l->flight, c->config.alloc);
-    c->upgraded_len -= l->upgraded;
+    c->detached_len -= l->detached;
     gn_alloc_free(c->config.alloc, l);
     c->links_len--;
     c->part_closed(c);
@@ -107,7 +108,7 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     send_close_alert(l);
     l->state = GN_HTTP_LINK_CLOSED;
     gn_list_remove(&l->node);
-    o->links_len -= !l->upgraded;
+    o->links_len -= !l->detached;
     l->handles++; /* Hold a reference, so that the connection is not freed before this function ends. */
     gn_http_dial_close_tries(l);
     if (l->socket)
@@ -339,6 +340,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     }
     l->heard_at = gn_http_turns_now(&l->client->turns);
     l->moved_at = l->heard_at;
+    l->ping_due_at = GN_TIME_NEVER;
     if (l->state == GN_HTTP_LINK_TUNNELING)
         read_proxy_response(l, gn_slice_of(buf->base, (size_t)n));
     else if (l->tls)
@@ -386,6 +388,21 @@ bool gn_http_link_is_alive(const struct gn_http_link *l)
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
+static void send_ping(struct gn_http_link *l, gn_time_us now)
+{
+    l->ping_due_at = gn_time_min(l->ping_due_at, gn_time_add(now, PING_TIMEOUT));
+    l->session->type->probe(l->session);
+}
+
+/* A load balancer that has lost the server still acknowledges each request, so only a PING reveals the loss. */
+void gn_http_link_add_request(struct gn_http_link *l)
+{
+    const gn_time_us now = gn_http_turns_now(&l->client->turns);
+    l->busy++;
+    if (l->version == GN_HTTP_2 && l->ping_due_at == GN_TIME_NEVER && gn_time_sub(now, l->heard_at) >= CHECK_EVERY)
+        send_ping(l, now);
+}
+
 /* ---- Timeouts ---- */
 
 /* Sets the idle or PING timer. An idle connection is unreferenced so that it does not keep the event loop running. */
@@ -401,10 +418,11 @@ static void set_timer(struct gn_http_link *l)
         if (l->version == GN_HTTP_2)
             due = gn_time_add(gn_time_max(l->heard_at, l->checked_at), CHECK_EVERY);
     }
-    gn_http_turns_set(&c->turns, &l->timer, due);
+    gn_http_turns_set(&c->turns, &l->timer, l->detached ? due : gn_time_min(due, l->ping_due_at));
 }
 
-/* A PING only gives TCP some data to acknowledge. A busy server may respond late, but its kernel does not. */
+/* A busy server may respond late to a PING, but its kernel acknowledges the PING in time. An overdue response therefore
+ * only diverts new requests, and a missing acknowledgement ends the running requests too. */
 static void check_silent_link(struct gn_http_link *l)
 {
     l->has_vanished = link_delivery(l).unanswered_ms >= VANISHED_MS;
@@ -413,11 +431,16 @@ static void check_silent_link(struct gn_http_link *l)
         return;
     }
     l->checked_at = gn_http_turns_now(&l->client->turns);
+    if (l->checked_at >= l->ping_due_at && !l->detached) {
+        l->dropped = true;
+        gn_http_link_detach(l);
+        gn_http_link_kick(l);
+    }
     /* Half an interval allows for the rounding of the kernel's clock. */
     if (gn_time_sub(l->checked_at, gn_time_max(l->probed_at, gn_http_link_moved_at(l))) >=
         PROBE_AFTER - CHECK_EVERY / 2) {
         l->probed_at = l->checked_at;
-        l->session->type->probe(l->session);
+        send_ping(l, l->checked_at);
     }
     set_timer(l);
 }
@@ -533,6 +556,7 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
     l->timer.fire = on_link_timer;
     l->heard_at = gn_http_turns_now(&c->turns);
     l->moved_at = l->heard_at;
+    l->ping_due_at = GN_TIME_NEVER;
     gn_list_init(&l->tries);
     gn_list_push_back(&o->links, &l->node);
     o->links_len++;
@@ -542,13 +566,14 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
     return GN_OK;
 }
 
-void gn_http_link_upgrade(struct gn_http_link *l)
+void gn_http_link_detach(struct gn_http_link *l)
 {
-    l->upgraded = true;
+    l->detached = true;
     gn_list_remove(&l->node);
-    gn_list_push_back(&l->origin->upgraded, &l->node);
+    gn_list_push_back(&l->origin->detached, &l->node);
     l->origin->links_len--;
-    l->client->upgraded_len++;
+    l->client->detached_len++;
+    l->on_link(l, GN_HTTP_LINK_DETACHED, GN_OK, "");
 }
 
 void gn_http_link_free_all(struct gn_http_client *c)
@@ -556,7 +581,7 @@ void gn_http_link_free_all(struct gn_http_client *c)
     GN_LIST_FOR (at, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(at, struct gn_http_origin, node);
         struct gn_list_node *node;
-        while ((node = gn_list_first(gn_list_is_empty(&o->links) ? &o->upgraded : &o->links)) != NULL)
+        while ((node = gn_list_first(gn_list_is_empty(&o->links) ? &o->detached : &o->links)) != NULL)
             gn_http_link_close(GN_CONTAINER_OF(node, struct gn_http_link, node), GN_E_CANCELLED, "");
     }
 }

@@ -33,7 +33,7 @@ static bool evict_unused_origin(struct gn_http_client *c)
         return true;
     GN_LIST_FOR (node, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(node, struct gn_http_origin, node);
-        if (o->links_len == 0 && gn_list_is_empty(&o->upgraded) && o->transfers == 0) {
+        if (o->links_len == 0 && gn_list_is_empty(&o->detached) && o->transfers == 0) {
             free_origin(o);
             return true;
         }
@@ -104,7 +104,7 @@ enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_clien
     o->tunnels = route.tunnels;
     o->version = version;
     gn_list_init(&o->links);
-    gn_list_init(&o->upgraded);
+    gn_list_init(&o->detached);
     gn_list_init(&o->waiting);
     gn_breaker_init(&o->breaker, c->config.failures_max, BACKOFF_FIRST, BACKOFF_MAX);
     gn_list_push_back(&c->origins, &o->node);
@@ -214,7 +214,7 @@ static struct gn_http_link *idle_link(const struct gn_http_origin *o)
 static bool may_connect(const struct gn_http_origin *o)
 {
     struct gn_http_client *c = o->client;
-    if (c->links_len - c->upgraded_len < c->config.links_max)
+    if (c->links_len - c->detached_len < c->config.links_max)
         return true;
     GN_LIST_FOR (node, &c->origins) {
         const struct gn_http_origin *other = GN_CONTAINER_OF(node, struct gn_http_origin, node);
@@ -229,7 +229,7 @@ static bool may_connect(const struct gn_http_origin *o)
 
 void gn_http_origin_wake(struct gn_http_client *c)
 {
-    if (c->links_len - c->upgraded_len + 1 < c->config.links_max)
+    if (c->links_len - c->detached_len + 1 < c->config.links_max)
         return;
     GN_LIST_FOR (node, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(node, struct gn_http_origin, node);
@@ -374,6 +374,8 @@ static void on_link(struct gn_http_link *l, enum gn_http_link_event event, enum 
         gn_http_quic_failed(o);
     if (failed && (!l->is_quic || o->version == GN_HTTP_3))
         fail_origin(o, err, why);
+    else if (event == GN_HTTP_LINK_DETACHED)
+        gn_http_origin_wake(o->client);
     else
         gn_http_origin_pump(o);
 }

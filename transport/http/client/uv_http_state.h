@@ -60,7 +60,7 @@ struct gn_http_client {
     struct gn_list names; /* Host names whose addresses were set with gn_http_client_resolve. */
     size_t names_len;
     size_t links_len;     /* Number of connections, including those that libuv is still closing. */
-    size_t upgraded_len;  /* The number of those connections that are tunnels, which links_max does not limit. */
+    size_t detached_len;  /* The number of those connections that are detached, which links_max does not limit. */
     size_t window_growth; /* The bytes by which the HTTP/2 windows of all connections have grown. */
     void (*trace)(void *data, const char *line);
     void *trace_data;
@@ -101,7 +101,7 @@ struct gn_http_origin {
     bool tunnels;                      /* Connections use a CONNECT tunnel through the proxy. */
     struct gn_list links;
     size_t links_len;
-    struct gn_list upgraded; /* The connections that have left `links`, because status 101 made them tunnels. */
+    struct gn_list detached; /* The connections that gn_http_link_detach has removed from `links`. */
     struct gn_list waiting;  /* Requests that are waiting for a connection. */
     size_t waiting_len;
     size_t transfers; /* Number of transfers that refer to this origin. */
@@ -153,9 +153,10 @@ enum gn_http_dial_event {
 };
 
 enum gn_http_link_event {
-    GN_HTTP_LINK_ROOM,   /* The connection may be able to accept requests now. */
-    GN_HTTP_LINK_LOST,   /* An established connection has closed. */
-    GN_HTTP_LINK_FAILED, /* The connection could not be established. */
+    GN_HTTP_LINK_ROOM,     /* The connection may be able to accept requests now. */
+    GN_HTTP_LINK_DETACHED, /* The connection no longer counts towards the limits. */
+    GN_HTTP_LINK_LOST,     /* An established connection has closed. */
+    GN_HTTP_LINK_FAILED,   /* The connection could not be established. */
 };
 
 typedef void gn_http_link_event_fn(struct gn_http_link *l, enum gn_http_link_event event, enum gn_err err,
@@ -204,11 +205,12 @@ struct gn_http_link {
     gn_time_us heard_at;
     gn_time_us moved_at; /* Time at which a byte was last sent or received. */
     bool reading;
-    bool used; /* True if at least one request has ended on this connection. */
-    gn_time_us checked_at,
-        probed_at;     /* The times of the latest check of an HTTP/2 connection, and of its latest PING. */
-    bool has_vanished; /* The server has stopped acknowledging data, without closing the connection. */
-    bool upgraded;
+    bool used;              /* True if at least one request has ended on this connection. */
+    gn_time_us checked_at;  /* The time of the latest check of an HTTP/2 connection. */
+    gn_time_us probed_at;   /* The time of the latest PING that such a check has sent. */
+    gn_time_us ping_due_at; /* The time at which the oldest unanswered PING is overdue, or GN_TIME_NEVER. */
+    bool has_vanished;      /* The server has stopped acknowledging data, without closing the connection. */
+    bool detached;
     bool dropped;             /* The connection gets no new requests, and closes after the last one. */
     bool send_broken;         /* Writing failed, but a response may still be readable. */
     bool clean;               /* The server closed cleanly, with close_notify or a plaintext EOF. */
@@ -353,8 +355,10 @@ bool gn_http_link_is_alive(const struct gn_http_link *l);
 gn_time_us gn_http_link_moved_at(const struct gn_http_link *l);
 /* Returns the bytes that have left the session, and that the server has not acknowledged. */
 uint64_t gn_http_link_backlog(const struct gn_http_link *l);
-/* Removes a connection that has become a tunnel from the pool and its limits. */
-void gn_http_link_upgrade(struct gn_http_link *l);
+/* Counts a new request on the connection. If an HTTP/2 server has been silent, a PING accompanies the request. */
+void gn_http_link_add_request(struct gn_http_link *l);
+/* Removes a tunnel or a silent connection from the pool and its limits. The running requests continue. */
+void gn_http_link_detach(struct gn_http_link *l);
 /* Schedules the connection to be processed from the event loop. */
 void gn_http_link_kick(void *link);
 /* Decrements l->handles, and frees a closed connection when the count reaches 0. */

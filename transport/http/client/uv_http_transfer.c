@@ -595,8 +595,7 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
         forget_body(a);
     a->tunnel = status == 101;
     if (a->tunnel) {
-        gn_http_link_upgrade(a->link);
-        gn_http_origin_wake(c);
+        gn_http_link_detach(a->link);
         gn_http_turns_cancel(&c->turns, &a->deadline);
         gn_http_turns_cancel(&c->turns, &a->idle);
     }
@@ -698,7 +697,7 @@ static enum gn_err begin_on_link(struct gn_http_transfer_state *a, struct gn_htt
     if (err)
         return err;
     a->link = l;
-    l->busy++;
+    gn_http_link_add_request(l);
     a->moved_at = gn_http_turns_now(&a->client->turns);
     a->silent_checks = 0;
     if (l->is_quic && a->version == GN_HTTP_ANY)

@@ -399,6 +399,30 @@ static void an_absent_server_is_unreachable_and_soon_left_alone(void **state)
     assert_non_null(strstr(got.why, "connection refused"));
 }
 
+static void a_silent_http2_connection_gives_up_its_place_and_finishes_its_requests(void **state)
+{
+    static const char response[] = "\0\0\0\4\0\0\0\0\0\0\0\1\1\5\0\0\0\1\x88"; /* SETTINGS, and 200 on stream 1. */
+    const struct gn_http_request slow = {.url = "/", .version = GN_HTTP_2, .timeout_us = GN_SECONDS(60)};
+    const struct gn_http_request poll = {.url = "/", .version = GN_HTTP_2, .timeout_us = GN_MS(500)};
+    struct gn_client_got first = {0}, got = {0};
+    struct gn_http_client_counters counters = {0};
+    (void)state;
+    gn_client_rig_finish(&rig);
+    gn_client_rig_begin(
+        &rig, &(struct gn_http_client_config){.links_per_origin = 1, .links_max = 1, .failures_max = UINT32_MAX});
+    assert_int_equal(gn_client_rig_ask(&rig, &first, &slow), GN_OK);
+    struct gn_http_peer *silent = gn_client_rig_accept(&rig);
+    for (int i = 0; i < 40 && counters.connects < 2; i++) {
+        assert_int_equal(gn_client_rig_ask(&rig, &got, &poll), GN_OK);
+        assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_TIMEOUT);
+        gn_http_client_counters(&counters, rig.client);
+    }
+    assert_int_equal(counters.connects, 2);
+    assert_int_equal(write(silent->fd, response, sizeof response - 1), sizeof response - 1);
+    assert_int_equal(gn_client_rig_wait(&rig, &first), GN_OK);
+    assert_int_equal(first.status, 200);
+}
+
 static void a_busy_server_is_asked_again_when_it_says_so(void **state)
 {
     struct gn_client_got got = {0};
@@ -529,6 +553,7 @@ int main(void)
         cmocka_unit_test(an_idle_connection_is_closed_after_a_while),
         TEST(kept_connections_do_not_keep_the_loop_running),
         TEST(an_absent_server_is_unreachable_and_soon_left_alone),
+        TEST(a_silent_http2_connection_gives_up_its_place_and_finishes_its_requests),
         TEST(a_busy_server_is_asked_again_when_it_says_so),
         TEST(addresses_of_a_server_are_raced),
         TEST(redirects_lead_on_and_have_a_limit),
