@@ -115,7 +115,8 @@ struct gn_http_client_config {
     gn_time_us connect_timeout_us; /* Time limit for name lookup, TCP and TLS together. 0 means 10 s. */
     gn_time_us idle_timeout_us;    /* Time after which an idle connection is closed. 0 means 60 s. */
     /* Number of consecutive failed requests after which requests to a server are suspended. A request fails if its
-     * last attempt gets no response, or status 502, 503 or 504. 0 means 5, and UINT32_MAX never suspends requests. */
+     * last attempt gets no response, or status 502, 503 or 504. A request that expires in the client's queue or during
+     * the name lookup does not count. 0 means 5, and UINT32_MAX never suspends requests. */
     uint32_t failures_max;
 };
 

@@ -18,7 +18,7 @@ void gn_proxy_pick_init(struct gn_proxy_pick *p, size_t len)
 bool gn_proxy_pick_works(const struct gn_proxy_pick *p, size_t i, gn_time_us now)
 {
     const struct gn_proxy_server *s = &p->servers[i];
-    return s->failed_checks < FAILED_CHECKS_MAX && now >= s->breaker.blocked_until && !s->breaker.testing;
+    return s->failed_checks < FAILED_CHECKS_MAX && gn_breaker_allows(&s->breaker, now) && !s->has_trial;
 }
 
 static size_t least_busy(const struct gn_proxy_pick *p, uint64_t tried, gn_time_us now, bool any)
@@ -38,9 +38,7 @@ size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us no
 {
     size_t i = least_busy(p, tried, now, false);
     if (i != GN_PROXY_PICK_NONE)
-        /* The result is always true here. The call is needed because it may mark this request as the circuit
-         * breaker's trial request. */
-        (void)gn_breaker_allows(&p->servers[i].breaker, now);
+        p->servers[i].has_trial = p->servers[i].breaker.failures > 0;
     else
         i = least_busy(p, tried, now, true);
     if (i == GN_PROXY_PICK_NONE)
@@ -53,13 +51,12 @@ size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us no
 void gn_proxy_pick_report(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
                           gn_time_us now)
 {
-    struct gn_breaker *b = &p->servers[i].breaker;
+    struct gn_proxy_server *s = &p->servers[i];
     if (result == GN_PROXY_PICK_WORKS)
-        gn_breaker_good(b);
-    else if (result == GN_PROXY_PICK_UNREACHABLE)
-        gn_breaker_bad(b, rng, now);
-    else
-        gn_breaker_unknown(b);
+        gn_breaker_good(&s->breaker);
+    else if (result == GN_PROXY_PICK_UNREACHABLE && (s->has_trial || s->breaker.failures == 0))
+        gn_breaker_bad(&s->breaker, rng, now, now);
+    s->has_trial = false;
 }
 
 void gn_proxy_pick_done(struct gn_proxy_pick *p, size_t i)
@@ -73,6 +70,7 @@ void gn_proxy_pick_health(struct gn_proxy_pick *p, size_t i, bool good)
     struct gn_proxy_server *s = &p->servers[i];
     if (good) {
         s->failed_checks = 0;
+        s->has_trial = false;
         gn_breaker_good(&s->breaker);
     } else if (s->failed_checks < UINT32_MAX) {
         s->failed_checks++;

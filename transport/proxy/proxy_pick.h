@@ -19,6 +19,7 @@
 struct gn_proxy_server {
     size_t busy; /* Number of requests that the server is handling. */
     struct gn_breaker breaker;
+    bool has_trial;         /* One request is trying the server after a failure, so the others prefer another server. */
     uint32_t failed_checks; /* Number of consecutive failed health checks. */
 };
 

@@ -505,7 +505,7 @@ static void log_server_health(struct gn_uv_proxy *p, size_t i)
 {
     struct gn_uv_proxy_link *l = &p->links[i];
     bool works = gn_proxy_pick_works(&p->pick, i, uv_proxy_now(p));
-    if (works == l->works || p->pick.servers[i].breaker.testing)
+    if (works == l->works || p->pick.servers[i].has_trial)
         return;
     l->works = works;
     GN_LOG(p->config.log, works ? GN_LOG_INFO : GN_LOG_WARN, works ? "proxy.server.up" : "proxy.server.down",

@@ -135,6 +135,18 @@ void gn_http_origin_unwait(struct gn_http_origin *o, struct gn_http_waiter *w)
     o->waiting_len--;
 }
 
+enum gn_http_wait_stage gn_http_origin_stage(const struct gn_http_origin *o)
+{
+    enum gn_http_wait_stage stage = GN_HTTP_WAIT_QUEUE;
+    GN_LIST_FOR (node, &o->links) {
+        const struct gn_http_link *l = GN_CONTAINER_OF(node, struct gn_http_link, node);
+        if (l->state == GN_HTTP_LINK_READY)
+            return GN_HTTP_WAIT_QUEUE;
+        stage = l->lookup ? GN_HTTP_WAIT_LOOKUP : GN_HTTP_WAIT_CONNECT;
+    }
+    return stage;
+}
+
 static struct gn_http_waiter *first_waiter(const struct gn_http_origin *o)
 {
     struct gn_list_node *node = gn_list_first(&o->waiting);
@@ -338,9 +350,9 @@ static void fail_single_try_waiters(struct gn_http_origin *o, enum gn_err err, c
     }
 }
 
-void gn_http_origin_bad(struct gn_http_origin *o, const char *why)
+void gn_http_origin_bad(struct gn_http_origin *o, gn_time_us started, const char *why)
 {
-    gn_breaker_bad(&o->breaker, &o->client->rng, gn_http_turns_now(&o->client->turns));
+    gn_breaker_bad(&o->breaker, &o->client->rng, started, gn_http_turns_now(&o->client->turns));
     (void)snprintf(o->last, sizeof o->last, "%.159s", why);
 }
 

@@ -232,6 +232,12 @@ enum gn_http_transfer_plan {
     GN_HTTP_PLAN_RETRY_OVER_TCP, /* Retry immediately, because the HTTP/3 server responded with 421. */
 };
 
+enum gn_http_wait_stage {
+    GN_HTTP_WAIT_QUEUE,   /* Other requests occupy the connections. */
+    GN_HTTP_WAIT_LOOKUP,  /* The host name is being resolved. */
+    GN_HTTP_WAIT_CONNECT, /* The server has not accepted any connection yet. */
+};
+
 /* A request's entry in an origin's queue for a connection. */
 struct gn_http_waiter {
     struct gn_list_node node;
@@ -287,6 +293,7 @@ struct gn_http_transfer_state {
     bool lost;                    /* The last attempt failed because a reused connection closed. */
     enum gn_http_version version; /* HTTP version for the next attempt. */
     gn_time_us retry_after_us;    /* Minimum delay before the next attempt, from Retry-After. */
+    gn_time_us tried_at;          /* The start of the current attempt. */
     gn_time_us moved_at;
     bool cross_site;     /* A redirect crossed sites, which restricts SameSite cookies. */
     bool tunnel;         /* A 101 response has turned the transfer into a tunnel. */
@@ -386,13 +393,15 @@ GN_MUST_CHECK enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct
                                              const struct gn_url *url, enum gn_http_version version, bool upgrade);
 void gn_http_origin_wait(struct gn_http_origin *o, struct gn_http_waiter *w);
 void gn_http_origin_unwait(struct gn_http_origin *o, struct gn_http_waiter *w);
+/* Returns the reason for which the origin's requests are waiting. */
+enum gn_http_wait_stage gn_http_origin_stage(const struct gn_http_origin *o);
 /* Assigns waiting requests to connections, and opens more connections if needed. */
 void gn_http_origin_pump(struct gn_http_origin *o);
 /* Lets the origins that may be blocked by the connection limit links_max try again. Call it when a connection closes
  * or becomes idle. */
 void gn_http_origin_wake(struct gn_http_client *c);
-/* Reports a failed request to the origin's circuit breaker. */
-void gn_http_origin_bad(struct gn_http_origin *o, const char *why);
+/* Reports a failed request to the origin's circuit breaker. Its last attempt began at `started`. */
+void gn_http_origin_bad(struct gn_http_origin *o, gn_time_us started, const char *why);
 void gn_http_origin_free_all(struct gn_http_client *c);
 
 /* ---- uv_http_request.c ---- */

@@ -72,8 +72,6 @@ static void leave_origin(struct gn_http_transfer_state *a)
     struct gn_http_origin *o = a->origin;
     if (!o)
         return;
-    if (a->breaker_pending)
-        gn_breaker_unknown(&o->breaker);
     a->breaker_pending = false;
     gn_http_origin_unwait(o, &a->wait);
     o->transfers--;
@@ -208,11 +206,11 @@ static bool has_time(const struct gn_http_transfer_state *a, gn_time_us wait)
     return gn_time_add(gn_http_turns_now(&a->client->turns), wait) < a->deadline.timer.due_us;
 }
 
-/* The circuit breaker counts only a request's last attempt, and the attempt that tests a suspended server. */
-static void count_failed_try(struct gn_http_transfer_state *a, bool is_last, const char *why)
+/* Reports a request whose last attempt has failed to the circuit breaker. */
+static void count_failed_request(struct gn_http_transfer_state *a, const char *why)
 {
-    if (a->breaker_pending && (is_last || a->origin->breaker.testing))
-        gn_http_origin_bad(a->origin, why);
+    if (a->breaker_pending)
+        gn_http_origin_bad(a->origin, a->tried_at, why);
     a->breaker_pending = false;
 }
 
@@ -257,12 +255,12 @@ static bool may_try(const struct gn_http_transfer_state *a, enum gn_err err, boo
 static void fail_try(struct gn_http_transfer_state *a, enum gn_err err, const char *why)
 {
     a->retry_after_us = 0;
-    const bool is_last = !may_try(a, err, true) || !has_time(a, BACKOFF_FIRST);
-    count_failed_try(a, is_last, why);
-    if (!is_last) {
+    if (may_try(a, err, true) && has_time(a, BACKOFF_FIRST)) {
         try_again(a, false, why);
         return;
     }
+    if (err != GN_E_NO_MEMORY && err != GN_E_DESCRIPTORS)
+        count_failed_request(a, why);
     a->pub.unseen = true;
     end_soon(a, err, why);
 }
@@ -285,7 +283,8 @@ static void start_transfer(struct gn_http_transfer_state *a)
         return;
     }
     a->origin->transfers++;
-    if (!gn_breaker_allows(&a->origin->breaker, gn_http_turns_now(&c->turns))) {
+    a->tried_at = gn_http_turns_now(&c->turns);
+    if (!gn_breaker_allows(&a->origin->breaker, a->tried_at)) {
         char why[GN_HTTP_WHY_MAX];
         (void)snprintf(why, sizeof why, "requests to this server are suspended after %u failures; last error: %s",
                        (unsigned)a->origin->breaker.failures, a->origin->last);
@@ -581,10 +580,10 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
         gn_http_quic_learn(a->origin, headers);
     a->seen = a->seen || !is_misdirected(a);
     choose_response_plan(a);
-    if (status == 502 || status == 503 || status == 504)
-        count_failed_try(a, a->plan == GN_HTTP_PLAN_DELIVER, gn_http_reason(status));
-    else if (a->breaker_pending)
+    if (status != 502 && status != 503 && status != 504)
         gn_breaker_good(&a->origin->breaker);
+    else if (a->plan == GN_HTTP_PLAN_DELIVER)
+        count_failed_request(a, gn_http_reason(status));
     a->breaker_pending = false;
     if (a->plan != GN_HTTP_PLAN_DELIVER || a->ended)
         return;
@@ -671,12 +670,10 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
         try_again(a, true, why);
     } else if (may_try(a, err, untouched)) {
         a->retry_after_us = 0;
-        if (is_server_fault)
-            count_failed_try(a, false, why);
         try_again(a, false, why);
     } else {
         if (is_server_fault)
-            count_failed_try(a, true, why);
+            count_failed_request(a, why);
         a->pub.unseen = untouched;
         end_soon(a, err, why);
     }
@@ -812,11 +809,25 @@ static void on_quic_check(struct gn_http_timer *timer)
 
 static void on_deadline(struct gn_http_timer *timer)
 {
+    static const char *const waits[] = {[GN_HTTP_WAIT_QUEUE] = "timed out waiting for a free connection",
+                                        [GN_HTTP_WAIT_LOOKUP] = "timed out resolving the host name",
+                                        [GN_HTTP_WAIT_CONNECT] = "timed out connecting to the server"};
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, deadline);
-    count_failed_try(a, true, "timed out waiting for a response");
+    const char *why =
+        a->head_delivered ? "timed out before the response was complete" : "timed out waiting for a response";
+    bool is_server_fault = a->link != NULL;
     unpause_transfer(a);
-    end_soon(a, GN_E_TIMEOUT,
-             a->head_delivered ? "timed out before the response was complete" : "timed out waiting for a response");
+    if (a->ended)
+        return;
+    if (gn_list_is_linked(&a->wait.node)) {
+        const enum gn_http_wait_stage stage = gn_http_origin_stage(a->origin);
+        is_server_fault = stage == GN_HTTP_WAIT_CONNECT;
+        why = waits[stage];
+    }
+    if (is_server_fault)
+        count_failed_request(a, why);
+    a->pub.unseen = !a->link;
+    end_soon(a, GN_E_TIMEOUT, why);
 }
 
 /* ---- Setup ---- */

@@ -117,7 +117,7 @@ static void connections_are_opened_as_needed_and_no_more(void **state)
     assert_int_equal(gn_pool_more(0, 0, 0, 8, 1), 0);
 }
 
-static void a_failing_server_is_left_alone_and_then_tested_once(void **state)
+static void a_failing_server_is_suspended_for_longer_each_time(void **state)
 {
     struct gn_breaker b;
     struct gn_rng rng;
@@ -127,7 +127,7 @@ static void a_failing_server_is_left_alone_and_then_tested_once(void **state)
     gn_breaker_init(&b, 3, GN_SECONDS(1), GN_SECONDS(8));
     for (unsigned i = 0; i < 3; i++) {
         assert_true(gn_breaker_allows(&b, now));
-        gn_breaker_bad(&b, &rng, now);
+        gn_breaker_bad(&b, &rng, now, now);
     }
     gn_time_us last = 0;
     for (unsigned i = 0; i < 6; i++) {
@@ -136,12 +136,10 @@ static void a_failing_server_is_left_alone_and_then_tested_once(void **state)
         assert_false(gn_breaker_allows(&b, until - 1));
         now = until;
         assert_true(gn_breaker_allows(&b, now));
-        assert_false(gn_breaker_allows(&b, now)); /* one at a time */
-        if (i == 2) {
-            gn_breaker_unknown(&b); /* cancelled: the next one may test */
-            assert_true(gn_breaker_allows(&b, now));
-        }
-        gn_breaker_bad(&b, &rng, now);
+        gn_breaker_bad(&b, &rng, 1, now); /* This request began before the suspension. */
+        assert_true(gn_breaker_allows(&b, now));
+        gn_breaker_bad(&b, &rng, now, now);
+        gn_breaker_bad(&b, &rng, now, now); /* A parallel failure does not double the suspension again. */
         assert_true(b.blocked_until > last);
         last = b.blocked_until;
     }
@@ -298,7 +296,7 @@ int main(void)
         cmocka_unit_test(the_least_busy_connection_is_chosen),
         cmocka_unit_test(a_request_that_must_not_be_repeated_avoids_old_connections),
         cmocka_unit_test(connections_are_opened_as_needed_and_no_more),
-        cmocka_unit_test(a_failing_server_is_left_alone_and_then_tested_once),
+        cmocka_unit_test(a_failing_server_is_suspended_for_longer_each_time),
         cmocka_unit_test(only_harmless_requests_are_repeated),
         cmocka_unit_test(retry_after_is_seconds_or_a_date),
         cmocka_unit_test(redirects_are_followed_where_that_is_safe),

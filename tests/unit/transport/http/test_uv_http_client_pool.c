@@ -423,6 +423,26 @@ static void a_silent_http2_connection_gives_up_its_place_and_finishes_its_reques
     assert_int_equal(first.status, 200);
 }
 
+static void a_request_that_expires_in_the_queue_is_unseen_and_suspends_no_server(void **state)
+{
+    const struct gn_http_request hurried = {.url = "/", .timeout_us = GN_MS(300)};
+    struct gn_client_got first = {0}, got = {0};
+    (void)state;
+    gn_client_rig_finish(&rig);
+    gn_client_rig_begin(&rig, &(struct gn_http_client_config){.links_per_origin = 1, .failures_max = 1});
+    gn_client_rig_get(&rig, &first, "/");
+    struct gn_http_peer *server = gn_client_rig_accept(&rig);
+    assert_true(gn_http_peer_expect(server, "\r\n\r\n"));
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(gn_client_rig_ask(&rig, &got, &hurried), GN_OK);
+        assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_TIMEOUT);
+        assert_true(got.unseen);
+        assert_non_null(strstr(got.why, "a free connection"));
+    }
+    assert_true(gn_http_peer_say(server, "HTTP/1.1 204 No Content\r\n\r\n"));
+    assert_int_equal(gn_client_rig_wait(&rig, &first), GN_OK);
+}
+
 static void a_busy_server_is_asked_again_when_it_says_so(void **state)
 {
     struct gn_client_got got = {0};
@@ -554,6 +574,7 @@ int main(void)
         TEST(kept_connections_do_not_keep_the_loop_running),
         TEST(an_absent_server_is_unreachable_and_soon_left_alone),
         TEST(a_silent_http2_connection_gives_up_its_place_and_finishes_its_requests),
+        TEST(a_request_that_expires_in_the_queue_is_unseen_and_suspends_no_server),
         TEST(a_busy_server_is_asked_again_when_it_says_so),
         TEST(addresses_of_a_server_are_raced),
         TEST(redirects_lead_on_and_have_a_limit),

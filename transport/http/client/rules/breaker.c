@@ -7,21 +7,15 @@ void gn_breaker_init(struct gn_breaker *b, uint32_t failures_max, gn_time_us fir
     gn_backoff_init(&b->rest, first_us, cap_us);
 }
 
-bool gn_breaker_allows(struct gn_breaker *b, gn_time_us now)
+bool gn_breaker_allows(const struct gn_breaker *b, gn_time_us now)
 {
-    if (b->blocked_until == 0)
-        return true;
-    if (now < b->blocked_until || b->testing)
-        return false;
-    b->testing = true;
-    return true;
+    return now >= b->blocked_until;
 }
 
 void gn_breaker_good(struct gn_breaker *b)
 {
     b->failures = 0;
     b->blocked_until = 0;
-    b->testing = false;
     gn_backoff_reset(&b->rest);
 }
 
@@ -33,20 +27,13 @@ static gn_time_us suspension_of(struct gn_breaker *b, struct gn_rng *rng)
     return half + gn_backoff_next(&b->rest, rng) / 2 + 1;
 }
 
-void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now)
+void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us started, gn_time_us now)
 {
-    bool tested = b->testing;
-    b->testing = false;
     if (b->failures < UINT32_MAX)
         b->failures++;
     if (b->failures_max == 0 || b->failures < b->failures_max)
         return;
     /* Failures of requests that were already in flight do not extend the time for which requests are blocked. */
-    if (tested || b->blocked_until == 0)
+    if (started >= b->blocked_until)
         b->blocked_until = gn_time_add(now, suspension_of(b, rng));
-}
-
-void gn_breaker_unknown(struct gn_breaker *b)
-{
-    b->testing = false;
 }
