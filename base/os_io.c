@@ -2,6 +2,7 @@
 #include "base/os_io.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 /* In both loops, `offset` is NULL to use the position of the file. */
@@ -53,4 +54,18 @@ enum gn_err gn_os_io_write(int fd, const void *data, size_t len)
 enum gn_err gn_os_io_write_at(int fd, const void *data, size_t len, uint64_t offset)
 {
     return write_loop(fd, data, len, &offset);
+}
+
+void gn_os_io_reserve_standard_streams(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) >= 0 || errno != EBADF)
+            continue;
+        /* open() returns the lowest free descriptor, which is `fd` unless another thread has taken that number. */
+        int placeholder = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+        if (placeholder < 0) /* A daemon's chroot may lack /dev. */
+            placeholder = open("/", O_RDONLY);
+        if (placeholder > STDERR_FILENO)
+            (void)close(placeholder);
+    }
 }

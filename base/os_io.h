@@ -18,4 +18,8 @@ GN_MUST_CHECK enum gn_err gn_os_io_read_at(int fd, void *out, size_t cap, size_t
 GN_MUST_CHECK enum gn_err gn_os_io_write(int fd, const void *data, size_t len);
 GN_MUST_CHECK enum gn_err gn_os_io_write_at(int fd, const void *data, size_t len, uint64_t offset);
 
+/* Opens a placeholder for each closed standard stream, on which reads or writes still fail. Otherwise a socket could
+ * get that descriptor number and receive the program's output, and libuv aborts when it closes such a number. */
+void gn_os_io_reserve_standard_streams(void);
+
 #endif

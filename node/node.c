@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "base/os_io.h"
 #include "node/access/delivery.h"
 #include "node/access/issuer.h"
 #include "node/backup/backup.h"
@@ -763,6 +764,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     struct gn_node *n = calloc(1, sizeof *n);
     if (!n)
         return gn_why_fail(why, GN_E_NO_MEMORY, "cannot start", "the node", "free some memory");
+    gn_os_io_reserve_standard_streams();
     if (sodium_init() < 0 || uv_loop_init(&n->loop) != 0) {
         free(n);
         return gn_why_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",

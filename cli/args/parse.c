@@ -1,6 +1,5 @@
 /* cli/args/parse.c - parses the options and arguments of the command line, and runs the command. */
 #include <errno.h>
-#include <fcntl.h>
 #include <getopt.h>
 #include <pwd.h>
 #include <signal.h>
@@ -11,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/os_compat.h"
+#include "base/os_io.h"
 #include "base/units.h"
 #include "cli/args/actions.h"
 #include "cli/args/cli.h"
@@ -299,16 +299,6 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     return gn_cli_flush(code);
 }
 
-/* Opens /dev/null in place of each closed standard stream. Otherwise a socket could get that descriptor number and
- * receive the command's output. The file is opened in the wrong direction, so using the stream still fails. */
-static void reserve_standard_streams(void)
-{
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        if (fcntl(fd, F_GETFD) < 0 && errno == EBADF)
-            /* open() returns the lowest free descriptor, which is `fd`. */
-            (void)open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
-}
-
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit)
 {
     struct gn_cli cli = {.commands = commands, .commit = commit, .argv = argv};
@@ -316,7 +306,7 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, co
     int words = 0;
     char version[] = "version";
     char *version_argv[] = {argv[0], version, NULL};
-    reserve_standard_streams();
+    gn_os_io_reserve_standard_streams();
     (void)signal(SIGPIPE, SIG_IGN); /* A closed pipe is detected through EPIPE, so SIGPIPE is ignored. */
     if (argc == 2 &&
         (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "-version") == 0))

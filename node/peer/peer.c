@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "node/api/declared.h"
 #include "node/api/server.h"
 #include "node/node.h"
@@ -308,6 +309,7 @@ enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const 
     struct gn_peer *p = allocate_peer();
     if (!p)
         return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot start the embedded node", "", gn_err_text(GN_E_NO_MEMORY));
+    gn_os_io_reserve_standard_streams();
     p->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (p->ready_fd < 0)
         err = gn_peer_explain(reason, GN_E_DESCRIPTORS, "cannot start the embedded node", "",

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/os_io.h"
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/uv_http_socket.h"
 
@@ -25,6 +26,7 @@ enum gn_err gn_http_blocking_new(struct gn_http_client **out, const struct gn_ht
     *out = NULL;
     if (own.loop)
         return GN_E_INVALID;
+    gn_os_io_reserve_standard_streams();
     own.loop = gn_alloc_zeroed(own.alloc, 1, sizeof *own.loop);
     enum gn_err err = own.loop ? gn_uv_http_socket_err(uv_loop_init(own.loop)) : GN_E_NO_MEMORY;
     if (err)

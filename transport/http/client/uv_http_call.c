@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/os_io.h"
 #include "transport/http/uri.h"
 #include "transport/http/url.h"
 #include "transport/http/uv_http_socket.h"
@@ -152,6 +153,7 @@ static void on_closed(void *data)
 
 static enum gn_err init_loop(struct gn_uv_http_call *c)
 {
+    gn_os_io_reserve_standard_streams();
     int rc = uv_loop_init(&c->loop);
     if (rc != 0)
         return gn_uv_http_socket_err(rc);

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "base/check.h"
+#include "base/os_io.h"
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls_cred.h"
@@ -469,6 +470,7 @@ static void run_link_turn(struct gn_http_turn *t)
 {
     struct gn_http_link *l = GN_CONTAINER_OF(t, struct gn_http_link, turn);
     if (l->state == GN_HTTP_LINK_DIALING) {
+        gn_os_io_reserve_standard_streams();
         enum gn_err err = gn_http_dial(l);
         if (err)
             gn_http_link_close(l, err, gn_err_text(err));

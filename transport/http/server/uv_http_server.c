@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/os_io.h"
 #include "transport/http/h2/h2.h"
 #include "transport/http/server/admission.h"
 #include "transport/http/server/os_port.h"
@@ -264,6 +265,7 @@ enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct g
     gn_os_blocks_init(&s->base.h2_arenas, GN_H2_ARENA);
     s->base.on_opened = on_conn_opened;
     s->base.on_closed = on_handle_closed;
+    gn_os_io_reserve_standard_streams();
     gn_uv_http_socket_ignore_sigpipe();
     gn_list_init(&s->listeners);
     gn_list_init(&s->base.conns);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_compat.h"
+#include "base/os_io.h"
 #include "base/time.h"
 #include "transport/http/middleware/app.h"
 #include "transport/http/server/os_ring.h"
@@ -89,6 +90,7 @@ static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_thre
                                   struct gn_uv_http_listen *listen, size_t listen_len)
 {
     struct gn_uv_http_server_config server = config->server;
+    gn_os_io_reserve_standard_streams();
     if (uv_loop_init(&w->loop) != 0)
         return GN_E_DESCRIPTORS;
     w->has_loop = true;

@@ -2,6 +2,7 @@
  * against a thread that sends prepared responses. */
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -216,6 +217,19 @@ static void a_link_is_trimmed_and_cannot_select_a_unix_socket(void **state)
     assert_string_equal(url, "unix:/s:/b");
 }
 
+static void a_closed_standard_input_does_not_abort_a_request(void **state)
+{
+    char byte;
+    (void)state;
+    begin(RESPONSES(OK));
+    assert_int_equal(FETCH(.tries_max = 1), GN_OK);
+    finish();
+    (void)close(STDIN_FILENO);
+    assert_int_equal(FETCH(.tries_max = 1), GN_E_UNREACHABLE);
+    assert_int_equal(read(STDIN_FILENO, &byte, 1), -1);
+    gn_http_response_fini(&t.response);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +241,7 @@ int main(void)
         cmocka_unit_test(the_trace_hides_credentials),
         cmocka_unit_test(mistakes_are_reported_instead_of_blocking),
         cmocka_unit_test(urls_and_credentials_are_complete_or_empty),
+        cmocka_unit_test(a_closed_standard_input_does_not_abort_a_request),
         cmocka_unit_test(a_slow_callback_is_not_idle_time),
         cmocka_unit_test(a_link_is_trimmed_and_cannot_select_a_unix_socket),
     };
