@@ -300,7 +300,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_fetch(struct gn_http_response *out, 
 GN_EXPORT void gn_http_response_fini(struct gn_http_response *response);
 /* Creates a client with a private event loop, which runs only inside the functions of this section. One thread at a
  * time may use the client. `config` may be NULL. Returns GN_E_INVALID if config->loop is set, GN_E_DESCRIPTORS if the
- * loop cannot be created, or an error of gn_http_client_new. */
+ * loop cannot be created, or an error of gn_http_client_new.
+ *
+ * After a fork() outside the client's callbacks, the child opens its own connections. The inherited connections stay
+ * unused, and keep their memory and descriptors until the child calls exec or exits. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_blocking_new(struct gn_http_client **out,
                                                          const struct gn_http_client_config *config);
 /* Runs the requests that gn_http_client_request has started concurrently, and blocks until all have ended. Callbacks

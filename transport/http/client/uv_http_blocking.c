@@ -1,10 +1,9 @@
 /* transport/http/client/uv_http_blocking.c - a client that owns its event loop, and the calls that run that loop. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_io.h"
 #include "transport/http/client/uv_http_state.h"
-#include "transport/http/uv_http_socket.h"
 
 /* The memory behind the slices of a struct gn_http_response. */
 struct gn_http_response_memory {
@@ -26,25 +25,23 @@ enum gn_err gn_http_blocking_new(struct gn_http_client **out, const struct gn_ht
     *out = NULL;
     if (own.loop)
         return GN_E_INVALID;
-    gn_os_io_reserve_standard_streams();
-    own.loop = gn_alloc_zeroed(own.alloc, 1, sizeof *own.loop);
-    enum gn_err err = own.loop ? gn_uv_http_socket_err(uv_loop_init(own.loop)) : GN_E_NO_MEMORY;
+    enum gn_err err = gn_http_process_new_loop(&own.loop, own.alloc);
     if (err)
-        goto free_loop;
+        return err;
     err = gn_http_client_new(out, &own);
     if (!err) {
         (*out)->owns_loop = true;
+        (*out)->process = getpid();
         return GN_OK;
     }
     (void)uv_loop_close(own.loop);
-free_loop:
     gn_alloc_free(own.alloc, own.loop);
     return err;
 }
 
 void gn_http_blocking_free(struct gn_http_client *c)
 {
-    if (!c)
+    if (!c || gn_http_process_adopt(c))
         return;
     const struct gn_http_client_config config = c->config;
     GN_CHECK(c->owns_loop && !c->is_waiting);
@@ -74,9 +71,10 @@ enum gn_err gn_http_blocking_wait(struct gn_http_client *c)
 {
     if (!c->owns_loop || c->is_waiting)
         return GN_E_INVALID;
-    while (c->transfers_len > 0)
+    const enum gn_err err = gn_http_process_adopt(c);
+    while (!err && c->transfers_len > 0)
         run_own_loop(c);
-    return GN_OK;
+    return err;
 }
 
 static enum gn_err fail_fetch(struct gn_http_response *out, enum gn_err err, const char *why)

@@ -183,7 +183,7 @@ static void on_turns_closed(struct gn_http_turns *turns)
 
 void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data)
 {
-    if (c->closing)
+    if (c->closing || gn_http_process_adopt(c))
         return;
     c->closing = true;
     c->closed = done;
@@ -221,7 +221,8 @@ enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http
         return GN_E_UNSUPPORTED;
     if (c->transfers_len == c->config.asks_max)
         return GN_E_FULL;
-    return gn_http_transfer_new(out, c, request);
+    const enum gn_err err = gn_http_process_adopt(c);
+    return err ? err : gn_http_transfer_new(out, c, request);
 }
 
 enum gn_err gn_http_client_get(struct gn_http_client *c, const char *url,

@@ -110,6 +110,7 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     l->state = GN_HTTP_LINK_CLOSED;
     gn_list_remove(&l->node);
     o->links_len -= !l->detached;
+    gn_http_turns_cancel(&l->client->turns, &l->timer);
     l->handles++; /* Hold a reference, so that the connection is not freed before this function ends. */
     gn_http_dial_close_tries(l);
     if (l->socket)

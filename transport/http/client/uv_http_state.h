@@ -2,6 +2,7 @@
  *
  *   uv_http_blocking.c  blocking calls on a private event loop
  *   uv_http_client.c    creation and shutdown
+ *   uv_http_process.c   a blocking client's loop and connections after a fork
  *   uv_http_turns.c     timers and deferred work
  *   uv_http_request.c   the contents of a request
  *   uv_http_transfer.c  a request's attempts, body, response and completion
@@ -64,8 +65,9 @@ struct gn_http_client {
     size_t window_growth; /* The bytes by which the HTTP/2 windows of all connections have grown. */
     void (*trace)(void *data, const char *line);
     void *trace_data;
-    bool owns_loop;  /* gn_http_blocking_new has created the client. */
-    bool is_waiting; /* A blocking call is running the loop, which must stop whenever a request ends. */
+    bool owns_loop;   /* gn_http_blocking_new has created the client. */
+    uv_pid_t process; /* The process to which the loop and the connections of such a client belong. */
+    bool is_waiting;  /* A blocking call is running the loop, which must stop whenever a request ends. */
     struct gn_http_resolver *resolver; /* NULL before the first name lookup. */
     struct gn_http_client_counters counters;
     struct gn_http_quic *quic;                     /* The QUIC endpoint, or NULL until it is needed. */
@@ -426,5 +428,14 @@ GN_MUST_CHECK enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, st
                                                const struct gn_http_request *request);
 /* Ends all transfers with GN_E_CANCELLED. */
 void gn_http_transfer_drop_all(struct gn_http_client *c);
+/* Fails the transfers that have a connection, and leaves those connections untouched. */
+void gn_http_transfer_abandon_links(struct gn_http_client *c);
+
+/* ---- uv_http_process.c ---- */
+
+/* Allocates and initializes a private event loop. *out is unchanged after an error. */
+GN_MUST_CHECK enum gn_err gn_http_process_new_loop(uv_loop_t **out, const struct gn_alloc *alloc);
+/* Replaces the loop and the connections of a blocking client if they belong to another process. */
+GN_MUST_CHECK enum gn_err gn_http_process_adopt(struct gn_http_client *c);
 
 #endif

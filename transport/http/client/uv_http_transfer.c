@@ -185,6 +185,20 @@ void gn_http_transfer_drop_all(struct gn_http_client *c)
         finish_transfer(GN_CONTAINER_OF(node, struct gn_http_transfer_state, node), GN_E_CANCELLED);
 }
 
+void gn_http_transfer_abandon_links(struct gn_http_client *c)
+{
+    GN_LIST_FOR (node, &c->transfers) {
+        struct gn_http_transfer_state *a = GN_CONTAINER_OF(node, struct gn_http_transfer_state, node);
+        if (!a->link)
+            continue;
+        a->link = NULL;
+        a->stream.session = NULL;
+        gn_http_turns_cancel(&c->turns, &a->quic_check);
+        unpause_transfer(a);
+        end_soon(a, GN_E_CLOSED, "the request's connection belongs to the parent process");
+    }
+}
+
 /* ---- Attempts ---- */
 
 static void start_transfer(struct gn_http_transfer_state *a);

@@ -81,14 +81,20 @@ void gn_http_turns_ref(struct gn_http_turns *t, bool wanted)
         uv_unref((uv_handle_t *)&t->clock);
 }
 
-void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop)
+void gn_http_turns_move(struct gn_http_turns *t, uv_loop_t *loop)
 {
     t->loop = loop;
-    gn_timer_queue_init(&t->timers);
-    gn_list_init(&t->due);
     (void)uv_timer_init(loop, &t->clock); /* This call cannot fail. */
     t->clock.data = t;
     gn_http_turns_ref(t, false);
+    rearm_clock(t);
+}
+
+void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop)
+{
+    gn_timer_queue_init(&t->timers);
+    gn_list_init(&t->due);
+    gn_http_turns_move(t, loop);
 }
 
 static void on_clock_closed(uv_handle_t *handle)

@@ -34,6 +34,8 @@ struct gn_http_turns {
 
 /* Initializes the scheduler, which does not keep the event loop running by default. */
 void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop);
+/* Moves the timers and the deferred work to another loop. The previous loop must never be used again. */
+void gn_http_turns_move(struct gn_http_turns *t, uv_loop_t *loop);
 /* Stops all timers and deferred tasks. Calls `closed` from the event loop afterwards. */
 void gn_http_turns_close(struct gn_http_turns *t, void (*closed)(struct gn_http_turns *t));
 /* Sets whether the scheduler keeps the event loop running. */

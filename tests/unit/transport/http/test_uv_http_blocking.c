@@ -230,6 +230,27 @@ static void a_closed_standard_input_does_not_abort_a_request(void **state)
     gn_http_response_fini(&t.response);
 }
 
+/* The server refuses a second connection, so a child that gets a response has used its parent's connection. */
+static void a_forked_child_leaves_the_connection_to_its_parent(void **state)
+{
+    (void)state;
+    begin(RESPONSES(OK, OK, OK));
+    assert_int_equal(FETCH(.tries_max = 1), GN_OK);
+    for (int child_fetches = 0; child_fetches < 2; child_fetches++) {
+        int status = -1;
+        const pid_t child = fork();
+        if (child == 0) {
+            const bool is_wrong = child_fetches && FETCH(.tries_max = 1) != GN_E_UNREACHABLE;
+            gn_http_blocking_free(t.client);
+            _exit(is_wrong);
+        }
+        assert_int_equal(waitpid(child, &status, 0), child);
+        assert_int_equal(status, 0);
+        assert_int_equal(FETCH(.tries_max = 1, .timeout_us = GN_SECONDS(10)), GN_OK);
+    }
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +263,7 @@ int main(void)
         cmocka_unit_test(mistakes_are_reported_instead_of_blocking),
         cmocka_unit_test(urls_and_credentials_are_complete_or_empty),
         cmocka_unit_test(a_closed_standard_input_does_not_abort_a_request),
+        cmocka_unit_test(a_forked_child_leaves_the_connection_to_its_parent),
         cmocka_unit_test(a_slow_callback_is_not_idle_time),
         cmocka_unit_test(a_link_is_trimmed_and_cannot_select_a_unix_socket),
     };
