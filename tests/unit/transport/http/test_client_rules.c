@@ -271,7 +271,8 @@ static void alt_svc_names_the_port_of_http3(void **state)
 
 static void api_keys_and_tokens_stay_with_their_server(void **state)
 {
-    static const char *const secrets[] = {"Api-Key", "PRIVATE-TOKEN", "X-Goog-Api-Key", "Proxy-Authorization"};
+    static const char *const secrets[] = {"X-Functions-Key", "DD-APPLICATION-KEY", "X-Auth", "Api-Key", "PRIVATE-TOKEN",
+                                          "X-Goog-Api-Key",  "Proxy-Authorization"};
     static const char *const targets[] = {"http://a/b", "https://a/", "https://b/", "https://a:444/", "http://a:443/"};
     struct gn_url from, to;
     (void)state;

@@ -46,17 +46,27 @@ bool gn_redirect_keeps_credentials(const struct gn_url *from, const struct gn_ur
     return adds_tls ? gn_slice_eq(from->host, to->host) : gn_url_same_origin(from, to);
 }
 
+static bool name_contains(struct gn_slice name, const char *word)
+{
+    for (size_t at = 0, len = strlen(word); at + len <= name.len; at++)
+        if (gn_http_slice_like(gn_slice_of(name.data + at, len), word))
+            return true;
+    return false;
+}
+
+bool gn_redirect_is_credential(struct gn_slice name)
+{
+    static const char *const words[] = {"auth", "cookie", "credential", "jwt",       "key",
+                                        "pass", "secret", "session",    "signature", "token"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(words); i++)
+        if (name_contains(name, words[i]))
+            return true;
+    return false;
+}
+
 bool gn_redirect_keeps_field(struct gn_slice name)
 {
-    static const char *const suffixes[] = {"authorization", "cookie",   "cookie2",    "www-authenticate", "token",
-                                           "secret",        "password", "apikey",     "api-key",          "api_key",
-                                           "access-key",    "auth-key", "secret-key", "subscription-key"};
-    for (size_t i = 0; i < GN_ARRAY_LEN(suffixes); i++) {
-        const size_t len = strlen(suffixes[i]);
-        if (name.len >= len && gn_http_slice_like(gn_slice_of(name.data + name.len - len, len), suffixes[i]))
-            return false;
-    }
-    return true;
+    return !gn_redirect_is_credential(name) || name_contains(name, "idempotency-key");
 }
 
 bool gn_redirect_is_of_body(struct gn_slice name)
