@@ -134,6 +134,9 @@ function(gn_register name label timeout)
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
     endif()
+    if(label STREQUAL "e2e") # `./dev races` judges the reports of the thread sanitizer.
+        list(TRANSFORM environment APPEND ":exitcode=0:log_path=${PROJECT_BINARY_DIR}/race" REGEX "^TSAN_OPTIONS=")
+    endif()
     if(CMAKE_CROSSCOMPILING) # An emulator is about ten times slower.
         math(EXPR timeout "${timeout} * 10")
     endif()
