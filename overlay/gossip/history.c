@@ -7,6 +7,7 @@
 #include "base/map.h"
 
 #define SEEN_FIRST 32U
+#define FLOORS_MAX 4096U
 /* Number of minutes for which a checksum of the message ids is kept. It covers GN_GOSSIP_KEPT_S plus the allowed
  * clock skew. */
 #define SUMS 16U
@@ -17,6 +18,12 @@ struct minute_sum {
     uint64_t messages, batches; /* XOR of the ids of the frames of each type that were published in this minute. */
 };
 
+/* A floor replaces the ids of one session that the full history has dropped. */
+struct floor {
+    uint32_t number;   /* The highest number among those frames. */
+    uint64_t position; /* The position in `seen` of the frame that was dropped last. */
+};
+
 struct gn_gossip_history {
     struct gn_gossip_core *core;
     gn_wall_s joined;
@@ -24,6 +31,7 @@ struct gn_gossip_history {
     uint64_t seen_first, seen_next;
     size_t seen_cap;
     struct gn_map positions; /* Maps a 64-bit message id to its position in `seen`. */
+    struct gn_map floors;    /* Maps struct gn_gossip_origin to struct floor. */
     struct minute_sum minutes[SUMS];
     struct gn_list log, cursors;
     uint64_t log_end;
@@ -42,6 +50,7 @@ enum gn_err gn_gossip_history_new(struct gn_gossip_history **out, struct gn_goss
     gn_list_init(&h->log);
     gn_list_init(&h->cursors);
     gn_map_init(&h->positions, alloc, sizeof(uint64_t), sizeof(uint64_t), GN_GOSSIP_SEEN_MAX + 1U);
+    gn_map_init(&h->floors, alloc, sizeof(struct gn_gossip_origin), sizeof(struct floor), FLOORS_MAX);
     return GN_OK;
 }
 
@@ -131,6 +140,47 @@ struct gn_gossip_kept *gn_gossip_history_cached(const struct gn_gossip_history *
     return s ? s->kept : NULL;
 }
 
+static struct gn_gossip_origin origin_of(const struct gn_gossip_frame *f)
+{
+    struct gn_gossip_origin origin = {.session = f->session};
+    memcpy(origin.publisher, f->publisher.b, sizeof origin.publisher);
+    return origin;
+}
+
+bool gn_gossip_history_has_forgotten(const struct gn_gossip_history *h, const struct gn_gossip_frame *f)
+{
+    const struct gn_gossip_origin origin = origin_of(f);
+    const struct floor *floor = gn_map_get(&h->floors, &origin);
+    return floor && f->number <= floor->number;
+}
+
+static void remove_oldest_floor(struct gn_gossip_history *h)
+{
+    const void *key = NULL, *oldest = NULL;
+    void *value = NULL;
+    uint64_t position = UINT64_MAX;
+    for (uint32_t cursor = 0; gn_map_next(&h->floors, &cursor, &key, &value);) {
+        if (((const struct floor *)value)->position < position) {
+            position = ((const struct floor *)value)->position;
+            oldest = key;
+        }
+    }
+    (void)gn_map_remove(&h->floors, oldest);
+}
+
+/* Covers the oldest id with the floor of its session. Returns false if memory runs out. */
+static bool raise_floor(struct gn_gossip_history *h)
+{
+    const struct gn_gossip_seen *s = seen_at(h, h->seen_first);
+    const struct floor *old = gn_map_get(&h->floors, &s->origin);
+    const struct floor raised = {old && old->number > s->number ? old->number : s->number, h->seen_first};
+    if (gn_map_len(&h->floors) == 0)
+        gn_gossip_core_key_map(h->core, &h->floors);
+    if (!old && gn_map_len(&h->floors) == FLOORS_MAX)
+        remove_oldest_floor(h);
+    return gn_map_set(&h->floors, &s->origin, &raised) == GN_OK;
+}
+
 static void forget_oldest(struct gn_gossip_history *h)
 {
     GN_CHECK(h->seen_first < h->seen_next);
@@ -180,8 +230,11 @@ struct gn_gossip_seen *gn_gossip_history_keep(struct gn_gossip_history *h, const
 {
     uint64_t short_id = gn_load_u64(id->b), position = h->seen_next;
     gn_gossip_history_expire(h);
-    if (h->seen_next - h->seen_first == GN_GOSSIP_SEEN_MAX)
+    if (h->seen_next - h->seen_first == GN_GOSSIP_SEEN_MAX) {
+        if (!raise_floor(h))
+            return NULL;
         forget_oldest(h);
+    }
     if (h->seen_next - h->seen_first == h->seen_cap && !grow_seen(h))
         return NULL;
     struct gn_gossip_kept *m = gn_alloc_zeroed(h->core->env->alloc, 1, sizeof *m + frame.len);
@@ -200,7 +253,8 @@ struct gn_gossip_seen *gn_gossip_history_keep(struct gn_gossip_history *h, const
     memcpy(m->frame, frame.data, frame.len);
     GN_CHECK(h->seen_next - h->seen_first < h->seen_cap);
     h->seen_next++;
-    *seen_at(h, position) = (struct gn_gossip_seen){.id = short_id, .kept = m, .at = f->at};
+    *seen_at(h, position) =
+        (struct gn_gossip_seen){.id = short_id, .kept = m, .at = f->at, .origin = origin_of(f), .number = f->number};
     h->cache_len++;
     h->cache_bytes += frame.len;
     h->core->cached_bytes += frame.len + GN_GOSSIP_FRAME_COST;
@@ -215,6 +269,7 @@ void gn_gossip_history_free(struct gn_gossip_history *h)
     GN_LIST_FOR_SAFE (n, after, &h->log)
         gn_gossip_history_evict(h, GN_CONTAINER_OF(n, struct gn_gossip_kept, node));
     GN_CHECK(h->cache_len == 0);
+    gn_map_fini(&h->floors);
     gn_map_fini(&h->positions);
     gn_alloc_free(h->core->env->alloc, h->seen);
     gn_alloc_free(h->core->env->alloc, h);

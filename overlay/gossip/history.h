@@ -24,6 +24,12 @@ struct gn_gossip_kept {
     uint8_t frame[];
 };
 
+/* One session of a publisher, which consists of the first 8 bytes of its id and the session number. */
+struct gn_gossip_origin {
+    uint8_t publisher[8];
+    uint32_t session;
+};
+
 /* The history entry of one frame. The fields `by` and `asked` are maintained by tree.c. */
 struct gn_gossip_seen {
     uint64_t id;                 /* The first 8 bytes of the frame's id. */
@@ -31,6 +37,8 @@ struct gn_gossip_seen {
     uint32_t at;                 /* Time of publication in seconds since 1970. */
     uint8_t by;                  /* Index of the link on which the frame first arrived. */
     bool asked;                  /* The frame had to be requested with GRAFT. */
+    struct gn_gossip_origin origin;
+    uint32_t number;
 };
 
 /* A reader's position in the log. The history updates the cursor when a frame is appended or evicted. */
@@ -47,6 +55,9 @@ void gn_gossip_history_free(struct gn_gossip_history *h);
 
 /* Returns the history entry for an id, or NULL if the frame was never seen or has expired. */
 struct gn_gossip_seen *gn_gossip_history_find(const struct gn_gossip_history *h, uint64_t id);
+/* Returns true if the full history has dropped the id of this frame, or of a later frame of the same session. The
+ * result covers the 4,096 sessions that have most recently lost an id. */
+bool gn_gossip_history_has_forgotten(const struct gn_gossip_history *h, const struct gn_gossip_frame *f);
 /* Returns the cached frame with this id, or NULL. */
 struct gn_gossip_kept *gn_gossip_history_cached(const struct gn_gossip_history *h, uint64_t id);
 bool gn_gossip_history_is_empty(const struct gn_gossip_history *h);

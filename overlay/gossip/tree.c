@@ -286,7 +286,8 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct gn_gossip_peer
 {
     struct gn_gossip_core *c = t->core;
     uint8_t text[44];
-    if (f->at + GN_GOSSIP_KEPT_S < c->wall || f->at > c->wall + SKEW_S) {
+    if (f->at + GN_GOSSIP_KEPT_S < c->wall || f->at > c->wall + SKEW_S ||
+        gn_gossip_history_has_forgotten(t->history, f)) {
         c->counters.expired++;
         return GN_E_EXPIRED;
     }
