@@ -17,6 +17,7 @@ struct neighbour {
     const struct gn_gossip_peer *peer; /* NULL if the link has no neighbour. */
     struct report received, sent;
     bool has_sent;
+    bool is_older;            /* The neighbour's report shows that it cannot read batches. */
     gn_time_us awaited_until; /* The deadline for the first report, or 0 if no report is awaited. */
 };
 
@@ -25,7 +26,9 @@ struct gn_gossip_audience {
     uint64_t tag, interest;
     struct gn_timer timer;
     gn_time_us next_round;
-    bool had_older; /* The last neighbour that was removed led to a member that cannot read batches. */
+    bool had_older;          /* The last neighbour that was removed led to a member that cannot read batches. */
+    struct gn_id absent;     /* The last neighbour with `is_older` that became unreachable. */
+    gn_time_us absent_until; /* That member prevents batches until this time. The value is 0 afterwards. */
     struct neighbour links[GN_GOSSIP_LINKS];
 };
 
@@ -45,15 +48,25 @@ void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, co
 {
     GN_CHECK(link < GN_GOSSIP_LINKS);
     a->had_older = !peer && a->links[link].received.batch_hops < HOPS;
+    if (peer && gn_id_eq(&gn_gossip_peer_contact(peer)->id, &a->absent))
+        a->absent_until = 0;
     a->links[link] =
         (struct neighbour){.peer = peer, .awaited_until = peer ? gn_time_add(a->core->now, a->core->second) : 0};
     schedule_reports(a);
 }
 
+void gn_gossip_audience_on_lost(struct gn_gossip_audience *a, unsigned link)
+{
+    if (!a->links[link].is_older)
+        return;
+    a->absent = gn_gossip_peer_contact(a->links[link].peer)->id;
+    a->absent_until = gn_time_add(a->core->now, GN_SECONDS(GN_GOSSIP_KEPT_S));
+}
+
 /* Combines this node's interest with the reports of all neighbours except the receiver. */
 static struct report compose_report(const struct gn_gossip_audience *a, unsigned receiver)
 {
-    struct report report = {.within = {a->interest}, .batch_hops = HOPS};
+    struct report report = {.within = {a->interest}, .batch_hops = a->absent_until > 0 ? 1U : HOPS};
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         const struct neighbour *n = &a->links[i];
         if (i != receiver && n->peer && n->awaited_until == 0 && n->received.batch_hops < report.batch_hops)
@@ -100,6 +113,7 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
         a->links[link].received.within[hops] = interest;
     }
     a->links[link].received.batch_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
+    a->links[link].is_older = a->links[link].received.batch_hops == 0;
     a->links[link].awaited_until = 0;
     schedule_reports(a);
     return true;
@@ -108,7 +122,9 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
 void gn_gossip_audience_timer(struct gn_timer *timer)
 {
     struct gn_gossip_audience *a = GN_CONTAINER_OF(timer, struct gn_gossip_audience, timer);
-    gn_time_us due = GN_TIME_NEVER;
+    if (a->absent_until <= a->core->now)
+        a->absent_until = 0;
+    gn_time_us due = a->absent_until > 0 ? a->absent_until : GN_TIME_NEVER;
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct neighbour *n = &a->links[i];
         if (n->awaited_until > a->core->now) {
@@ -149,7 +165,7 @@ bool gn_gossip_audience_allows_batches(const struct gn_gossip_audience *a)
             return false;
         has_neighbour |= a->links[i].peer != NULL;
     }
-    return has_neighbour || !a->had_older;
+    return a->absent_until == 0 && (has_neighbour || !a->had_older);
 }
 
 struct gn_gossip_audience *gn_gossip_audience_new(struct gn_gossip_core *core, uint64_t tag)

@@ -26,6 +26,10 @@ void gn_gossip_audience_set_interest(struct gn_gossip_audience *a, uint64_t inte
 /* Assigns a neighbour to a link, or removes the neighbour if `peer` is NULL. */
 void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, const struct gn_gossip_peer *peer);
 
+/* Precedes the removal of an unreachable neighbour. If that neighbour cannot read batches, it prevents them for as long
+ * as it could return and request the messages. */
+void gn_gossip_audience_on_lost(struct gn_gossip_audience *a, unsigned link);
+
 /* Sends a report to the neighbour on `link`, unless its last report is still correct. */
 void gn_gossip_audience_report(struct gn_gossip_audience *a, unsigned link);
 /* Handles the ids of a GRAFT frame. Returns false if they are not a report. */

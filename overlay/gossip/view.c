@@ -465,6 +465,8 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
                                             .addr = gn_gossip_peer_contact(l->peer)->addr};
         v->lost_at = v->core->now;
         v->quiet_fills = 0;
+        if (v->audience)
+            gn_gossip_audience_on_lost(v->audience, index_of(v, l));
         if (v->rest > 0 && !v->searching)
             v->search_at = GN_TIME_NEVER; /* gn_gossip_view_schedule computes the time without the pause. */
         v->rest = v->rest_until = 0;
