@@ -777,7 +777,7 @@ void gn_topics_set_memory(struct gn_topics *t, const struct gn_memory *memory)
 
 bool gn_topics_reserve(struct gn_topics *t, size_t bytes)
 {
-    const bool fits = t->reserved + bytes <= message_budget(t) / 2U;
+    const bool fits = t->reserved + bytes <= message_budget(t);
     t->reserved += fits ? bytes : 0;
     return fits;
 }
@@ -876,10 +876,9 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     in->wall = gn_host_wall(t->config.host);
     gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
-    const size_t budget = message_budget(t);
     const uint64_t frames = gn_gossip_own_frames(t->gossip);
     const gn_time_us deadline = gn_gossip_deadline(t->gossip);
-    gn_gossip_set_budget(t->gossip, t->reserved < budget ? budget - t->reserved : 0);
+    gn_gossip_set_budget(t->gossip, message_budget(t));
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
     if (gn_gossip_own_frames(t->gossip) > frames)
         (void)gn_ratelimit_take(&t->published, 1, in->now);

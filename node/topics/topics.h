@@ -79,7 +79,7 @@ void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *d
 void gn_topics_close(struct gn_topics *t);
 /* Limits the budget for messages to a third of the limit of `memory`, which is borrowed and may be NULL. */
 void gn_topics_set_memory(struct gn_topics *t, const struct gn_memory *memory);
-/* Takes `bytes` from that budget until gn_topics_release. Returns false if more than half would then be reserved. */
+/* Reserves `bytes` until gn_topics_release. Returns false if all reservations would exceed the size of that budget. */
 GN_MUST_CHECK bool gn_topics_reserve(struct gn_topics *t, size_t bytes);
 void gn_topics_release(struct gn_topics *t, size_t bytes);
 

@@ -1,6 +1,6 @@
 /* node/spaces/topics/assembly.h - joins the parts of one publisher's long message.
  *
- * The memory counts towards the budget of `env->topics`. A zeroed struct is an empty assembly.
+ * gn_topics_reserve limits the memory of all assemblies. A zeroed struct is an empty assembly.
  */
 #ifndef GN_NODE_SPACES_TOPICS_ASSEMBLY_H
 #define GN_NODE_SPACES_TOPICS_ASSEMBLY_H
