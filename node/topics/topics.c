@@ -1229,6 +1229,19 @@ enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct 
                         following);
 }
 
+bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s)
+{
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const size_t len = gn_gossip_neighbours(s->topics->gossip, &s->topic->target, neighbours, GN_ARRAY_LEN(neighbours));
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_topic_streams_progress p =
+            gn_topic_streams_progress(&s->topics->streams, &neighbours[i].contact.id);
+        if (p.is_full && p.is_advancing)
+            return true;
+    }
+    return false;
+}
+
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)
 {
     t->counters.delivered++;
@@ -1351,7 +1364,8 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     gn_group_init(t->group, config->loop, NULL, free, t->group);
     gn_alarm_init(&t->timer, t->group, on_timer, t);
     gn_alarm_init(&t->flush_timer, t->group, check_flush, t);
-    const struct gn_topic_streams_config streams = {.alloc = config->alloc,
+    const struct gn_topic_streams_config streams = {.self = gossip.self,
+                                                    .alloc = config->alloc,
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),
                                                     .group = t->group,

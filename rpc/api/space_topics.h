@@ -16,7 +16,7 @@
 struct gn_api_space_publish {
     struct gn_id space;
     struct gn_slice topic, data;
-    bool is_prompt; /* The message waits neither for a first subscriber nor for a member that is behind. */
+    bool is_prompt; /* The message waits only for a member that makes progress, and for at most 2 s. */
 };
 struct gn_api_space_subscribe {
     struct gn_id space;

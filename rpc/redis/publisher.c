@@ -33,7 +33,8 @@ static bool append_field(struct gn_buffer *queue, struct gn_slice field)
 
 void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue)
 {
-    const struct gn_api_space_publish req = {.space = c->login.space, .topic = c->args[1], .data = c->args[2]};
+    const struct gn_api_space_publish req = {
+        .space = c->login.space, .topic = c->args[1], .data = c->args[2], .is_prompt = true};
     struct gn_api_call check = {.finish = reply_with_audience, .asker = c};
     uint8_t reply_at[4];
     c->publisher = (struct gn_redis_publisher){.context = c};

@@ -8,6 +8,7 @@
 #include "rpc/server/access.h"
 #include "rpc/server/lasting.h"
 #include "rpc/server/state.h"
+#include "transport/ws/uv_ws.h"
 
 static const char *check_topic(const void *member)
 {
@@ -104,10 +105,12 @@ static void on_event(struct gn_rpc_task *t, const void *part)
         gn_rpc_feed_send_state(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
 }
 
-static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *detail)
+/* Takes `number`, which identifies the client's message, and is NULL if the subscription has ended. */
+static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *detail, json_t *number)
 {
     json_t *text = gn_json_text(detail ? detail : gn_err_text(err));
-    gn_rpc_feed_send(t, "refused", 0, json_pack("{s:s, s:o}", "error", gn_err_name(err), "detail", text));
+    gn_rpc_feed_send(t, "refused", 0,
+                     json_pack("{s:s, s:o, s:o*}", "error", gn_err_name(err), "detail", text, "number", number));
 }
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
@@ -116,31 +119,75 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
         gn_rpc_task_fail(t, err, detail);
         return;
     }
-    send_refusal(t, err, detail);
+    send_refusal(t, err, detail, NULL);
     gn_rpc_feed_end(t);
+}
+
+/* The state of a subscriber that may publish over its WebSocket. */
+struct socket_publisher {
+    struct gn_api_call call; /* The call of a message that waits. The socket is not read meanwhile. */
+    uint64_t messages;       /* The number of messages that the client has sent. */
+    size_t topic_len;
+    uint8_t topic[];
+};
+
+static void on_socket_published(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_rpc_task *t = call->asker;
+    (void)result;
+    if (err)
+        send_refusal(t, err, detail, gn_json_u64(GN_CONTAINER_OF(call, struct socket_publisher, call)->messages));
+    if (t->feed.ws)
+        gn_uv_ws_pause(t->feed.ws, false);
+}
+
+static void free_socket_publisher(struct gn_rpc_task *t)
+{
+    struct socket_publisher *p = t->route_state;
+    if (p->call.cancel)
+        p->call.cancel(&p->call);
+    gn_alloc_free(t->server->config.alloc, p);
 }
 
 /* Publishes a message that the WebSocket client has sent. */
 static void on_client_message(struct gn_rpc_task *t, struct gn_slice text)
 {
+    struct socket_publisher *p = t->route_state;
     void *self;
+    p->call = (struct gn_api_call){.finish = on_socket_published, .asker = t};
+    p->messages++;
     if (is_in_space(t)) {
-        send_refusal(t, GN_E_UNSUPPORTED, "a subscription in a space cannot publish. Use POST on the same path");
+        gn_api_fail(&p->call, GN_E_UNSUPPORTED, "a subscription in a space cannot publish. Use POST on the same path");
         return;
     }
     if (!gn_rpc_access_allows(t, GN_RPC_RIGHT_TOPIC_WRITE)) {
-        send_refusal(t, GN_E_PERMISSION, "this token may not publish to the topic");
+        gn_api_fail(&p->call, GN_E_PERMISSION, "this token may not publish to the topic");
         return;
     }
     const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(topic_say));
     const enum gn_err err = t->pending && ops ? ops->topic_say(self, &t->call, text) : GN_E_CLOSED;
-    if (err)
-        send_refusal(t, err, err == GN_E_LIMIT ? "the message is larger than the limit of 16 KiB" : NULL);
+    if (err == GN_E_AGAIN && ops->topic_publish) {
+        gn_uv_ws_pause(t->feed.ws, true);
+        ops->topic_publish(self, &p->call,
+                           &(struct gn_api_publish){.topic = gn_slice_of(p->topic, p->topic_len), .data = text});
+    } else if (err) {
+        gn_api_fail(&p->call, err, err == GN_E_LIMIT ? "the message is larger than the limit of 16 KiB" : NULL);
+    }
 }
 
 static void begin_subscribe(struct gn_rpc_task *t, void *request)
 {
     const struct subscribe_request *req = request;
+    struct socket_publisher *p = gn_alloc_zeroed(t->server->config.alloc, 1, sizeof *p + req->topic.len);
+    if (!p) {
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    p->topic_len = req->topic.len;
+    if (p->topic_len > 0)
+        memcpy(p->topic, req->topic.data, p->topic_len);
+    t->route_state = p;
+    t->on_free = free_socket_publisher;
     if (!gn_rpc_lasting_begin(t))
         return;
     t->on_fail = on_failed;

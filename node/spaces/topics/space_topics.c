@@ -15,6 +15,7 @@
 #define PUBLISHERS_MAX 4096U      /* A full cache of publishers is emptied. */
 #define JOIN_WAIT GN_SECONDS(4)   /* For this long after joining the gossip topic, a message waits for a subscriber. */
 #define SEND_WAIT GN_SECONDS(18)  /* This is less than the timeout of `ghostnet publish`. */
+#define PROMPT_WAIT GN_MS(1900)   /* A prompt message is sent within 2 s, even if the timer is late. */
 #define LINK_PAUSE GN_SECONDS(30) /* The pause after link_members has suggested a member. */
 #define NEIGHBOURS_MIN 3U
 
@@ -264,6 +265,11 @@ static const char *why_not_publish(const struct gn_space_topics *t)
     return NULL;
 }
 
+static bool is_queue_full(const struct gn_space_topics *t, size_t more_bytes)
+{
+    return t->waiting_len >= WAITING_MAX || t->waiting_bytes + more_bytes > WAITING_BYTES_MAX;
+}
+
 /* Fails the call if it returns false. */
 static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *call,
                           const struct gn_api_space_publish *req)
@@ -277,7 +283,7 @@ static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *c
         gn_api_fail(call, GN_E_LIMIT, "the message is larger than the limit of 1 MiB for the topics of a space");
     else if (why_not_publish(t))
         gn_api_fail(call, GN_E_REFUSED, why_not_publish(t));
-    else if (t->waiting_len == WAITING_MAX || t->waiting_bytes + req->data.len > WAITING_BYTES_MAX)
+    else if (!req->is_prompt && is_queue_full(t, req->data.len))
         gn_api_fail(call, GN_E_FULL,
                     "1024 messages or 16 MiB are waiting to be published, which is the limit. Try again later");
     else
@@ -291,9 +297,17 @@ static struct gn_gossip_reach reach_of_topic(struct gn_space_topics *t, struct g
     return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, interest);
 }
 
-/* Only the first part of a long message can wait, so no other message of the space is sent between its parts. */
-static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_space_publish *req)
+/* A prompt message must not fail because of another member, so it is sent where other messages would be refused. */
+static bool skips_wait(const struct waiting_message *m)
 {
+    return m->req.is_prompt && (gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(m->topics, 0) ||
+                                !gn_topics_has_busy_neighbour(m->topics->gossip));
+}
+
+/* Only the first part of a long message can wait, so no other message of the space is sent between its parts. */
+static enum gn_err send_envelope(struct gn_space_topics *t, const struct waiting_message *m)
+{
+    const struct gn_api_space_publish *req = &m->req;
     uint8_t buffer[GN_GOSSIP_MESSAGE_MAX];
     if (!gn_id_eq(&t->permit.writer, gn_replica_writer(t->replica))) {
         t->permit.writer = *gn_replica_writer(t->replica);
@@ -311,7 +325,7 @@ static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_
             e.data =
                 gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
         const struct gn_slice sealed = gn_envelope_seal(buffer, &e, current_topic_key(t), t->env->rng);
-        err = gn_topics_publish_for_user(t->gossip, sealed, req->is_prompt || e.offset > 0, following);
+        err = gn_topics_publish_for_user(t->gossip, sealed, e.offset > 0 || skips_wait(m), following);
         e.offset += GN_API_SPACE_MESSAGE_MAX;
     } while (!err && following-- > 0);
     t->published += !err;
@@ -355,7 +369,7 @@ static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
     link_members(t);
     const struct gn_gossip_reach reach = reach_of_topic(t, m->req.topic);
     m->call->cancel = NULL; /* The callback of a local subscriber must not free the message. */
-    const enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : send_envelope(t, &m->req);
+    const enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : send_envelope(t, m);
     m->call->cancel = on_message_cancel;
     if (!err)
         gn_api_done(dequeue_message(m), &(struct gn_api_published){.neighbours = reach.neighbours});

@@ -26,7 +26,7 @@ void gn_space_topics_tick(struct gn_space_topics *t);
 /* Publishes a message, and finishes `call` with a struct gn_api_published. The errors are:
  * - GN_E_REFUSED: this node may not write.
  * - GN_E_INVALID, GN_E_LIMIT: the topic is invalid, or the message is too long.
- * - GN_E_FULL: 1,024 messages or 16 MiB are waiting.
+ * - GN_E_FULL: 1,024 messages or 16 MiB are waiting. The caller must limit the number of prompt messages itself.
  * - GN_E_AGAIN: the message has waited for 18 s. */
 void gn_space_topics_publish(struct gn_space_topics *t, struct gn_api_call *call,
                              const struct gn_api_space_publish *req);
