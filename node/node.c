@@ -869,6 +869,8 @@ void gn_node_run(struct gn_node *n)
 /* ---- Shutdown ---- */
 
 #define FOLDER_DELIVERY_TIME GN_SECONDS(40) /* The spaces get the rest of GN_NODE_DEPARTURE_TIME. */
+#define TOPIC_FLUSH_TIME GN_SECONDS(20)
+#define LAST_STEPS_TIME GN_SECONDS(1) /* The time that the remaining steps get after the topics have been flushed. */
 
 static void continue_shutdown(void *data);
 
@@ -877,9 +879,47 @@ static void hand_over_values(struct gn_node *n)
     gn_handover_run(n->host, &n->log, continue_shutdown, n);
 }
 
+static void close_topics(struct gn_node *n)
+{
+    n->awaits_flush = n->flushed_at == GN_TIME_NEVER;
+    if (n->awaits_flush)
+        return;
+    gn_topics_close(n->topics);
+    n->topics = NULL;
+    continue_shutdown(n);
+}
+
+static void close_topics_if_flushed(struct gn_node *n)
+{
+    n->spaces = NULL;
+    if (n->flushed_at == GN_TIME_NEVER)
+        continue_shutdown(n);
+    else
+        close_topics(n);
+}
+
+static void on_topics_flushed(void *data)
+{
+    struct gn_node *n = data;
+    n->flushed_at = gn_os_clock_now();
+    if (gn_topics_unsent(n->topics) > 0)
+        gn_datadir_note_unsent(&n->dir, gn_topics_unsent(n->topics));
+    if (n->awaits_flush)
+        close_topics(n);
+}
+
+/* The flush runs concurrently with the steps up to close_topics. */
 static void flush_topics(struct gn_node *n)
 {
-    gn_topics_flush(n->topics, gn_time_add(n->closing_since, GN_HANDOVER_TIME_MAX), continue_shutdown, n);
+    n->flushed_at = GN_TIME_NEVER;
+    gn_topics_flush(n->topics, n->closing_since + TOPIC_FLUSH_TIME, on_topics_flushed, n);
+    continue_shutdown(n);
+}
+
+bool gn_node_is_handing_over(const struct gn_node *n)
+{
+    return gn_last_holder_is_running(&n->last_holder) ||
+           gn_time_sub(gn_os_clock_now(), n->flushed_at) < LAST_STEPS_TIME;
 }
 
 static void deliver_folders(struct gn_node *n)
@@ -912,9 +952,6 @@ static void close_spaces(struct gn_node *n)
 
 static void pass_on_last_copies(struct gn_node *n)
 {
-    n->spaces = NULL;
-    gn_topics_close(n->topics);
-    n->topics = NULL;
     n->last_holder = (struct gn_last_holder){.host = n->host,
                                              .log = &n->log,
                                              .until = n->closing_since + GN_LAST_HOLDER_TIME_MAX,
@@ -953,8 +990,9 @@ static void close_sockets(struct gn_node *n)
 
 /* The steps of a shutdown, in order. Each step except the last calls continue_shutdown when it has finished. */
 static void (*const shutdown_steps[])(struct gn_node *n) = {
-    hand_over_values, flush_topics,        deliver_folders, close_folders, flush_spaces,
-    close_spaces,     pass_on_last_copies, close_files,     close_host,    close_sockets,
+    flush_topics, hand_over_values,        deliver_folders,     close_folders, flush_spaces,
+    close_spaces, close_topics_if_flushed, pass_on_last_copies, close_topics,  close_files,
+    close_host,   close_sockets,
 };
 
 static void continue_shutdown(void *data)
@@ -1021,7 +1059,7 @@ void gn_node_close(struct gn_node *n)
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
     if (!n->host && n->pool) /* A host that failed to start may still be closing its sockets. */
         (void)uv_run(&n->loop, UV_RUN_DEFAULT);
-    start_shutdown_at(n, n->files ? hand_over_values : n->host ? close_host : close_sockets);
+    start_shutdown_at(n, n->files ? flush_topics : n->host ? close_host : close_sockets);
 }
 
 void gn_node_free(struct gn_node *n)

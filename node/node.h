@@ -67,6 +67,8 @@ void gn_node_set_log_level(struct gn_node *n, enum gn_log_level level);
 void gn_node_drain(struct gn_node *n);
 /* Closes the services asynchronously. Further calls have no effect. */
 void gn_node_close(struct gn_node *n);
+/* Returns true if the shutdown needs more time because of a handover that has its own time limit. */
+bool gn_node_is_handing_over(const struct gn_node *n);
 /* Closes any open services, runs the event loop until they are closed, and frees the node. The front end must have
  * called uv_close on its own handles in that loop. `n` may be NULL. */
 void gn_node_free(struct gn_node *n);

@@ -95,7 +95,9 @@ struct gn_node {
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */
     bool is_temporary, ready_reported, draining, closing;
     gn_time_us draining_since, closing_since;
-    size_t shutdown_step; /* The number of steps of the shutdown that have started or were skipped. */
+    size_t shutdown_step;  /* The number of steps of the shutdown that have started or were skipped. */
+    gn_time_us flushed_at; /* The end of the handover of topic messages, or GN_TIME_NEVER while the handover runs. */
+    bool awaits_flush;     /* The shutdown continues when that handover ends. */
     struct gn_last_holder last_holder;
 };
 

@@ -21,7 +21,7 @@
 
 #define BATCH_MAX 16U /* Number of nodes that start concurrently. */
 #define JOIN_TIMEOUT GN_SECONDS(60)
-#define STOP_TIMEOUT GN_SECONDS(10)
+#define STOP_TIMEOUT GN_SECONDS(30) /* A node may hand over messages and values for 20 s. */
 #define QUERY_TIMEOUT GN_SECONDS(3)
 #define INHERITED_FDS_MIN 256 /* These descriptors are closed even if /dev/fd does not list them. */
 

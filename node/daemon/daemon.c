@@ -224,7 +224,7 @@ static void on_upkeep(void *data)
 static void on_deadline(uv_timer_t *timer)
 {
     struct gn_daemon *d = timer->data;
-    if (gn_last_holder_is_running(&d->node->last_holder)) { /* That step has its own time limit. */
+    if (gn_node_is_handing_over(d->node)) {
         (void)uv_timer_start(timer, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
         return;
     }

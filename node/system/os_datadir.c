@@ -121,6 +121,12 @@ static gn_wall_s next_epoch(const struct stat *lock)
     return last >= wall && last - wall < EPOCH_AHEAD_S ? last + 1U : wall;
 }
 
+static void store_epoch(const struct gn_datadir *d)
+{
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
+    (void)futimens(d->lock_fd, times);
+}
+
 static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
 {
     char path[PATH_MAX], pid[32];
@@ -145,8 +151,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     int n = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
     if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "check whether the disk is full");
-    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
-    (void)futimens(d->lock_fd, times);
+    store_epoch(d);
     return GN_OK;
 }
 
@@ -181,6 +186,25 @@ bool gn_datadir_is_locked(const char *path)
     bool locked = fcntl(fd, F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK;
     (void)close(fd);
     return locked;
+}
+
+void gn_datadir_note_unsent(const struct gn_datadir *d, uint64_t messages)
+{
+    char text[64];
+    const int len = snprintf(text, sizeof text, "%ld\n%llu\n", (long)getpid(), (unsigned long long)messages);
+    (void)!pwrite(d->lock_fd, text, (size_t)len, 0);
+    store_epoch(d);
+}
+
+uint64_t gn_datadir_unsent(const char *path)
+{
+    char name[PATH_MAX], text[64] = "";
+    const int fd = gn_datadir_join(name, path, "lock") ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0)
+        return 0;
+    (void)!read(fd, text, sizeof text - 1U);
+    (void)close(fd);
+    return strtoull(text + strcspn(text, "\n"), NULL, 10);
 }
 
 static enum gn_err check_not_moved(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])

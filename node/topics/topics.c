@@ -148,7 +148,8 @@ struct gn_topics {
     gn_time_us message_at; /* When a topic last had a user's message, or 0. */
     /* The state of gn_topics_flush. */
     struct gn_alarm flush_timer;
-    gn_time_us flush_until;
+    gn_time_us flush_since, flush_until;
+    uint64_t unsent;
     void (*flushed)(void *data);
     void *flushed_data;
 };
@@ -1293,23 +1294,41 @@ static bool awaits_neighbour(const struct gn_topics *t, const struct gn_topics_t
     return topic->published_at > 0 && gn_time_sub(now, topic->published_at) < REQUEST_WAIT;
 }
 
+/* Returns the largest number of this node's messages that a neighbour lacks although it makes progress. */
+static uint64_t count_unsent(struct gn_topics *t, const struct gn_topics_topic *topic, gn_time_us now)
+{
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const size_t len = gn_gossip_neighbours(t->gossip, &topic->target, neighbours, GN_ARRAY_LEN(neighbours));
+    uint64_t most = 0;
+    for (size_t i = 0; i < len && topic->published_at > 0; i++) {
+        const struct gn_id *peer = &neighbours[i].contact.id;
+        const struct gn_topic_streams_progress p = gn_topic_streams_progress(&t->streams, peer);
+        if (p.is_advancing)
+            most = gn_time_max(most, gn_gossip_count_unsent(t->gossip, &topic->target, peer, p.own_bytes, now));
+    }
+    return most;
+}
+
+/* Only this node's own messages prolong the flush, because a busy topic always has further messages to forward. */
 static void check_flush(void *data)
 {
     struct gn_topics *t = data;
     const gn_time_us now = gn_os_clock_now();
     const bool is_recent = t->message_at > 0 && gn_time_sub(now, t->message_at) < FLUSH_RECENT;
     bool waits = false, is_sending = false;
+    t->unsent = 0;
     GN_LIST_FOR (n, &t->topics) {
+        t->unsent += count_unsent(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
         waits = waits || awaits_neighbour(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
         is_sending = is_sending || has_backlog(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node));
     }
     const size_t behind = is_recent || is_sending ? gn_topic_streams_count_behind(&t->streams) : 0;
-    waits = waits || is_sending || behind > 0;
-    if (waits && now < t->flush_until) {
+    waits = (waits || is_sending || behind > 0) && now - t->flush_since < GN_TOPIC_STREAMS_STALL;
+    if ((waits || t->unsent > 0) && now < t->flush_until) {
         gn_alarm_at(&t->flush_timer, gn_time_add(now, FLUSH_POLL));
         return;
     }
-    if (behind > 0 || is_sending)
+    if (behind > 0 || is_sending || t->unsent > 0)
         GN_LOG(t->config.log, GN_LOG_WARN, "topics.flush.incomplete", GN_F_U64("neighbours", behind));
     t->flushed(t->flushed_data);
 }
@@ -1320,10 +1339,16 @@ void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *d
         done(data);
         return;
     }
+    t->flush_since = gn_os_clock_now();
     t->flush_until = until;
     t->flushed = done;
     t->flushed_data = data;
     check_flush(t);
+}
+
+uint64_t gn_topics_unsent(const struct gn_topics *t)
+{
+    return t ? t->unsent : 0;
 }
 
 static void free_topics(struct gn_topics *t)

@@ -70,10 +70,12 @@ struct gn_topics_counters {
 };
 
 GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config);
-/* Calls `done` when the neighbours have acknowledged the messages of the named topics, or at the time `until`. Call
- * this once, and call gn_topics_close only after `done`. `done` may run before this function returns. `t` may be NULL.
- */
+/* Calls `done` when the neighbours have acknowledged the users' messages, after 2.5 s without progress, or at the time
+ * `until`. Call this once, and call gn_topics_close only after `done`. `done` may run before this function returns.
+ * `t` may be NULL. */
 void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *data), void *data);
+/* Returns an upper bound on the messages that were still being sent when the flush reached `until`. `t` may be NULL. */
+uint64_t gn_topics_unsent(const struct gn_topics *t);
 /* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
  * with GN_E_CANCELLED. Call this before gn_host_close. */
 void gn_topics_close(struct gn_topics *t);

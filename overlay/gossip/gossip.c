@@ -310,6 +310,15 @@ bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic)
     return t && gn_gossip_tree_is_sending(gn_gossip_view_tree(t->view));
 }
 
+uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
+                                uint64_t unacked, gn_time_us now)
+{
+    const struct topic *t = find_topic(g, topic);
+    return t ? gn_gossip_tree_count_unsent(gn_gossip_view_tree(t->view), gn_gossip_peer_find(g->peers, peer), unacked,
+                                           now)
+             : 0;
+}
+
 uint64_t gn_gossip_own_frames(const struct gn_gossip *g)
 {
     return g->core.own_frames;

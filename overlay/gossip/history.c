@@ -62,6 +62,12 @@ struct gn_gossip_kept *gn_gossip_history_next(const struct gn_gossip_history *h,
     return n ? GN_CONTAINER_OF(n, struct gn_gossip_kept, node) : NULL;
 }
 
+struct gn_gossip_kept *gn_gossip_history_previous(const struct gn_gossip_history *h, const struct gn_gossip_kept *m)
+{
+    struct gn_list_node *n = gn_list_prev(&h->log, m ? &m->node : &h->log.ends);
+    return n ? GN_CONTAINER_OF(n, struct gn_gossip_kept, node) : NULL;
+}
+
 uint64_t gn_gossip_history_end(const struct gn_gossip_history *h)
 {
     return h->log_end;

@@ -20,6 +20,7 @@ struct gn_gossip_kept {
     uint32_t session, number, at, len;
     uint16_t knows;   /* Bit mask of the links whose peer has the frame, or has been sent the frame. */
     uint16_t offered; /* Bit mask of the links on which an IHAVE old has announced the frame. */
+    uint16_t posts;   /* The number of messages in this frame that a user of this node has published. */
     bool is_latest;   /* No later frame of the publisher has been delivered. */
     uint8_t frame[];
 };
@@ -78,6 +79,8 @@ void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links)
 
 /* Returns the frame after `m` in the log, or the first frame if `m` is NULL. Returns NULL at the end. */
 struct gn_gossip_kept *gn_gossip_history_next(const struct gn_gossip_history *h, const struct gn_gossip_kept *m);
+/* Works like gn_gossip_history_next in the opposite direction. */
+struct gn_gossip_kept *gn_gossip_history_previous(const struct gn_gossip_history *h, const struct gn_gossip_kept *m);
 /* Returns the offset that the next frame of the log will have. */
 uint64_t gn_gossip_history_end(const struct gn_gossip_history *h);
 /* Opens a cursor at the end of the log. Removing its `node` from the list closes the cursor. */

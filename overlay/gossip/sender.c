@@ -1,6 +1,8 @@
 /* overlay/gossip/sender.c - moves one neighbour's cursors through the log, and serves its requests. */
 #include "overlay/gossip/sender.h"
 
+#include <string.h>
+
 #include "overlay/gossip/outbox.h"
 
 #define REQUESTED_MAX ((size_t)8192)
@@ -45,8 +47,12 @@ void gn_gossip_sender_flush(struct gn_gossip_sender *s)
     for (; s->requested.len > 0; gn_buffer_consume(&s->requested, 8)) {
         struct gn_gossip_kept *m =
             gn_gossip_history_cached(s->history, gn_load_u64(gn_buffer_slice(&s->requested).data));
-        if (m && !send_if_needed(s, m))
+        if (!m)
+            continue;
+        if (!send_if_needed(s, m))
             return;
+        s->served = m->offset;
+        s->serving_until = gn_time_add(s->core->now, s->core->second);
     }
     gn_buffer_fini(&s->requested, s->core->env->alloc);
     while (s->is_eager && s->push.next && send_if_needed(s, s->push.next))
@@ -109,6 +115,22 @@ void gn_gossip_sender_offer(struct gn_gossip_sender *s, bool (*select)(void *dat
 }
 
 /* ---- Slowing the publisher ---- */
+
+uint64_t gn_gossip_sender_count_unsent(const struct gn_gossip_sender *s, uint64_t unacked, gn_time_us now)
+{
+    const uint64_t from = s->is_blocked ? s->blocked_at : now < s->serving_until ? s->served : UINT64_MAX;
+    uint64_t posts = 0;
+    for (const struct gn_gossip_kept *m = NULL;
+         (m = gn_gossip_history_previous(s->history, m)) && (m->offset >= from || unacked > 0);) {
+        if (needs_frame(s, m)) {
+            posts += m->posts;
+        } else if (unacked > 0 && memcmp(m->frame + GN_GOSSIP_PUBLISHER_AT, s->core->config.self.b, GN_ID_BYTES) == 0) {
+            posts += m->posts;
+            unacked -= unacked < m->len ? unacked : m->len;
+        }
+    }
+    return posts;
+}
 
 bool gn_gossip_sender_is_behind(const struct gn_gossip_sender *s)
 {

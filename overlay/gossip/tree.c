@@ -171,7 +171,7 @@ bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t, bool is_post)
 }
 
 /* Signs and delivers a frame with `count` messages. */
-static enum gn_err publish_frame(struct gn_gossip_tree *t, struct gn_slice data, uint32_t count)
+static enum gn_err publish_frame(struct gn_gossip_tree *t, struct gn_slice data, uint32_t count, bool is_post)
 {
     struct gn_gossip_core *c = t->core;
     uint8_t sig[64], text[44];
@@ -197,6 +197,7 @@ static enum gn_err publish_frame(struct gn_gossip_tree *t, struct gn_slice data,
     if (!seen)
         return GN_E_NO_MEMORY;
     t->number += count;
+    seen->kept->posts = is_post ? (uint16_t)count : 0;
     gn_gossip_order_deliver(t->order, seen->kept, false);
     return GN_OK;
 }
@@ -207,7 +208,7 @@ enum gn_err gn_gossip_tree_close_batch(struct gn_gossip_tree *t)
         return GN_OK;
     const size_t skipped = t->batch_len == 1U ? 2U : 0; /* A single message has no length field. */
     const enum gn_err err =
-        publish_frame(t, gn_slice_of(t->batch.data + skipped, t->batch.len - skipped), t->batch_len);
+        publish_frame(t, gn_slice_of(t->batch.data + skipped, t->batch.len - skipped), t->batch_len, true);
     t->batch_due = err ? gn_time_add(t->core->now, IHAVE_EVERY) : GN_TIME_NEVER;
     if (!err) {
         t->batch_len = 0;
@@ -231,14 +232,14 @@ static enum gn_err add_to_batch(struct gn_gossip_tree *t, struct gn_slice data)
     return GN_OK;
 }
 
-enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool may_batch)
+enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool is_post, bool may_batch)
 {
     struct gn_gossip_core *c = t->core;
     const bool is_batched = may_batch && (t->batch_len > 0 || gn_time_sub(c->now, t->published_at) < BATCH_GAP);
     const bool fits = t->batch_len < GN_GOSSIP_BATCH_MAX && t->batch.len + 2U + data.len <= GN_GOSSIP_MESSAGE_MAX;
     enum gn_err err = is_batched && fits ? GN_OK : gn_gossip_tree_close_batch(t);
     if (!err)
-        err = is_batched ? add_to_batch(t, data) : publish_frame(t, data, 1);
+        err = is_batched ? add_to_batch(t, data) : publish_frame(t, data, 1, is_post);
     if (err)
         return err;
     if (may_batch)
@@ -622,6 +623,15 @@ bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t)
         if (t->branches[i].sender.is_blocked)
             return true;
     return t->batch_len > 0;
+}
+
+uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
+                                     uint64_t unacked, gn_time_us now)
+{
+    for (size_t i = 0; peer && i < GN_GOSSIP_LINKS; i++)
+        if (t->branches[i].sender.peer == peer)
+            return gn_gossip_sender_count_unsent(&t->branches[i].sender, unacked, now);
+    return 0;
 }
 
 bool gn_gossip_tree_is_eager(const struct gn_gossip_tree *t, unsigned link)

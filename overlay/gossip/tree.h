@@ -37,7 +37,8 @@ void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool rea
  * return. */
 bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t, bool is_post);
 /* Publishes a message of a valid length, or adds the message to the open batch. Can return GN_E_NO_MEMORY. */
-GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool may_batch);
+GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool is_post,
+                                                 bool may_batch);
 /* Publishes the open batch. After GN_E_NO_MEMORY, the timer tries again. */
 enum gn_err gn_gossip_tree_close_batch(struct gn_gossip_tree *t);
 /* Handles a MESSAGE or BATCH frame, whose encoded form is `frame`. Sets `fresh` if the message is new. Returns
@@ -60,6 +61,9 @@ void gn_gossip_tree_shrink(struct gn_gossip_tree *t);
 /* Returns the part of the engine's budget that the cached frames use. */
 size_t gn_gossip_tree_cost(const struct gn_gossip_tree *t);
 bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t);
+/* Implements gn_gossip_count_unsent. `peer` may be NULL. */
+uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
+                                     uint64_t unacked, gn_time_us now);
 
 /* Fills `out` with one checksum per minute of the message ids seen, which a neighbour compares with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);

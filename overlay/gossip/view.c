@@ -864,13 +864,13 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
 
 enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in)
 {
-    const bool may_batch =
-        in->type != GN_GOSSIP_IN_PUBLISH && v->audience && gn_gossip_audience_allows_batches(v->audience);
+    const bool is_post = in->type != GN_GOSSIP_IN_PUBLISH;
+    const bool may_batch = is_post && v->audience && gn_gossip_audience_allows_batches(v->audience);
     if (in->data.len > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
-    if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree, in->type == GN_GOSSIP_IN_POST))
+    if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree, is_post))
         return GN_E_AGAIN;
-    return gn_gossip_tree_publish(v->tree, in->data, may_batch);
+    return gn_gossip_tree_publish(v->tree, in->data, is_post, may_batch);
 }
 
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest)

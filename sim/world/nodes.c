@@ -256,6 +256,14 @@ void nodes_crash(unsigned node)
     n->restarts = false;
 }
 
+static bool is_handing_over(const struct instance *n, struct machine *m)
+{
+    machine_enter(m);
+    const bool result = gn_node_is_handing_over(n->node);
+    machine_enter(NULL);
+    return result;
+}
+
 static void poll_shutdown(struct event *e)
 {
     struct instance *n = GN_CONTAINER_OF(e, struct instance, shutdown);
@@ -269,7 +277,7 @@ static void poll_shutdown(struct event *e)
         nodes_crash(m->index);
         if (restarts)
             nodes_start(m->index);
-    } else if (scheduler_now() >= n->kill_at) {
+    } else if (scheduler_now() >= n->kill_at && !is_handing_over(n, m)) {
         world_trace("node %u did not stop in time", m->index);
         nodes_crash(m->index);
     } else {

@@ -38,7 +38,7 @@ bool nodes_knows_seed(unsigned node);
 
 /* Returns false if the node was already running. A node that fails to start ends the run. */
 bool nodes_start(unsigned node);
-/* Starts an orderly shutdown. As in the daemon, the node is killed if the shutdown takes five seconds. */
+/* Starts an orderly shutdown. As in the daemon, the node is killed after five seconds, except during a handover. */
 void nodes_stop(unsigned node);
 void nodes_crash(unsigned node);
 /* Deletes the data folder of a stopped node, which then counts as never started. */

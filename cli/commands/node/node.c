@@ -123,6 +123,12 @@ static int cmd_stop(struct gn_cli *cli)
                                "timed out waiting for the node (pid %ld) to stop. Check the node's log", (long)pid);
         (void)usleep(STOP_POLL_US);
     }
+    const unsigned long long unsent = gn_datadir_unsent(cli->data_dir);
+    if (unsent > 0)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "the node has stopped, but up to %llu of its published messages had not reached a slow "
+                           "neighbour after 20 s",
+                           unsent);
     gn_cli_say(cli, "stopped");
     return GN_EXIT_DONE;
 }
@@ -131,7 +137,8 @@ const struct gn_cli_command gn_cli_cmd_stop = {
     .name = "stop",
     .args = "",
     .summary = "stop the running node",
-    .help = "Asks the node to finish its pending requests and stop, and waits until the node has exited.",
+    .help = "Asks the node to finish its pending requests and stop, and waits until the node has exited.\n"
+            "Exits with 1 if the node was still sending its topic messages after 20 s.",
     .run = cmd_stop,
 };
 
