@@ -1176,6 +1176,18 @@ void generate_bursts_plan(struct plan *out, uint64_t seed, unsigned nodes)
         add(g, at_ms, "* flood topic=0 publishers=%u messages=%u bytes=%u lines=%u", publishers,
             bytes < 1000 ? 1000 : 800000 / bytes, bytes, lines);
     }
+    const unsigned bytes = PICK(g, 1000, 4000, 16000), absent = g->nodes - 1;
+    const bool stops = g->nodes < 4 || chance(g, 60);
+    add(g, 240000, "* flood topic=1 publishers=2 messages=%u bytes=%u lines=60 stop=%s", 800000 / bytes, bytes,
+        stops ? "yes" : "no");
+    for (unsigned node = 2; node < g->nodes; node++)
+        add(g, 200000, "%u subscribe topic=1", node);
+    if (!stops) {
+        const unsigned back_ms = 260000 + below(g, 340000);
+        add(g, 230000 + below(g, 10000), "%u stop by=suspend", absent);
+        add(g, back_ms, "%u start", absent);
+        add(g, back_ms + 1000, "* catch-up topic=1");
+    }
 }
 
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)

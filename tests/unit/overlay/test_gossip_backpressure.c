@@ -201,6 +201,57 @@ static void a_publisher_does_not_wait_for_a_subscriber_that_has_left(void **stat
     gossip_bus_fini(&bus);
 }
 
+static void a_publisher_slows_down_while_its_last_neighbour_may_return(void **state)
+{
+    (void)state;
+    join_two_members();
+    pause_subscriber_until_it_is_lost();
+    assert_in_range(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 4096, 4110);
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    assert_in_range(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 97, 98);
+    gossip_bus_run(&bus, GN_SECONDS(29));
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 5000);
+    gossip_bus_fini(&bus);
+}
+
+static void only_own_posts_count_as_unsent(void **state)
+{
+    const struct gn_id *peer = &bus.members[2].contact.id;
+    (void)state;
+    join_three_members();
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2), 2);
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    set_stream(1, 2, GN_GOSSIP_IN_FULL);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 10), 10);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 5), 5);
+    assert_int_equal(publish_kilobytes(1, GN_GOSSIP_IN_POST, 5), 5);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0, bus.now), 10);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 1, bus.now), 11);
+    set_stream(0, 2, GN_GOSSIP_IN_ROOM);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0, bus.now), 0);
+    gossip_bus_fini(&bus);
+}
+
+static void a_returning_member_delivers_only_its_unseen_messages(void **state)
+{
+    (void)state;
+    join_two_members();
+    gossip_bus_run(&bus, GN_MINUTES(2));
+    for (size_t i = 0; i < 20; i++)
+        assert_int_equal(gossip_bus_say(&bus, i % 2U, "seen", 4), GN_OK);
+    pause_subscriber_until_it_is_lost();
+    gossip_bus_run(&bus, GN_SECONDS(10));
+    set_stream(1, 0, GN_GOSSIP_IN_DOWN);
+    assert_int_equal(gossip_bus_say(&bus, 1, "unseen", 6), GN_OK);
+    assert_int_equal(bus.members[0].heard_len, 20);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, GN_GOSSIP_SEEN_MAX), GN_GOSSIP_SEEN_MAX);
+    bus.members[1].silent = false;
+    gossip_bus_run(&bus, GN_MINUTES(2));
+    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->delivered, GN_GOSSIP_SEEN_MAX + 21U);
+    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->expired, 20);
+    gossip_bus_fini(&bus);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +263,9 @@ int main(void)
         cmocka_unit_test(the_topic_that_holds_the_most_loses_first),
         cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
+        cmocka_unit_test(a_publisher_slows_down_while_its_last_neighbour_may_return),
+        cmocka_unit_test(only_own_posts_count_as_unsent),
+        cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

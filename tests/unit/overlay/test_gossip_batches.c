@@ -103,6 +103,29 @@ static void an_earlier_release_misses_the_batches_of_its_outage_without_endless_
     gossip_bus_fini(&bus);
 }
 
+static void a_lost_member_of_version_0_4_prevents_batches_for_ten_minutes(void **state)
+{
+    uint8_t bytes[64];
+    (void)state;
+    join_new_members(2);
+    assert_int_equal(gossip_bus_join(&bus, OLD), GN_OK);
+    gossip_bus_run(&bus, GN_MINUTES(2));
+    const struct gn_gossip_frame report = {.type = GN_GOSSIP_GRAFT,
+                                           .topic = gn_load_u64(bus.topic.b),
+                                           .flags = GN_GOSSIP_OLD,
+                                           .data = gn_slice_str("interest")};
+    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
+                                       .peer = bus.members[OLD].contact,
+                                       .data = gn_slice_of(bytes, gn_gossip_frame_write(bytes, sizeof bytes, &report))};
+    assert_int_equal(gossip_bus_step(&bus, 0, in), GN_OK);
+    bus.members[OLD].silent = true;
+    gossip_bus_run(&bus, GN_MINUTES(9));
+    assert_int_equal(post(0, 10) + post(1, 10), 20);
+    gossip_bus_run(&bus, GN_MINUTES(2));
+    assert_int_equal(post(0, 10) + post(1, 10), 4);
+    gossip_bus_fini(&bus);
+}
+
 static enum gn_err decode_batch(uint32_t number, size_t len)
 {
     static const uint8_t zeros[1024]; /* Each pair of bytes is an empty message. */
@@ -130,6 +153,7 @@ int main(void)
         cmocka_unit_test(no_member_batches_while_an_earlier_release_is_present),
         cmocka_unit_test(an_earlier_release_misses_the_batches_of_its_outage_without_endless_repair),
         cmocka_unit_test(a_batch_has_2_to_256_complete_messages),
+        cmocka_unit_test(a_lost_member_of_version_0_4_prevents_batches_for_ten_minutes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,8 @@
 #define SETTLE_TIME GN_SECONDS(30)
 #define REPORT_TIME GN_SECONDS(90)
 #define FLOOD_TIME GN_MINUTES(5)
-#define FLOOD_PAUSE GN_MS(3) /* The pause between two requests is long enough to end a batch. */
+#define HANDOVER_TIME GN_SECONDS(20) /* A stop that takes this long reports that it has lost messages. */
+#define FLOOD_PAUSE GN_MS(3)         /* The pause between two requests is long enough to end a batch. */
 
 struct subscriber {
     struct topic *topic;
@@ -30,6 +31,7 @@ struct topic {
     uint8_t publishers[MESSAGES_MAX]; /* The text of a message is its index in this array. */
     bool accepted[MESSAGES_MAX];
     unsigned messages;
+    unsigned burst;           /* The first message of the latest burst. */
     bool is_flooded;          /* No message may be late or missed. */
     gn_time_us subscribed_at; /* The time of the latest subscription. */
 };
@@ -181,7 +183,34 @@ static void publish_lines(struct flooder *f, unsigned node, const struct action 
                 "POST /v1/topics/topic-%u/lines", a->args[0]);
 }
 
-/* The first nodes each publish a burst. The action runs the world until every subscriber has every message. */
+/* Runs the world until every running subscriber has the messages of the latest burst. */
+static void await_burst(const struct topic *t, gn_time_us deadline, const char *invariant)
+{
+    for (unsigned missing, node = 0; (missing = count_missing(t, t->burst, false, &node)) > 0;) {
+        if (scheduler_now() > deadline)
+            world_fail(invariant, "%u messages of a burst never reached node %u", missing, node);
+        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    }
+}
+
+/* Returns false if the node has run out of time for its messages. */
+static bool stop_publisher(unsigned node)
+{
+    const gn_time_us began = scheduler_now();
+    nodes_stop(node);
+    while (nodes_is_running(node))
+        scheduler_run_until(scheduler_now() + GN_MS(100));
+    return scheduler_now() - began < HANDOVER_TIME;
+}
+
+/* A subscriber that was absent during the latest burst must receive all of its messages. */
+static void run_catch_up(struct action *a)
+{
+    await_burst(&topics[a->args[0]], scheduler_now() + FLOOD_TIME, "burst-absence");
+}
+
+/* The first nodes each publish a burst, and the last of them may then stop cleanly. The action runs the world until
+ * every subscriber has every message. */
 static void run_flood(struct action *a)
 {
     struct topic *t = &topics[a->args[0]];
@@ -198,11 +227,10 @@ static void run_flood(struct action *a)
             is_publishing |= flooders[node].is_waiting;
         }
     }
-    for (unsigned missing; (missing = count_missing(t, first, false, &node)) > 0;) {
-        if (scheduler_now() > deadline)
-            world_fail("burst-delivery", "%u messages of a burst never reached node %u", missing, node);
-        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
-    }
+    const bool stops = a->args[5] && a->args[1] > 0;
+    t->burst = first;
+    if (!stops || stop_publisher(a->args[1] - 1U))
+        await_burst(t, deadline, stops ? "burst-stop" : "burst-delivery");
     t->is_flooded = false;
 }
 
@@ -258,7 +286,9 @@ static const struct verb verbs[] = {
       {"publishers", MACHINES_MAX, NULL},
       {"messages", MESSAGES_MAX, NULL},
       {"bytes", 16384, NULL},
-      {"lines", BURST_MAX, NULL}}},
+      {"lines", BURST_MAX, NULL},
+      {"stop", 0, "no|yes"}}},
+    {"catch-up", run_catch_up, {{"topic", TOPICS_MAX - 1, NULL}}},
     {.name = NULL},
 };
 

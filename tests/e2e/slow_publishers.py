@@ -1,0 +1,100 @@
+"""A publisher on a slow link waits for its neighbour, and hands over its messages when it stops."""
+import json
+import os
+import re
+import threading
+from typing import Any
+
+from libbursts import each, request, subscription
+from libredis import Client, serve, token_of
+from libswarm import Swarm, check, extended, main, wait_for
+from libws import WebSocket
+from providers import WAIT, ghostnet
+
+
+def limit(node: Any, *settings: str) -> None:
+    for setting in settings:
+        result = node.cli("limits", setting)
+        check(result.returncode == 0, result.stderr)
+
+
+def await_subscriber(node: Any) -> None:
+    wait_for("the subscriber", lambda: json.loads(request(node, "POST", "/v1/topics/news", b"hello")[1])["neighbours"], 30)
+
+
+def join(node: Any, owner: Any) -> Any:
+    space = ghostnet.Client(node.dir).join_space(ghostnet.Client(owner.dir).space("app").ticket("write"))
+    space.wait_synced()
+    return space
+
+
+def a_redis_burst_beyond_the_budget_loses_nothing() -> None:
+    with Swarm() as swarm:
+        a, b = serve(swarm), swarm.start(1)[0]
+        publisher = Client(a.redis, "app", token_of(a))
+        with join(b, a).subscribe("n*") as messages:
+            wait_for("the subscriber", lambda: publisher.call("PUBLISH other x") == 1, 60)
+            limit(a, "memory=16MiB", "up=3MB")
+            for _ in range(12):
+                check(publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 50) == [1] * 50, "a PUBLISH has failed")
+            check(all(messages.next(WAIT).missed == 0 for _ in range(600)), "messages are lost")
+        swarm.drain()
+
+
+def a_websocket_waits_instead_of_refusing() -> None:
+    with Swarm() as swarm:
+        subscriber, publisher = swarm.start(2)
+        texts = [f"{number:16000}" for number in range(120)]
+        with subscription(subscriber, "news") as heard:
+            await_subscriber(publisher)
+            limit(publisher, "memory=16MiB", "up=1MB")
+            socket = WebSocket(int(publisher.api.rpartition(":")[2]), "/v1/topics/news", fields={"Authorization": f"Bearer {token_of(publisher)}"})
+            threading.Thread(target=lambda: [socket.send(text) for text in [*texts, "x" * 20000]], daemon=True).start()
+            while (event := json.loads(socket.recv()))["type"] != "refused":
+                continue
+            check(event["data"].get("number") == 121 and "16 KiB" in event["data"]["detail"], event)
+            wait_for("every message", lambda: heard[-120:] == texts, 30)
+            socket.sock.close()
+        swarm.drain()
+
+
+def publish_and_stop(lines: int, exit_code: int) -> None:
+    with Swarm() as swarm:
+        subscriber, publisher = swarm.start(2)
+        with subscription(subscriber, "news") as heard:
+            await_subscriber(publisher)
+            limit(publisher, "up=100kB")
+            check(publisher.cli("publish", "news", "--lines", stdin=(b"x" * 1000 + b"\n") * lines).returncode == 0, "publish has failed")
+            result = publisher.cli("stop")
+            check(result.returncode == exit_code, result)
+            publisher.wait_end()
+            unsent = int(re.findall(rb"up to (\d+)", result.stderr)[0]) if exit_code else 0
+            wait_for("the other messages", lambda: lines <= heard.count("x" * 1000) + unsent < lines + 300, 30)
+
+
+def a_stop_lasts_until_the_messages_are_sent() -> None:
+    publish_and_stop(600, 0)
+
+
+@extended
+def a_stop_that_runs_out_of_time_counts_the_unsent_messages() -> None:
+    publish_and_stop(3500, 1)
+
+
+@extended
+def simultaneous_long_messages_arrive_if_the_budget_holds_them() -> None:
+    with Swarm() as swarm:
+        owner, nodes = serve(swarm, large_values=True), swarm.start(7)
+        spaces = [join(node, owner) for node in nodes]
+        with ghostnet.Client(owner.dir).space("app").subscribe("n*") as messages:
+            wait_for("the subscriber", lambda: all(space.publish("other", "") for space in spaces), 60)
+            for node in [owner, *nodes]:
+                limit(node, "memory=32MiB", "up=1MB")
+            each(lambda space: space.publish("news", bytes(10**6)), spaces, 7)
+            check(all(len(messages.next(60).data) == 10**6 for _ in spaces), "a message has changed")
+
+
+if __name__ == "__main__":
+    os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
+    main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
+         a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them)
