@@ -68,10 +68,12 @@ static enum gn_err parse_array(struct gn_resp_request *r, struct gn_slice input,
     if (!err && count > GN_RESP_ARGS_MAX)
         return GN_E_LIMIT;
     while (!err && r->len < count && (err = parse_length(r, &len, input, '$')) == GN_OK) {
-        if (r->size + len + 2U > input.len)
-            return r->size + len + 2U > size_max ? GN_E_LIMIT : GN_E_AGAIN;
+        if (r->size + len + 2U > size_max)
+            return GN_E_LIMIT;
         r->args[r->len++] = (struct gn_slice){input.data + r->size, (size_t)len};
         r->size += (size_t)len + 2U;
+        if (r->size > input.len)
+            return GN_E_AGAIN;
         if (memcmp(input.data + r->size - 2U, "\r\n", 2) != 0)
             return reject_request(r, "expected CRLF after a string");
     }
@@ -135,8 +137,7 @@ enum gn_err gn_resp_parse(struct gn_resp_request *out, struct gn_slice input, si
 
 static void append_reply(struct gn_resp_writer *w, const void *data, size_t len)
 {
-    if (w->overflow || w->bytes.len + len > GN_RESP_REPLY_MAX + w->extra_room ||
-        !gn_buffer_append(&w->bytes, NULL, data, len))
+    if (w->overflow || w->bytes.len + len > GN_RESP_REPLY_MAX || !gn_buffer_append(&w->bytes, NULL, data, len))
         w->overflow = true;
 }
 
@@ -190,6 +191,11 @@ void gn_resp_error(struct gn_resp_writer *w, const char *format, ...)
 void gn_resp_integer(struct gn_resp_writer *w, int64_t value)
 {
     append_header(w, ':', value);
+}
+
+void gn_resp_string_header(struct gn_resp_writer *w, size_t len)
+{
+    append_header(w, '$', (int64_t)len);
 }
 
 void gn_resp_string(struct gn_resp_writer *w, struct gn_slice value)

@@ -11,7 +11,7 @@
 #define GN_RESP_QUOTE(text) (int)((text).len < 64U ? (text).len : 64U), (const char *)(text).data
 
 struct gn_resp_request {
-    size_t size;     /* The number of input bytes that the request occupies. */
+    size_t size;     /* The number of input bytes that the request occupies. After GN_E_AGAIN, a lower bound. */
     size_t len;      /* The number of words, including the command's name. A blank line has none. */
     const char *why; /* Explains GN_E_MALFORMED. */
     struct gn_slice args[GN_RESP_ARGS_MAX];
@@ -29,7 +29,6 @@ bool gn_resp_is(struct gn_slice arg, const char *word);
 /* A reply that exceeds GN_RESP_REPLY_MAX or the memory sets `overflow`, and leaves incomplete bytes in the buffer. */
 struct gn_resp_writer {
     struct gn_buffer bytes;
-    size_t extra_room; /* The buffer may exceed GN_RESP_REPLY_MAX by this many bytes. */
     bool is_resp3;
     bool overflow;
 };
@@ -42,6 +41,8 @@ void gn_resp_status(struct gn_resp_writer *w, const char *text);
 __attribute__((format(printf, 2, 3))) void gn_resp_error(struct gn_resp_writer *w, const char *format, ...);
 void gn_resp_integer(struct gn_resp_writer *w, int64_t value);
 void gn_resp_string(struct gn_resp_writer *w, struct gn_slice value);
+/* Writes only the header of a string. Its bytes and CRLF must follow. */
+void gn_resp_string_header(struct gn_resp_writer *w, size_t len);
 void gn_resp_text(struct gn_resp_writer *w, const char *text);
 void gn_resp_null(struct gn_resp_writer *w);
 void gn_resp_null_array(struct gn_resp_writer *w);

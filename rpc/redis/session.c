@@ -40,6 +40,7 @@ struct gn_redis_session {
     struct gn_buffer messages; /* The queue of publisher.h, which is sent after the group's commit. */
     struct gn_resp_writer output;
     size_t group_len, group_size; /* The group's commands, and their bytes at the start of `input`. */
+    size_t next_size;             /* The minimum size of the incomplete command at the start of `input`, or 0. */
     size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
     void (*wake)(void *owner);
     void *owner;
@@ -408,6 +409,7 @@ static bool extend_group(struct gn_redis_session *s)
      * because it can fail after the commit. */
     const bool is_batched =
         command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select && command->run != run_publish;
+    s->next_size = err == GN_E_AGAIN && s->group_len == 0 ? request->size : 0;
     if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched) || (command && delay_command(s, command)))
         return false;
     if (err) {
@@ -452,7 +454,8 @@ static void release_replies(struct gn_redis_session *s)
     struct gn_redis_context *c = &s->context;
     if (c->batch.error[0])
         gn_resp_error(&s->output, "%s", c->batch.error);
-    else if (c->reply.overflow || !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len))
+    else if (c->reply.overflow || s->output.overflow ||
+             !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len))
         s->output.overflow = true;
     s->output.is_resp3 = c->reply.is_resp3;
     invalidate_cached_reply(s);
@@ -533,8 +536,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
 
 bool gn_redis_session_wants_input(const struct gn_redis_session *s)
 {
-    const bool must_wait = s->is_throttled && s->input.len + s->transaction.requests.len >= GN_RPC_BUDGET_SMALL;
-    return s->state == GN_REDIS_ENDED || (s->input.len < request_size_max(s) && !must_wait);
+    return s->state == GN_REDIS_ENDED || s->input.len < request_size_max(s);
 }
 
 void gn_redis_session_receive(struct gn_redis_session *s, struct gn_slice input)
@@ -547,15 +549,16 @@ void gn_redis_session_sent(struct gn_redis_session *s, size_t len)
 {
     if (!has_output_space(s))
         s->wake(s->owner);
-    gn_buffer_consume(&s->output.bytes, len);
-    if (s->output.bytes.len == 0)
-        gn_buffer_clear(&s->output.bytes, NULL);
+    struct gn_buffer *output = gn_redis_subscriber_output(&s->subscriber);
+    gn_buffer_consume(output, len);
+    if (output->len == 0)
+        gn_buffer_clear(output, NULL);
     gn_redis_subscriber_resume(&s->subscriber);
 }
 
-const struct gn_buffer *gn_redis_session_output(const struct gn_redis_session *s)
+const struct gn_buffer *gn_redis_session_output(struct gn_redis_session *s)
 {
-    return &s->output.bytes;
+    return gn_redis_subscriber_output(&s->subscriber);
 }
 
 bool gn_redis_session_is_authenticated(const struct gn_redis_session *s)
@@ -563,15 +566,28 @@ bool gn_redis_session_is_authenticated(const struct gn_redis_session *s)
     return s->context.login.is_authenticated;
 }
 
-bool gn_redis_session_is_subscribed(const struct gn_redis_session *s)
+size_t gn_redis_session_input_bytes(const struct gn_redis_session *s)
 {
-    return s->subscriber.len > 0;
+    return s->state == GN_REDIS_ENDED ? 0 : s->input.len + s->transaction.requests.len;
+}
+
+size_t gn_redis_session_missing_bytes(const struct gn_redis_session *s)
+{
+    return (size_t)gn_time_sub(s->next_size, s->input.len);
+}
+
+void gn_redis_session_end_wait(struct gn_redis_session *s, bool is_granted)
+{
+    s->has_waited = true;
+    if (!is_granted && s->group_len == 0)
+        gn_resp_error(&s->output, "TRYAGAIN " GN_RPC_BUDGET_TIMED_OUT);
+    s->is_ending |= !is_granted;
 }
 
 size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s)
 {
     return s->input.len + s->output.bytes.len + s->context.reply.bytes.len + s->transaction.requests.len +
-           s->transaction.watched.records.len + s->messages.len;
+           s->transaction.watched.records.len + s->messages.len + s->subscriber.wire.len;
 }
 
 void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled)
@@ -581,8 +597,7 @@ void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled)
 
 void gn_redis_session_discard_output(struct gn_redis_session *s)
 {
-    s->output.overflow = true;
-    gn_buffer_fini(&s->output.bytes, NULL);
+    gn_redis_subscriber_discard(&s->subscriber);
 }
 
 bool gn_redis_session_has_waited(const struct gn_redis_session *s)
@@ -634,7 +649,7 @@ void gn_redis_session_free(struct gn_redis_session *s)
     gn_buffer_fini(&s->context.reply.bytes, NULL);
     gn_buffer_fini(&s->transaction.requests, NULL);
     gn_redis_watched_clear(&s->transaction.watched);
-    gn_buffer_fini(&s->output.bytes, NULL);
+    gn_redis_subscriber_discard(&s->subscriber);
     gn_buffer_fini(&s->input, NULL);
     gn_buffer_fini(&s->messages, NULL);
     gn_alloc_free(NULL, s);

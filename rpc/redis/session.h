@@ -27,13 +27,18 @@ bool gn_redis_session_wants_input(const struct gn_redis_session *s);
 void gn_redis_session_receive(struct gn_redis_session *s, struct gn_slice input);
 /* Runs buffered commands, and ends the session if its token is no longer valid. */
 enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s);
-/* Returns the bytes for the client. The session pauses while too many of them are unsent. */
-const struct gn_buffer *gn_redis_session_output(const struct gn_redis_session *s);
+/* Returns the next bytes for the client. The session pauses while too many bytes are unsent. */
+const struct gn_buffer *gn_redis_session_output(struct gn_redis_session *s);
 void gn_redis_session_sent(struct gn_redis_session *s, size_t len);
 bool gn_redis_session_is_authenticated(const struct gn_redis_session *s);
-bool gn_redis_session_is_subscribed(const struct gn_redis_session *s);
 size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s);
-/* A throttled session limits its input and its output to about GN_RPC_BUDGET_SMALL bytes each. */
+/* Returns the size of the commands that have not finished. */
+size_t gn_redis_session_input_bytes(const struct gn_redis_session *s);
+/* Returns the number of bytes that the incomplete first command is known to lack. */
+size_t gn_redis_session_missing_bytes(const struct gn_redis_session *s);
+/* Records the end of a wait for the budget. If the wait has failed, the session ends with an error. */
+void gn_redis_session_end_wait(struct gn_redis_session *s, bool is_granted);
+/* A throttled session limits its output to about GN_RPC_BUDGET_SMALL bytes. */
 void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled);
 /* Frees the unsent output, and accepts no further output. */
 void gn_redis_session_discard_output(struct gn_redis_session *s);

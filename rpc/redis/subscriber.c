@@ -12,6 +12,7 @@
 
 #define KEYSPACE "__keyspace@0__:"
 #define KEYEVENT "__keyevent@0__:"
+#define SHARED_MIN 64U    /* A copy of a shorter payload needs less memory than a reference to it. */
 #define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
 
 struct gn_redis_channel {
@@ -26,16 +27,71 @@ static struct gn_slice channel_name(const struct gn_redis_channel *channel)
     return gn_slice_of(channel->name, channel->len);
 }
 
-static void push_message(struct gn_redis_subscriber *s, const struct gn_redis_channel *channel, struct gn_slice name,
-                         struct gn_slice message)
+/* ---- The output ---- */
+
+void gn_redis_subscriber_discard(struct gn_redis_subscriber *s)
 {
-    s->output->extra_room = GN_API_TOPIC_UNREAD_MAX;
+    s->output->overflow = true;
+    gn_buffer_fini(&s->output->bytes, NULL);
+    gn_buffer_fini(&s->wire, NULL);
+    gn_unread_clear(&s->unread);
+}
+
+/* The Redis protocol can report a loss only by closing the connection. */
+static void on_message_lost(struct gn_unread *q, const void *head)
+{
+    struct gn_redis_subscriber *s = GN_CONTAINER_OF(q, struct gn_redis_subscriber, unread);
+    (void)head;
+    GN_LOG(s->context->backend->api->config.log, GN_LOG_WARN, "api.client.stalled", GN_F_U64("bytes", q->bytes),
+           GN_F_STR("why", "a Redis subscriber was disconnected, because there is no space for its unread messages"));
+    gn_redis_subscriber_discard(s);
+    s->wake(s->owner);
+}
+
+/* A full `wire` and the last CRLF make the connection a holder, which the budget can disconnect if it stalls. */
+struct gn_buffer *gn_redis_subscriber_output(struct gn_redis_subscriber *s)
+{
+    while (s->unread.first && s->wire.len < GN_RPC_BUDGET_SMALL) {
+        const struct gn_unread_entry *e = s->unread.first;
+        const struct gn_slice rest = gn_unread_peek(&s->unread);
+        const size_t len = (size_t)gn_time_min(rest.len, GN_RPC_BUDGET_SMALL - s->wire.len);
+        if (!gn_buffer_append(&s->wire, NULL, e->head, s->unread.offset == 0 ? e->head_len : 0) ||
+            !gn_buffer_append(&s->wire, NULL, rest.data, len))
+            on_message_lost(&s->unread, NULL);
+        else if (len == rest.len)
+            gn_unread_pop(&s->unread);
+        else
+            s->unread.offset += len;
+    }
+    return s->wire.len > 0 ? &s->wire : &s->output->bytes;
+}
+
+static size_t unsent_output(const struct gn_redis_subscriber *s)
+{
+    return s->wire.len + s->unread.bytes + s->output->bytes.len;
+}
+
+static void queue_payload(struct gn_redis_subscriber *s, struct gn_slice payload, uint64_t number)
+{
+    struct gn_rpc_budget *budget = &s->context->backend->api->budget;
+    s->unread.pool = &budget->unread;
+    s->unread.on_lost = on_message_lost;
+    gn_resp_string_header(s->output, payload.len);
+    s->output->overflow =
+        s->output->overflow || !gn_unread_push(&s->unread, gn_buffer_slice(&s->output->bytes), payload, number);
+    gn_buffer_clear(&s->output->bytes, NULL);
+    gn_resp_raw(s->output, gn_slice_str("\r\n"));
+    gn_rpc_budget_trim(budget);
+}
+
+/* Writes a message except for its payload. */
+static void start_message(struct gn_redis_subscriber *s, const struct gn_redis_channel *channel, struct gn_slice name)
+{
     gn_resp_push(s->output, channel->is_pattern ? 4U : 3U);
     gn_resp_text(s->output, channel->is_pattern ? "pmessage" : "message");
     if (channel->is_pattern)
         gn_resp_string(s->output, channel_name(channel));
     gn_resp_string(s->output, name);
-    gn_resp_string(s->output, message);
     s->wake(s->owner);
 }
 
@@ -56,11 +112,12 @@ static void on_topic_event(struct gn_api_call *call, const void *part)
     if (!message || s->has_ended || gn_redis_publisher_is_reserved(gn_api_space_topic_of(message)) ||
         !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
-    if (s->output->bytes.len >= GN_API_TOPIC_UNREAD_MAX) /* Unlike a watch, messages cannot pause. */
-        end_connection(s, GN_E_FULL, NULL);
+    start_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), gn_api_space_topic_of(message));
+    if (s->output->bytes.len + message->data.len <= GN_RPC_BUDGET_SMALL &&
+        (!s->unread.first || message->data.len < SHARED_MIN))
+        gn_resp_string(s->output, message->data);
     else
-        push_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), gn_api_space_topic_of(message),
-                     message->data);
+        queue_payload(s, message->data, message->number);
 }
 
 static void on_topic_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -88,8 +145,10 @@ static void notify_channel(struct gn_redis_subscriber *s, const char *prefix, st
     const struct gn_slice name = gn_slice_str(text);
     for (size_t i = 0; i < s->len; i++) {
         const struct gn_redis_channel *channel = s->channels[i];
-        if ((channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name))
-            push_message(s, channel, name, message);
+        if ((channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name)) {
+            start_message(s, channel, name);
+            gn_resp_string(s->output, message);
+        }
     }
 }
 
@@ -98,7 +157,7 @@ static void on_key_changed(struct gn_api_call *call, const void *part)
     struct gn_redis_subscriber *s = call->asker;
     const struct gn_api_kv_event *change = part;
     const struct gn_slice event = gn_slice_str(change->expired ? "expired" : change->base.deleted ? "del" : "set");
-    call->full = s->output->bytes.len >= UNSENT_MAX;
+    call->full = unsent_output(s) >= UNSENT_MAX;
     if (call->full || !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
     notify_channel(s, KEYSPACE, change->base.key, event);
@@ -125,7 +184,7 @@ static void start_watching(struct gn_redis_subscriber *s)
 
 void gn_redis_subscriber_resume(struct gn_redis_subscriber *s)
 {
-    if (!s->is_watching || !s->watch.full || s->output->bytes.len >= UNSENT_MAX)
+    if (!s->is_watching || !s->watch.full || unsent_output(s) >= UNSENT_MAX)
         return;
     s->watch.full = false;
     s->watch.on_room(&s->watch);

@@ -17,6 +17,7 @@
 #define STALLED_S 60U   /* A client that accepts no output or keepalive probe for this long is disconnected. */
 #define DEADLOCK_S 10U  /* A client that accepts no output for this long may be blocked in sending. */
 #define ACCEPTS_MAX 64U /* The number of connections that one loop iteration accepts. */
+#define SENDS_MAX 64U   /* The number of pieces that one loop iteration sends to a connection. */
 
 struct gn_redis_listener {
     struct gn_redis_backend backend;
@@ -26,8 +27,6 @@ struct gn_redis_listener {
     uv_idle_t resume; /* Runs while `woken` is not empty. */
     uv_timer_t tick;
     struct gn_list connections, woken;
-    /* While the budget is used up, only this connection may grow, so that one large command always finishes. */
-    const struct connection *favoured;
     char address[108];
     uint64_t dev, ino; /* These numbers identify the socket file. */
     uint8_t received[65536];
@@ -47,6 +46,7 @@ struct connection {
     } state;
     unsigned grace_s, stalled_s;
     struct gn_rpc_holder holder;
+    size_t reserved; /* The bytes of further input that the budget has granted. */
     bool is_throttled;
 };
 
@@ -68,6 +68,7 @@ static void drop_connection(struct connection *c)
     if (c->state == DROPPED)
         return;
     c->state = DROPPED;
+    gn_rpc_budget_withdraw(&c->listener->backend.api->budget, &c->holder);
     gn_redis_session_end(c->session);
     wake_connection(c);
 }
@@ -85,45 +86,65 @@ static void disconnect_holder(struct gn_rpc_holder *h)
 static void refresh_holder(struct gn_rpc_holder *h)
 {
     struct connection *c = GN_CONTAINER_OF(h, struct connection, holder);
-    if (c->is_throttled)
+    if (c->is_throttled && h->wanted == 0)
         wake_connection(c);
 }
 
-static void note_progress(struct connection *c)
+static size_t next_input_size(const struct connection *c)
 {
-    if (c->holder.bytes > 0)
-        c->holder.stalled_at = gn_os_clock_now() + GN_RPC_BUDGET_PATIENCE;
+    return (size_t)gn_time_max(gn_redis_session_missing_bytes(c->session), sizeof c->listener->received);
+}
+
+static void resume_holder(struct gn_rpc_holder *h, bool is_granted)
+{
+    struct connection *c = GN_CONTAINER_OF(h, struct connection, holder);
+    c->reserved = is_granted ? next_input_size(c) : 0;
+    gn_redis_session_end_wait(c->session, is_granted);
+    wake_connection(c);
+}
+
+/* Returns the number of bytes that may be read now, or 0 if the connection has to wait for its turn. */
+static size_t reserve_input(struct connection *c)
+{
+    struct gn_rpc_budget *budget = &c->listener->backend.api->budget;
+    const size_t input = gn_redis_session_input_bytes(c->session);
+    if (input < GN_RPC_BUDGET_SMALL && gn_rpc_budget_has_used(budget, 2))
+        return GN_RPC_BUDGET_SMALL - input;
+    if (input >= GN_RPC_BUDGET_SMALL && c->reserved == 0) {
+        if (!gn_rpc_budget_reserve(budget, &c->holder, gn_redis_session_buffer_bytes(c->session) + next_input_size(c)))
+            return 0;
+        c->reserved = next_input_size(c);
+    }
+    return sizeof c->listener->received;
 }
 
 static void charge_connection(struct connection *c)
 {
-    struct gn_redis_listener *l = c->listener;
-    struct gn_rpc_budget *budget = &l->backend.api->budget;
-    const size_t bytes = gn_redis_session_buffer_bytes(c->session), before = c->holder.bytes;
-    gn_rpc_budget_hold(budget, &c->holder, bytes);
-    const bool fits = gn_rpc_budget_admits(budget, &c->holder, bytes);
-    if (before == 0)
-        note_progress(c);
-    if (!l->favoured || l->favoured == c)
-        l->favoured = fits ? NULL : c;
+    struct gn_rpc_budget *budget = &c->listener->backend.api->budget;
+    if (gn_redis_session_input_bytes(c->session) < GN_RPC_BUDGET_SMALL) {
+        gn_rpc_budget_withdraw(budget, &c->holder);
+        c->reserved = 0;
+    }
+    gn_rpc_budget_hold(budget, &c->holder, gn_redis_session_buffer_bytes(c->session) + c->reserved);
     /* A small session is throttled too, because one pipeline could otherwise produce megabytes of replies. */
-    const bool is_throttled = l->favoured != c && gn_rpc_budget_is_exceeded(budget);
+    const bool is_throttled = budget->favoured != &c->holder && gn_rpc_budget_is_contended(budget);
     if (c->is_throttled && !is_throttled)
         wake_connection(c);
     c->is_throttled = is_throttled;
     gn_redis_session_throttle(c->session, is_throttled);
 }
 
-/* Messages cannot wait or be dropped, so a subscriber that is behind counts as stalled immediately. */
-static void on_session_changed(void *owner)
+/* While the budget is contended, a session that has work does not read ahead. */
+static bool should_read(const struct connection *c, bool is_busy)
 {
-    struct connection *c = owner;
-    wake_connection(c);
-    if (!gn_redis_session_is_subscribed(c->session) || gn_redis_session_output(c->session)->len <= GN_RPC_BUDGET_SMALL)
-        return;
-    charge_connection(c);
-    c->holder.stalled_at = 0;
-    gn_rpc_budget_enforce(&c->listener->backend.api->budget);
+    if (c->state == HALF_CLOSED || c->holder.wanted > 0)
+        return false;
+    if (gn_redis_session_input_bytes(c->session) < GN_RPC_BUDGET_SMALL ||
+        !gn_rpc_budget_is_contended(&c->listener->backend.api->budget) ||
+        !gn_redis_session_is_authenticated(c->session))
+        return gn_redis_session_wants_input(c->session);
+    /* A throttled client may be blocked in sending. The attempt to read makes it wait instead of stall. */
+    return !is_busy && (c->is_throttled || gn_redis_session_wants_input(c->session));
 }
 
 /* ---- Serving a connection ---- */
@@ -147,9 +168,8 @@ static void close_connection(struct connection *c)
     GN_CHECK(l->counters->connections > 0);
     l->counters->connections--;
     l->counters->gone += gn_redis_session_output(c->session)->len > 0;
-    gn_rpc_budget_hold(&l->backend.api->budget, &c->holder, 0);
-    l->favoured = l->favoured == c ? NULL : l->favoured;
     gn_redis_session_free(c->session);
+    gn_rpc_budget_hold(&l->backend.api->budget, &c->holder, 0);
     gn_list_remove(&c->node);
     gn_list_remove(&c->woken_node);
     uv_close((uv_handle_t *)&c->poll, free_connection);
@@ -159,11 +179,15 @@ static void close_connection(struct connection *c)
 static void receive_input(struct connection *c)
 {
     struct gn_redis_listener *l = c->listener;
-    const ssize_t len = recv(c->fd, l->received, sizeof l->received, 0);
+    const size_t size = c->state == DROPPED ? 0 : reserve_input(c);
+    if (size == 0)
+        return;
+    const ssize_t len = recv(c->fd, l->received, size, 0);
     if (len > 0) {
         l->counters->bytes_in += (size_t)len;
-        note_progress(c);
+        gn_rpc_budget_progress(&c->holder, (size_t)len);
         gn_redis_session_receive(c->session, gn_slice_of(l->received, (size_t)len));
+        c->reserved = (size_t)gn_time_min(c->reserved, gn_redis_session_missing_bytes(c->session));
     } else if (len == 0 && c->state == OPEN) {
         c->state = HALF_CLOSED;
     } else if (len == 0 || (errno != EAGAIN && errno != EINTR)) {
@@ -171,18 +195,20 @@ static void receive_input(struct connection *c)
     }
 }
 
-static void send_output(struct connection *c)
+/* Returns true if the socket has accepted a complete piece. */
+static bool send_output(struct connection *c)
 {
     const struct gn_slice output = gn_buffer_slice(gn_redis_session_output(c->session));
     const ssize_t len = output.len > 0 ? send(c->fd, output.data, output.len, MSG_NOSIGNAL) : 0;
     if (len > 0) {
         c->listener->counters->bytes_out += (size_t)len;
         c->stalled_s = 0;
-        note_progress(c);
+        gn_rpc_budget_progress(&c->holder, (size_t)len);
         gn_redis_session_sent(c->session, (size_t)len);
     } else if (len < 0 && errno != EAGAIN && errno != EINTR) {
         drop_connection(c);
     }
+    return len > 0 && (size_t)len == output.len;
 }
 
 /* May close the connection. */
@@ -194,9 +220,10 @@ static void serve_connection(struct connection *c)
         gn_redis_session_abandon(c->session);
     charge_connection(c);
     const enum gn_redis_state state = gn_redis_session_run(c->session);
-    send_output(c);
-    charge_connection(c);
+    for (unsigned i = 0; i < SENDS_MAX && send_output(c); i++)
+        continue;
     const bool has_output = gn_redis_session_output(c->session)->len > 0;
+    charge_connection(c);
     if (c->state == DROPPED && state == GN_REDIS_ENDED) {
         close_connection(c);
         return;
@@ -209,9 +236,9 @@ static void serve_connection(struct connection *c)
         (void)shutdown(c->fd, SHUT_WR);
         c->state = LINGERING;
     }
-    const bool reads = c->state != HALF_CLOSED && gn_redis_session_wants_input(c->session);
-    if (!has_output && (!reads || state != GN_REDIS_READY)) /* The client waits for this node. */
-        note_progress(c);
+    const bool reads = should_read(c, state != GN_REDIS_READY || gn_list_is_linked(&c->woken_node));
+    if (state == GN_REDIS_COMMITTING || (!has_output && (!reads || state != GN_REDIS_READY)))
+        gn_rpc_budget_progress(&c->holder, SIZE_MAX);
     const int events = c->state == DROPPED ? 0 : (reads ? UV_READABLE : 0) | (has_output ? UV_WRITABLE : 0);
     if (events != c->events)
         (void)uv_poll_start(&c->poll, events, on_socket_ready);
@@ -267,9 +294,10 @@ static void open_connection(struct gn_redis_listener *l, int fd)
     }
     c->listener = l;
     c->fd = fd;
-    c->holder = (struct gn_rpc_holder){.disconnect = disconnect_holder, .refresh = refresh_holder};
+    c->holder =
+        (struct gn_rpc_holder){.disconnect = disconnect_holder, .refresh = refresh_holder, .resume = resume_holder};
     c->poll.data = c;
-    c->session = gn_redis_session_new(&l->backend, on_session_changed, c);
+    c->session = gn_redis_session_new(&l->backend, wake_connection, c);
     if (!c->session) {
         uv_close((uv_handle_t *)&c->poll, free_connection);
         return;
@@ -306,7 +334,7 @@ static void on_second(uv_timer_t *timer)
     GN_LIST_FOR (n, &l->connections) {
         struct connection *c = GN_CONTAINER_OF(n, struct connection, node);
         c->grace_s = c->state == LINGERING || !gn_redis_session_is_authenticated(c->session) ? c->grace_s + 1U : 0;
-        c->stalled_s += gn_redis_session_output(c->session)->len > 0;
+        c->stalled_s += c->holder.wanted == 0 && gn_redis_session_output(c->session)->len > 0;
         if (c->stalled_s > DEADLOCK_S)
             gn_redis_session_break_deadlock(c->session);
         if (c->grace_s > GRACE_S || c->stalled_s > STALLED_S) {

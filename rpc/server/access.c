@@ -175,9 +175,9 @@ static void disconnect_task(struct gn_rpc_task *t)
         gn_rpc_feed_end(t);
         return;
     }
-    if (t->feed.open) { /* Mark the event stream as closed, so that the error is sent as its last line. */
+    if (t->feed.open) { /* The error becomes the last line of the event stream, unless a line is incomplete. */
         t->feed.open = false;
-        t->answered = false;
+        t->answered = t->feed.backlog.offset > 0;
     }
     if (!t->answered)
         gn_rpc_task_fail(t, GN_E_AUTH, why_invalid(t));

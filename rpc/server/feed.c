@@ -1,8 +1,6 @@
 /* rpc/server/feed.c - sends numbered messages to one client, and handles a client that reads slowly. */
 #include "rpc/server/feed.h"
 
-#include <string.h>
-
 #include "base/check.h"
 #include "rpc/json/json.h"
 #include "rpc/server/state.h"
@@ -11,13 +9,12 @@
 #include "transport/ws/uv_ws.h"
 
 #define MESSAGE_MAX 65536U /* Maximum size of a WebSocket message from the client. */
+#define PIECE_BYTES 65000U /* A piece and its framing fit into a buffer of 64 KiB. */
+#define SHORT_MAX 102400U  /* Longer data may be sent in pieces. The JSON of a message of 16 KiB is always shorter. */
 
-struct gn_rpc_feed_line {
-    struct gn_rpc_feed_line *next;
-    uint64_t seq;
-    size_t len;
-    bool is_notice;
-    char text[];
+struct event_head {
+    const char *type;
+    uint64_t at_ms;
 };
 
 /* A WebSocket has its own send queue, which fills only after that of the exchange. */
@@ -27,71 +24,26 @@ static size_t unsent_bytes(const struct gn_rpc_task *t)
     return queued + (t->feed.ws && !gn_uv_ws_has_room(t->feed.ws) ? GN_RPC_FEED_ROOM : 0);
 }
 
-static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
+/* A feed with a backlog is always a holder, so that the budget can disconnect it to free its first message. */
+static size_t held_bytes(const struct gn_rpc_task *t)
 {
+    return (size_t)gn_time_max(unsent_bytes(t), t->feed.backlog.first ? GN_RPC_BUDGET_SMALL + 1U : 0);
+}
+
+/* Only refresh_feed lowers the size, so that it runs after every refusal. */
+static void charge_feed(struct gn_rpc_task *t)
+{
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, (size_t)gn_time_max(t->holder.bytes, held_bytes(t)));
+}
+
+static bool has_send_space(struct gn_rpc_task *t, size_t len)
+{
+    if (t->feed.has_backlog) /* A large send buffer is faster, but only the backlog is shared with other feeds. */
+        gn_http_stream_limit_queue(t->x, gn_rpc_budget_has_used(&t->server->budget, 8) ? PIECE_BYTES : 0);
     /* The budget's timer calls refresh_feed, which replaces the missing call of on_room. */
-    if (t->holder.bytes > 0 && unsent_bytes(t) > GN_RPC_BUDGET_SMALL && gn_rpc_budget_is_half_used(&t->server->budget))
-        return GN_E_FULL;
-    /* A WebSocket message omits the trailing line feed. */
-    const enum gn_err err = t->feed.ws
-                                ? gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true)
-                                : gn_exchange_write(t->x, line);
-    if (!err) /* Only refresh_feed lowers the size, so that it runs after every refusal. */
-        gn_rpc_task_hold(t, (size_t)gn_time_max(t->holder.bytes, unsent_bytes(t) + t->feed.backlog_bytes));
-    return err;
-}
-
-/* ---- The backlog ---- */
-
-static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text)
-{
-    const size_t size = sizeof(struct gn_rpc_feed_line) + text.len;
-    const bool fits = !gn_rpc_budget_has_full_backlogs(&t->server->budget);
-    struct gn_rpc_feed_line *line = fits ? gn_alloc_zeroed(t->server->config.alloc, 1, size) : NULL;
-    if (!line)
-        return GN_E_FULL;
-    line->seq = t->feed.seq;
-    line->is_notice = t->feed.dropped > 0; /* No event is written before the notice. */
-    line->len = text.len;
-    memcpy(line->text, text.data, text.len);
-    if (t->feed.backlog_first)
-        t->feed.backlog_last->next = line;
-    else
-        t->feed.backlog_first = line;
-    t->feed.backlog_last = line;
-    t->feed.backlog_bytes += size;
-    t->server->budget.backlogs += size;
-    gn_rpc_budget_hold(&t->server->budget, &t->holder, unsent_bytes(t) + t->feed.backlog_bytes);
-    return GN_OK;
-}
-
-static void remove_line(struct gn_rpc_task *t, struct gn_rpc_feed_line **link)
-{
-    struct gn_rpc_feed_line *line = *link;
-    *link = line->next;
-    t->feed.backlog_bytes -= sizeof *line + line->len;
-    t->server->budget.backlogs -= sizeof *line + line->len;
-    gn_alloc_free(t->server->config.alloc, line);
-}
-
-/* Moves messages from the backlog to the send buffer. Returns GN_OK if the backlog is empty afterwards. */
-static enum gn_err write_backlog(struct gn_rpc_task *t)
-{
-    while (t->feed.backlog_first) {
-        const enum gn_err err = write_text(t, gn_slice_of(t->feed.backlog_first->text, t->feed.backlog_first->len));
-        if (err)
-            return err;
-        remove_line(t, &t->feed.backlog_first);
-    }
-    return GN_OK;
-}
-
-static enum gn_err write_or_append(struct gn_rpc_task *t, struct gn_slice text)
-{
-    enum gn_err err = write_backlog(t);
-    if (!err)
-        err = write_text(t, text);
-    return err == GN_E_FULL && t->feed.has_backlog ? append_to_backlog(t, text) : err;
+    if (t->holder.bytes > 0 && unsent_bytes(t) > GN_RPC_BUDGET_SMALL && gn_rpc_budget_has_used(&t->server->budget, 2))
+        return false;
+    return t->feed.ws ? gn_uv_ws_has_room(t->feed.ws) : gn_http_stream_admit(t->x, len);
 }
 
 static void clear_state(struct gn_rpc_task *t)
@@ -103,70 +55,42 @@ static void clear_state(struct gn_rpc_task *t)
 static void free_backlog(struct gn_rpc_task *t)
 {
     clear_state(t);
-    while (t->feed.backlog_first)
-        remove_line(t, &t->feed.backlog_first);
-}
-
-static void count_dropped(struct gn_rpc_task *t, uint64_t events, uint64_t at_ms)
-{
-    t->feed.dropped += events;
-    t->feed.dropped_ms = at_ms;
-    if (t->feed.has_backlog && t->server->config.count_dropped)
-        t->server->config.count_dropped(t->server->config.node, events);
-}
-
-/* Returns the task with the largest backlog of at least two lines, or NULL. */
-static struct gn_rpc_task *largest_backlog(const struct gn_rpc_server *s)
-{
-    struct gn_rpc_task *largest = NULL;
-    GN_LIST_FOR (n, &s->tasks) {
-        struct gn_rpc_task *t = GN_CONTAINER_OF(n, struct gn_rpc_task, node);
-        if (t->x && t->feed.backlog_first && t->feed.backlog_first->next &&
-            (!largest || t->feed.backlog_bytes > largest->feed.backlog_bytes))
-            largest = t;
-    }
-    return largest;
-}
-
-/* The backlog then stops growing until its client reads again. */
-static void drop_newer_half(struct gn_rpc_task *t, uint64_t at_ms)
-{
-    struct gn_rpc_feed_line *last = t->feed.backlog_first;
-    for (size_t kept = last->len; kept < t->feed.backlog_bytes / 2U && last->next->next;
-         kept += sizeof *last + last->len)
-        last = last->next;
-    while (last->next) {
-        count_dropped(t, last->next->is_notice ? 0 : 1U, at_ms);
-        remove_line(t, &last->next);
-    }
-    t->feed.backlog_last = last;
-    t->feed.dropped = t->feed.seq - last->seq; /* This number includes the events of the removed notices. */
-    t->feed.awaits_room = true;
-    gn_rpc_budget_hold(&t->server->budget, &t->holder, unsent_bytes(t) + t->feed.backlog_bytes);
-}
-
-static void shorten_backlogs(struct gn_rpc_server *s, uint64_t at_ms)
-{
-    for (struct gn_rpc_task *t; gn_rpc_budget_has_full_backlogs(&s->budget) && (t = largest_backlog(s));)
-        drop_newer_half(t, at_ms);
+    gn_unread_clear(&t->feed.backlog);
 }
 
 /* ---- Sending ---- */
 
+/* Writes a piece of a message's data. `head` is NULL unless this is the first piece. */
+static enum gn_err write_piece(struct gn_rpc_task *t, const struct event_head *head, struct gn_slice data, bool is_last)
+{
+    struct gn_json_printer line = {0};
+    if (!has_send_space(t, data.len))
+        return GN_E_FULL;
+    (void)gn_buffer_room(&line.text, NULL, data.len + 80U); /* One allocation usually holds the whole line. */
+    if (head) {
+        gn_json_printer_u64(&line, "{\"seq\":", t->feed.seq);
+        gn_json_printer_text(&line, ",\"type\":", gn_slice_str(head->type));
+        gn_json_printer_u64(&line, ",\"at_ms\":", head->at_ms);
+        gn_json_printer_raw(&line, gn_slice_str(",\"data\":"));
+    }
+    gn_json_printer_raw(&line, data);
+    if (is_last)
+        gn_json_printer_raw(&line, gn_slice_str(t->feed.ws ? "}" : "}\n"));
+    const struct gn_slice text = gn_buffer_slice(&line.text);
+    const enum gn_err err = line.has_failed ? GN_E_NO_MEMORY
+                            : t->feed.ws    ? gn_uv_ws_send(t->feed.ws, true, text, head != NULL, is_last)
+                                            : gn_exchange_write(t->x, text);
+    gn_buffer_fini(&line.text, NULL);
+    gn_rpc_budget_progress(&t->holder, err ? 0 : text.len);
+    charge_feed(t);
+    return err;
+}
+
 static enum gn_err write_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms,
                                  const struct gn_json_printer *data)
 {
-    struct gn_json_printer line = {.has_failed = data->has_failed};
-    (void)gn_buffer_room(&line.text, NULL, data->text.len + 80U); /* One allocation usually holds the whole line. */
-    gn_json_printer_u64(&line, "{\"seq\":", t->feed.seq);
-    gn_json_printer_text(&line, ",\"type\":", gn_slice_str(type));
-    gn_json_printer_u64(&line, ",\"at_ms\":", at_ms);
-    gn_json_printer_raw(&line, gn_slice_str(",\"data\":"));
-    gn_json_printer_raw(&line, gn_buffer_slice(&data->text));
-    gn_json_printer_raw(&line, gn_slice_str("}\n"));
-    const enum gn_err err = line.has_failed ? GN_E_NO_MEMORY : write_or_append(t, gn_buffer_slice(&line.text));
-    gn_buffer_fini(&line.text, NULL);
-    return err;
+    return data->has_failed ? GN_E_NO_MEMORY
+                            : write_piece(t, &(struct event_head){type, at_ms}, gn_buffer_slice(&data->text), true);
 }
 
 static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
@@ -192,6 +116,60 @@ static bool report_dropped_events(struct gn_rpc_task *t)
     return true;
 }
 
+static void count_dropped(struct gn_rpc_task *t, uint64_t at_ms)
+{
+    if (t->feed.backlog.first) {
+        t->feed.skipped++;
+    } else {
+        t->feed.seq++;
+        t->feed.dropped++;
+    }
+    t->feed.dropped_ms = at_ms;
+    if (t->feed.has_backlog && t->server->config.count_dropped)
+        t->server->config.count_dropped(t->server->config.node, 1);
+}
+
+static void on_event_lost(struct gn_unread *q, const void *head)
+{
+    count_dropped(GN_CONTAINER_OF(q, struct gn_rpc_task, feed.backlog), ((const struct event_head *)head)->at_ms);
+}
+
+/* Moves messages from the backlog to the send buffer, until that buffer is full. */
+static void write_backlog(struct gn_rpc_task *t)
+{
+    struct gn_rpc_feed *f = &t->feed;
+    while (f->open && f->backlog.first && report_dropped_events(t)) {
+        const struct gn_slice rest = gn_unread_peek(&f->backlog);
+        const bool is_first = f->backlog.offset == 0, is_last = rest.len <= SHORT_MAX;
+        const void *head = is_first ? f->backlog.first->head : NULL;
+        f->seq += is_first;
+        if (write_piece(t, head, is_last ? rest : gn_slice_of(rest.data, PIECE_BYTES), is_last)) {
+            f->seq -= is_first;
+            return;
+        }
+        f->backlog.offset += PIECE_BYTES;
+        if (!is_last)
+            continue;
+        gn_unread_pop(&f->backlog);
+        f->seq += f->skipped;
+        f->dropped = f->skipped;
+        f->skipped = 0;
+        if (f->is_ending)
+            gn_rpc_feed_end(t);
+    }
+}
+
+static bool append_to_backlog(struct gn_rpc_task *t, const struct event_head *head, const struct gn_json_printer *data)
+{
+    if (data->has_failed ||
+        !gn_unread_push(&t->feed.backlog, gn_slice_of(head, sizeof *head), gn_buffer_slice(&data->text), 0))
+        return false;
+    write_backlog(t);
+    charge_feed(t);
+    gn_rpc_budget_trim(&t->server->budget);
+    return true;
+}
+
 /* Returns true if the operation will report the event again when the send buffer has space. */
 static bool defer_event(struct gn_rpc_task *t)
 {
@@ -211,8 +189,7 @@ static void send_pending_state(struct gn_rpc_task *t)
 static void on_room(struct gn_rpc_task *t)
 {
     t->feed.awaits_room = false;
-    if (t->feed.open)
-        (void)write_backlog(t);
+    write_backlog(t);
     const bool reported = report_dropped_events(t);
     send_pending_state(t);
     if (!reported || !t->call.full || !t->call.on_room)
@@ -226,31 +203,30 @@ static void refresh_feed(struct gn_rpc_holder *h)
     struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
     if (!t->x || !t->feed.open)
         return;
-    gn_rpc_budget_hold(&t->server->budget, h, unsent_bytes(t) + t->feed.backlog_bytes);
+    gn_rpc_budget_hold(&t->server->budget, h, held_bytes(t));
     if (unsent_bytes(t) <= GN_RPC_BUDGET_SMALL)
         on_room(t);
 }
 
 static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms, const struct gn_json_printer *data)
 {
-    if (!t->x || !t->feed.open)
+    if (!t->x || !t->feed.open || t->feed.is_ending)
         return;
-    if (t->holder.bytes > 0 && !t->feed.awaits_room)
-        shorten_backlogs(t->server, at_ms);
+    const bool must_queue = t->feed.backlog.first || (t->feed.has_backlog && data->text.len > SHORT_MAX);
     /* A notice often fits where an event does not. Waiting for on_room gives consecutive losses a single notice. */
-    bool reported = !t->feed.awaits_room && report_dropped_events(t);
+    const bool reported = !must_queue && !t->feed.awaits_room && report_dropped_events(t);
     t->feed.seq++;
     const enum gn_err err = reported ? write_printed(t, type, at_ms, data) : GN_E_FULL;
     if (!err) {
         send_pending_state(t);
         return;
     }
-    if (err == GN_E_FULL && defer_event(t)) {
-        t->feed.seq--;
+    t->feed.seq--;
+    if (err == GN_E_FULL &&
+        (t->feed.has_backlog ? append_to_backlog(t, &(struct event_head){type, at_ms}, data) : defer_event(t)))
         return;
-    }
     t->feed.awaits_room = t->feed.awaits_room || (reported && err == GN_E_FULL);
-    count_dropped(t, 1, at_ms);
+    count_dropped(t, at_ms);
 }
 
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
@@ -271,7 +247,7 @@ void gn_rpc_feed_send_cached(struct gn_rpc_task *t, const char *type, uint64_t a
 
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
 {
-    if (!t->x || !t->feed.open || t->feed.dropped > 0 || t->feed.backlog_first) {
+    if (!t->x || !t->feed.open || t->feed.dropped > 0 || t->feed.backlog.first) {
         json_decref(data);
         return;
     }
@@ -375,7 +351,8 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
         return false;
     t->feed.on_message = on_message;
     t->holder.refresh = refresh_feed;
-    gn_rpc_task_hold(t, 0);
+    t->feed.backlog = (struct gn_unread){.pool = &t->server->budget.unread, .on_lost = on_event_lost};
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, 0);
     bool upgrade = t->x->request.tunnel.len > 0;
     t->feed.open = !upgrade && t->lines ? open_lines(t) : open_ws(t);
     if (t->feed.open)
@@ -386,6 +363,9 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
 void gn_rpc_feed_end(struct gn_rpc_task *t)
 {
     if (!t->x || !t->feed.open)
+        return;
+    t->feed.is_ending = true;
+    if (t->feed.backlog.offset > 0)
         return;
     if (t->feed.ws) {
         gn_uv_ws_close(t->feed.ws, GN_WS_CODE_GOING_AWAY, "");

@@ -8,7 +8,7 @@
  * A client that reads too slowly misses messages but stays connected. `seq` then has a gap, and a message of type
  * "dropped" reports the number of missed messages as soon as the send buffer has space. If the operation has set
  * `call->on_room`, nothing is dropped, because the operation reports those events again. A feed with a
- * backlog drops messages only when half of the clients' budget is used, and the largest backlog loses first.
+ * backlog follows the rule of rpc/server/unread.h. The `type` of each message must be a static string.
  */
 #ifndef GN_RPC_SERVER_FEED_H
 #define GN_RPC_SERVER_FEED_H
@@ -17,9 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "rpc/server/unread.h"
 
-struct gn_rpc_feed_line;
 struct gn_rpc_task;
 struct gn_uv_ws;
 
@@ -29,18 +28,18 @@ struct gn_uv_ws;
 #define GN_RPC_FEED_PROTOCOL "ghostnet.v1"
 
 struct gn_rpc_feed {
-    struct gn_uv_ws *ws; /* The WebSocket, or NULL if the events are sent as JSON lines. */
-    uint64_t seq;        /* Number of the last message, even if that message was dropped. */
-    uint64_t dropped;    /* Messages dropped since the last "dropped" notice. */
-    uint64_t dropped_ms; /* Timestamp of the last dropped message. */
-    /* The backlog holds the messages that did not fit into the send buffer, oldest first. */
-    struct gn_rpc_feed_line *backlog_first, *backlog_last;
-    size_t backlog_bytes;
-    json_t *state; /* The unsent data of gn_rpc_feed_send_state, or NULL. */
+    struct gn_uv_ws *ws;      /* The WebSocket, or NULL if the events are sent as JSON lines. */
+    uint64_t seq;             /* Number of the last message, even if that message was dropped. */
+    uint64_t dropped;         /* Messages dropped since the last "dropped" notice. */
+    uint64_t dropped_ms;      /* Timestamp of the last dropped message. */
+    struct gn_unread backlog; /* The messages that did not fit into the send buffer. They have no number yet. */
+    uint64_t skipped;         /* The messages that were dropped after the first message of the backlog. */
+    json_t *state;            /* The unsent data of gn_rpc_feed_send_state, or NULL. */
     const char *state_type;
     uint64_t state_ms;
     bool has_backlog; /* A route sets this if its events arrive in bursts and cannot be reported again. */
     bool open;
+    bool is_ending;   /* The feed closes as soon as no message is partly sent. */
     bool awaits_room; /* A message was dropped because the send buffer was full, and it has not drained since. */
     void (*on_message)(struct gn_rpc_task *t, struct gn_slice text);
 };
@@ -58,7 +57,7 @@ void gn_rpc_feed_send_cached(struct gn_rpc_task *t, const char *type, uint64_t a
  * is discarded without a notice. */
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Works like gn_rpc_feed_send for a message that replaces its predecessor. A client that is behind receives the latest
- * state when it has caught up, so a state never counts as dropped. `type` must be a static string. */
+ * state when it has caught up, so a state never counts as dropped. */
 void gn_rpc_feed_send_state(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Closes the feed gracefully, because the node is stopping or has no more events. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);

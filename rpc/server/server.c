@@ -42,8 +42,9 @@ static void collect_bytes(struct gn_rpc_task *t)
 static void on_body(struct gn_exchange *x, struct gn_slice body)
 {
     struct gn_rpc_task *t = x->app;
-    gn_rpc_task_hold(t, body.len);
-    t->holder.stalled_at = GN_TIME_NEVER; /* The client now waits for the node. */
+    if (x->request.has_body) /* A GET keeps the reservation for its response. */
+        gn_rpc_budget_hold(&t->server->budget, &t->holder, body.len);
+    gn_rpc_task_check_hangup(t);
     /* Check the permission again, because a name in the path may have been reassigned while the body arrived. */
     if (!t->answered && gn_rpc_access_require(t))
         gn_rpc_request_serve(t, body.data ? body : gn_slice_of("", 0));
@@ -222,6 +223,7 @@ static void on_request(struct gn_exchange *x)
     }
     t->server = s;
     t->x = x;
+    gn_rpc_task_init_holder(t);
     x->app = t;
     x->handler = &task_handler;
     gn_list_push_back(&s->tasks, &t->node);

@@ -5,16 +5,16 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/os_clock.h"
 #include "rpc/json/json.h"
 #include "rpc/json/problem.h"
 #include "rpc/server/state.h"
+#include "transport/http/backlog.h"
+#include "transport/http/stream.h"
 
 /* Bytes of the send buffer that are reserved for lines that must be delivered. Optional progress lines are dropped
  * rather than use this space. */
 #define LINE_ROOM ((size_t)128 * 1024)
 #define HEADERS_MAX 6U
-#define NO_BUDGET "the buffers of all clients are full, so only small requests are served. Try again"
 
 /* ---- Lifetime ---- */
 
@@ -35,6 +35,7 @@ void gn_rpc_task_release(struct gn_rpc_task *t)
 void gn_rpc_task_closed(struct gn_rpc_task *t)
 {
     t->x = NULL;
+    gn_rpc_budget_withdraw(&t->server->budget, &t->holder);
     if (t->on_closed)
         t->on_closed(t);
     if (t->pending) {
@@ -53,16 +54,54 @@ static void disconnect_task(struct gn_rpc_holder *h)
     struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
     t->answered = true;
     t->feed.open = false;
+    gn_unread_clear(&t->feed.backlog);
     if (t->x)
         gn_exchange_abort(t->x);
 }
 
-void gn_rpc_task_hold(struct gn_rpc_task *t, size_t bytes)
+void gn_rpc_task_check_hangup(struct gn_rpc_task *t)
 {
-    t->holder.disconnect = disconnect_task;
-    if (bytes > GN_RPC_BUDGET_SMALL)
-        t->holder.stalled_at = gn_os_clock_now() + GN_RPC_BUDGET_PATIENCE;
-    gn_rpc_budget_hold(&t->server->budget, &t->holder, bytes);
+    if (t->has_waited && gn_http_stream_has_hung_up(t->x))
+        gn_rpc_task_fail_as(
+            t, 503, GN_E_CLOSED,
+            "the request was not run, because the client closed its side of the connection during a wait");
+}
+
+static void refresh_task(struct gn_rpc_holder *h)
+{
+    struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
+    if (!t->x || t->pending) {
+        gn_rpc_budget_progress(h, SIZE_MAX);
+    } else if (h->wanted > 0) {
+        gn_rpc_task_check_hangup(t);
+    } else {
+        const uint64_t received = gn_http_stream_received(t->x), unsent = gn_middle_backlog(t->x);
+        gn_rpc_budget_progress(h, (size_t)(gn_time_sub(received, t->received) + gn_time_sub(t->unsent, unsent)));
+        t->received = received;
+        t->unsent = unsent;
+    }
+}
+
+static void read_task_body(struct gn_rpc_task *t)
+{
+    if (gn_exchange_collect(t->x, t->body_max))
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+}
+
+/* The end of the body starts the route. A GET has an empty body, so its route runs again. */
+static void resume_task(struct gn_rpc_holder *h, bool is_granted)
+{
+    struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
+    gn_exchange_pause(t->x, false);
+    if (is_granted)
+        read_task_body(t);
+    else
+        gn_rpc_task_fail_as(t, 503, GN_E_FULL, GN_RPC_BUDGET_TIMED_OUT);
+}
+
+void gn_rpc_task_init_holder(struct gn_rpc_task *t)
+{
+    t->holder = (struct gn_rpc_holder){.disconnect = disconnect_task, .refresh = refresh_task, .resume = resume_task};
 }
 
 /* ---- Calling the node ---- */
@@ -158,7 +197,8 @@ static void respond_once(struct gn_rpc_task *t, unsigned status, const char *typ
     for (size_t i = 0; i < more.len; i++)
         fields[n++] = more.items[i];
     t->answered = true;
-    gn_rpc_task_hold(t, t->holder.bytes + body.len);
+    gn_rpc_budget_withdraw(&t->server->budget, &t->holder);
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, (t->x->request.has_body ? t->holder.bytes : 0) + body.len);
     gn_exchange_respond(t->x, status, (struct gn_http_headers){.items = fields, .len = n}, body);
 }
 
@@ -208,14 +248,14 @@ void gn_rpc_task_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail
     gn_rpc_task_fail_as(t, 0, err, detail);
 }
 
-/* Only the response to a GET can be refused, because other requests have already had their effect. */
+/* Returns false if the response must be discarded until the request's turn. Only a GET without state can run twice. */
 static bool admit_response(struct gn_rpc_task *t, size_t len)
 {
-    if (!t->x || t->x->request.method != GN_HTTP_GET || len <= GN_RPC_JSON_MAX ||
-        gn_rpc_budget_admits(&t->server->budget, &t->holder, len))
+    if (!t->x || t->answered || t->x->request.method != GN_HTTP_GET || t->x->request.has_body ||
+        len <= GN_RPC_JSON_MAX || t->has_waited || t->parts || t->on_free || t->on_closed)
         return true;
-    gn_rpc_task_fail_as(t, 503, GN_E_FULL, NO_BUDGET);
-    return false;
+    t->has_waited = !gn_rpc_budget_reserve(&t->server->budget, &t->holder, len);
+    return !t->has_waited;
 }
 
 void gn_rpc_task_bytes(struct gn_rpc_task *t, unsigned status, struct gn_slice body,
@@ -321,11 +361,10 @@ void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
     /* A body of unknown length is charged its limit until it has arrived. An excessive body gets the status 413. */
     const uint64_t len = t->x->request.has_body ? t->x->request.body_len : 0;
     const size_t bytes = (size_t)(len == GN_EXCHANGE_UNKNOWN ? max : len <= max ? len : 0);
-    if (!gn_rpc_budget_admits(&t->server->budget, &t->holder, bytes)) {
-        gn_rpc_task_fail_as(t, 503, GN_E_FULL, NO_BUDGET);
-        return;
-    }
-    gn_rpc_task_hold(t, bytes);
-    if (gn_exchange_collect(t->x, max))
-        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    t->body_max = max;
+    t->has_waited = !gn_rpc_budget_reserve(&t->server->budget, &t->holder, bytes);
+    if (t->has_waited)
+        gn_exchange_pause(t->x, true);
+    else
+        read_task_body(t);
 }

@@ -67,10 +67,15 @@ struct gn_rpc_task {
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
     struct gn_rpc_holder holder;
+    bool has_waited;           /* The request has had to wait for the budget. */
+    uint64_t body_max;         /* The limit from gn_rpc_task_collect. */
+    uint64_t received, unsent; /* The state of the transfer when the budget last checked it. */
     struct gn_rpc_heartbeat heartbeat;
     struct gn_router_match match;
 };
 
+/* Sets the callbacks of the holder of a new task. */
+void gn_rpc_task_init_holder(struct gn_rpc_task *t);
 /* Frees the task if its exchange has closed and no call is pending. */
 void gn_rpc_task_release(struct gn_rpc_task *t);
 /* Records that the exchange has closed, and cancels the pending call. May free the task. */
@@ -122,11 +127,10 @@ void gn_rpc_task_result(struct gn_rpc_task *t, unsigned status, json_t *doc);
 /* Returns true if the request's Content-Type, without its parameters, is `want`. */
 bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want);
 #define GN_RPC_JSON_MAX UINT64_C(65536)
-/* Buffers a request body of at most `max` bytes, and serves the route when the body is complete. */
+/* Waits for the budget, buffers a request body of at most `max` bytes, and then serves the route. */
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max);
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name);
-
-/* Reports the size of the task's buffers to the budget, after the client has made progress. */
-void gn_rpc_task_hold(struct gn_rpc_task *t, size_t bytes);
+/* Responds with an error if the client has hung up while its request waited, because it may repeat the request. */
+void gn_rpc_task_check_hangup(struct gn_rpc_task *t);
 
 #endif

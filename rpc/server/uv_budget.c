@@ -1,17 +1,25 @@
-/* rpc/server/uv_budget.c - adds up the buffers of the clients, and disconnects stalled clients. */
+/* rpc/server/uv_budget.c - adds up the buffers of the clients, admits waiting ones, and disconnects stalled ones. */
 #include "rpc/server/uv_budget.h"
 
 #include <uv.h>
 
-#include "base/os_clock.h"
+#include "base/check.h"
 #include "rpc/server/server.h"
 
+/* Time is counted in ticks, so that a blocked event loop does not count against a client. */
 #define TICK_MS 100U
+#define WAIT_TICKS 600U
+#define PROGRESS_TICKS 30U /* A client that transfers less than PROGRESS_BYTES in this time is stalled. */
+#define PROGRESS_BYTES 65536U
+
+static void on_budget_timer(uv_timer_t *timer);
 
 void gn_rpc_budget_init(struct gn_rpc_budget *b, const struct gn_rpc_server_config *config)
 {
     *b = (struct gn_rpc_budget){.config = config};
     gn_list_init(&b->holders);
+    gn_list_init(&b->waiters);
+    gn_list_init(&b->unread.queues);
 }
 
 static size_t budget_limit(const struct gn_rpc_budget *b)
@@ -20,74 +28,56 @@ static size_t budget_limit(const struct gn_rpc_budget *b)
     return memory > 0 && memory / 3U < GN_RPC_BUDGET_MAX ? (size_t)(memory / 3U) : GN_RPC_BUDGET_MAX;
 }
 
+/* Unread messages beyond their quarter are not counted, because they are discarded when holders need the space. */
+static size_t used_bytes(const struct gn_rpc_budget *b)
+{
+    return b->held + b->unread.sending + (size_t)gn_time_min(b->unread.waiting, budget_limit(b) / 4U);
+}
+
+static bool fits_budget(const struct gn_rpc_budget *b, const struct gn_rpc_holder *h, size_t bytes)
+{
+    return used_bytes(b) - h->bytes + bytes <= budget_limit(b);
+}
+
+/* Returns the oldest waiter if its turn has come, and otherwise NULL. */
+static struct gn_rpc_holder *next_waiter(const struct gn_rpc_budget *b)
+{
+    struct gn_list_node *n = gn_list_first(&b->waiters);
+    struct gn_rpc_holder *h = n ? GN_CONTAINER_OF(n, struct gn_rpc_holder, waiter_node) : NULL;
+    return h && (!b->favoured || fits_budget(b, h, h->wanted)) ? h : NULL;
+}
+
 static void free_budget_timer(uv_handle_t *timer)
 {
     gn_alloc_free(NULL, timer);
 }
 
-static void set_held_bytes(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes)
+static void settle_budget(struct gn_rpc_budget *b)
 {
-    if (bytes == 0)
-        gn_list_remove(&h->node);
-    else if (h->bytes == 0)
-        gn_list_push_back(&b->holders, &h->node);
-    b->used = b->used - h->bytes + bytes;
-    h->bytes = bytes;
-    if (b->used == 0 && b->timer) {
-        uv_close((uv_handle_t *)b->timer, free_budget_timer);
-        b->timer = NULL;
-        b->refused = 0;
-    }
+    if (b->favoured && (b->favoured->bytes == 0 || used_bytes(b) <= budget_limit(b)))
+        b->favoured = NULL;
     /* One large request must not take the memory that the node needs to serve that request. */
     if (b->config->set_memory_used)
-        b->config->set_memory_used(b->config->node, gn_time_min(b->used, budget_limit(b)));
-}
-
-static struct gn_rpc_holder *largest_stalled_holder(const struct gn_rpc_budget *b, gn_time_us now)
-{
-    struct gn_rpc_holder *largest = NULL;
-    GN_LIST_FOR (n, &b->holders) {
-        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
-        if (h->stalled_at <= now && (!largest || h->bytes > largest->bytes))
-            largest = h;
+        b->config->set_memory_used(b->config->node, gn_time_min(used_bytes(b), budget_limit(b)));
+    const bool is_idle = b->held == 0 && gn_list_is_empty(&b->waiters);
+    if (is_idle && b->timer) {
+        uv_close((uv_handle_t *)b->timer, free_budget_timer);
+        b->timer = NULL;
+    } else if (!is_idle && !b->timer && (b->timer = gn_alloc_zeroed(NULL, 1, sizeof *b->timer))) {
+        (void)uv_timer_init(b->config->loop, b->timer); /* This call cannot fail. */
+        b->timer->data = b;
+        (void)uv_timer_start(b->timer, on_budget_timer, TICK_MS, TICK_MS);
     }
-    return largest;
+    if (b->timer && next_waiter(b))
+        (void)uv_timer_start(b->timer, on_budget_timer, 0, TICK_MS);
 }
 
-static void make_room(struct gn_rpc_budget *b, size_t wanted, gn_time_us now)
+void gn_rpc_budget_progress(struct gn_rpc_holder *h, size_t bytes)
 {
-    for (struct gn_rpc_holder *h; b->used + wanted > budget_limit(b) && (h = largest_stalled_holder(b, now));) {
-        if (h->bytes == b->used && wanted == 0)
-            break;
-        GN_LOG(b->config->log, GN_LOG_WARN, "api.client.stalled", GN_F_U64("bytes", h->bytes),
-               GN_F_U64("budget", budget_limit(b)),
-               GN_F_STR("why", "the buffers of all clients are full, so the largest stalled client was disconnected"));
-        set_held_bytes(b, h, 0);
-        h->is_disconnected = true;
-        h->disconnect(h);
-    }
-}
-
-void gn_rpc_budget_enforce(struct gn_rpc_budget *b)
-{
-    make_room(b, 0, 0);
-}
-
-static void on_budget_tick(uv_timer_t *timer)
-{
-    struct gn_rpc_budget *b = timer->data;
-    struct gn_list due;
-    gn_list_init(&due);
-    for (struct gn_list_node *n; (n = gn_list_first(&b->holders));)
-        gn_list_move_back(&due, n);
-    for (struct gn_list_node *n; (n = gn_list_first(&due));) { /* A callback may change any holder. */
-        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
-        gn_list_move_back(&b->holders, n);
-        if (h->refresh)
-            h->refresh(h);
-    }
-    make_room(b, b->refused, gn_os_clock_now());
-    b->refused = 0;
+    if (bytes < PROGRESS_BYTES - h->moved)
+        h->moved += bytes;
+    else if (h->wanted == 0)
+        h->moved = h->ticks = 0;
 }
 
 void gn_rpc_budget_hold(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes)
@@ -95,33 +85,126 @@ void gn_rpc_budget_hold(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t
     bytes = bytes > GN_RPC_BUDGET_SMALL && !h->is_disconnected ? bytes : 0;
     if (bytes == h->bytes)
         return;
-    set_held_bytes(b, h, bytes);
-    if (b->used == 0 || b->timer || !(b->timer = gn_alloc_zeroed(NULL, 1, sizeof *b->timer)))
+    if (bytes == 0) {
+        gn_list_remove(&h->node);
+        gn_rpc_budget_progress(h, SIZE_MAX);
+    } else if (h->bytes == 0) {
+        gn_list_push_back(&b->holders, &h->node);
+    }
+    b->held = b->held - h->bytes + bytes;
+    h->bytes = bytes;
+    settle_budget(b);
+}
+
+void gn_rpc_budget_withdraw(struct gn_rpc_budget *b, struct gn_rpc_holder *h)
+{
+    if (h->wanted == 0)
         return;
-    (void)uv_timer_init(b->config->loop, b->timer); /* This call cannot fail. */
-    b->timer->data = b;
-    (void)uv_timer_start(b->timer, on_budget_tick, TICK_MS, TICK_MS);
+    gn_list_remove(&h->waiter_node);
+    h->wanted = h->ticks = 0;
+    settle_budget(b);
 }
 
-bool gn_rpc_budget_is_half_used(const struct gn_rpc_budget *b)
+static void grant_bytes(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes)
 {
-    return b->used >= budget_limit(b) / 2U;
+    gn_rpc_budget_hold(b, h, bytes);
+    if (!b->favoured && h->bytes > 0 && used_bytes(b) > budget_limit(b))
+        b->favoured = h;
+    gn_rpc_budget_withdraw(b, h);
 }
 
-bool gn_rpc_budget_has_full_backlogs(const struct gn_rpc_budget *b)
+bool gn_rpc_budget_reserve(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes)
 {
-    return gn_rpc_budget_is_half_used(b) && b->backlogs >= budget_limit(b) / 4U;
-}
-
-bool gn_rpc_budget_is_exceeded(const struct gn_rpc_budget *b)
-{
-    return gn_list_first(&b->holders) != gn_list_last(&b->holders) && b->used > budget_limit(b);
-}
-
-bool gn_rpc_budget_admits(struct gn_rpc_budget *b, const struct gn_rpc_holder *h, size_t bytes)
-{
-    if (bytes <= GN_RPC_BUDGET_SMALL || b->used == h->bytes || b->used - h->bytes + bytes <= budget_limit(b))
+    GN_CHECK(h->wanted == 0);
+    const bool is_first = gn_list_is_empty(&b->waiters);
+    /* A request that has started precedes the waiters, because it releases its memory only when it finishes. */
+    if (bytes <= GN_RPC_BUDGET_SMALL || b->favoured == h || (is_first && !b->favoured) ||
+        ((is_first || h->bytes > 0) && fits_budget(b, h, bytes))) {
+        grant_bytes(b, h, bytes);
         return true;
-    b->refused = (size_t)gn_time_max(b->refused, gn_time_sub(bytes, h->bytes));
+    }
+    h->wanted = bytes;
+    h->ticks = 0;
+    gn_list_push_back(&b->waiters, &h->waiter_node);
     return false;
+}
+
+void gn_rpc_budget_trim(struct gn_rpc_budget *b)
+{
+    const size_t limit = budget_limit(b), taken = (size_t)gn_time_min(b->held + b->unread.sending, limit / 4U * 3U);
+    gn_unread_trim(&b->unread, (size_t)gn_time_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
+}
+
+bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor)
+{
+    return b->held >= budget_limit(b) / divisor;
+}
+
+bool gn_rpc_budget_is_contended(const struct gn_rpc_budget *b)
+{
+    return !gn_list_is_empty(&b->waiters) ||
+           (gn_list_first(&b->holders) != gn_list_last(&b->holders) && used_bytes(b) > budget_limit(b));
+}
+
+/* ---- The timer ---- */
+
+/* Returns false if no holder is stalled. */
+static bool disconnect_largest_stalled(struct gn_rpc_budget *b)
+{
+    struct gn_rpc_holder *largest = NULL;
+    GN_LIST_FOR (n, &b->holders) {
+        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
+        if (h->wanted == 0 && h->ticks > PROGRESS_TICKS && (!largest || h->bytes > largest->bytes))
+            largest = h;
+    }
+    if (!largest)
+        return false;
+    GN_LOG(b->config->log, GN_LOG_WARN, "api.client.stalled", GN_F_U64("bytes", largest->bytes),
+           GN_F_U64("budget", budget_limit(b)),
+           GN_F_STR("why", "the buffers of all clients are full, so the largest stalled client was disconnected"));
+    largest->is_disconnected = true;
+    largest->disconnect(largest);
+    gn_rpc_budget_hold(b, largest, 0);
+    return true;
+}
+
+static void tick_budget(struct gn_rpc_budget *b)
+{
+    struct gn_list due;
+    gn_list_init(&due);
+    for (struct gn_list_node *n; (n = gn_list_first(&b->holders));)
+        gn_list_move_back(&due, n);
+    for (struct gn_list_node *n; (n = gn_list_first(&due));) { /* A callback may change any holder. */
+        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
+        gn_list_move_back(&b->holders, n);
+        h->ticks += h->wanted == 0;
+        h->refresh(h);
+    }
+    GN_LIST_FOR_SAFE (n, after, &b->waiters) {
+        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, waiter_node);
+        if (++h->ticks < WAIT_TICKS) {
+            h->refresh(h);
+        } else {
+            gn_rpc_budget_withdraw(b, h);
+            h->resume(h, false);
+        }
+    }
+    gn_rpc_budget_trim(b);
+    settle_budget(b);
+}
+
+static void on_budget_timer(uv_timer_t *timer)
+{
+    struct gn_rpc_budget *b = timer->data;
+    const bool is_tick = uv_now(timer->loop) >= b->tick_ms;
+    if (is_tick) {
+        b->tick_ms = uv_now(timer->loop) + TICK_MS;
+        tick_budget(b);
+    }
+    do {
+        for (struct gn_rpc_holder *h; (h = next_waiter(b));) {
+            grant_bytes(b, h, h->wanted);
+            h->resume(h, true);
+        }
+    } while (is_tick && gn_rpc_budget_is_contended(b) && disconnect_largest_stalled(b));
 }

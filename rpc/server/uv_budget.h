@@ -1,55 +1,62 @@
 /* rpc/server/uv_budget.h - the memory budget that the buffers of all API and Redis clients share.
  *
- * Each request or connection reports the size of its buffers. The first GN_RPC_BUDGET_SMALL bytes are its reserve, so
- * small requests never depend on the budget. As the usage grows:
+ * Each request or connection is a holder, and reports the size of its buffers. Up to GN_RPC_BUDGET_SMALL bytes are not
+ * counted, so small requests never wait. A larger request reserves its size, and waits for its turn if it does not fit.
+ * The oldest such request may exceed the budget, so holders cannot block each other. Stalled holders are disconnected
+ * while others wait, or while the budget is exceeded.
  *
- * 1. At half of the budget, the largest backlogs lose events, and event streams that are behind stop buffering.
- * 2. A large body or response that does not fit is refused, and large Redis pipelines take turns.
- * 3. After such a refusal, or above the budget, the stalled clients that hold the most are disconnected.
+ * Unread messages are entitled to a quarter of the budget, and may also use the space that the holders leave.
  */
 #ifndef GN_RPC_SERVER_UV_BUDGET_H
 #define GN_RPC_SERVER_UV_BUDGET_H
 
 #include "base/list.h"
 #include "base/log.h"
-#include "base/time.h"
+#include "rpc/server/unread.h"
 
 #define GN_RPC_BUDGET_MAX ((size_t)256 << 20U) /* The budget is also at most a third of the node's memory limit. */
 #define GN_RPC_BUDGET_SMALL ((size_t)32 << 10U)
-#define GN_RPC_BUDGET_PATIENCE GN_SECONDS(3) /* A client without progress for this long is stalled. */
+#define GN_RPC_BUDGET_TIMED_OUT "the request was not run, because the buffers of all clients have been full for 60 s"
 
 struct gn_rpc_server_config;
 
-/* The owner zeroes this struct, and sets the first three fields. */
+/* The owner zeroes this struct, and sets the three callbacks, which are called from the event loop. */
 struct gn_rpc_holder {
     void (*disconnect)(struct gn_rpc_holder *h);
-    void (*refresh)(struct gn_rpc_holder *h); /* Reports the current size. May be NULL. */
-    gn_time_us stalled_at;                    /* The client counts as stalled from this time on. */
-    struct gn_list_node node;
+    void (*refresh)(struct gn_rpc_holder *h);                 /* Reports the current size and progress. */
+    void (*resume)(struct gn_rpc_holder *h, bool is_granted); /* Ends a wait. */
+    struct gn_list_node node, waiter_node;
     size_t bytes;
+    size_t wanted;  /* The size for which the holder waits, or 0. */
+    size_t moved;   /* The bytes that the client has transferred during `ticks`. */
+    unsigned ticks; /* The length of the current wait, or the time without sufficient progress. */
     bool is_disconnected;
 };
 
 struct gn_rpc_budget {
     const struct gn_rpc_server_config *config;
-    struct gn_list holders; /* The holders that exceed their reserve. */
-    size_t used;
-    size_t backlogs;          /* The total size of the backlogs, which feed.c maintains. */
-    size_t refused;           /* The largest amount that was refused since the timer last fired. */
-    struct uv_timer_s *timer; /* The timer runs while there are holders. */
+    struct gn_list holders, waiters;
+    const struct gn_rpc_holder *favoured; /* The holder that may exceed the budget, or NULL. */
+    size_t held;
+    struct gn_unread_pool unread;
+    struct uv_timer_s *timer; /* The timer runs while there are holders or waiters. */
+    uint64_t tick_ms;         /* The time of the next tick. */
 };
 
 void gn_rpc_budget_init(struct gn_rpc_budget *b, const struct gn_rpc_server_config *config); /* Borrows `config`. */
-/* Sets the size of a holder's buffers. The size must be 0 before the holder is freed. */
+/* Sets the size of a holder's buffers. Before a holder is freed, its size must be 0 and it must not be waiting. */
 void gn_rpc_budget_hold(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes);
-bool gn_rpc_budget_is_half_used(const struct gn_rpc_budget *b);
-/* The backlogs always have a quarter of the budget, because other buffers of stalled clients can occupy half of it. */
-bool gn_rpc_budget_has_full_backlogs(const struct gn_rpc_budget *b);
-bool gn_rpc_budget_is_exceeded(const struct gn_rpc_budget *b); /* Returns false if there is only one holder. */
-/* Returns true if the holder may have `bytes` bytes. The only holder may exceed the budget, so that a small budget
- * permits every request. */
-bool gn_rpc_budget_admits(struct gn_rpc_budget *b, const struct gn_rpc_holder *h, size_t bytes);
-/* Applies the third rule to the holders whose `stalled_at` is 0. A timer applies that rule to all holders. */
-void gn_rpc_budget_enforce(struct gn_rpc_budget *b);
+/* Sets the size and returns true if the holder may have `bytes` bytes now. Otherwise `resume` is called later. */
+bool gn_rpc_budget_reserve(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes);
+/* Ends the holder's wait, if it has one, without a call of `resume`. */
+void gn_rpc_budget_withdraw(struct gn_rpc_budget *b, struct gn_rpc_holder *h);
+/* Records that the client has sent or accepted `bytes` bytes. SIZE_MAX means that the client waits for the node. */
+void gn_rpc_budget_progress(struct gn_rpc_holder *h, size_t bytes);
+/* Discards the unread messages that do not fit. Call this after each gn_unread_push. */
+void gn_rpc_budget_trim(struct gn_rpc_budget *b);
+/* Returns true if the holders use at least the budget divided by `divisor`. */
+bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor);
+/* Returns true if a holder waits, or if several holders exceed the budget together. */
+bool gn_rpc_budget_is_contended(const struct gn_rpc_budget *b);
 
 #endif

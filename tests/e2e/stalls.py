@@ -11,6 +11,7 @@ import socket
 from libdays import preloaded
 from libredis import Client, encode, token_of
 from libswarm import Swarm, check, extended, main, wait_for
+from tokens import new_token, open_websocket
 
 STALLING_DISK = """
 #include <fcntl.h>
@@ -44,7 +45,15 @@ def send(node, request, body=b"", length=None):
 
 
 def events(s):
-    return (json.loads(line) for line in s.makefile("rb") if line.startswith(b"{"))
+    """Joins the chunks of each line."""
+    stream, line = s.makefile("rb"), b""
+    while stream.readline().strip():
+        continue
+    while size := int(stream.readline(), 16):
+        line += stream.read(size + 2)[:-2]
+        if line.endswith(b"\n"):
+            yield json.loads(line)
+            line = b""
 
 
 def only_the_users_of_pending_writes_wait_for_the_disk():
@@ -137,13 +146,73 @@ def disconnections(node):
     return pathlib.Path(f"{node.dir}.log").read_text().count("api.client.stalled")
 
 
-def stalled_uploads_are_refused_and_then_disconnected():
+def fill_budget(node):
+    """Starts nine uploads, the last of which exceeds the budget."""
+    uploads = [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(9)]
+    wait_for("the bodies to count", lambda: next(r["used"] for r in node.json("GET", "/v1/limits")["limits"] if r["name"] == "memory") > 8000000)
+    check(node.ask("PUT", "/v1/kv/app/small", b"v")[0] < 300, "a small request has failed")
+    return uploads
+
+
+def large_requests_wait_until_trickling_uploads_are_disconnected():
+    def has_disconnected():
+        for s in uploads:
+            with contextlib.suppress(OSError):
+                s.send(b"x")
+        return disconnections(node)
+
     with limited_node() as node:
-        uploads = [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(9)]
-        check([s.recv(12) for s in select.select(uploads, [], [], 30)[0]] == [b"HTTP/1.1 503"], "expected one refusal")
-        check(node.ask("PUT", "/v1/kv/app/small", b"v")[0] < 300, "a small request has failed")
-        check(next(row["used"] for row in node.json("GET", "/v1/limits")["limits"] if row["name"] == "memory") > 8000000, "the bodies do not count")
-        wait_for("a disconnection", lambda: send(node, "PUT /v1/kv/app/k", length=1000000) and disconnections(node), 30)
+        client, value = redis(node), bytes(100000)
+        client.expect(["SET", "old", value], ("+", "OK"))
+        uploads = fill_budget(node)
+        waiting = [send(node, "PUT /v1/kv/app/new", value), send(node, "GET /v1/kv/app/old")]
+        client.socket.sendall(encode(["ECHO", value]))
+        check(not select.select([*waiting, client.socket], [], [], 0.2)[0] or disconnections(node), "a request did not wait")
+        wait_for("a disconnection", has_disconnected, 30)
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in waiting) and client.read() == value, "a request has failed")
+
+
+def a_request_that_waits_for_the_budget_ends_with_its_client():
+    with limited_node() as node:
+        client, uploads = redis(node), fill_budget(node)
+        uploads += [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(40)]  # These uploads prolong the wait.
+        request = send(node, "PUT /v1/kv/app/http", bytes(50000))
+        client.socket.sendall(encode(["SET", "redis", bytes(50000)]) + encode("INCR n"))
+        for s in (request, client.socket):
+            s.shutdown(socket.SHUT_WR)
+        check(request.recv(12) == b"HTTP/1.1 503", "the hangup was not noticed")
+        redis(node).expect("PING", ("+", "PONG"))
+        for s in uploads:
+            s.close()
+        check(all("was not run" in client.read()[1] for _ in range(2)), "a command has no error")
+        redis(node).expect("EXISTS http redis n", 0)
+
+
+def subscribers_share_a_long_message_and_get_later_replies_after_it():
+    with limited_node() as node:
+        feeds, clients, text = [subscribe(node, "feed") for _ in range(12)], [redis(node) for _ in range(12)], "é" * 400000
+        for client in clients:
+            client.call("SUBSCRIBE feed")
+        ws = open_websocket(node, new_token(node, "reader", "--space", "app"), "/v1/spaces/app/topics/feed")
+        messages = [text, "", "short", text + "."]
+        check(redis(node).pipeline(*(["PUBLISH", "feed", m] for m in messages)) == [25] * 4, "a message was refused")
+        wait_for("the delivery", lambda: b"ghostnet_topic_delivered_total 4" in node.ask("GET", "/metrics")[-1])
+        for client in clients:
+            client.socket.sendall(encode("PING last"))
+            check([client.read()[-1].decode() for _ in range(5)] == [*messages, "last"], "the output is wrong")
+        for feed in (*map(events, feeds), map(json.loads, iter(ws.recv, None))):
+            texts = (event["data"]["text"] for event in feed if event["type"] == "message")
+            check([next(texts) for _ in messages] == messages, "a message is wrong")
+
+
+def a_node_that_stops_completes_the_message_that_it_is_sending():
+    with limited_node() as node:
+        feed, publisher = events(subscribe(node, "feed")), redis(node)
+        publisher.expect(["PUBLISH", "feed", "x" * 1000000], 1)
+        wait_for("the delivery", lambda: b"ghostnet_topic_delivered_total 1" in node.ask("GET", "/metrics")[-1])
+        node.process.terminate()
+        check(publisher.input.read() == b"", "the Redis connection has stayed open")
+        check([len(event["data"]["text"]) for event in feed if event["type"] == "message"] == [1000000], "the message is lost")
 
 
 @extended
@@ -152,12 +221,12 @@ def stalled_subscribers_lose_messages_or_their_connection():
         feeds = [send(node, "GET /v1/spaces/app/topics/feed") for _ in range(20)]
         check(all(s.recv(12) == b"HTTP/1.1 200" for s in feeds), "a subscription has failed")
         publisher, healthy, *stalled = [redis(node) for _ in range(12)]
-        for _ in range(80):
+        for _ in range(600):
             publisher.call(["PUBLISH", "feed", "x" * 15000])
         check(all(any(event["type"] == "dropped" for event in events(s)) for s in feeds) and not disconnections(node), "a feed has ended")
         for client in (healthy, *stalled):
             client.call("SUBSCRIBE jobs")
-        for _ in range(450):
+        for _ in range(1000):
             publisher.call(["PUBLISH", "jobs", "x" * 15000])
             check(healthy.read()[0] == b"message", "the healthy subscriber has lost a message")
         check(disconnections(node) > 0, "no subscriber was disconnected")
@@ -184,10 +253,10 @@ def subscribe(node, topic):
 def the_subscriber_that_is_furthest_behind_loses_first():
     with limited_node() as node:
         stalled, brief, publisher = subscribe(node, "old"), subscribe(node, "new"), redis(node)
-        for topic in ["old"] * 240 + ["new"] * 100:
+        for topic in ["old"] * 520 + ["new"] * 100:
             publisher.call(["PUBLISH", topic, "x" * 15000])
         check(count_messages(brief, 100) == 100, "the stalled subscriber has caused a loss for the other one")
-        lost = 240 - count_messages(stalled, 240)
+        lost = 520 - count_messages(stalled, 520)
         check(lost > 0 and f"ghostnet_topic_dropped_total {lost}\n".encode() in node.ask("GET", "/metrics")[-1], f"{lost} losses are not counted")
 
 
@@ -196,7 +265,7 @@ def a_new_neighbour_does_not_count_as_a_lost_message():
         node, other = swarm.start(2, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
         feed = events(send(node, "GET /v1/topics/news"))
         next(feed)
-        for _ in range(400):
+        for _ in range(650):
             check(node.ask("POST", "/v1/topics/news", b"x" * 15000)[0] == 200, "a message was refused")
         with send(other, "GET /v1/topics/news"):
             wait_for("the neighbour", lambda: node.json("GET", "/v1/topics")["topics"][0]["neighbours"], 30)
@@ -204,14 +273,14 @@ def a_new_neighbour_does_not_count_as_a_lost_message():
             while not (event := next(feed))["data"].get("count"):
                 arrived += event["type"] == "message"
                 dropped += event["data"].get("events", 0)
-            check(dropped > 0 and arrived + dropped == 400, f"{arrived} of 400 messages have arrived, and {dropped} were dropped")
+            check(dropped > 0 and arrived + dropped == 650, f"{arrived} of 650 messages have arrived, and {dropped} were dropped")
 
 
 def a_stalled_redis_subscriber_leaves_room_for_other_backlogs():
     with limited_node() as node:
         stalled, brief, publisher = redis(node), subscribe(node, "new"), redis(node)
         stalled.call("SUBSCRIBE old")
-        for topic in ["old"] * 560 + ["new"] * 100:
+        for topic in ["old"] * 800 + ["new"] * 100:
             publisher.call(["PUBLISH", topic, "x" * 15000])
         check(count_messages(brief, 100) == 100, "the stalled subscriber has caused a loss for the other one")
 
@@ -268,4 +337,6 @@ if __name__ == "__main__":
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
          a_new_neighbour_does_not_count_as_a_lost_message,
          a_stalled_redis_subscriber_leaves_room_for_other_backlogs, a_slow_member_receives_a_backlog_from_one_member,
-         stalled_uploads_are_refused_and_then_disconnected, stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)
+         large_requests_wait_until_trickling_uploads_are_disconnected, a_request_that_waits_for_the_budget_ends_with_its_client,
+         subscribers_share_a_long_message_and_get_later_replies_after_it, a_node_that_stops_completes_the_message_that_it_is_sending,
+         stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)

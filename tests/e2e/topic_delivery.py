@@ -50,7 +50,7 @@ def lines_arrive_unchanged_and_in_order_up_to_the_first_failure():
 @extended
 def a_slow_reader_finds_its_losses_in_missed():
     with Swarm() as swarm:
-        publisher, subscriber = swarm.start(2, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "96MiB"})  # Backlogs get 16 MiB.
+        publisher, subscriber = swarm.start(2, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "48MiB"})  # Unread messages get 16 MiB.
         with subscription(subscriber, subprocess.PIPE) as reader:
             wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
             for _ in range(1200):
@@ -64,7 +64,7 @@ def a_slow_reader_finds_its_losses_in_missed():
             check(sum("text" not in line for line in lines) <= 3, "consecutive losses were reported separately")
             kept = [line["number"] for line in lines if line.get("text", "").startswith("x")]
             check(len(kept) >= 500, f"the node has buffered only {len(kept)} messages, which is less than 8 MiB")
-            check(kept[:500] == list(range(kept[0], kept[0] + 500)), "the buffered messages are not in order")
+            check(kept[-500:] == list(range(kept[-1] - 499, kept[-1] + 1)), "the buffered messages are not in order")
 
 
 def subscribers_find_each_other_after_all_of_them_have_moved():

@@ -442,6 +442,17 @@ size_t gn_http_stream_unsent(const struct gn_exchange *x)
     return stream_of(x)->waiting;
 }
 
+uint64_t gn_http_stream_received(const struct gn_exchange *x)
+{
+    return stream_of(x)->body_got;
+}
+
+bool gn_http_stream_has_hung_up(const struct gn_exchange *x)
+{
+    const struct gn_http_streams_config *config = &stream_of(x)->all->config;
+    return config->has_hung_up && config->has_hung_up(config->conn);
+}
+
 void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes)
 {
     stream_of(x)->queue_limit = bytes;

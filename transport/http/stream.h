@@ -53,6 +53,8 @@ struct gn_http_streams_config {
     bool (*request_receipt)(void *conn, struct gn_http_receipt *r);
     /* Returns the bytes of the connection's output that the client has not acknowledged. May be NULL. */
     uint64_t (*backlog)(void *conn);
+    /* Implements gn_http_stream_has_hung_up. May be NULL. */
+    bool (*has_hung_up)(void *conn);
     /* Returns the client's verified certificate in DER, or an empty slice if it has none. May be NULL. */
     struct gn_slice (*client_cert)(void *conn);
     void *conn;
@@ -182,6 +184,10 @@ bool gn_http_stream_is_lasting(const struct gn_http_stream *s);
 bool gn_http_stream_admit(struct gn_exchange *x, size_t len);
 /* Returns the number of bytes in the send queue of `x`. */
 size_t gn_http_stream_unsent(const struct gn_exchange *x);
+/* Returns the number of bytes of the request body of `x` that have arrived. */
+uint64_t gn_http_stream_received(const struct gn_exchange *x);
+/* Applies gn_uv_http_socket_has_hung_up to the connection of `x`. The server does not read a paused connection. */
+bool gn_http_stream_has_hung_up(const struct gn_exchange *x);
 /* Lowers the size of the send queue of `x`. */
 void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes);
 /* Applies gn_uv_http_socket_probe to the connection of `x`, if that is a TCP connection. */

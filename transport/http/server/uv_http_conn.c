@@ -446,6 +446,12 @@ static uint64_t conn_backlog(void *conn)
     return c->out.bytes.len + uv_stream_get_write_queue_size(&c->u.stream) + in_kernel;
 }
 
+static bool conn_has_hung_up(void *conn)
+{
+    const struct conn *c = conn;
+    return c->phase == CLOSING || gn_uv_http_socket_has_hung_up(c->fd);
+}
+
 static struct gn_slice tls_client_cert(void *conn)
 {
     const struct conn *c = conn;
@@ -458,6 +464,7 @@ static struct gn_http_streams_config streams_of(struct conn *c)
     config.kick = on_kick;
     config.probe = on_probe;
     config.backlog = conn_backlog;
+    config.has_hung_up = conn_has_hung_up;
     config.window_growth = &c->base->window_growth;
     config.request_receipt = on_receipt_requested;
     config.client_cert = c->tls ? tls_client_cert : NULL;
