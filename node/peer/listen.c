@@ -18,40 +18,39 @@ struct gn_peer_subscription {
     struct gn_api_call call; /* The API call that stays open for the lifetime of the subscription. */
     gn_peer_message_fn fn;
     void *data;
-    uint64_t dropped; /* Messages that were dropped since the last message was queued. */
+    uint64_t dropped; /* Messages that were dropped and have not been added to `missed` yet. */
     enum gn_err err;  /* The error, if the node refused the subscription. */
     char detail[GN_API_DETAIL_MAX];
     struct gn_id space; /* The space of the topic, or zero for a public topic. */
     char topic[GN_API_TOPIC_MAX + 1U];
 };
 
+/* The head of a queued message. */
 struct message {
-    struct gn_list_node node;
-    struct gn_peer_subscription *to;
-    struct gn_peer_message content;
+    struct gn_peer_subscription *to; /* NULL if the subscription has ended. */
+    uint64_t missed;
     char publisher[GN_ID_TEXT_LEN + 1U];
-    char topic[GN_API_TOPIC_MAX + 1U];
-    uint8_t data[];
+    char topic[GN_API_TOPIC_MAX + 1U]; /* The queue stores this field only up to its NUL. */
 };
 
 /* ---- Message queue ---- */
 
-static struct message *first_message(const struct gn_peer *p)
+static void count_lost_message(struct gn_unread *q, const void *head)
 {
-    struct gn_list_node *n = gn_list_first(&p->messages);
-    return n ? GN_CONTAINER_OF(n, struct message, node) : NULL;
+    const struct message *m = head;
+    (void)q;
+    if (m->to)
+        m->to->dropped += m->missed + 1U;
 }
 
-static size_t size_of_message(const struct message *m)
+/* Call this for each new first message. Later losses follow that message, so they belong to its successor. */
+static void attach_losses(struct gn_peer *p)
 {
-    return sizeof *m + m->content.len;
-}
-
-static void drop_message(struct gn_peer *p, struct message *m)
-{
-    gn_list_remove(&m->node);
-    p->messages_bytes -= size_of_message(m);
-    free(m);
+    struct message *m = p->messages.first ? (void *)p->messages.first->head : NULL;
+    if (m && m->to) {
+        m->missed += m->to->dropped;
+        m->to->dropped = 0;
+    }
 }
 
 static void on_event(struct gn_api_call *call, const void *part)
@@ -59,31 +58,38 @@ static void on_event(struct gn_api_call *call, const void *part)
     const struct gn_api_message *from = ((const struct gn_api_topic_event *)part)->message;
     struct gn_peer_subscription *s = call->asker;
     struct gn_peer *p = s->peer;
-    struct message *m = from ? malloc(sizeof *m + from->data.len) : NULL;
-    if (m) {
-        *m = (struct message){.to = s, .content = {.len = from->data.len, .missed = from->missed}};
-        gn_id_print(m->publisher, &from->publisher);
-        const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : gn_api_space_topic_of(from);
-        memcpy(m->topic, topic.data, topic.len);
-        if (from->data.len > 0)
-            memcpy(m->data, from->data.data, from->data.len);
-        m->content.topic = m->topic;
-        m->content.publisher = m->publisher;
-        m->content.data = m->data;
-    }
+    if (!from)
+        return;
+    struct message m = {.to = s, .missed = from->missed};
+    const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : gn_api_space_topic_of(from);
+    gn_id_print(m.publisher, &from->publisher);
+    memcpy(m.topic, topic.data, topic.len);
     gn_peer_lock(p);
-    if (m && p->messages_bytes + size_of_message(m) <= GN_API_TOPIC_UNREAD_MAX) {
-        m->content.missed += s->dropped;
-        s->dropped = 0;
-        gn_list_push_back(&p->messages, &m->node);
-        p->messages_bytes += size_of_message(m);
-        m = NULL;
-        GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
-    } else if (from) {
-        s->dropped += from->missed + 1U;
-    }
+    p->messages.pool = &p->unread;
+    p->messages.on_lost = count_lost_message;
+    if (!gn_unread_push(&p->messages, gn_slice_of(&m, offsetof(struct message, topic) + topic.len + 1U), from->data,
+                        from->number))
+        count_lost_message(&p->messages, &m);
+    else if (p->messages.first == p->messages.last)
+        attach_losses(p);
+    gn_unread_trim(&p->unread, GN_API_TOPIC_UNREAD_MAX);
+    GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     gn_peer_unlock(p);
-    free(m);
+}
+
+/* Releases the lock during the callback. */
+static void deliver_first_message(struct gn_peer *p, const struct message *m)
+{
+    const struct gn_slice payload = gn_unread_peek(&p->messages);
+    const struct gn_peer_message content = {m->topic, m->publisher, payload.data, payload.len, m->missed};
+    const gn_peer_message_fn fn = m->to->fn;
+    void *data = m->to->data;
+    p->delivering = m->to;
+    gn_peer_unlock(p);
+    fn(data, &content);
+    gn_peer_lock(p);
+    p->delivering = NULL;
+    GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
 }
 
 void *gn_peer_deliver_messages(void *peer)
@@ -91,22 +97,15 @@ void *gn_peer_deliver_messages(void *peer)
     struct gn_peer *p = peer;
     gn_peer_lock(p);
     while (!p->closing) {
-        struct message *m = first_message(p);
-        if (!m) {
+        if (!p->messages.first) {
             GN_CHECK(pthread_cond_wait(&p->changed, &p->mutex) == 0);
             continue;
         }
-        const gn_peer_message_fn fn = m->to->fn;
-        void *data = m->to->data;
-        gn_list_remove(&m->node);
-        p->messages_bytes -= size_of_message(m);
-        p->delivering = m->to;
-        gn_peer_unlock(p);
-        fn(data, &m->content);
-        free(m);
-        gn_peer_lock(p);
-        p->delivering = NULL;
-        GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
+        const struct message *m = (void *)p->messages.first->head;
+        if (m->to)
+            deliver_first_message(p, m);
+        gn_unread_pop(&p->messages);
+        attach_losses(p);
     }
     gn_peer_unlock(p);
     return NULL;
@@ -114,8 +113,7 @@ void *gn_peer_deliver_messages(void *peer)
 
 void gn_peer_free_messages(struct gn_peer *p)
 {
-    for (struct message *m; (m = first_message(p));)
-        drop_message(p, m);
+    gn_unread_clear(&p->messages);
 }
 
 /* ---- Functions that run on the event loop's thread ---- */
@@ -223,10 +221,9 @@ static void end_subscription(struct gn_peer_subscription *s)
     if (s->call.cancel)
         s->call.cancel(&s->call);
     gn_peer_lock(p);
-    GN_LIST_FOR_SAFE (n, after, &p->messages) {
-        struct message *m = GN_CONTAINER_OF(n, struct message, node);
-        if (m->to == s)
-            drop_message(p, m);
+    for (struct gn_unread_entry *e = p->messages.first; e; e = e->next) {
+        struct message *m = (void *)e->head;
+        m->to = m->to == s ? NULL : m->to;
     }
     gn_peer_unlock(p);
 }

@@ -289,7 +289,7 @@ static struct gn_peer *allocate_peer(void)
     GN_CHECK(pthread_condattr_init(&monotonic) == 0 && pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
     GN_CHECK(pthread_mutex_init(&p->mutex, NULL) == 0 && pthread_cond_init(&p->changed, &monotonic) == 0);
     (void)pthread_condattr_destroy(&monotonic);
-    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->queued, &p->ready, &p->messages};
+    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->queued, &p->ready, &p->unread.queues};
     for (size_t i = 0; i < GN_ARRAY_LEN(lists); i++)
         gn_list_init(lists[i]);
     p->pid = getpid();

@@ -22,6 +22,7 @@
 #include "base/list.h"
 #include "node/config/config.h"
 #include "node/state.h"
+#include "rpc/server/unread.h"
 
 struct gn_peer_subscription;
 
@@ -53,8 +54,8 @@ struct gn_peer {
     struct gn_list queued; /* The operations that the event loop has to begin, stop or resume. */
     /* Operations that have a result or an unread change, and are waiting to be returned by gn_peer_next_ready. */
     struct gn_list ready;
-    struct gn_list messages;
-    size_t messages_bytes;                         /* Memory of the entries in `messages`. */
+    struct gn_unread_pool unread;
+    struct gn_unread messages; /* The messages of all subscriptions, in the order of their arrival. */
     const struct gn_peer_subscription *delivering; /* The subscription whose callback is running, or NULL. */
 };
 

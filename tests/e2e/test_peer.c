@@ -110,7 +110,7 @@ static void values_and_files_go_from_one_peer_to_the_other(void **state)
 }
 
 struct heard {
-    _Atomic unsigned times;
+    _Atomic unsigned times, missed;
     struct gn_peer *_Atomic peer;
     _Atomic bool got, closed, left;
 };
@@ -186,6 +186,7 @@ static void count_when_released(void *data, const struct gn_peer_message *messag
     while (!h->got)
         (void)usleep(1000);
     h->times++;
+    h->missed += (unsigned)message->missed;
     h->left = message->len == 3;
 }
 
@@ -210,6 +211,27 @@ static void a_burst_of_short_messages_waits_for_a_paused_callback(void **state)
     while (!h.left)
         (void)usleep(1000);
     assert_int_equal(h.times, BURST + 2);
+    end(&r);
+}
+
+static void a_paused_callback_loses_the_oldest_messages_and_learns_their_number(void **state)
+{
+    enum { BURST = 2200 };
+    static const char payload[16000];
+    struct rig r;
+    struct heard h = {0};
+    (void)state;
+    begin(&r);
+    join_second(&r);
+    assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", count_when_released, &h), GN_OK);
+    assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "1", 1), GN_OK);
+    for (unsigned i = 1; i < BURST; i++)
+        assert_int_equal(gn_peer_publish(r.one, r.why, "tea", payload, sizeof payload), GN_OK);
+    h.got = true;
+    for (unsigned waited_ms = 0; h.times + h.missed < BURST && waited_ms < 60000U; waited_ms++)
+        (void)usleep(1000);
+    assert_int_equal(h.times + h.missed, BURST);
+    assert_in_range(h.missed, 1, 300);
     end(&r);
 }
 
@@ -396,6 +418,7 @@ int main(void)
         cmocka_unit_test(a_callback_may_ask_the_peer_and_unsubscribe),
         cmocka_unit_test(unsubscribing_waits_for_the_callback),
         cmocka_unit_test(a_burst_of_short_messages_waits_for_a_paused_callback),
+        cmocka_unit_test(a_paused_callback_loses_the_oldest_messages_and_learns_their_number),
         cmocka_unit_test(a_folder_or_port_in_use_is_named),
         cmocka_unit_test(wrong_configurations_are_refused),
         cmocka_unit_test(who_is_gone_or_unknown_is_an_error_in_time),
