@@ -160,7 +160,7 @@ static void every_disk_call_may_fail_and_nothing_committed_is_lost(void **state)
     uint32_t committed = 0;
     struct gn_store *s = must_open(d->path, 64 * MIB, false);
     for (int round = 1; round < 120; round++) {
-        int error = round % 2 ? ENOSPC : EIO;
+        int error = round % 2 ? ENOSPC : round % 3 ? EIO : EROFS;
         gn_failing_disk_arm(1 + round / 4, error, round % 4 >= 2);
         enum gn_err e = GN_OK;
         uint32_t n = committed;
