@@ -47,6 +47,8 @@ struct gn_node {
     struct gn_log output;                  /* The front end's log. */
     struct gn_log_tail log_tail;           /* The latest lines of level info or higher, for the control API. */
     struct gn_recent_errors recent_errors; /* The problems that `ghostnet doctor` lists. */
+    /* The reasons why the last reloads of the settings and of the token list failed, or empty strings. */
+    char settings_error[GN_MACHINE_TEXT_MAX], token_list_error[GN_MACHINE_TEXT_MAX];
     struct gn_store *store;
     struct gn_disk_health disk;
     struct gn_uv_udp_pool *pool;

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/os_compat.h"
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "node/config/edit.h"
 #include "node/config/validate.h"
 #include "node/system/os_datadir.h"
@@ -40,7 +41,7 @@ static int store_key(struct edit *e, const struct gn_cli *cli)
         err = n > KEY_FILES_MAX ? GN_E_EXISTS : gn_datadir_join(e->key_path, folder, name);
     }
     if (!err)
-        err = gn_os_file_write(e->key_path, e->invitation->key, e->invitation->key_len, 0600);
+        err = gn_os_owned_write(e->key_path, e->invitation->key, e->invitation->key_len, GN_OWNED_SECRET);
     if (err) {
         e->key_path[0] = '\0';
         return gn_cli_fail(GN_EXIT_FAILED, "cannot store the network key in %s: %s", cli->data_dir, gn_err_text(err));

@@ -408,6 +408,9 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_build(emit, data);
     emit_identity(n, emit, data);
     emit_disk(n, emit, data);
+    emit_gauge(emit, data, "ghostnet_config_reload_failed",
+               "1 if the last reload of the settings or of the token list failed.",
+               *n->settings_error || *n->token_list_error);
     emit_process(emit, data);
     emit_clock(n, emit, data);
     emit_rows(seal_rows, GN_ARRAY_LEN(seal_rows), gn_host_seal_counters(n->host), emit, data);

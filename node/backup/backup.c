@@ -662,6 +662,7 @@ enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const struct gn_backu
     if (!err) {
         r.folder = lock.path;
         err = fill_target(&r, why);
+        lock.locked_at = 0; /* Restored files keep their old times. */
         gn_datadir_close(&lock);
     }
     return err;

@@ -1,6 +1,7 @@
 /* node/backup/settle.c - examines the databases and settings of a restored node, before the node first starts. */
 #include "node/backup/settle.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +44,7 @@ struct settling {
     struct gn_files_env env; /* Only the store, the blob folder's path, the allocator and the log are set. */
     struct gn_blob_entry entries[ENTRIES_AT_ONCE];
     size_t len;
-    struct tally missing, touched;
+    struct tally missing, touched, denied;
     uint64_t lost_members; /* Files of folders that were stored in the data folder. */
 };
 
@@ -60,8 +61,17 @@ static bool has_entry_time(const struct stat *st, const struct gn_blob_entry *e)
     return (int64_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec == e->mtime_ns;
 }
 
+/* Counts `path` and returns true if this user may not find out whether the path exists. */
+static bool count_if_denied(struct settling *s, const char *path)
+{
+    const bool is_denied = access(path, F_OK) != 0 && errno == EACCES;
+    if (is_denied)
+        add_to_tally(&s->denied, path);
+    return is_denied;
+}
+
 /* Names a listed file or folder that the node cannot serve. */
-static void check_listed(const struct settling *s, const struct gn_blob_entry *e, bool is_present)
+static void check_listed(struct settling *s, const struct gn_blob_entry *e, bool is_present)
 {
     char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U];
     const char *kind = e->flags & GN_BLOB_MANIFEST ? "folder" : "file";
@@ -71,7 +81,7 @@ static void check_listed(const struct settling *s, const struct gn_blob_entry *e
         gn_backup_notice(s->notices, "the backup lacks the %s of the %s %.300s. %s it again",
                          e->flags & GN_BLOB_MANIFEST ? "index" : "content", kind, *path ? path : name,
                          is_fetched ? "Fetch" : "Share");
-    else if (!is_present || (*path && access(path, F_OK) != 0))
+    else if ((!is_present || (*path && access(path, F_OK) != 0)) && !count_if_denied(s, *path ? path : e->path))
         gn_backup_notice(
             s->notices, "the %s %s %.300s is missing or differs on this machine. Copy it there, or %s it again",
             is_fetched ? "fetched" : "shared", kind, *path ? path : e->path, is_fetched ? "fetch" : "share");
@@ -90,7 +100,7 @@ static enum gn_err settle_entry(struct settling *s, struct gn_blob_entry *e)
         check_listed(s, e, is_present);
     else if (!is_present && is_own)
         s->lost_members++;
-    else if (!is_present)
+    else if (!is_present && !count_if_denied(s, e->path))
         add_to_tally(&s->missing, e->path);
     if (is_present && !is_own && !has_entry_time(&st, e))
         add_to_tally(&s->touched, e->path);
@@ -225,6 +235,10 @@ static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_M
         gn_backup_notice(s->notices,
                          "files of shared or fetched folders are missing or differ (%" PRIu64 "), such as %s",
                          s->missing.count, s->missing.first);
+    if (s->denied.count > 0)
+        gn_backup_notice(
+            s->notices, "the node's user has no permission to access shared or fetched paths (%" PRIu64 "), such as %s",
+            s->denied.count, s->denied.first);
     if (s->touched.count > 0)
         gn_backup_notice(s->notices,
                          "shared files have a different modification time (%" PRIu64 "), such as %s. The node verifies "

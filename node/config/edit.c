@@ -12,7 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/os_file.h"
-#include "base/os_io.h"
+#include "base/os_owned.h"
 #include "base/plain.h"
 #include "node/config/rewrite.h"
 #include "node/config/validate.h"
@@ -27,8 +27,9 @@ struct editor {
     const struct gn_config_edit *edit;
     const char *path;
     char target[PATH_MAX], folder[PATH_MAX]; /* The file after following symbolic links, and its folder. */
-    struct stat st;                          /* The owner and the mode for the new file. */
-    uint8_t *original;                       /* The bytes of the old file, or NULL if it does not exist. */
+    int folder_fd;
+    uid_t link_owner;  /* The user other than root who owns one of those links, or 0. */
+    uint8_t *original; /* The bytes of the old file, or NULL if it does not exist. */
     size_t original_len;
     char *text; /* The text with the changes so far. */
     struct gn_config old, edited;
@@ -62,25 +63,42 @@ static enum gn_err find_target(struct editor *e)
     int len = snprintf(e->target, sizeof e->target, "%s%s", *e->path == '/' ? "" : "./", e->path);
     for (unsigned i = 0; i < LINKS_MAX && len > 0 && len < PATH_MAX; i++) {
         (void)snprintf(e->folder, sizeof e->folder, "%.*s", (int)(strrchr(e->target, '/') + 1 - e->target), e->target);
-        const ssize_t link_len = readlink(e->target, link, sizeof link);
+        struct stat st;
+        const bool is_link = lstat(e->target, &st) == 0 && S_ISLNK(st.st_mode);
+        const ssize_t link_len = is_link ? readlink(e->target, link, sizeof link) : 0;
         if (link_len <= 0)
             return GN_OK;
+        e->link_owner = e->link_owner ? e->link_owner : st.st_uid;
         len = snprintf(e->target, sizeof e->target, "%s%.*s", *link == '/' ? "" : e->folder, (int)link_len, link);
     }
     return GN_E_LIMIT;
 }
 
 /* Locks the folder, because the file itself is replaced. A folder that cannot be locked at all is used unlocked. */
-static enum gn_err lock_folder(struct editor *e, int *fd)
+static enum gn_err lock_folder(struct editor *e)
 {
-    *fd = open(e->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    e->folder_fd = open(e->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (e->folder_fd < 0)
+        return gn_err_from_errno(errno);
     for (unsigned i = 0; i < LOCK_TRIES; i++) {
-        if (*fd < 0 || flock(*fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        if (flock(e->folder_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
             return GN_OK;
         (void)usleep(LOCK_RETRY_US);
     }
     (void)snprintf(e->cause, sizeof e->cause, "another program has locked the file's folder");
     return GN_E_IN_USE;
+}
+
+/* Root follows a user's link only into a folder where that user could replace the file anyway. */
+static enum gn_err check_link_owner(struct editor *e)
+{
+    struct stat st;
+    if (geteuid() != 0 || e->link_owner == 0 || (fstat(e->folder_fd, &st) == 0 && st.st_uid == e->link_owner))
+        return GN_OK;
+    (void)snprintf(e->cause, sizeof e->cause,
+                   "root does not follow another user's symbolic link to %.200s. Name that file with --config",
+                   e->target);
+    return GN_E_REFUSED;
 }
 
 /* Sets e->text to the old file as UTF-8 with LF line endings. */
@@ -110,12 +128,11 @@ static enum gn_err read_old_file(struct editor *e)
     if (err && err != GN_E_NOT_FOUND)
         return err;
     /* A rename could replace a write-protected file, but its owner does not want it to change. */
-    if ((!err && access(e->target, W_OK) != 0) || access(e->folder, W_OK) != 0 ||
-        stat(err ? e->folder : e->target, &e->st) != 0)
+    if ((!err && access(e->target, W_OK) != 0) || access(e->folder, W_OK) != 0)
         return gn_err_from_errno(errno);
-    if (err) /* A file that root creates for another user's node must belong to that user. */
-        e->st =
-            (struct stat){.st_mode = 0600, .st_uid = geteuid() == 0 ? e->st.st_uid : geteuid(), .st_gid = (gid_t)-1};
+    struct stat st;
+    if (geteuid() != 0 && stat(e->target, &st) == 0 && st.st_uid != geteuid())
+        return GN_E_PERMISSION; /* Only root can keep another user as the owner. */
     err = normalise(e);
     if (err)
         return err;
@@ -177,29 +194,9 @@ static enum gn_err apply_changes(struct editor *e)
     return err || !e->edit->validates ? err : check_start(e);
 }
 
-/* Unlike gn_os_file_write, this function keeps the owner and the group, through which a service may read the file. */
 static enum gn_err replace_file(const struct editor *e, const void *data, size_t len)
 {
-    char temporary[PATH_MAX + 8];
-    struct stat st;
-    (void)snprintf(temporary, sizeof temporary, "%s.XXXXXX", e->target);
-    const int fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0)
-        return gn_err_from_errno(errno);
-    /* A sandboxed service may not be allowed to call fchown at all. */
-    const bool has_owner =
-        fstat(fd, &st) == 0 && st.st_uid == e->st.st_uid && (st.st_gid == e->st.st_gid || e->st.st_gid == (gid_t)-1);
-    enum gn_err err = gn_os_io_write(fd, data, len);
-    if (!err && ((!has_owner && fchown(fd, e->st.st_uid, e->st.st_gid) != 0) ||
-                 fchmod(fd, e->st.st_mode & 0777U) != 0 || fsync(fd) != 0))
-        err = gn_err_from_errno(errno);
-    if (close(fd) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    if (!err && rename(temporary, e->target) != 0)
-        err = gn_err_from_errno(errno);
-    if (err)
-        (void)unlink(temporary);
-    return err ? err : gn_os_file_sync_dir(e->folder);
+    return gn_os_owned_write_at(e->folder_fd, e->target + strlen(e->folder), data, len, GN_OWNED_SETTINGS);
 }
 
 /* Converts e->text to CRLF line endings if the first line of the old file has one. */
@@ -232,7 +229,7 @@ static enum gn_err write_new_file(struct editor *e)
         return err;
     if (!is_same && e->original)
         err = replace_file(e, e->original, e->original_len);
-    else if (!is_same && unlink(e->target) != 0)
+    else if (!is_same && unlinkat(e->folder_fd, e->target + strlen(e->folder), 0) != 0)
         err = gn_err_from_errno(errno);
     if (err)
         (void)snprintf(e->cause, sizeof e->cause, "the refused value could not be removed again: %s", gn_err_text(err));
@@ -241,11 +238,12 @@ static enum gn_err write_new_file(struct editor *e)
 
 enum gn_err gn_config_edit_apply(char why[GN_CONF_EDIT_WHY_MAX], const char *path, const struct gn_config_edit *edit)
 {
-    struct editor e = {.edit = edit, .path = path};
-    int lock = -1;
+    struct editor e = {.edit = edit, .path = path, .folder_fd = -1};
     enum gn_err err = find_target(&e);
     if (!err)
-        err = lock_folder(&e, &lock);
+        err = lock_folder(&e);
+    if (!err)
+        err = check_link_owner(&e);
     if (!err)
         err = read_old_file(&e);
     if (!err)
@@ -257,8 +255,8 @@ enum gn_err gn_config_edit_apply(char why[GN_CONF_EDIT_WHY_MAX], const char *pat
     if (err)
         (void)snprintf(why, GN_CONF_EDIT_WHY_MAX, "cannot save the setting in %.150s: %.325s", path,
                        e.cause[0] ? e.cause : gn_err_text(err));
-    if (lock >= 0)
-        (void)close(lock);
+    if (e.folder_fd >= 0)
+        (void)close(e.folder_fd);
     gn_alloc_free(gn_alloc_default(), e.original);
     free(e.text);
     gn_config_fini(&e.old);

@@ -1,6 +1,7 @@
 /* node/config/secret_files.c - parses the files of identities, API tokens and tickets. */
 #include "node/config/secret_files.h"
 
+#include <ctype.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -32,7 +33,7 @@ const char *gn_secret_file_shown_path(const char *path)
                                                  : path;
 }
 
-/* Reads a file without its final line ending. A file that is too long is read as empty, which no caller accepts. */
+/* Reads a file without its trailing whitespace. A file that is too long is read as empty, which no caller accepts. */
 static enum gn_err read_secret_line(char out[FILE_MAX + 1U], char why[GN_WHY_MAX], const char *path)
 {
     uint8_t *data = NULL;
@@ -43,7 +44,7 @@ static enum gn_err read_secret_line(char out[FILE_MAX + 1U], char why[GN_WHY_MAX
         return err == GN_E_LIMIT ? GN_OK
                                  : gn_why_fail(why, err, "cannot read", gn_secret_file_shown_path(path),
                                                err == GN_E_INVALID ? "it is not a regular file" : NULL);
-    while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
+    while (len > 0 && isspace(data[len - 1]))
         len--;
     (void)snprintf(out, FILE_MAX + 1U, "%.*s", (int)len, (const char *)data);
     sodium_memzero(data, len);
@@ -92,9 +93,10 @@ enum gn_err gn_secret_file_read_tokens(struct gn_tokens *out, char why[GN_WHY_MA
         return GN_OK;
     const enum gn_err err = gn_tokens_load(out, path);
     if (err == GN_E_CORRUPT || err == GN_E_VERSION) {
-        (void)snprintf(why, GN_WHY_MAX, "invalid token list in %.300s: %s", path,
+        (void)snprintf(why, GN_WHY_MAX, "invalid token list in %.250s: %.150s%s", path,
+                       err == GN_E_VERSION ? "" : out->error,
                        err == GN_E_VERSION ? "the file requires a newer version of ghostnet"
-                                           : "expected token-list.json from 'ghostnet secrets DIR --token'");
+                                           : ". Expected token-list.json from 'ghostnet secrets DIR --token'");
         return GN_E_INVALID;
     }
     if (err || out->format == 0)

@@ -23,6 +23,7 @@
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/os_notify.h"
+#include "node/system/os_owner.h"
 #include "rpc/redis/uv_listener.h"
 
 #define API_DRAIN_TIMEOUT GN_MS(2000) /* How long a shutdown waits for pending API requests. */
@@ -124,6 +125,7 @@ static void on_ready(void *data)
         (void)raise(SIGTERM); /* The node must not be stopped from inside its own start. */
         return;
     }
+    (void)gn_os_owner_hand_over(d->node->dir.path, d->node->dir.locked_at); /* The node may not stop cleanly. */
     (void)gn_host_listen(d->node->host, listen);
     gn_addr_print(text, &listen[0]);
     gn_id_print(id, gn_host_id(d->node->host));
@@ -144,6 +146,7 @@ static enum gn_err reload_token_list(struct gn_daemon *d, char why[GN_RELOAD_WHY
 {
     char detail[GN_WHY_MAX];
     const enum gn_err err = gn_api_server_load_token_list(d->api, detail, d->node);
+    (void)snprintf(d->node->token_list_error, sizeof d->node->token_list_error, "%.200s", err ? detail : "");
     if (err) {
         (void)snprintf(why, GN_RELOAD_WHY_MAX, "%.450s. The previous tokens are still valid", detail);
         GN_LOG(&d->node->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));

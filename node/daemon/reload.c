@@ -296,6 +296,7 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
         n->config = &next->config;
         apply_changes(n, out, *len);
     }
+    (void)snprintf(n->settings_error, sizeof n->settings_error, "%.200s", err ? why : "");
     if (!err)
         return apply_streams(n, why);
     GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));

@@ -150,11 +150,23 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
                        (unsigned long long)gn_commit_meter_read(&n->disk.meter).commits);
 }
 
+static void check_reloads(const struct gn_node *n, struct gn_machine_report *r)
+{
+    if (*n->settings_error)
+        gn_machine_say(r, "reload", "warn",
+                       "the previous settings still apply. Fix the error, and run 'ghostnet config reload'", "%s",
+                       n->settings_error);
+    if (*n->token_list_error)
+        gn_machine_say(r, "reload", "fail", "revoked tokens stay valid until the node can load this file", "%s",
+                       n->token_list_error);
+}
+
 static void check_machine(struct gn_node *n, struct gn_machine_report *r)
 {
     gn_machine_check_descriptors(r);
     gn_disk_health_check(&n->disk, n->dir.path, r);
     check_stores(n, r);
+    check_reloads(n, r);
     struct gn_seal_time time;
     gn_host_time(n->host, &time);
     gn_machine_check_clock(r, &time);

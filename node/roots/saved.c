@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "node/system/os_datadir.h"
 #include "rpc/api/roots.h"
 
@@ -55,7 +56,7 @@ enum gn_err gn_saved_roots_store(char why[GN_API_DETAIL_MAX], const char *data_d
     char *text = doc ? json_dumps(doc, JSON_INDENT(2)) : NULL;
     enum gn_err err = text ? gn_datadir_join(path, data_dir, ROOTS_FILE) : GN_E_NO_MEMORY;
     if (!err)
-        err = gn_os_file_write(path, text, strlen(text), 0600);
+        err = gn_os_owned_write(path, text, strlen(text), GN_OWNED_SECRET);
     free(text);
     json_decref(doc);
     if (err)

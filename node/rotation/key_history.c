@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "node/config/validate.h"
 #include "node/system/os_datadir.h"
 
@@ -106,7 +107,7 @@ enum gn_err gn_key_history_save(const struct gn_key_history *h, char why[GN_WHY_
         gn_writer_u8(&w, h->removals[i].lacks_key);
     enum gn_err err = gn_datadir_join(path, dir, GN_KEY_HISTORY_FILE);
     if (!err)
-        err = gn_os_file_write(path, data, w.len, 0600);
+        err = gn_os_owned_write(path, data, w.len, GN_OWNED_SECRET);
     return err ? gn_why_fail(why, err, "cannot write", path, DISK_ADVICE) : GN_OK;
 }
 
@@ -167,7 +168,7 @@ static enum gn_err write_key_file(char path[PATH_MAX], char why[GN_WHY_MAX], con
 {
     enum gn_err err = key_file_path(path, dir, digest);
     if (!err)
-        err = gn_os_file_write(path, text, GN_ID_TEXT_LEN + 1U, 0600);
+        err = gn_os_owned_write(path, text, GN_ID_TEXT_LEN + 1U, GN_OWNED_SECRET);
     return err ? gn_why_fail(why, err, "cannot save a network key in", dir, DISK_ADVICE) : GN_OK;
 }
 

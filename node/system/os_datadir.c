@@ -19,8 +19,10 @@
 #include "base/os_clock.h"
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "base/os_random.h"
 #include "node/config/secret_files.h"
+#include "node/system/os_owner.h"
 
 #define SECRET_HEX 64U
 #define EPOCH_AHEAD_S 60U
@@ -151,8 +153,15 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     int n = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
     if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "check whether the disk is full");
+    (void)fstat(d->lock_fd, &st);
+    d->has_lock = true;
+    d->locked_at = st.st_mtime; /* The file system's clock also dates the other files. */
+    const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at);
     store_epoch(d);
-    return GN_OK;
+    return is_safe ? GN_OK
+                   : fail_datadir(why, GN_E_REFUSED, "root cannot use the data folder", d->path,
+                                  "a symbolic link in it leads to a path that does not belong to the folder's owner. "
+                                  "Run the command as that user");
 }
 
 const char *gn_datadir_remote(const char *path)
@@ -224,7 +233,7 @@ enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d)
     static const char text[] = "This node has moved to another machine (ghostnet backup --move).\n";
     char path[PATH_MAX];
     const enum gn_err err = gn_datadir_join(path, d->path, "moved");
-    return err ? err : gn_os_file_write(path, text, sizeof text - 1, 0600);
+    return err ? err : gn_os_owned_write(path, text, sizeof text - 1, GN_OWNED_SECRET);
 }
 
 static enum gn_err write_secret(const uint8_t secret[32], const char *path)
@@ -232,7 +241,7 @@ static enum gn_err write_secret(const uint8_t secret[32], const char *path)
     char text[SECRET_HEX + 2];
     gn_hex_encode(text, sizeof text, secret, 32);
     text[SECRET_HEX] = '\n';
-    const enum gn_err err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
+    const enum gn_err err = gn_os_owned_write(path, text, SECRET_HEX + 1, GN_OWNED_SECRET);
     sodium_memzero(text, sizeof text);
     return err;
 }
@@ -356,7 +365,7 @@ enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, const char *fil
     if (err)
         return err;
     if (file && realpath(file, path) && strcmp(path, own) != 0)
-        return gn_os_file_write(note, path, strlen(path), 0600);
+        return gn_os_owned_write(note, path, strlen(path), GN_OWNED_SECRET);
     return unlink(note) == 0 || errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
 }
 
@@ -398,6 +407,9 @@ enum gn_err gn_datadir_admit_group(const struct gn_datadir *d, const char *socke
 
 void gn_datadir_close(struct gn_datadir *d)
 {
+    if (d->has_lock)
+        (void)gn_os_owner_hand_over(d->path, d->locked_at);
+    d->has_lock = false;
     if (d->lock_fd >= 0)
         (void)close(d->lock_fd);
     d->lock_fd = -1;

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "base/err.h"
 #include "base/time.h"
@@ -16,6 +17,8 @@
 struct gn_datadir {
     char path[PATH_MAX]; /* The absolute path of the data folder. */
     int lock_fd;
+    bool has_lock;
+    time_t locked_at;    /* gn_datadir_close gives root's files from this time on to the folder's owner (os_owner.h). */
     bool open_to_others; /* True if other users can write to the folder and its permissions could not be changed. */
     /* The start time of this run. Every run has a different value, because peers use it to detect a restart. */
     gn_wall_s epoch;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "node/system/os_datadir.h"
 #include "overlay/msg/record.h"
 
@@ -125,7 +126,7 @@ enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir, c
                        realpath(key, absolute) ? absolute : key);
         read_note(old, path);
         /* An unchanged file is not written again, so that the node also starts on a full disk. */
-        err = strcmp(old, note) == 0 ? GN_OK : gn_os_file_write(path, note, strlen(note), 0600);
+        err = strcmp(old, note) == 0 ? GN_OK : gn_os_owned_write(path, note, strlen(note), GN_OWNED_SECRET);
     }
     return err ? gn_why_fail(why, err, "cannot record the private network in", dir,
                              "check the free disk space and the permissions")

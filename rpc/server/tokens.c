@@ -1,11 +1,13 @@
 /* rpc/server/tokens.c - loads, changes and saves the list of limited API tokens. */
 #include "rpc/server/tokens.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hash.h"
 #include "base/os_file.h"
+#include "base/os_owned.h"
 #include "base/os_random.h"
 #include "rpc/json/json.h"
 #include "rpc/json/table.h"
@@ -88,14 +90,19 @@ void gn_tokens_fini(struct gn_tokens *tokens)
 
 enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text)
 {
-    char detail[GN_JSON_DETAIL_MAX];
-    *out = (struct gn_tokens){.doc = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL)};
+    char detail[GN_JSON_DETAIL_MAX] = "the field 'format' is missing or invalid";
+    json_error_t syntax;
+    *out = (struct gn_tokens){.doc = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &syntax)};
+    if (!out->doc) /* Jansson's own message quotes the input, which could be a secret. */
+        (void)snprintf(detail, sizeof detail, "invalid JSON at line %d, column %d", syntax.line, syntax.column);
     const json_int_t format = json_integer_value(json_object_get(out->doc, "format"));
     enum gn_err err = format > FORMAT_METRICS ? GN_E_VERSION : GN_E_INVALID;
     if (format >= FORMAT_PLAIN && format <= FORMAT_METRICS)
         err = gn_json_read(formats[format], out, detail, out->doc);
-    if (err)
+    if (err) {
         gn_tokens_fini(out);
+        (void)snprintf(out->error, sizeof out->error, "%s", detail);
+    }
     return err == GN_E_INVALID ? GN_E_CORRUPT : err;
 }
 
@@ -148,7 +155,7 @@ enum gn_err gn_tokens_merge(struct gn_tokens *out, const struct gn_tokens *own, 
     return err;
 }
 
-static enum gn_err save_tokens(const struct gn_token *items, size_t len, const char *path)
+static enum gn_err save_tokens(const struct gn_token *items, size_t len, const char *path, bool is_fleet_list)
 {
     char *text = NULL;
     size_t text_len = 0;
@@ -157,7 +164,7 @@ static enum gn_err save_tokens(const struct gn_token *items, size_t len, const c
     enum gn_err err = len > GN_TOKENS_MAX ? GN_E_LIMIT : gn_json_print(&text, &text_len, doc);
     json_decref(doc);
     if (!err)
-        err = gn_os_file_write(path, text, text_len, 0600);
+        err = gn_os_owned_write(path, text, text_len, is_fleet_list ? GN_OWNED_SETTINGS : GN_OWNED_SECRET);
     gn_json_free_text(text);
     return err;
 }
@@ -179,7 +186,8 @@ static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *
         items[len++] = *added;
     enum gn_err err = len > GN_TOKENS_MAX + GN_TOKENS_MAX ? GN_E_LIMIT : copy_tokens(&changed, items, len);
     if (!err)
-        err = save_tokens(items, select_unshared(items, &changed), path);
+        err = save_tokens(items, select_unshared(items, &changed), path, tokens->is_fleet_list);
+    changed.is_fleet_list = tokens->is_fleet_list;
     free(items);
     gn_tokens_fini(err ? &changed : tokens);
     if (!err)

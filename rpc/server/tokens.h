@@ -48,7 +48,9 @@ struct gn_tokens {
     const struct gn_token *items;
     size_t len;
     unsigned format;
-    json_t *doc; /* The parsed JSON document, which owns the strings in `items`. */
+    json_t *doc;        /* The parsed JSON document, which owns the strings in `items`. */
+    bool is_fleet_list; /* Other users keep their access to the file, because a node may read it as any user. */
+    char error[256];    /* After GN_E_CORRUPT, the position or the field of the error. */
 };
 
 /* Loads the tokens from the file at `path`. A missing file gives an empty list with the format 0. Returns GN_E_CORRUPT

@@ -251,14 +251,13 @@ def root_restores_as_the_owner_and_the_advised_options_isolate_the_node():
         settings = ["--network-generation", "1", "--api", "127.0.0.2:0", "--api-tls", "127.0.0.2:0", "--redis", "127.0.0.2:0"]
         node, peer = swarm.start(2, settings)
         say(node, "backup", f"{swarm.dir}/backup", "--move", *passphrase(swarm))
-        for mode, uid in (0o711, 4747), (0o700, 0):  # In the second round, the owner cannot reach its folder.
+        for mode in 0o711, 0o700:  # In the second round, the owner cannot reach its folder.
             os.chmod(swarm.dir, mode)
             restored = Node(swarm, mode, settings)
             os.mkdir(restored.dir, 0o700)
             os.chown(restored.dir, 4747, 4747)
             say(restored, "restore", f"{swarm.dir}/backup", *passphrase(swarm))
-            check({path.stat().st_uid for path in pathlib.Path(restored.dir).rglob("*")} == {uid} and
-                  ("chown" in restored.said) == (uid == 0), restored.said)
+            check({path.stat().st_uid for path in pathlib.Path(restored.dir).rglob("*")} == {4747}, restored.said)
         restored.options += re.search(r"^ +(--network .*)", restored.said, re.M)[1].split()
         restored.start().wait_ready()
         check("127.0.0.2" not in f"{restored.api} {restored.api_tls} {restored.redis}", "a listener keeps its address")

@@ -12,6 +12,7 @@
 #include "base/os_io.h"
 #include "base/os_random.h"
 #include "cli/commands/common/cmd.h"
+#include "node/system/os_owner.h"
 
 #define DEFAULT_FILE "network.key"
 #define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* The key is 256 random bits in base32, followed by a newline. */
@@ -31,8 +32,10 @@ static int write_file(const char *path, const char key[KEY_LEN])
         good = false;
         why = errno;
     }
-    if (good)
+    if (good) {
+        gn_os_owner_hand_over_new(path);
         return GN_EXIT_DONE;
+    }
     (void)unlink(path);
     return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(why));
 }

@@ -325,7 +325,7 @@ static int cmd_backup(struct gn_cli *cli)
         code = check_identity(cli);
     if (!code)
         code = read_passphrase(cli, passphrase, true);
-    const bool running = !code && gn_cli_has_node(cli);
+    const bool running = !code && (gn_datadir_is_locked(cli->data_dir) || gn_cli_has_node(cli));
     const struct gn_backup_job job = {.folder = cli->data_dir,
                                       .file = file,
                                       .has_fd = is_piped,
@@ -503,7 +503,8 @@ static int check_backup(struct gn_cli *cli)
 }
 
 /* Root continues as the owner of the data folder, whose node could not read files of root. That is impossible if the
- * owner cannot reach the folder by this path, as with the volume of a container. */
+ * owner cannot reach the folder by this path, as with the volume of a container. Root then changes the owner of the
+ * files afterwards. */
 static int become_folder_owner(const char *folder)
 {
     char absolute[PATH_MAX];
@@ -517,11 +518,6 @@ static int become_folder_owner(const char *folder)
                               stat(folder, &seen) == 0;
     if (seteuid(0) != 0 || (is_reachable && setuid(st.st_uid) != 0))
         return gn_cli_fail(GN_EXIT_FAILED, "cannot continue as the owner of %s: %s", folder, strerror(errno));
-    if (!is_reachable)
-        gn_cli_warn(
-            "the restored files belong to root, because this command cannot open %s as its owner. Run 'chown -R "
-            "%u:%u' on that folder before you start the node",
-            folder, (unsigned)st.st_uid, (unsigned)st.st_gid);
     return GN_EXIT_DONE;
 }
 

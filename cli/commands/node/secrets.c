@@ -14,6 +14,7 @@
 #include "node/config/secret_files.h"
 #include "node/names/names.h"
 #include "node/system/os_datadir.h"
+#include "node/system/os_owner.h"
 #include "overlay/sodium_crypto.h"
 #include "rpc/json/json.h"
 
@@ -105,6 +106,7 @@ static int create_secret(const struct gn_cli *cli, const struct secret *s, const
     }
     /* The file has no line ending, so that a token from a Secret can be used in a header as it is. */
     const enum gn_err err = code ? GN_OK : gn_os_file_write(path, text, strlen(text), 0600);
+    gn_os_owner_hand_over_new(path);
     gn_kv_ticket_wipe(&ticket);
     sodium_memzero(&random, sizeof random);
     sodium_memzero(text, sizeof text);

@@ -13,6 +13,7 @@
 #include "base/os_file.h"
 #include "cli/commands/common/cmd.h"
 #include "node/config/secret_files.h"
+#include "node/system/os_owner.h"
 #include "rpc/server/tokens.h"
 
 /* The value of one --token or --revoke. */
@@ -103,6 +104,7 @@ static int create_listed_token(struct token_list *l, struct gn_token *token, con
         return gn_cli_fail(GN_EXIT_REFUSED, "%s already has %u tokens, which is the limit", l->path, GN_TOKENS_MAX);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", list_err ? l->path : path, gn_err_text(err));
+    gn_os_owner_hand_over_new(path);
     l->report(l->cli, path, true);
     return GN_EXIT_DONE;
 }
@@ -152,6 +154,7 @@ static int edit_token_list(struct token_list *l)
     const bool is_new = access(l->path, F_OK) != 0;
     if (!is_new && gn_secret_file_read_tokens(&l->tokens, why, l->path))
         return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    l->tokens.is_fleet_list = true;
     int code = GN_EXIT_DONE;
     for (size_t i = 0; !code && i < l->cli->given_len; i++)
         if (read_option(&o, l->cli, i, "token") && is_for_space(&o))

@@ -1,0 +1,87 @@
+/* base/os_owned.c - replaces a file atomically, with the permissions of the old file. */
+#include "base/os_owned.h"
+
+#include <libgen.h>
+#include <stdbool.h>
+
+#include "base/os_compat_file.h"
+#include "base/os_io.h"
+
+#if GN_LINUX
+#include <sys/xattr.h>
+#endif
+
+#define TEMPORARY_NAMES_MAX 1000U
+
+/* With an ACL, the group bits of the mode are only a mask, so the mode must not be kept without the ACL. */
+static bool copy_acl(int fd, int dir, const char *name)
+{
+#if GN_LINUX
+    static const char attribute[] = "system.posix_acl_access";
+    char acl[4096];
+    const int old = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const ssize_t len = old >= 0 ? fgetxattr(old, attribute, acl, sizeof acl) : 0;
+    if (old >= 0)
+        (void)close(old);
+    return len <= 0 || fsetxattr(fd, attribute, acl, (size_t)len, 0) == 0;
+#else
+    (void)fd, (void)dir, (void)name;
+    return true;
+#endif
+}
+
+/* Returns false and sets errno on failure. fchown is called only if necessary, because a sandbox may forbid it. */
+static bool inherit_permissions(int fd, int dir, const char *name, enum gn_owned_kind kind)
+{
+    struct stat created, like;
+    const bool exists = fstatat(dir, name, &like, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(like.st_mode);
+    if (fstat(fd, &created) != 0 || (!exists && fstat(dir, &like) != 0))
+        return false;
+    mode_t mode = exists ? like.st_mode & (kind == GN_OWNED_SECRET ? 0770U : 0777U) : 0600U;
+    if (exists && created.st_gid != like.st_gid && fchown(fd, (uid_t)-1, like.st_gid) != 0) {
+        if ((like.st_mode & (S_IRGRP | S_IROTH)) == S_IRGRP)
+            return false;
+        mode &= 0707U | mode << 3U; /* The new group gets no more permissions than other users. */
+    }
+    if ((exists && !copy_acl(fd, dir, name)) || fchmod(fd, mode) != 0)
+        return false;
+    if (geteuid() == 0 && created.st_uid != like.st_uid)
+        (void)!fchown(fd, like.st_uid, like.st_gid); /* Root may lack this privilege in a container or on NFS. */
+    return true;
+}
+
+enum gn_err gn_os_owned_write_at(int dir, const char *name, const void *data, size_t len, enum gn_owned_kind kind)
+{
+    char temporary[PATH_MAX];
+    int fd = -1;
+    for (unsigned i = 1; fd < 0; i++) {
+        (void)snprintf(temporary, sizeof temporary, "%s.%06u", name, i);
+        fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd < 0 && (errno != EEXIST || i == TEMPORARY_NAMES_MAX))
+            return gn_err_from_errno(errno);
+    }
+    enum gn_err err = gn_os_io_write(fd, data, len);
+    if (!err && (!inherit_permissions(fd, dir, name, kind) || fsync(fd) != 0))
+        err = gn_err_from_errno(errno);
+    if (close(fd) != 0 && !err)
+        err = gn_err_from_errno(errno);
+    if (!err && renameat(dir, temporary, dir, name) != 0)
+        err = gn_err_from_errno(errno);
+    if (err)
+        (void)unlinkat(dir, temporary, 0);
+    return err || fsync(dir) == 0 || errno == EINVAL ? err : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_os_owned_write(const char *path, const void *data, size_t len, enum gn_owned_kind kind)
+{
+    char copy[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    if (snprintf(copy, sizeof copy, "%s", path) >= PATH_MAX)
+        return GN_E_LIMIT;
+    const int dir = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return gn_err_from_errno(errno);
+    const enum gn_err err = gn_os_owned_write_at(dir, slash ? slash + 1 : path, data, len, kind);
+    (void)close(dir);
+    return err;
+}
