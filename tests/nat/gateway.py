@@ -74,6 +74,13 @@ def upnp_follows_a_router_to_other_paths_and_accepts_a_permanent_lease():
         check(router.stdout.readline() == "mapped\n", "the second router has no mapping")
 
 
+def a_slow_natpmp_router_grants_a_mapping() -> None:
+    with Lab("portres", pubs=0) as lab, NatSwarm(lab, ["--no-mdns"]) as swarm:
+        start_fake(lab, "ra", "natpmp")
+        home = swarm.start_in("a")[0]
+        wait_for("the mapping", lambda: "by=nat-pmp" in log_of(home), 20)
+
+
 def blocked_udp_is_noticed_beside_a_neighbour_who_stays_reachable():
     with Lab("noudp/same", pubs=1) as lab, NatSwarm(lab, ["--no-portmap"]) as swarm:
         neighbour = swarm.start_in("b")[0]
@@ -151,6 +158,7 @@ enter()
 main(*concurrently(upnp_follows_a_router_to_other_paths_and_accepts_a_permanent_lease,
                    a_single_stun_server_is_reported_as_too_few,
                    a_new_local_address_is_mapped_by_pcp_and_no_socket_leaks,
+                   a_slow_natpmp_router_grants_a_mapping,
                    blocked_udp_is_noticed_beside_a_neighbour_who_stays_reachable,
                    a_hidden_exit_is_reached_through_a_web_proxy_beside_idle_connections,
                    a_vpn_that_starts_later_ends_the_mapping_at_the_home_router,

@@ -1,6 +1,7 @@
 """fakes.py - small servers and clients for hosts of the laboratory. Each prints "ready" and ends after two minutes.
 
 usage: fakes.py upnp PATH      a UPnP router at 192.168.1.1 that refuses timed leases with error 402; prints "mapped"
+       fakes.py natpmp         a NAT-PMP router at 192.168.1.1 that responds after 350 ms
        fakes.py proxy          a web proxy (CONNECT) at 192.168.1.1:3128
        fakes.py idle ADDRESS   opens 520 connections to port 443 and sends nothing
 """
@@ -9,6 +10,7 @@ import http.server
 import re
 import select
 import socket
+import struct
 import sys
 import threading
 import time
@@ -66,6 +68,14 @@ def answer_searches(ssdp: socket.socket) -> None:
         ssdp.sendto(f"HTTP/1.1 200 OK\r\nST: {SCHEMA}:device:InternetGatewayDevice:1\r\nLOCATION: http://{ROUTER}:5000/root.xml\r\n\r\n".encode(), sender)
 
 
+def answer_natpmp(server: socket.socket) -> None:
+    while True:
+        request, sender = server.recvfrom(2000)
+        if request[0] == 0:
+            body = request[4:12] if request[1] else socket.inet_aton("50.101.45.10")
+            threading.Timer(0.35, server.sendto, (struct.pack("!BBHI", 0, 128 + request[1], 0, 1) + body, sender)).start()
+
+
 def serve(port: int, handler: type[Handler]) -> None:
     threading.Thread(target=http.server.ThreadingHTTPServer((ROUTER, port), handler).serve_forever, daemon=True).start()
 
@@ -79,6 +89,10 @@ def main() -> None:
             ssdp.bind(("", 1900))
             ssdp.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton("239.255.255.250") + socket.inet_aton(ROUTER))
             threading.Thread(target=answer_searches, args=(ssdp,), daemon=True).start()
+        elif sys.argv[1] == "natpmp":
+            server = sockets.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+            server.bind((ROUTER, 5351))
+            threading.Thread(target=answer_natpmp, args=(server,), daemon=True).start()
         elif sys.argv[1] == "proxy":
             serve(3128, Proxy)
         else:

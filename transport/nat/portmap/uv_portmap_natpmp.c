@@ -16,8 +16,7 @@ struct gn_uv_natpmp {
     unsigned open; /* Number of libuv handles that are still open. */
     struct gn_portmap_question question;
     struct gn_portmap_answer answer;
-    /* True once the router has reported its external address. The mapping is requested only after that. */
-    bool knows_address;
+    unsigned addresses; /* The number of responses with the external address, which precede the mapping request. */
     void (*answered)(void *owner, const struct gn_portmap_answer *answer);
     void *owner;
 };
@@ -67,20 +66,22 @@ static void wait_for_response(struct gn_uv_natpmp *n)
 static bool ask_for_mapping(struct gn_uv_natpmp *n)
 {
     const struct gn_portmap_question *q = &n->question;
-    n->knows_address = true;
     return sendnewportmappingrequest(&n->lib, NATPMP_PROTOCOL_UDP, q->client.port, q->lifetime_s ? q->port : 0,
                                      q->lifetime_s) >= 0;
 }
 
 static void on_response(struct gn_uv_natpmp *n, const natpmpresp_t *response)
 {
-    if (response->type == NATPMP_RESPTYPE_PUBLICADDRESS && !n->knows_address) {
-        n->answer.external = addr_from_in(response->pnu.publicaddress.addr.s_addr, 0);
+    /* A slow router also responds to the repeated request for its address. libnatpmp then considers the mapping request
+     * answered, so that request must be sent again. */
+    if (response->type == NATPMP_RESPTYPE_PUBLICADDRESS && n->addresses++ < TRIES) {
+        /* If the request fails, an address without a port would be taken for a carrier's NAT. */
+        n->answer.external = addr_from_in(response->pnu.publicaddress.addr.s_addr, n->question.client.port);
         if (!ask_for_mapping(n))
             finish_natpmp(n, GN_E_UNREACHABLE);
         else
             wait_for_response(n);
-    } else if (response->type == NATPMP_RESPTYPE_UDPPORTMAPPING && n->knows_address) {
+    } else if (response->type == NATPMP_RESPTYPE_UDPPORTMAPPING && n->addresses > 0) {
         n->answer.external.port = response->pnu.newportmapping.mappedpublicport;
         n->answer.lifetime_s = response->pnu.newportmapping.lifetime;
         finish_natpmp(n, n->question.lifetime_s && !n->answer.lifetime_s ? GN_E_REFUSED : GN_OK);
