@@ -522,8 +522,9 @@ enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time
     if (!link) {
         return GN_E_CLOSED;
     }
-    /* 0 disables keep-alives in every ngtcp2 release. The upper bound also prevents overflow inside ngtcp2. */
-    link->keep_alive = gn_time_min(interval, agreed_idle_timeout(link) / 2);
+    /* 0 disables keep-alives in every ngtcp2 release. The upper bound also prevents overflow inside ngtcp2.
+     * Before 1.6, ngtcp2 does not repeat a lost PING, so the next PING must arrive before the idle timeout. */
+    link->keep_alive = gn_time_min(interval, agreed_idle_timeout(link) / 20 * 9);
     gn_qpath_apply_keep_alive(link);
     gn_qconn_wake(link);
     return GN_OK;

@@ -282,7 +282,7 @@ gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn);
 /* Sets the pointer that the connection's events carry in conn_user. Returns GN_E_CLOSED if the connection no longer
  * exists. */
 enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user);
-/* Sets the connection's keep-alive interval, which is capped at half of the idle timeout. 0 disables keep-alives.
+/* Sets the connection's keep-alive interval, which is capped at 45% of the idle timeout. 0 disables keep-alives.
  * Returns GN_E_CLOSED if the connection is closed. */
 enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time_us interval);
 /* Replaces the X.509 credentials (config.foreign) that the endpoint uses for new connections. The endpoint takes a

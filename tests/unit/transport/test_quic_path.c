@@ -572,9 +572,27 @@ static void damaged_packets_are_as_good_as_lost_ones(void **state)
     quic_pair_fini(p);
 }
 
+static void a_connection_survives_one_lost_keep_alive(void **state)
+{
+    struct quic_pair *p = begin(37);
+
+    (void)state;
+    quic_pair_start(p);
+    assert_true(quic_pair_connect(p));
+    assert_int_equal(gn_quic_set_keep_alive(p->side[0].q, p->side[0].conn, GN_SECONDS(17)), GN_OK);
+    (void)quic_pair_run(p, GN_SECONDS(10), NULL);
+    p->cut[0] = true;
+    (void)quic_pair_run(p, GN_SECONDS(8), NULL);
+    p->cut[0] = false;
+    (void)quic_pair_run(p, GN_SECONDS(60), NULL);
+    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
+    quic_pair_fini(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_connection_survives_one_lost_keep_alive),
         cmocka_unit_test(two_hundred_handshakes_never_clear_the_fixed_bit),
         cmocka_unit_test(cubic_delivers_everything_over_a_path_that_loses_doubles_and_reorders),
         cmocka_unit_test(bbr_delivers_everything_over_a_path_that_loses_doubles_and_reorders),
