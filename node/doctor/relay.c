@@ -28,7 +28,8 @@ void gn_api_check_relay_limits(const struct gn_relay *relay, struct gn_machine_r
     gn_units_show_size(text, counters->month_used);
     if (is_used_up)
         gn_machine_say(r, CHECK_NAME, "warn", "raise relay-month, or wait until earlier traffic is 30 days old",
-                       "the relay refuses all traffic because relay-month is used up: %s in the last 30 days", text);
+                       "the relay carries at most introductions because relay-month is used up: %s in the last 30 days",
+                       text);
     for (size_t i = is_used_up ? 1 : 0; i < GN_ARRAY_LEN(limits); i++) {
         const gn_time_us at = counters->limited_at[limits[i].reason];
         gn_units_show_duration(text, gn_time_sub(now, at));

@@ -160,6 +160,8 @@ static void on_connect(struct client *v, const struct gn_id *target)
         refuse_circuit(v, target, err == GN_E_LIMIT ? GN_RELAY_MONTH : GN_RELAY_BUSY);
         return;
     }
+    if (gn_relay_is_month_used_up(s->relay)) /* The initiator then prefers another relay. */
+        notify_limit(v, target, GN_RELAY_MONTH);
     v->has_circuit = true;
     v->token = ends[0].token;
     ends[1].peer.addr =

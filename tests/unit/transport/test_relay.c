@@ -177,7 +177,7 @@ static void circuits_are_refused_until_the_monthly_allowance_returns(void **stat
 
     (void)state;
     assert_int_equal(gn_relay_reserve(r, &home, NULL), GN_OK);
-    assert_true(gn_relay_spend(r, 1000000, 0));
+    assert_true(gn_relay_spend(r, 990000, 0));
     assert_int_equal(gn_relay_connect(r, ends, &asker, NULL, &home.id, 0), GN_E_LIMIT);
     gn_relay_set_month_used(r, 2000000); /* The operator has lowered the allowance. */
     assert_false(gn_relay_spend(r, 1, 0));
@@ -319,9 +319,45 @@ static void only_a_spare_that_makes_room_is_displaced(void **state)
     end(r);
 }
 
+/* Returns the bytes that a new circuit to node 1 carries. */
+static uint64_t flood_circuit(struct gn_relay *r, unsigned caller, gn_time_us now)
+{
+    const struct gn_contact home = node(1), from = node(caller);
+    struct gn_relay_end ends[2], to;
+    uint64_t bytes = 0;
+
+    if (gn_relay_connect(r, ends, &from, NULL, &home.id, now) == GN_E_LIMIT)
+        return 0;
+    while (gn_relay_pass(r, &to, ends[0].token, &from.addr, 1024, now) == GN_OK)
+        bytes += 1024;
+    return bytes;
+}
+
+static void each_pair_gets_a_ration_of_the_monthly_reserve(void **state)
+{
+    struct gn_relay *r = begin((struct gn_relay_config){.month = 100000000, .has_network_key = true});
+    const struct gn_contact home = node(1);
+    uint64_t total = 0;
+
+    (void)state;
+    assert_int_equal(gn_relay_reserve(r, &home, NULL), GN_OK);
+    assert_true(gn_relay_spend(r, 99000000, 0));
+    assert_false(gn_relay_spend(r, 1, 0));
+    assert_int_equal(flood_circuit(r, 2, 0), GN_RELAY_RATION);
+    assert_in_range(flood_circuit(r, 2, 0), 1, GN_RELAY_RATION);
+    assert_int_equal(flood_circuit(r, 2, GN_HOURS(1)), 0);
+    assert_int_equal(flood_circuit(r, 3, GN_HOURS(1)), GN_RELAY_RATION);
+    assert_in_range(flood_circuit(r, 2, GN_HOURS(360)), 30000, 33000);
+    for (unsigned caller = 4; caller < 40; caller++)
+        total += flood_circuit(r, caller, GN_HOURS(360));
+    assert_true(total > 700000 && gn_relay_counters(r)->month_used <= 100000000);
+    end(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_pair_gets_a_ration_of_the_monthly_reserve),
         cmocka_unit_test(a_packet_leaves_for_the_other_end_with_that_ends_token),
         cmocka_unit_test(a_token_is_worth_nothing_at_another_address),
         cmocka_unit_test(a_circuit_is_cut_to_its_rate_after_a_burst_and_others_are_not),

@@ -7,9 +7,17 @@
 #include "base/map.h"
 #include "base/ratelimit.h"
 #include "base/rng.h"
+#include "base/slice.h"
 
 #define PACKET_BYTES 1500U
 #define NO_REASON GN_RELAY_REASONS
+#define RESERVE_PARTS 100U /* The reserve is this fraction of the monthly allowance. */
+#define PAIR_PARTS 16U     /* The ration of a pair refills by this fraction of the reserve in a month. */
+#define PAIR_BURST_MAX (16U * GN_RELAY_RATION)
+#define PAIRS_MAX 4096U
+#define MONTH_S (UINT64_C(30) * 24 * 3600)
+#define TOKENS_PER_BYTE UINT64_C(1024) /* A ration can refill by less than one byte per second. */
+#define INTRODUCTION_BYTES 16384U      /* A handshake and an exchange of addresses fit into this size. */
 
 struct reservation {
     struct gn_contact peer;
@@ -23,7 +31,9 @@ struct gn_relay_circuit {
     struct gn_relay_end ends[2];
     /* For each end of the circuit, the address that was last reported to the opposite end. */
     struct gn_addr reported[2];
-    uint64_t group; /* The subnet (/24 or /48) of the node that requested the circuit. */
+    uint64_t group;    /* The subnet (/24 or /48) of the node that requested the circuit. */
+    uint64_t pair;     /* The key in r->rations. */
+    uint64_t rationed; /* The bytes that the circuit has taken from the reserve. */
     gn_time_us used_at;
     struct gn_ratelimit bytes;
     enum gn_relay_reason limit; /* The limit that the ends have yet to learn of, or NO_REASON. */
@@ -38,6 +48,7 @@ struct gn_relay {
     size_t circuits_len;
     struct gn_rng rng;
     struct gn_ratelimit bytes;
+    struct gn_ratelimit_table rations;
     struct gn_relay_counters counters;
 };
 
@@ -63,7 +74,44 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
     gn_map_set_hash_key(&r->reservations, hash_key);
     gn_list_init(&r->circuits);
     gn_ratelimit_init(&r->bytes, config->rate, 2U * config->rate, now);
+    const uint64_t share = config->month / RESERVE_PARTS / PAIR_PARTS;
+    const uint64_t burst = GN_RELAY_RATION + (share < PAIR_BURST_MAX ? share : PAIR_BURST_MAX);
+
+    gn_ratelimit_table_init(&r->rations, config->alloc, 1U + share * TOKENS_PER_BYTE / MONTH_S, burst * TOKENS_PER_BYTE,
+                            PAIRS_MAX);
     return GN_OK;
+}
+
+/* ---- The monthly allowance ---- */
+
+static bool fits_month(const struct gn_relay *r, size_t len, bool may_use_reserve)
+{
+    const uint64_t month = r->config.month, used = r->counters.month_used;
+    const uint64_t limit = may_use_reserve ? month : month - month / RESERVE_PARTS;
+
+    return month == 0 || (used <= limit && len <= limit - used);
+}
+
+/* Without a network key, anyone can create ids, so the addresses identify a pair. */
+static uint64_t pair_key(const struct gn_relay *r, const struct gn_contact *a, const struct gn_contact *b)
+{
+    return r->config.has_network_key ? gn_load_u64(a->id.b) + gn_load_u64(b->id.b)
+                                     : gn_addr_client(&a->addr) + gn_addr_client(&b->addr);
+}
+
+static bool has_ration(const struct gn_relay *r, uint64_t pair, size_t len, gn_time_us now)
+{
+    return fits_month(r, len, true) && gn_ratelimit_table_level(&r->rations, pair, now) >= len * TOKENS_PER_BYTE;
+}
+
+static bool take_ration(struct gn_relay *r, struct gn_relay_circuit *c, size_t len, gn_time_us now)
+{
+    if (!fits_month(r, len, true) || c->rationed + len > GN_RELAY_RATION ||
+        !gn_ratelimit_table_take(&r->rations, c->pair, len * TOKENS_PER_BYTE, now)) {
+        return false;
+    }
+    c->rationed += len;
+    return true;
 }
 
 /* ---- Reservations ---- */
@@ -237,9 +285,12 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
     if (!v || gn_id_eq(&initiator->id, target)) {
         return GN_E_NOT_FOUND;
     }
-    if (gn_relay_is_month_used_up(r) || !has_circuit_room(r, v, group)) {
+    const uint64_t pair = pair_key(r, initiator, &v->peer);
+    const bool is_over = gn_relay_is_month_used_up(r) && !has_ration(r, pair, INTRODUCTION_BYTES, now);
+
+    if (is_over || !has_circuit_room(r, v, group)) {
         r->counters.refused_busy++;
-        return gn_relay_is_month_used_up(r) ? GN_E_LIMIT : GN_E_FULL;
+        return is_over ? GN_E_LIMIT : GN_E_FULL;
     }
     struct gn_relay_circuit *c = gn_alloc_zeroed(r->config.alloc, 1, sizeof *c);
 
@@ -253,6 +304,7 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
     c->reported[0] = initiator->addr;
     c->reported[1] = v->peer.addr;
     c->group = group;
+    c->pair = pair;
     c->limit = NO_REASON;
     c->used_at = now;
     gn_ratelimit_init(&c->bytes, r->config.circuit_rate, r->config.circuit_burst, now);
@@ -305,11 +357,12 @@ void gn_relay_note_limit(struct gn_relay *r, enum gn_relay_reason reason, gn_tim
     r->counters.limited_at[reason] = now;
 }
 
-/* Returns the limit that forbids `len` more bytes. Otherwise counts the bytes and returns NO_REASON. */
-static enum gn_relay_reason charge_bytes(struct gn_relay *r, size_t len, gn_time_us now)
+/* Returns the limit that forbids `len` more bytes. Otherwise counts the bytes and returns NO_REASON. `c` is NULL for a
+ * tunnel. */
+static enum gn_relay_reason charge_bytes(struct gn_relay *r, struct gn_relay_circuit *c, size_t len, gn_time_us now)
 {
     const bool is_over =
-        r->config.month > 0 && (gn_relay_is_month_used_up(r) || len > r->config.month - r->counters.month_used);
+        (gn_relay_is_month_used_up(r) || !fits_month(r, len, false)) && !(c && take_ration(r, c, len, now));
 
     if (is_over || (r->config.rate > 0 && !gn_ratelimit_take(&r->bytes, len, now))) {
         const enum gn_relay_reason reason = is_over ? GN_RELAY_MONTH : GN_RELAY_RATE;
@@ -326,7 +379,7 @@ static enum gn_relay_reason charge_bytes(struct gn_relay *r, size_t len, gn_time
 
 bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now)
 {
-    return charge_bytes(r, len, now) == NO_REASON;
+    return charge_bytes(r, NULL, len, now) == NO_REASON;
 }
 
 /* Takes `len` bytes from the circuit's own bucket. A sender that knows the limit leaves a twentieth of the burst
@@ -362,7 +415,7 @@ enum gn_err gn_relay_pass(struct gn_relay *r, struct gn_relay_end *to, uint64_t 
     if (r->config.circuit_rate > 0 && !charge_circuit(r, c, len, now)) {
         return GN_E_FULL;
     }
-    const enum gn_relay_reason limit = charge_bytes(r, len, now);
+    const enum gn_relay_reason limit = charge_bytes(r, c, len, now);
 
     if (limit != NO_REASON) {
         c->limit = limit;
@@ -432,9 +485,7 @@ uint64_t gn_relay_month(const struct gn_relay *r)
 
 bool gn_relay_is_month_used_up(const struct gn_relay *r)
 {
-    const uint64_t month = r->config.month, used = r->counters.month_used;
-
-    return month > 0 && (used >= month || month - used < PACKET_BYTES);
+    return !fits_month(r, PACKET_BYTES, false);
 }
 
 size_t gn_relay_reservations(const struct gn_relay *r)
@@ -462,6 +513,7 @@ void gn_relay_free(struct gn_relay *r)
     }
     gn_map_fini(&r->reservations);
     gn_map_fini(&r->tokens);
+    gn_ratelimit_table_fini(&r->rations);
     gn_rng_wipe(&r->rng);
     gn_alloc_free(r->config.alloc, r);
 }

@@ -4,6 +4,9 @@
  * requesting a circuit, which has one token for each end. A packet with one end's token, from that end's address, is
  * forwarded to the other end with the other token. The relay never sends to another address and never amplifies
  * traffic. Packets beyond the limits are dropped.
+ *
+ * The last 1% of the monthly allowance is a reserve, with which nodes can still open a direct path. Each circuit and
+ * each pair of nodes gets only a ration of the reserve.
  */
 #ifndef GN_TRANSPORT_NAT_RELAY_RELAY_H
 #define GN_TRANSPORT_NAT_RELAY_RELAY_H
@@ -24,6 +27,7 @@
 #define GN_RELAY_CIRCUITS_MAX 1024U  /* Maximum circuits in total. */
 #define GN_RELAY_PER_TARGET_MAX 128U /* Maximum circuits to one node. */
 #define GN_RELAY_PER_GROUP_MAX 64U   /* Maximum number of circuits that nodes in one subnet (/24 or /48) may request. */
+#define GN_RELAY_RATION UINT64_C(65536) /* Maximum bytes that one circuit takes from the reserve. */
 #define GN_RELAY_CIRCUIT_IDLE GN_SECONDS(120)
 #define GN_RELAY_NOTICE_EVERY GN_SECONDS(10) /* The ends of a circuit learn of a limit at most this often. */
 
@@ -78,7 +82,8 @@ void gn_relay_note_limit(struct gn_relay *r, enum gn_relay_reason reason, gn_tim
 void gn_relay_forget(struct gn_relay *r, const void *user);
 
 /* Creates a circuit, with the initiator in ends[0] and `target` in ends[1]. Returns GN_E_NOT_FOUND if the target has
- * no reservation, GN_E_LIMIT if the monthly allowance is used up, and GN_E_FULL if there are too many circuits. */
+ * no reservation, GN_E_LIMIT if the monthly allowance and the pair's ration are used up, and GN_E_FULL if there are too
+ * many circuits. */
 GN_MUST_CHECK enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2],
                                            const struct gn_contact *initiator, void *user, const struct gn_id *target,
                                            gn_time_us now);
@@ -111,6 +116,7 @@ bool gn_relay_next_limited(struct gn_relay *r, struct gn_relay_end ends[2], enum
  * subtract the traffic that is older than 30 days. */
 void gn_relay_set_month_used(struct gn_relay *r, uint64_t bytes);
 uint64_t gn_relay_month(const struct gn_relay *r); /* Returns the configured allowance, or 0. */
+/* Returns true if at most the reserve remains. */
 bool gn_relay_is_month_used_up(const struct gn_relay *r);
 size_t gn_relay_reservations(const struct gn_relay *r);
 size_t gn_relay_circuits(const struct gn_relay *r);
