@@ -156,11 +156,32 @@ size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct g
     if (gn_nat_candidates_port(peer, &step) != GN_NAT_CANDIDATES_PORT_CHANGES || step == 0) {
         return len;
     }
+    uint16_t ports[GN_NAT_CANDIDATES_SEEN_MAX];
+    const uint16_t newest = ports[list_seen_ports(ports, peer) - 1];
+
     for (int i = 1; i <= PREDICTED && len < cap; i++) {
         out[len] = *seen;
-        out[len++].port = (uint16_t)(peer->seen[peer->seen_len - 1].port + step * i);
+        out[len++].port = (uint16_t)(newest + step * i);
     }
     return len;
+}
+
+struct gn_addr gn_nat_candidates_outside(const struct gn_nat_candidates *peer, const struct gn_addr *seen,
+                                         const struct gn_addr *relay)
+{
+    struct gn_addr addr = *relay;
+
+    if (!gn_addr_is_private(seen) && !gn_addr_same_ip(seen, relay)) {
+        return *seen;
+    }
+    for (size_t i = peer->seen_len; i-- > 0;) {
+        if (peer->seen[i].family == GN_ADDR_V4 && !gn_addr_is_private(&peer->seen[i]) &&
+            !gn_addr_eq(&peer->seen[i], seen)) {
+            return peer->seen[i];
+        }
+    }
+    addr.port = seen->port;
+    return gn_addr_is_private(relay) ? *seen : addr;
 }
 
 static const struct gn_addr *find_other_family(const struct gn_addr *addrs, size_t len, uint8_t family)

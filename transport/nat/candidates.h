@@ -61,6 +61,11 @@ GN_MUST_CHECK enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out
  * addresses are ignored, because they could belong to an uninvolved host. */
 size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,
                                  const struct gn_addr *seen, const struct gn_addr *own);
+/* Returns `seen`, unless the relay at `relay` is behind the peer's router. The result is then the address at which
+ * another relay sees the peer, or else the peer's port at the relay's public address. The caller must limit the rate of
+ * its probes to such an address. */
+struct gn_addr gn_nat_candidates_outside(const struct gn_nat_candidates *peer, const struct gn_addr *seen,
+                                         const struct gn_addr *relay);
 /* Returns a public address of the peer that is not in the family of `seen`, or NULL. No relay has confirmed that
  * address, so the caller must limit the rate of its probes. */
 const struct gn_addr *gn_nat_candidates_other_family(const struct gn_nat_candidates *peer, const struct gn_addr *seen);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/list.h"
 #include "base/ratelimit.h"
 #include "transport/nat/candidates.h"
@@ -19,10 +20,15 @@
 #define RESPONDER_LINGERS GN_SECONDS(2)
 /* Interval between attempts to migrate the connection. An attempt fails if QUIC has no spare connection id yet. */
 #define MIGRATE_RETRY GN_MS(100)
-/* A peer can name any host as its address in the other IP family. After a burst, a node therefore probes only one such
- * address in this number of seconds. */
-#define OTHER_FAMILY_EVERY_S 4U
-#define OTHER_FAMILY_BURST 16U
+/* A peer can name any host as an address that the relay does not see. After a burst, a node therefore probes only one
+ * such address in this number of seconds. */
+#define UNCONFIRMED_EVERY_S 4U
+#define UNCONFIRMED_BURST 16U
+#define ROUTER_PAIRS_MAX 32U /* A further pair replaces the oldest pair. */
+/* After both roles of a port search have failed, the pause grows fourfold within these bounds. The search is repeated
+ * at all because the peer may have been busy with another search. */
+#define SEARCH_PAUSE_FIRST GN_MINUTES(5)
+#define SEARCH_PAUSE_LAST GN_HOURS(24)
 
 /* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
@@ -47,7 +53,10 @@ struct attempt {
     bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
     bool search;          /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    unsigned tries, searches;
+    bool takes_turns;  /* True if neither NAT is known to vary its ports, so that the roles of a search alternate. */
+    bool has_searched; /* True if this side has started the port search of the current attempt. */
+    uint8_t turn;      /* See struct gn_nat_candidates. */
+    unsigned tries;
     /* The timeout while EXCHANGING, the next migration while PROBING, and the next attempt while RESTING. */
     gn_time_us next_at;
     struct gn_traversal_stream *stream;
@@ -57,11 +66,20 @@ struct attempt {
     struct gn_punch_attempt schedule;
 };
 
+/* The failed port searches with alternating roles between two IP addresses. The entry outlasts the connection. */
+struct router_pair {
+    struct gn_addr own, peer;
+    unsigned failures;
+    gn_time_us search_at;
+};
+
 struct gn_traversal_hole_punch {
     struct gn_traversal_hole_punch_config config;
     struct gn_list attempts;
     size_t attempts_len;
-    struct gn_ratelimit other_family;
+    struct gn_ratelimit unconfirmed;
+    struct router_pair pairs[ROUTER_PAIRS_MAX];
+    size_t pairs_next;
 };
 
 static void remove_attempt(struct attempt *a)
@@ -99,6 +117,7 @@ static struct attempt *add_path_attempt(struct gn_traversal_hole_punch *d, const
     a->name = *name;
     a->seen = circuit->seen;
     a->initiator = initiator;
+    a->turn = 1;
     a->state = initiator ? RESTING : EXCHANGING;
     gn_list_push_back(&d->attempts, &a->node);
     d->attempts_len++;
@@ -112,6 +131,30 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
 
     gn_traversal_trace_tell(a->hole_punch->config.env->trace, gn_traversal_io_now(a->hole_punch->config.env->io), what,
                             &a->peer, &via, why);
+}
+
+static struct router_pair *find_router_pair(const struct attempt *a)
+{
+    for (struct router_pair *p = a->hole_punch->pairs; p < a->hole_punch->pairs + ROUTER_PAIRS_MAX; p++)
+        if (gn_addr_same_ip(&p->own, &a->own) && gn_addr_same_ip(&p->peer, &a->seen))
+            return p;
+    return NULL;
+}
+
+static void count_search(const struct attempt *a, bool has_succeeded)
+{
+    struct gn_traversal_hole_punch *d = a->hole_punch;
+    struct router_pair *p = find_router_pair(a);
+
+    if (!p) {
+        p = &d->pairs[d->pairs_next++ % ROUTER_PAIRS_MAX];
+        *p = (struct router_pair){.own = a->own, .peer = a->seen};
+    }
+    if (has_succeeded)
+        p->failures %= 2U; /* The next search starts with the same roles. */
+    else if (++p->failures % 2U == 0)
+        p->search_at = gn_time_add(gn_traversal_io_now(d->config.env->io),
+                                   gn_delay_doubled(SEARCH_PAUSE_FIRST, p->failures - 2U, SEARCH_PAUSE_LAST));
 }
 
 /* ---- Callbacks of the schedule ---- */
@@ -173,6 +216,7 @@ static void on_punch_event(void *owner, enum gn_punch_event event, const struct 
     if (a->state == EXCHANGING)
         skip_exchange(a);
     note_attempt_step(a, steps[event], addr, NULL);
+    a->has_searched = a->has_searched || event == GN_PUNCH_SEARCHING;
     if (event == GN_PUNCH_SEARCHING)
         GN_LOG(a->hole_punch->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
                GN_F_BOOL("holds", a->schedule.plan.fallback == GN_PUNCH_HOLD));
@@ -196,12 +240,12 @@ static struct gn_punch_plan basic_plan(struct attempt *a)
 
 /* ---- Candidate exchange ---- */
 
-static bool may_search(const struct attempt *a)
+static bool may_search(const struct attempt *a, enum gn_punch_fallback role)
 {
     struct gn_traversal_io *io = a->hole_punch->config.env->io;
 
     return gn_traversal_io_ports(
-        io, &(struct gn_punch_request){.action = GN_PUNCH_MAY_SEARCH, .now = gn_traversal_io_now(io)});
+        io, &(struct gn_punch_request){.action = GN_PUNCH_MAY_SEARCH, .role = role, .now = gn_traversal_io_now(io)});
 }
 
 static void collect_candidates(const struct attempt *a, struct gn_nat_candidates *out)
@@ -216,7 +260,7 @@ static void collect_candidates(const struct attempt *a, struct gn_nat_candidates
             out->addrs[out->addrs_len++] = addrs[i];
     out->seen_len = c->seen(c->owner, out->seen);
     out->search = a->search;
-    out->turn = (uint8_t)(1U + a->searches % 2U);
+    out->turn = a->turn;
 }
 
 static enum gn_err send_candidates(const struct attempt *a)
@@ -238,7 +282,7 @@ static enum gn_err send_candidates(const struct attempt *a)
 /* Records the mapping behaviour of both NATs, and returns the fallback that suits them. In a port search, the side
  * whose ports are more likely to vary holds the ports. If the evidence is equal, the sides take turns. */
 static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn_nat_candidates *peer,
-                                              bool shares_router)
+                                              const struct gn_addr *target, bool shares_router)
 {
     struct gn_nat_candidates own;
     int step = 0;
@@ -246,8 +290,8 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
     collect_candidates(a, &own);
     a->own_port = gn_nat_candidates_port(&own, &step);
     a->peer_port = gn_nat_candidates_port(peer, &step);
-    if (!gn_traversal_io_searches(a->hole_punch->config.env->io) || a->seen.family != GN_ADDR_V4 ||
-        gn_addr_is_private(&a->seen) || shares_router)
+    if (!gn_traversal_io_searches(a->hole_punch->config.env->io) || target->family != GN_ADDR_V4 ||
+        gn_addr_is_private(target) || shares_router)
         return GN_PUNCH_NO_FALLBACK;
     const enum gn_nat_candidates_variation here = gn_nat_candidates_variation(&own),
                                            there = gn_nat_candidates_variation(peer);
@@ -258,23 +302,45 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
 
     if (can_search && here != there)
         return here > there ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
-    if (can_search && here == GN_NAT_CANDIDATES_MAY_VARY)
+    a->takes_turns = can_search && here == GN_NAT_CANDIDATES_MAY_VARY;
+    if (a->takes_turns)
         return (a->initiator ? own.turn == 1 : peer->turn != 1) ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
     return here == GN_NAT_CANDIDATES_VARIES || there == GN_NAT_CANDIDATES_VARIES ? GN_PUNCH_NO_FALLBACK
                                                                                  : GN_PUNCH_SPARE;
 }
 
 /* A relay reports a new address sooner than the DHT's vote does, which may never end in a small network. */
-static struct gn_addr own_public_addr(const struct attempt *a)
+static struct gn_addr own_public_addr(const struct attempt *a, const struct gn_addr *target)
 {
     const struct gn_traversal_hole_punch_config *c = &a->hole_punch->config;
     const struct gn_addr observed = gn_traversal_io_observed(c->env->io);
     struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX];
 
     for (size_t i = c->seen(c->owner, seen); i-- > 0;)
-        if (gn_addr_same_ip(&seen[i], &a->seen))
+        if (gn_addr_same_ip(&seen[i], target))
             return seen[i];
     return observed;
+}
+
+static void plan_probes(struct attempt *a, struct gn_punch_plan *plan, const struct gn_nat_candidates *peer,
+                        gn_time_us now)
+{
+    struct gn_traversal_hole_punch *d = a->hole_punch;
+    const struct gn_circuit *circuit = gn_circuits_get(d->config.env->circuits, &a->name);
+    struct gn_addr target = circuit ? gn_nat_candidates_outside(peer, &a->seen, &circuit->relay.addr) : a->seen;
+
+    if (!gn_addr_same_ip(&target, &a->seen) && !gn_ratelimit_take(&d->unconfirmed, UNCONFIRMED_EVERY_S, now))
+        target = a->seen;
+    const struct gn_addr own = own_public_addr(a, &target), *other = gn_nat_candidates_other_family(peer, &target);
+    const bool differs = !gn_addr_eq(&target, &a->seen);
+
+    plan->targets_len =
+        gn_nat_candidates_targets(plan->targets, GN_PUNCH_TARGETS_MAX - 1U - differs, peer, &target, &own);
+    if (differs)
+        plan->targets[plan->targets_len++] = a->seen;
+    if (other && gn_ratelimit_take(&d->unconfirmed, UNCONFIRMED_EVERY_S, now))
+        plan->targets[plan->targets_len++] = *other;
+    plan->fallback = choose_fallback(a, peer, &target, gn_addr_same_ip(&own, &target));
 }
 
 /* Parses the peer's candidates and starts probing. Returns false if the message is malformed. */
@@ -291,14 +357,9 @@ static bool begin_probing(struct attempt *a)
         return false;
     if (!a->initiator) {
         memcpy(a->secret, a->message + 1, sizeof a->secret);
-        a->search = candidates.search && may_search(a);
+        a->search = candidates.search && may_search(a, candidates.turn == 2 ? GN_PUNCH_HOLD : GN_PUNCH_NO_FALLBACK);
     }
-    const struct gn_addr own = own_public_addr(a), *other = gn_nat_candidates_other_family(&candidates, &a->seen);
-
-    plan.targets_len = gn_nat_candidates_targets(plan.targets, GN_PUNCH_TARGETS_MAX - 1U, &candidates, &a->seen, &own);
-    if (other && gn_ratelimit_take(&d->other_family, OTHER_FAMILY_EVERY_S, now))
-        plan.targets[plan.targets_len++] = *other;
-    plan.fallback = choose_fallback(a, &candidates, gn_addr_same_ip(&own, &a->seen));
+    plan_probes(a, &plan, &candidates, now);
     const gn_time_us lasts =
         gn_punch_attempt_searches(&plan) ? GN_PUNCH_FALLBACK_AFTER + GN_PUNCH_SEARCH_LASTS : GN_PUNCH_LASTS;
 
@@ -392,16 +453,19 @@ static void propose_attempt(struct attempt *a)
 {
     struct gn_traversal_hole_punch *d = a->hole_punch;
     const struct gn_contact peer = {.id = a->peer, .addr = a->name};
+    const struct router_pair *pair = find_router_pair(a);
+    const gn_time_us now = gn_traversal_io_now(d->config.env->io);
 
     a->message_len = 0;
-    a->search = may_search(a);
+    a->takes_turns = a->has_searched = false;
+    a->turn = pair && pair->failures % 2U == 1 ? 2 : 1;
+    a->search =
+        (!pair || now >= pair->search_at) && may_search(a, a->turn == 2 ? GN_PUNCH_GUESS : GN_PUNCH_NO_FALLBACK);
     gn_rng_bytes(d->config.env->rng, a->secret, sizeof a->secret);
     if (gn_traversal_io_open(d->config.env->io, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
         rest_attempt(a);
         return;
     }
-    const gn_time_us now = gn_traversal_io_now(d->config.env->io);
-
     a->state = EXCHANGING;
     a->next_at = gn_time_add(now, EXCHANGE_TIMEOUT);
     if (a->exchange_failed)
@@ -425,8 +489,9 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 
 static void end_probing(struct attempt *a)
 {
+    if (a->initiator && a->takes_turns && a->has_searched)
+        count_search(a, a->schedule.punch.found.family != GN_ADDR_NONE);
     if (a->schedule.punch.found.family == GN_ADDR_NONE) {
-        a->searches += gn_punch_attempt_searches(&a->schedule.plan);
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->schedule.has_heard
@@ -552,7 +617,7 @@ enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
         return GN_E_NO_MEMORY;
     d->config = *config;
     gn_list_init(&d->attempts);
-    gn_ratelimit_init(&d->other_family, 1, (uint64_t)OTHER_FAMILY_BURST * OTHER_FAMILY_EVERY_S,
+    gn_ratelimit_init(&d->unconfirmed, 1, (uint64_t)UNCONFIRMED_BURST * UNCONFIRMED_EVERY_S,
                       gn_traversal_io_now(config->env->io));
     gn_traversal_io_serve(config->env->io, GN_LINK_PUNCH, accept_attempt, d);
     return GN_OK;

@@ -3,8 +3,8 @@
  * Both peers exchange candidates over the relayed connection and then send probes (transport/nat/punch_attempt.h). When
  * a path responds, the connection migrates to it with all its streams.
  *
- * Probes go only to the IP address at which the relay sees the peer, although the port may differ. LAN addresses are
- * probed only if both peers have the same public address.
+ * Probes are sent to the IP address at which the relay sees the peer, although the port may differ. Probes to other
+ * public addresses are rate-limited. LAN addresses are probed only if both peers have the same public address.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_HOLE_PUNCH_H
 #define GN_TRANSPORT_TRAVERSAL_HOLE_PUNCH_H

@@ -1,6 +1,6 @@
 """matrix.py - can strangers behind any two kinds of NAT fetch a file from each other, how, and how soon?
 
-usage: matrix.py [TYPE/TYPE...] [--json] [--jobs N] [--settle SECONDS] [--publics N] [--known] [--keep FOLDER]
+usage: matrix.py [TYPE/TYPE...] [--json] [--jobs N] [--settle SECONDS] [--publics N] [--known] [--neighbours] [--keep FOLDER]
 
 Without pairs: all 91 of the 13 types of golden-matrix.txt. For each pair a laboratory of its own: one public node runs as
 in its recipe, `a` behind the first type shares 2 MiB, `b` behind the second fetches them. Until then no packet passed
@@ -24,10 +24,11 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from libnat import Arrivals, Failure, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
 from libswarm import wait_for  # noqa: E402
+from incidents import forward_ports  # noqa: E402
 
 TYPES = "none fw fullcone restricted portres portrand clash adm symmetric symseq cgnat cgneim noudp".split()
 STABLE, VARYING = "fw portres portrand clash cgneim".split(), "adm symmetric symseq cgnat".split()
-DIRECT_WAIT = {"direct": 100, "relay": 5}  # seconds; the second port search, with swapped roles, starts after 75 s
+DIRECT_WAIT = {"direct": 100, "relay": 5}  # seconds; the second port search, with swapped roles, starts after 20 s
 SIZE = 2 << 20
 SILENCE = 15  # seconds without a new byte after which a fetch has failed
 LONGEST = 90  # and what the slowest may take
@@ -91,11 +92,15 @@ def try_pair(pair, options):
     row = {"pair": pair, "fetched": False, "path": None, "first_byte": None, "to_direct": None, "direct_share": 0}
     row["want"] = golden().get(frozenset(types))
     try:
-        with Lab(pair, pubs=options.publics) as lab, NatSwarm(lab) as swarm:
-            if not options.known:
+        hosts = "bd" if options.neighbours else "ab"
+        with Lab("{}/same/{}/same".format(*types) if options.neighbours else pair, pubs=options.publics) as lab, NatSwarm(lab) as swarm:
+            if not options.known and not options.neighbours:
                 lab.run("part", "a", "b")
             swarm.start_recipe(*(f"pub{n + 1}" for n in range(options.publics)))
-            giver, taker = swarm.start_in("a", "b")
+            for host in "ac" if options.neighbours else "":
+                neighbour = swarm.start_in(host, options=forward_ports(lab, host))[0]
+                wait_for("the neighbour to relay", lambda: neighbour.json("GET", "/v1/nat")["relaying"]["on"], 60)
+            giver, taker = swarm.start_in(*hosts)
             settle((giver, taker), options.settle)
             source, target = os.path.join(swarm.dir, "source"), os.path.join(swarm.dir, "target")
             with open(source, "wb") as f:
@@ -106,16 +111,18 @@ def try_pair(pair, options):
                 wait_for("the announcement", lambda: announced(giver, swarm.nodes[0], root), 5)
             except Failure:
                 row["announced"] = False  # it may still come, or the taker may know the giver
-            arrivals = Arrivals(lab, "b")
-            if not options.known:
+            arrivals = Arrivals(lab, taker.host)
+            if not options.known and not options.neighbours:
                 lab.run("meet", "a", "b")
             fetch(row, taker, link, target, arrivals, giver)
             row["fetched"] = row["state"] == "done" and filecmp.cmp(source, target, shallow=False)
             if row["fetched"]:
                 row["path"] = "direct" if row["to_direct"] is not None else "relay"
+            if row["path"] == "direct" and options.neighbours:  # A relaying neighbour has the same address.
+                row["path"] = "direct" if b"directly" in taker.cli("connect", giver.id).stdout else "relay"
             if options.keep:
-                for node, name in zip(swarm.nodes, [*(f"pub{n + 1}" for n in range(options.publics)), "a", "b"]):
-                    shutil.copy(node.dir + ".log", os.path.join(options.keep, f"{'-'.join(types)}-{name}.log"))
+                for node in swarm.nodes:
+                    shutil.copy(node.dir + ".log", os.path.join(options.keep, f"{'-'.join(types)}-{node.host}.log"))
     except (Failure, OSError) as e:
         row["why"] = f"{type(e).__name__}: {e}"
     row["good"] = row["fetched"] and not (row["want"] == "direct" and row["path"] == "relay")
@@ -159,6 +166,7 @@ def main():
     parser.add_argument("--settle", type=float, default=10, help="seconds that homes get to find out how they are reached (10)")
     parser.add_argument("--publics", type=int, default=1, help="public hosts with bootstrap nodes (1)")
     parser.add_argument("--known", action="store_true", help="the two are no strangers: their nodes met before")
+    parser.add_argument("--neighbours", action="store_true", help="each home has a second member with a forwarded port")
     parser.add_argument("--keep", metavar="FOLDER", help="the logs of all nodes go there")
     options = parser.parse_args()
     pairs = options.pairs or ["/".join(pair) for pair in itertools.combinations_with_replacement(TYPES, 2)]

@@ -237,9 +237,26 @@ static void one_relay_shows_whether_a_nat_may_vary_its_ports(void **state)
     }
 }
 
+static void a_relay_in_the_peers_lan_does_not_hide_the_public_address(void **state)
+{
+    const struct gn_addr inside = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 2}, .port = 5000}, relay = v4(1, 4747),
+                         far = v4(2, 1), guess = v4(1, 5000);
+    struct gn_nat_candidates peer = {.seen = {inside, v4(1, 6000)}, .seen_len = 2};
+    struct gn_addr got = gn_nat_candidates_outside(&peer, &inside, &relay);
+
+    (void)state;
+    assert_true(gn_addr_eq(&got, &peer.seen[1]));
+    got = gn_nat_candidates_outside(&peer, &far, &relay);
+    assert_true(gn_addr_eq(&got, &far));
+    peer.seen_len = 1;
+    got = gn_nat_candidates_outside(&peer, &inside, &relay);
+    assert_true(gn_addr_eq(&got, &guess));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_relay_in_the_peers_lan_does_not_hide_the_public_address),
         cmocka_unit_test(frames_survive_any_cut_and_unknown_ones_are_skipped),
         cmocka_unit_test(a_frame_that_is_too_short_is_malformed),
         cmocka_unit_test(each_packet_of_a_train_gets_a_header_and_comes_out_as_it_was),
