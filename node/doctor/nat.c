@@ -193,8 +193,11 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
             "the network has few servers, and this node stores no values although peers have passed its NAT");
     if (reach.relays_len > 0 && (!reach.direct || !gn_overlay_is_public(o) || gn_overlay_is_presumed(o))) {
         print_relays(relays, sizeof relays, &reach);
-        gn_machine_say(r, name, "ok", advise_on_nat(&nat), "peers reach this node through %zu relay%s: %s",
-                       reach.relays_len, reach.relays_len == 1 ? "" : "s", relays);
+        /* Hole punching needs no forwarded port, so only a mapping that does not work deserves advice. */
+        const bool has_mapping = nat.carrier_nat || nat.mapping.state == GN_PORTMAP_MAPPED;
+        gn_machine_say(r, name, "ok", has_mapping ? advise_on_nat(&nat) : NULL,
+                       "peers reach this node through %zu relay%s: %s", reach.relays_len,
+                       reach.relays_len == 1 ? "" : "s", relays);
         return "relayed";
     }
     if (gn_overlay_is_public(o) && gn_overlay_is_server(o) && !n->mainline && gn_reach_test_is_unanswered(test)) {

@@ -77,6 +77,9 @@ static bool knows_others(struct gn_kad *k, const struct gn_proof *a)
     for (size_t i = 0; i < len; i++) {
         const struct gn_addr *addr = &gn_book_get(k->book, near[i])->addr;
 
+        if (gn_addr_is_private(addr) || gn_addr_same_ip(addr, &a->addr)) {
+            continue; /* A neighbour cannot test the router from outside. */
+        }
         if (is_local
                 ? !is_own_network(k->probe, addr)
                 : gn_addr_wide_group(addr) != a->groups[0] && (!a->dialled_back || addr->family == a->addr.family)) {
