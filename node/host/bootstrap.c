@@ -857,6 +857,14 @@ bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *ad
     return false;
 }
 
+bool gn_bootstrap_has_node(const struct gn_bootstrap *b, const struct gn_id *id)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (gn_seeds_has_responder(&b->peers[i].seeds, id))
+            return true;
+    return false;
+}
+
 const struct gn_addr *gn_bootstrap_shared_addr(const struct gn_bootstrap *b)
 {
     const struct gn_addr *addr = NULL;

@@ -59,6 +59,8 @@ bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
+/* Returns true if the node `id` was the latest responder at an address of a bootstrap name. */
+bool gn_bootstrap_has_node(const struct gn_bootstrap *b, const struct gn_id *id);
 /* Returns a bootstrap address that this node advertises although another node responds there, or NULL. */
 const struct gn_addr *gn_bootstrap_shared_addr(const struct gn_bootstrap *b);
 /* If the last attempt failed for every other bootstrap node, returns the first node's address as configured and stores

@@ -195,6 +195,14 @@ bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr)
     return seed && !gn_id_is_zero(&seed->id) && !seed->is_own && !seed->loops_back;
 }
 
+bool gn_seeds_has_responder(const struct gn_seeds *s, const struct gn_id *id)
+{
+    for (size_t i = 0; i < s->len; i++)
+        if (gn_id_eq(&s->items[i].id, id))
+            return true;
+    return false;
+}
+
 static bool repeats_responder(const struct gn_seeds *s, const struct gn_seed *seed)
 {
     for (const struct gn_seed *earlier = s->items; earlier < seed && !gn_id_is_zero(&seed->id); earlier++)

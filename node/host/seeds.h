@@ -62,6 +62,8 @@ bool gn_seeds_has_own(const struct gn_seeds *s); /* Returns true if this node ad
 bool gn_seeds_are_self(const struct gn_seeds *s);
 /* Returns true if `addr` is in the list, and another node has responded there. */
 bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr);
+/* Returns true if the node `id` was the latest responder at one of the addresses. */
+bool gn_seeds_has_responder(const struct gn_seeds *s, const struct gn_id *id);
 /* Estimates the number of other nodes behind the name. A node may have an address in each family. */
 size_t gn_seeds_count_nodes(const struct gn_seeds *s);
 /* Returns the number of addresses that have been tried and have never responded. */

@@ -318,6 +318,13 @@ static size_t list_dual_stack_relays(void *ctx, struct gn_contact *out, size_t c
     return gn_dual_stack_relays(&r->dual_stack, out, cap);
 }
 
+static bool is_bootstrap_node(void *ctx, const struct gn_id *peer)
+{
+    const struct gn_traversal *r = ctx;
+
+    return r->config.is_bootstrap && r->config.is_bootstrap(r->config.owner, peer);
+}
+
 static size_t list_own_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
 {
     const struct gn_traversal *r = ctx;
@@ -368,7 +375,7 @@ static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct g
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
     .is_dialled = is_dialled, .need = relay_need, .look_up = look_up_candidates, .find_node = find_node, \
     .publish = publish_candidates, .dual_stack_relays = list_dual_stack_relays, .wake = wake_engine, \
-    .meet = meet_through_mainline
+    .meet = meet_through_mainline, .is_bootstrap = is_bootstrap_node
 
 static const struct gn_traversal_calls calls = {CALLS};
 static const struct gn_traversal_calls calls_with_search = {CALLS, .ports = gn_traversal_request_ports};

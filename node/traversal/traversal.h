@@ -46,7 +46,8 @@ struct gn_traversal_config {
     size_t peers_len;
     const char
         *turn; /* The HOST:PORT of a TURN server, for a network that allows UDP only to that server. May be NULL. */
-    struct gn_slice turn_user, turn_password; /* The TURN login, which is copied. */
+    struct gn_slice turn_user, turn_password;                    /* The TURN login, which is copied. */
+    bool (*is_bootstrap)(void *owner, const struct gn_id *peer); /* Identifies the bootstrap nodes. May be NULL. */
     /* Called when a tunnel opens or closes, which changes the node's external address. */
     void (*network_changed)(void *owner);
     /* Fills `out` and returns true if local discovery has found the peer in the LAN. May be NULL. */

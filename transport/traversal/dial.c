@@ -33,6 +33,7 @@
 /* Interval at which unused relay circuits are offered as a replacement path. It is longer than a connection waits
  * for a migration to succeed. */
 #define OFFER_EVERY GN_MS(2100)
+#define HEAD_START GN_SECONDS(1) /* A circuit waits this long for a better circuit to connect the peer. */
 #define FIND_NODE_AFTER GN_SECONDS(1)
 #define DIRECTORY_EVERY GN_SECONDS(1)
 #define LAST_PROBE_WAIT GN_SECONDS(4)
@@ -59,6 +60,10 @@ struct call {
     struct gn_addr name;
     const char *refused; /* The relay's reason for refusing, or NULL. */
     gn_time_us used_at;
+    uint64_t search;   /* The cookie of the search that requested the circuit. */
+    bool is_listed;    /* The peer's record names the relay. Only such a call counts in search.calls. */
+    bool is_preferred; /* The relay is a bootstrap node of a network with a key. */
+    bool is_rationed;  /* The relay has used up its monthly allowance, and only introduces the peers. */
 };
 
 struct target {
@@ -87,14 +92,16 @@ struct search {
     /* Time of the next DHT lookup of the peer's address record. It is GN_TIME_NEVER while a lookup is running or one
      * of the peer's relays is known. */
     gn_time_us record_at;
-    gn_time_us offer_at; /* Time at which the next unused relay circuit is offered as a replacement path. */
-    bool asking;         /* True while the peer's address record is being looked up in the DHT. */
+    gn_time_us own_relays_at; /* Time at which this node's own relays are next called, or 0. */
+    gn_time_us offer_at;      /* Time at which the next unused relay circuit is offered as a replacement path. */
+    bool asking;              /* True while the peer's address record is being looked up in the DHT. */
     unsigned calls;
     enum gn_traversal_meeting meeting;
 };
 
 struct gn_traversal_dial {
     const struct gn_traversal_env *env;
+    const struct gn_traversal_relay_client *client;
     struct gn_list searches, calls;
     size_t searches_len, calls_len;
     struct gn_ratelimit_table probes; /* Rate limits for probes, with one token bucket per subnet. */
@@ -128,6 +135,17 @@ static void note_progress(const struct gn_traversal_dial *f, const struct gn_id 
         s->progress_at = gn_traversal_io_now(f->env->io);
 }
 
+/* Returns true if a better circuit than `c` may still connect the peer. */
+static bool must_yield(const struct call *c)
+{
+    GN_LIST_FOR (n, &c->dial->calls) {
+        const struct call *other = GN_CONTAINER_OF(n, struct call, node);
+        if (other->search == c->search && other->is_preferred && !other->is_rationed && !c->is_preferred)
+            return true;
+    }
+    return c->is_rationed;
+}
+
 /* Handles the relay's CONNECTED frame. Returns false if the circuit cannot be used. */
 static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
 {
@@ -149,7 +167,12 @@ static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.circuit", GN_F_ID("peer", &c->peer), GN_F_ID("relay", &c->relay.id));
     note_search_step(f, GN_TRAVERSAL_RELAY_READY, &c->peer,
                      &(struct gn_contact){.id = c->relay.id, .addr = frame->addr}, NULL);
-    gn_traversal_io_way(f->env->io, &c->peer, &c->name);
+    struct search *s = search_of(f, &c->peer);
+
+    if (s && must_yield(c))
+        s->offer_at = gn_time_add(c->used_at, HEAD_START);
+    else
+        gn_traversal_io_way(f->env->io, &c->peer, &c->name);
     return true;
 }
 
@@ -160,6 +183,7 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
 
     while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
+        c->is_rationed = c->is_rationed || (frame.type == GN_RELAY_LIMITED && frame.reason == GN_RELAY_MONTH);
         if (frame.type == GN_RELAY_LIMIT)
             gn_circuits_set_limit(c->dial->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
         else if (frame.type == GN_RELAY_LIMITED)
@@ -185,10 +209,12 @@ static void on_call_closed(void *user, enum gn_err err)
 
     if (c->name.family == GN_ADDR_NONE)
         note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
-    if (s && s->calls > 0)
+    if (s && c->is_preferred)
+        s->offer_at = 0;
+    if (s && c->is_listed && s->calls > 0)
         s->calls--;
     /* The peer's address record may have been out of date, so look it up in the DHT again. */
-    if (s && s->calls == 0 && !s->asking)
+    if (s && c->is_listed && s->calls == 0 && !s->asking)
         s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
     gn_circuits_remove(f->env->circuits, &c->name);
     gn_list_remove(&c->node);
@@ -198,24 +224,40 @@ static void on_call_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops call_ops = {.data = on_call_data, .closed = on_call_closed};
 
-/* Returns true if a request for a circuit to the peer is pending at `relay`, or at any relay if `relay` is NULL. */
-static bool is_calling_relay(const struct search *s, const struct gn_contact *relay)
+/* Returns true if a request for a circuit is pending at a relay of the peer. */
+static bool is_calling_relay(const struct search *s)
 {
     GN_LIST_FOR (n, &s->dial->calls) {
         const struct call *c = GN_CONTAINER_OF(n, struct call, node);
-        if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer) &&
-            (!relay || (gn_id_eq(&c->relay.id, &relay->id) && gn_addr_eq(&c->relay.addr, &relay->addr))))
+        if (c->is_listed && c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer))
             return true;
     }
     return false;
 }
 
-static void call_relay(struct search *s, const struct gn_contact *relay)
+/* Returns true if an existing call makes a new one unnecessary. Each newer record needs a new circuit, because the peer
+ * may have restarted. */
+static bool reuse_call(struct search *s, const struct gn_contact *relay, bool is_listed)
+{
+    GN_LIST_FOR (n, &s->dial->calls) {
+        struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        const bool fits = c->name.family == GN_ADDR_NONE ? gn_addr_eq(&c->relay.addr, &relay->addr)
+                                                         : c->search == s->cookie && !(c->is_listed && is_listed);
+        if (fits && gn_id_eq(&c->peer, &s->peer) && gn_id_eq(&c->relay.id, &relay->id)) {
+            s->calls += is_listed && !c->is_listed;
+            c->is_listed = c->is_listed || is_listed;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void call_relay(struct search *s, const struct gn_contact *relay, bool is_listed)
 {
     struct gn_traversal_dial *f = s->dial;
     uint8_t bytes[GN_RELAY_FRAME_MAX];
 
-    if (s->calls >= CALLS_MAX || is_calling_relay(s, relay))
+    if (s->calls >= CALLS_MAX || reuse_call(s, relay, is_listed))
         return;
     struct call *c = gn_alloc_zeroed(f->env->alloc, 1, sizeof *c);
 
@@ -224,6 +266,9 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
     c->dial = f;
     c->relay = *relay;
     c->peer = s->peer;
+    c->search = s->cookie;
+    c->is_listed = is_listed;
+    c->is_preferred = f->env->has_network_key && gn_traversal_io_is_bootstrap(f->env->io, &relay->id);
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_CONNECT, .id = s->peer});
     enum gn_err err = gn_traversal_io_open(f->env->io, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
 
@@ -233,10 +278,22 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
     }
     gn_list_push_back(&f->calls, &c->node);
     f->calls_len++;
-    s->calls++;
+    s->calls += is_listed;
     note_search_step(f, GN_TRAVERSAL_RELAY_ASKED, &s->peer, relay, NULL);
     if (gn_traversal_stream_write(c->stream, gn_slice_of(bytes, len), false))
         gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
+}
+
+/* The peer probably has a reservation at the same bootstrap node as this node, even if its record is missing. */
+static void call_own_relays(struct search *s)
+{
+    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
+    const size_t len = s->any || s->direct_only ? 0 : gn_traversal_relay_client_relays(s->dial->client, relays);
+
+    s->own_relays_at = 0;
+    for (size_t i = 0; i < len; i++)
+        if (!gn_id_eq(&relays[i].id, &s->peer) && gn_traversal_io_is_bootstrap(s->dial->env->io, &relays[i].id))
+            call_relay(s, &relays[i], false);
 }
 
 /* ---- Record lookups ---- */
@@ -285,7 +342,7 @@ void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *p
         const struct gn_contact *relay = &candidates.relays[i];
         if (gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, peer))
             continue;
-        call_relay(s, relay);
+        call_relay(s, relay, true);
         calls++;
     }
 }
@@ -322,6 +379,8 @@ static void ask_record(struct search *s)
     if (!s->asking) { /* If a user's dial later joins a brief search, the lookup is tried again immediately. */
         s->records_asked = s->records_max;
         s->record_at = s->began_at;
+    } else {
+        s->own_relays_at = gn_time_add(s->began_at, RECORD_AFTER);
     }
 }
 
@@ -498,7 +557,7 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
 static bool search_is_over(const struct search *s, gn_time_us now)
 {
     /* Allow more time while connecting to a relay, because that takes four round trips without any progress report. */
-    const gn_time_us timeout = is_calling_relay(s, NULL) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
+    const gn_time_us timeout = is_calling_relay(s) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
     bool waits =
         s->records_asked < s->records_max || s->asking || s->calls > 0 || s->meeting == GN_TRAVERSAL_MEETING_RUNNING;
 
@@ -539,6 +598,10 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
         end_peer_search(s);
         return GN_TIME_NEVER;
     }
+    if (s->own_relays_at > now)
+        next = gn_time_min(next, s->own_relays_at);
+    else if (s->own_relays_at != 0)
+        call_own_relays(s);
     return gn_time_min(next, gn_time_add(now, GN_MS(200)));
 }
 
@@ -565,7 +628,8 @@ gn_time_us gn_traversal_dial_tick(struct gn_traversal_dial *f)
     return next;
 }
 
-enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env)
+enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env,
+                                  const struct gn_traversal_relay_client *client)
 {
     struct gn_traversal_dial *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
 
@@ -573,6 +637,7 @@ enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct g
     if (!f)
         return GN_E_NO_MEMORY;
     f->env = env;
+    f->client = client;
     gn_ratelimit_table_init(&f->probes, env->alloc, PROBES_PER_S, PROBES_BURST, GROUPS_MAX);
     gn_ratelimit_init(&f->private_probes, PRIVATE_PER_S, PRIVATE_BURST, gn_traversal_io_now(env->io));
     gn_list_init(&f->searches);

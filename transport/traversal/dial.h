@@ -1,21 +1,22 @@
 /* transport/traversal/dial.h - searches for paths to a peer.
  *
  * A search probes the peer's known addresses, looks up its signed record, and requests circuits from the relays in
- * that record, all concurrently. If the user has allowed it, the search also asks for a path through Mainline. Each
- * path that responds is passed to gn_links_way. Until an address has responded, it receives nothing larger than a
- * probe.
+ * that record and from the bootstrap nodes among this node's own relays, all concurrently. If the user has allowed it,
+ * the search also asks for a path through Mainline. Each path that responds is passed to gn_links_way. Until an address
+ * has responded, it receives nothing larger than a probe.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_DIAL_H
 #define GN_TRANSPORT_TRAVERSAL_DIAL_H
 
 #include <stdbool.h>
 
-#include "transport/traversal/env.h"
+#include "transport/traversal/relay_client.h"
 
 struct gn_traversal_dial;
 
-/* Creates the dialler, which borrows `env` and adds its circuits to env->circuits. */
-GN_MUST_CHECK enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env);
+/* Creates the dialler, which borrows `env` and `client`, and adds its circuits to env->circuits. */
+GN_MUST_CHECK enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env,
+                                                const struct gn_traversal_relay_client *client);
 /* Frees `f`, which may be NULL. Call this function after gn_links_stop. */
 void gn_traversal_dial_free(struct gn_traversal_dial *f);
 

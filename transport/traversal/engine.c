@@ -308,7 +308,7 @@ static enum gn_err make_parts(struct gn_traversal_engine *e, const struct gn_tra
     if (!err)
         err = gn_traversal_relay_client_new(&e->client, &client);
     if (!err)
-        err = gn_traversal_dial_new(&e->dial, &e->env);
+        err = gn_traversal_dial_new(&e->dial, &e->env, e->client);
     if (!err)
         err = gn_traversal_hole_punch_new(&e->hole_punch, &hole_punch);
     return err;

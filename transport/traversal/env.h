@@ -49,6 +49,8 @@ struct gn_traversal_calls {
     size_t (*relays)(void *ctx, struct gn_contact *out, size_t cap);
     /* Works like `relays`, but lists only relays that have both IPv4 and IPv6. May be NULL. */
     size_t (*dual_stack_relays)(void *ctx, struct gn_contact *out, size_t cap);
+    /* Returns true if the peer is one of this node's bootstrap nodes. May be NULL. */
+    bool (*is_bootstrap)(void *ctx, const struct gn_id *peer);
     /* Fills `out` with this node's own addresses, including LAN addresses. Returns their number. */
     size_t (*addrs)(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
     /* Returns this node's public address as most peers report it, with family GN_ADDR_NONE if it is unknown. */

@@ -48,7 +48,8 @@ enum entry {
     VERIFIED,
     FIND_NODE,
     NEED,
-    MEET
+    MEET,
+    IS_BOOTSTRAP
 };
 
 struct gn_traversal_stream {
@@ -531,6 +532,14 @@ size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[G
         gn_codec_contact(&x, &out[i]);
     close_answer(n, &x);
     return len;
+}
+
+bool gn_traversal_io_is_bootstrap(struct gn_traversal_io *n, const struct gn_id *peer)
+{
+    const struct gn_traversal_calls *calls = n->config.calls;
+
+    return code_number(n, IS_BOOTSTRAP, hash_call(n, peer, NULL, empty_slice(), 0),
+                       io_is_live(n) && calls->is_bootstrap && calls->is_bootstrap(n->config.ctx, peer)) != 0;
 }
 
 size_t gn_traversal_io_addrs(struct gn_traversal_io *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])

@@ -115,6 +115,7 @@ void gn_traversal_io_forward(struct gn_traversal_io *n, const struct gn_addr *to
 void gn_traversal_io_deliver(struct gn_traversal_io *n, const struct gn_udp_packet *packet);
 size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES],
                               bool dual_stack);
+bool gn_traversal_io_is_bootstrap(struct gn_traversal_io *n, const struct gn_id *peer);
 size_t gn_traversal_io_addrs(struct gn_traversal_io *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
 struct gn_addr gn_traversal_io_observed(struct gn_traversal_io *n);
 bool gn_traversal_io_is_dialled(struct gn_traversal_io *n);

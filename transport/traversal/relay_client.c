@@ -25,8 +25,9 @@
 #define AGAIN_LOST_LAST GN_SECONDS(1)
 /* The reserved relays count as failed when none of them has responded for this long. */
 #define UNRESPONSIVE_AFTER GN_SECONDS(3)
-/* The delay between requests for a spare reservation doubles up to AGAIN_SILENT_MAX, until one has lasted this long. */
-#define SPARE_STABLE GN_MINUTES(1)
+/* The delay between requests for a spare or a better relay doubles up to AGAIN_SILENT_MAX. The delay starts again after
+ * the end of a reservation that has lasted this long. */
+#define STABLE_AFTER GN_MINUTES(1)
 /* The delay between probes to the IPv4 address of a relay that is connected over IPv6 doubles within these bounds. */
 #define IPV4_PROBE_FIRST GN_SECONDS(1)
 #define IPV4_PROBE_LAST GN_MINUTES(2)
@@ -34,11 +35,17 @@
 /* The first slot is used only if no other slot has a relay with both IPv4 and IPv6. Without such a relay, peers of one
  * address family may be unable to reach this node. The slot is first because peers try a record's relays in order. */
 #define DUAL_STACK_SLOT 0U
-#define SLOTS (1U + GN_TRAVERSAL_RELAYS)
+#define SLOTS \
+    (2U + GN_TRAVERSAL_RELAYS) /* One further slot holds a better relay until the worst relay is released. \
+                                */
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
 
 enum state { FREE, RESERVING, UP };
+
+/* The preference for a relay, in ascending order. A neighbour fails together with this node's router. Bootstrap nodes
+ * rank highest only in a network with a key, because a public network must spread its load. */
+enum rank { RANK_NONE, RANK_NEIGHBOUR, RANK_REMOTE, RANK_BOOTSTRAP };
 
 struct slot {
     struct gn_traversal_relay_client *client;
@@ -71,8 +78,8 @@ struct gn_traversal_relay_client {
     gn_time_us refusal_wait; /* The latest delay after a refusal, or 0 if a reservation has been granted since. */
     gn_time_us failover_at;  /* 0 while a reserved relay responds, and GN_TIME_NEVER after the failover. */
     enum gn_traversal_need need;
-    unsigned spare_requests;
-    gn_time_us spare_at; /* The earliest time of the next request for a spare reservation. */
+    unsigned optional_requests;
+    gn_time_us optional_at; /* The earliest time of the next request for a spare or a better relay. */
 };
 
 /* ---- Choosing a relay ---- */
@@ -154,10 +161,31 @@ static bool is_near(const struct gn_traversal_relay_client *client, const struct
     return false;
 }
 
-/* Chooses a relay at random to spread the load. It prefers a relay outside the LAN, and then an IP network in which
- * this node has no relay yet. Returns false if no relay is available, or if `dual_stack` is set and the node already
+static enum rank rank_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *relay)
+{
+    const struct gn_traversal_env *env = client->config.env;
+    bool is_neighbour = gn_addr_is_private(&relay->addr);
+
+    for (const struct slot *p = client->slots; p < client->slots + SLOTS; p++)
+        is_neighbour = is_neighbour || (p->state == UP && gn_addr_client(&p->seen) == gn_addr_client(&relay->addr));
+    if (is_neighbour)
+        return RANK_NEIGHBOUR;
+    return env->has_network_key && gn_traversal_io_is_bootstrap(env->io, &relay->id) ? RANK_BOOTSTRAP : RANK_REMOTE;
+}
+
+static bool has_failed(const struct gn_traversal_relay_client *client, const struct gn_id *relay)
+{
+    for (size_t i = 0; i < REFUSED_MAX; i++)
+        if (gn_id_eq(&client->refused[i].id, relay))
+            return true;
+    return false;
+}
+
+/* Chooses a relay that ranks higher than `above`. The rank decides first, then an IP network in which this node has no
+ * relay yet, and then chance. Returns false if no relay is available, or if `dual_stack` is set and the node already
  * has such a relay. */
-static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out, bool dual_stack)
+static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out, bool dual_stack,
+                         enum rank above)
 {
     const struct gn_traversal_env *env = client->config.env;
     struct gn_contact peers[GN_TRAVERSAL_CANDIDATES];
@@ -168,12 +196,15 @@ static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_con
     for (size_t i = 0; i < len; i++) {
         if (dual_stack && has_slot(client, &peers[i].id))
             return false;
-        if (!may_ask_relay(client, &peers[i], now))
+        enum rank rank = may_ask_relay(client, &peers[i], now) ? rank_relay(client, &peers[i]) : RANK_NONE;
+        if (rank <= above)
             continue;
-        const size_t rank = 1 + (size_t)gn_rng_below(client->config.env->rng, 1000) +
-                            (is_near(client, &peers[i]) ? 0 : 1000) + (gn_addr_is_private(&peers[i].addr) ? 0 : 2000);
-        if (rank > best) {
-            best = rank;
+        if (rank == RANK_BOOTSTRAP && has_failed(client, &peers[i].id))
+            rank = RANK_REMOTE; /* A full or silent bootstrap node must not get every request. */
+        const size_t score =
+            (size_t)gn_rng_below(env->rng, 1000) + (is_near(client, &peers[i]) ? 0 : 1000) + (size_t)rank * 2000;
+        if (score > best) {
+            best = score;
             *out = peers[i];
         }
     }
@@ -297,9 +328,13 @@ static void on_closed(void *user, enum gn_err err)
     const size_t relays_len = gn_traversal_relay_client_relays(client, relays);
     /* The count of relays still includes `p`. The shortest delay applies only if the reservation lasted a while, so
      * that a relay that drops each reservation immediately is not contacted every second. */
-    const bool lost_last =
-        relays_len == 1 && gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since) > AGAIN_LOST;
+    const gn_time_us lasted = gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since);
+    const bool lost_last = relays_len == 1 && lasted > AGAIN_LOST;
 
+    if (lasted >= STABLE_AFTER) {
+        client->optional_requests = 0;
+        client->optional_at = 0;
+    }
     if (was_up && relays_len == 1)
         retry_silent_relays(client);
     if (was_up)
@@ -319,9 +354,9 @@ static void on_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
 
-static void request_reservation(struct gn_traversal_relay_client *client, struct slot *p)
+static void request_reservation(struct gn_traversal_relay_client *client, struct slot *p, enum rank above)
 {
-    if (!choose_relay(client, &p->relay, p == &client->slots[DUAL_STACK_SLOT]))
+    if (!choose_relay(client, &p->relay, p == &client->slots[DUAL_STACK_SLOT], above))
         return;
     const enum gn_err err = gn_traversal_io_open(client->config.env->io, &p->stream, &p->relay, GN_LINK_RELAY, &ops, p);
 
@@ -393,60 +428,87 @@ static void watch_reserved_relays(struct gn_traversal_relay_client *client, gn_t
     }
 }
 
-/* Returns the reservation to keep as the spare, or NULL. Requests a reservation if all slots are free. A relay that has
- * sent no address cannot displace a spare, and a relay in the LAN fails together with this node's router. */
-static const struct slot *maintain_spare(struct gn_traversal_relay_client *client, gn_time_us now)
+static bool carries_connection(const struct slot *p)
 {
-    struct slot *const last = &client->slots[SLOTS - 1U];
-    const struct slot *spare = NULL;
-    bool are_all_free = true;
+    const struct gn_traversal_env *env = p->client->config.env;
+    const struct gn_circuit *c = NULL;
+    struct gn_addr name;
 
-    for (const struct slot *p = client->slots; p <= last; p++) {
-        are_all_free = are_all_free && p->state == FREE;
-        if (p->state == UP && p->public_addr.family != GN_ADDR_NONE &&
-            (!spare || gn_addr_is_private(&spare->relay.addr)))
-            spare = p;
+    for (uint32_t cursor = 0; gn_circuits_next(env->circuits, &cursor, &name, &c);)
+        if (c->inbound && gn_id_eq(&c->relay.id, &p->relay.id) && gn_traversal_io_uses(env->io, &name))
+            return true;
+    return false;
+}
+
+/* Requests missing reservations, or one at a relay that outranks all present relays. If there are too many
+ * reservations, the worst one is released as soon as no connection uses it. */
+static void balance_reservations(struct gn_traversal_relay_client *client, gn_time_us now)
+{
+    const bool is_spare = client->need == GN_TRAVERSAL_NEEDS_SPARE;
+    const size_t wanted = is_spare ? 1U : GN_TRAVERSAL_RELAYS;
+    const enum rank top = client->config.env->has_network_key ? RANK_BOOTSTRAP : RANK_REMOTE;
+    struct slot *const dual_stack = &client->slots[DUAL_STACK_SLOT], *worst = NULL;
+    enum rank highest = RANK_NONE, lowest = top;
+    size_t used = 0, up = 0;
+
+    for (struct slot *p = client->slots; p < client->slots + SLOTS; p++) {
+        const enum rank rank = p->state == UP ? rank_relay(client, &p->relay) : RANK_NONE;
+        highest = rank > highest ? rank : highest;
+        if (p == dual_stack && !is_spare)
+            continue;
+        used += p->state != FREE;
+        up += p->state == UP;
+        if (p->state == UP && rank <= lowest) {
+            lowest = rank;
+            worst = p;
+        }
     }
-    if (spare && gn_time_sub(now, spare->since) >= SPARE_STABLE) {
-        client->spare_requests = 0;
-        client->spare_at = 0;
+    if (worst && up > wanted && !carries_connection(worst))
+        gn_traversal_stream_abort(worst->stream, GN_LINK_DONE);
+    for (struct slot *p = dual_stack + 1; p < client->slots + SLOTS; p++) {
+        const bool is_optional = is_spare || used >= wanted;
+        if (p->state != FREE || (is_optional && (used > up || highest == top || now < client->optional_at)))
+            continue;
+        request_reservation(client, p, is_optional ? highest : RANK_NONE);
+        if (p->state == FREE)
+            break;
+        used++;
+        if (is_optional)
+            client->optional_at =
+                gn_time_add(now, gn_delay_doubled(AGAIN_LOST_LAST, client->optional_requests++, AGAIN_SILENT_MAX));
     }
-    if (are_all_free && now >= client->spare_at) {
-        request_reservation(client, last);
-        if (last->state == RESERVING)
-            client->spare_at =
-                gn_time_add(now, gn_delay_doubled(AGAIN_LOST_LAST, client->spare_requests++, AGAIN_SILENT_MAX));
-    }
-    return spare;
+    if (!is_spare && dual_stack->state == FREE)
+        request_reservation(client, dual_stack, RANK_NONE);
 }
 
 void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, enum gn_traversal_need need)
 {
     const gn_time_us now = gn_traversal_io_now(client->config.env->io);
     const bool has_changed = need != client->need;
+    bool is_releasing = false;
 
     client->need = need;
     watch_reserved_relays(client, now);
-    const struct slot *spare = need == GN_TRAVERSAL_NEEDS_SPARE ? maintain_spare(client, now) : NULL;
-
-    for (size_t i = 1; i <= SLOTS; i++) {
-        struct slot *p = &client->slots[i % SLOTS]; /* DUAL_STACK_SLOT is last, because it depends on the others. */
-        const bool wanted = need == GN_TRAVERSAL_NEEDS_RELAYS || p == spare;
+    for (struct slot *p = client->slots; p < client->slots + SLOTS; p++) {
+        /* A relay that has sent no address cannot displace a spare. */
+        const bool wanted = need == GN_TRAVERSAL_NEEDS_RELAYS ||
+                            (need == GN_TRAVERSAL_NEEDS_SPARE && p->public_addr.family != GN_ADDR_NONE);
         if (p->state == UP) {
             follow_relay(p);
             probe_ipv4(p, now);
         }
-        if (p->state == FREE && wanted)
-            request_reservation(client, p);
-        else if (p->state == RESERVING && gn_time_sub(now, p->since) > RESERVE_TIMEOUT)
+        if (p->state == RESERVING && gn_time_sub(now, p->since) > RESERVE_TIMEOUT) {
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
-        else if (p->state == UP && !wanted)
+        } else if (p->state == UP && !wanted) {
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
-        else if ((p->state == UP && now >= p->renew_at) || (p->state != FREE && has_changed)) {
+            is_releasing = true;
+        } else if ((p->state == UP && now >= p->renew_at) || (p->state != FREE && has_changed)) {
             p->renew_at = gn_time_add(now, GN_SECONDS(60));
             send_reserve(p);
         }
     }
+    if (need != GN_TRAVERSAL_NEEDS_NOTHING && !is_releasing)
+        balance_reservations(client, now);
 }
 
 size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *client,

@@ -1,0 +1,82 @@
+"""Nodes prefer their bootstrap node as a relay, and any relay can introduce two nodes that then open a direct path."""
+import os
+import sys
+
+from libnat import HERE, PORT, HomeNode, Lab, NatSwarm, enter
+from libswarm import check, main, wait_for
+
+sys.path.insert(0, str(HERE / "lab"))
+from incidents import forward_ports, shell, wait_for_path  # noqa: E402 - the path comes first
+
+
+def relays(node: HomeNode) -> set[str]:
+    return {relay["id"] for relay in node.json("GET", "/v1/nat")["relays"]}
+
+
+def start_download(swarm: NatSwarm, source: HomeNode, sink: HomeNode, size: int) -> str:
+    """Returns the route of the transfer."""
+    path = os.path.join(swarm.dir, f"file-{source.host}")
+    with open(path, "wb") as file:
+        file.write(os.urandom(size))
+    link = source.json("POST", "/v1/files", {"path": path})["link"]
+    return f"/v1/transfers/{sink.json('POST', '/v1/transfers', {'link': link, 'path': path + '.copy'})['id']}"
+
+
+def two_mapped_machines_of_a_home_return_to_the_bootstrap_node() -> None:
+    with Lab("portres/same", pubs=1) as lab, NatSwarm(lab) as swarm:
+        public = swarm.start_recipe("pub1")
+        first = swarm.start_in("a", options=forward_ports(lab, "a"))[0]
+        wait_for("the first server", lambda: first.json("GET", "/v1/nat")["relaying"]["on"], 60)
+        shell(lab, "ra", f"nft add rule ip lab before iifname wan udp dport 4748 dnat to 192.168.1.18:{PORT}")
+        second = swarm.start_in("b", options=["--announce", f"{lab.address('a')}:4748"])[0]
+        wait_for("the second server", lambda: second.json("GET", "/v1/nat")["relaying"]["on"], 60)
+        public.stop()
+        wait_for("the neighbour as a spare", lambda: relays(second) == {first.id}, 60)
+        public.start().wait_ready()
+        wait_for("the return", lambda: relays(first) == relays(second) == {public.id}, 90)
+
+
+def a_distant_bootstrap_node_relays_before_a_nearby_member() -> None:
+    with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
+        lab.run("impair", "pub1", "delay=30")
+        public = swarm.start_recipe("pub1")
+        member = swarm.start_in("pub2", options=["--mode", "server"])[0]
+        a, b = swarm.start_in("a", "b")
+        wait_for("both relays", lambda: relays(a) == relays(b) == {public.id, member.id}, 60)
+        transfer = start_download(swarm, a, b, 500000)
+        wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 60)
+        check(public.json("GET", "/v1/nat")["relaying"]["bytes"] > 500000, "the member has relayed the download")
+        check(b"forward the UDP port" not in a.cli("doctor").stdout, "doctor advises a healthy node")
+
+
+def a_neighbour_introduces_a_direct_path() -> None:
+    with Lab("portres/same/portres", pubs=0) as lab, NatSwarm(lab) as swarm:
+        swarm.start_recipe("a", options=forward_ports(lab, "a"))
+        desktop, laptop = swarm.start_in("b", "c")
+        wait_for_path(laptop, desktop, "directly")
+
+
+def a_member_takes_over_when_the_allowance_is_used_up() -> None:
+    with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
+        swarm.start_recipe("pub1", options=["--relay-month", "20MB"])
+        swarm.start_in("pub2", options=["--mode", "server"])
+        a, b = swarm.start_in("a", "b")
+        wait_for("both relays", lambda: len(relays(a)) == len(relays(b)) == 2, 60)
+        transfer = start_download(swarm, a, b, 21000000)
+        wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 90)
+
+
+def a_used_up_allowance_still_introduces_two_homes() -> None:
+    with Lab("symmetric/symmetric/portres/portres", pubs=1) as lab, NatSwarm(lab) as swarm:
+        public = swarm.start_recipe("pub1", options=["--relay-month", "20MB"])
+        a, b, c, d = swarm.start_in(*"abcd")
+        start_download(swarm, a, b, 21000000)
+        wait_for("the limit", lambda: b"relay-month is used up" in public.cli("doctor").stdout, 90)
+        transfer = start_download(swarm, c, d, 2000000)
+        wait_for("the direct download", lambda: d.json("GET", transfer)["state"] == "done", 60)
+
+
+enter()
+main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node, a_distant_bootstrap_node_relays_before_a_nearby_member,
+     a_neighbour_introduces_a_direct_path, a_member_takes_over_when_the_allowance_is_used_up,
+     a_used_up_allowance_still_introduces_two_homes)
