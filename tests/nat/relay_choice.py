@@ -3,6 +3,7 @@ import os
 import sys
 
 from libnat import HERE, PORT, HomeNode, Lab, NatSwarm, enter
+from libdays import movable_clock
 from libswarm import check, main, wait_for
 
 sys.path.insert(0, str(HERE / "lab"))
@@ -49,6 +50,18 @@ def a_distant_bootstrap_node_relays_before_a_nearby_member() -> None:
         check(b"forward the UDP port" not in a.cli("doctor").stdout, "doctor advises a healthy node")
 
 
+def a_peer_without_a_record_is_called_at_the_bootstrap_node() -> str | None:
+    with Lab("portres/portres", pubs=1) as lab, NatSwarm(lab) as swarm:
+        public = swarm.start_recipe("pub1")
+        home = HomeNode(swarm, 9, lab, "a", [*swarm.options, "--bootstrap", public.address])
+        home.env, move = movable_clock(swarm.dir)
+        if not home.env:
+            return f"SKIPPED: {move}"
+        move(-3 * 3600)  # The home's record has expired when it arrives.
+        wait_for_path(swarm.start_in("b")[0], home.start().wait_ready())
+        return None
+
+
 def a_neighbour_introduces_a_direct_path() -> None:
     with Lab("portres/same/portres", pubs=0) as lab, NatSwarm(lab) as swarm:
         swarm.start_recipe("a", options=forward_ports(lab, "a"))
@@ -79,4 +92,4 @@ def a_used_up_allowance_still_introduces_two_homes() -> None:
 enter()
 main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node, a_distant_bootstrap_node_relays_before_a_nearby_member,
      a_neighbour_introduces_a_direct_path, a_member_takes_over_when_the_allowance_is_used_up,
-     a_used_up_allowance_still_introduces_two_homes)
+     a_used_up_allowance_still_introduces_two_homes, a_peer_without_a_record_is_called_at_the_bootstrap_node)

@@ -279,6 +279,14 @@ static enum gn_err send_candidates(const struct attempt *a)
     return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
 }
 
+/* A node in the LAN of its only relay has that relay's public address, but an unknown port. */
+static enum gn_nat_candidates_variation rank_nat(const struct gn_nat_candidates *side, bool is_beside_relay)
+{
+    const enum gn_nat_candidates_variation variation = gn_nat_candidates_variation(side);
+
+    return variation == GN_NAT_CANDIDATES_UNSEEN && is_beside_relay ? GN_NAT_CANDIDATES_MAY_VARY : variation;
+}
+
 /* Records the mapping behaviour of both NATs, and returns the fallback that suits them. In a port search, the side
  * whose ports are more likely to vary holds the ports. If the evidence is equal, the sides take turns. */
 static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn_nat_candidates *peer,
@@ -293,8 +301,9 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
     if (!gn_traversal_io_searches(a->hole_punch->config.env->io) || target->family != GN_ADDR_V4 ||
         gn_addr_is_private(target) || shares_router)
         return GN_PUNCH_NO_FALLBACK;
-    const enum gn_nat_candidates_variation here = gn_nat_candidates_variation(&own),
-                                           there = gn_nat_candidates_variation(peer);
+    const struct gn_circuit *circuit = gn_circuits_get(a->hole_punch->config.env->circuits, &a->name);
+    const enum gn_nat_candidates_variation here = rank_nat(&own, circuit && gn_addr_is_private(&circuit->relay.addr)),
+                                           there = rank_nat(peer, gn_addr_is_private(&a->seen));
     const bool are_known =
         a->own_port != GN_NAT_CANDIDATES_PORT_UNKNOWN && a->peer_port != GN_NAT_CANDIDATES_PORT_UNKNOWN;
     const bool can_search = a->search && peer->search && (are_known || peer->turn > 0) &&

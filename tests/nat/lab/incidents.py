@@ -29,7 +29,7 @@ def shell(lab: Lab, where: str, script: str) -> None:
 def forward_ports(lab: Lab, host: str) -> list[str]:
     """Forwards the ports of a node to the first host of a home, and returns the options that announce them."""
     for port in (f"udp dport {PORT}", "tcp dport 443"):
-        shell(lab, f"r{host}", f"nft add rule ip lab before iifname wan {port} dnat to 192.168.1.9")
+        shell(lab, f"r{host}", f"nft add rule ip lab before iifname wan {port} dnat to 192.168.1.{9 * (ord(host) - ord('a') + 1)}")
     return ["--announce", f"{lab.address(host)}:{PORT}"]
 
 
