@@ -304,6 +304,12 @@ static void notify_network_change(void *data)
     gn_spaces_network_changed(n->spaces);
 }
 
+static bool is_bootstrap_peer(void *owner, const struct gn_id *peer)
+{
+    const struct gn_node *n = owner;
+    return n->bootstrap && gn_bootstrap_has_node(n->bootstrap, peer);
+}
+
 static bool find_lan_neighbour(void *data, struct gn_addr *out, const struct gn_id *peer)
 {
     const struct gn_node *n = data;
@@ -414,6 +420,7 @@ static enum gn_err open_traversal(struct gn_node *n, char why[GN_WHY_MAX])
                                          .peers_len = gn_config_len(n->config, GN_CONF_BOOTSTRAP),
                                          .search = gn_config_bool(n->config, GN_CONF_SEARCH),
                                          .network_changed = notify_network_change,
+                                         .is_bootstrap = is_bootstrap_peer,
                                          .find_neighbour = find_lan_neighbour,
                                          .can_spare = can_spare_peer,
                                          .owner = n};
