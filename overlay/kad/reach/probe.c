@@ -457,6 +457,7 @@ struct wanted {
     uint64_t not_group;           /* Prefer a node outside this /16 or /32 network. 0 means no preference. */
     const struct gn_addr *not_ip; /* An IP address to exclude, or NULL. */
     const struct gn_id *not_id;   /* A node id to exclude, or NULL. */
+    bool prefers_public;          /* A neighbour is the last choice, because its dial-back proves nothing. */
     bool strict;                  /* Never choose a node from the network `not_group`, even if there is no other. */
 };
 
@@ -481,7 +482,9 @@ static gn_book_handle pick_probe_helper(struct gn_kad *k, const struct wanted *w
             return 0;
         }
         const struct gn_contact *c = gn_book_get(k->book, h);
-        if (contact_fits(c, w)) {
+        if (contact_fits(c, w) && w->prefers_public && gn_addr_is_private(&c->addr)) {
+            second = second != 0 ? second : h;
+        } else if (contact_fits(c, w)) {
             if (gn_addr_wide_group(&c->addr) != w->not_group) {
                 return h;
             }
@@ -509,7 +512,8 @@ static enum gn_err send_probe(struct gn_kad *k, gn_book_handle to, struct gn_msg
 static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
 {
     struct gn_proof *a = &k->probe->proofs[at];
-    struct wanted w = {.family = a->addr.family, .not_group = a->groups_len > 0 ? a->groups[0] : 0};
+    struct wanted w = {
+        .family = a->addr.family, .not_group = a->groups_len > 0 ? a->groups[0] : 0, .prefers_public = !k->all_private};
     struct gn_msg_query q = {.hops = 0};
     gn_book_handle x = pick_probe_helper(k, &w);
 
