@@ -41,11 +41,24 @@ struct parts {
     struct gn_slice path, query;
 };
 
+/* Returns true if `name` has the syntax of a scheme (RFC 3986 section 3.1). */
+static bool is_scheme_name(struct gn_slice name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        const uint8_t c = name.data[i];
+        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        const bool may_follow = (c >= '0' && c <= '9') || c == '+' || c == '-' || c == '.';
+        if (!is_letter && (i == 0 || !may_follow))
+            return false;
+    }
+    return name.len > 0;
+}
+
 /* Removes a leading "scheme:" from *rest. Returns false if the scheme is not supported. */
 static bool cut_scheme(struct parts *p, struct gn_slice *rest)
 {
     size_t colon = find_char(*rest, ':');
-    if (colon == rest->len || find_char(*rest, '/') < colon || find_char(*rest, '?') < colon)
+    if (colon == rest->len || !is_scheme_name(head_of(*rest, colon)))
         return true; /* A relative reference has no scheme. */
     for (size_t i = 0; i < GN_ARRAY_LEN(schemes); i++)
         if (gn_http_slice_like(head_of(*rest, colon), schemes[i].name)) {
