@@ -480,6 +480,33 @@ static void put_passes_over_silent_holders_and_completes_their_copies(void **sta
     }
 }
 
+static void a_put_does_not_pass_over_the_holders_of_a_distant_site(void **state)
+{
+    struct step_net *n = step_net_new(&(struct step_net_config){.seed = 1,
+                                                                .nodes = 40,
+                                                                .local = true,
+                                                                .mode = GN_MODE_SERVER,
+                                                                .latency_min_us = GN_MS(1),
+                                                                .latency_max_us = GN_MS(1)});
+    unsigned queries = 0;
+
+    (void)state;
+    for (unsigned i = 32; i < 40; i++) {
+        step_net_slow_down(n, i, GN_MS(88));
+    }
+    step_net_join_all(n, GN_MS(20));
+    step_net_run(n, GN_SECONDS(90));
+    for (unsigned i = 0; i < 20; i++) {
+        struct step_net_op *op;
+
+        (void)put_text(n, 1, (char[]){(char)('a' + i), 0}, &op);
+        assert_int_equal(op->err, GN_OK);
+        queries += op->queries;
+    }
+    assert_in_range(queries / 20U, 15, 22);
+    step_net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -495,6 +522,7 @@ int main(void)
         cmocka_unit_test(providers_are_announced_found_and_withdrawn),
         cmocka_unit_test(kept_value_is_published_again_to_new_holders),
         cmocka_unit_test(publishing_again_ends_when_all_was_tried_or_its_time_is_over),
+        cmocka_unit_test(a_put_does_not_pass_over_the_holders_of_a_distant_site),
         cmocka_unit_test(lone_server_keeps_its_own_values),
         cmocka_unit_test(slow_disk_does_not_hold_up_a_get),
         cmocka_unit_test(flood_of_writes_waits_for_what_few_public_nodes_allow),

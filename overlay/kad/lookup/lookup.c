@@ -932,7 +932,7 @@ static unsigned count_closest_replies(const struct gn_lookup *l)
 
 gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned percent)
 {
-    const gn_time_us patience = gn_time_max(l->slowest_us, GN_RTT_SOFT_MIN_US) * 3U / 2U;
+    const gn_time_us usual = gn_time_max(l->slowest_us, GN_RTT_SOFT_MIN_US);
     gn_time_us next = GN_TIME_NEVER;
 
     if (l->slowest_us > HURRY_REPLY_MAX_US || count_closest_replies(l) * 100U < GN_KAD_K * percent) {
@@ -946,7 +946,8 @@ gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned perce
         if (!call) {
             continue;
         }
-        const gn_time_us late_at = gn_time_add(call->sent_at, patience);
+        const gn_time_us rtt = gn_rtt_of(gn_table_find(&k->table, &gn_book_get(k->book, n->contact)->id).rtt).srtt_us;
+        const gn_time_us late_at = gn_time_add(call->sent_at, gn_time_max(usual, rtt) * 3U / 2U);
         if (late_at > k->now) {
             next = gn_time_min(next, late_at);
             continue;

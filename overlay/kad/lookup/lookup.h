@@ -211,7 +211,7 @@ bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* Handles a lookup query whose reply is overdue or that has timed out. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
 /* Once `percent` of the k closest nodes have replied quickly, marks each node as late that has been silent for 50%
- * longer than the slowest reply took. Returns the time of the next call, or GN_TIME_NEVER. */
+ * longer than both the slowest reply and its own round trip. Returns the time of the next call, or GN_TIME_NEVER. */
 gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned percent);
 /* Handles a query that this node lacked the resources to send. The node in `slot` counts as not queried yet. */
 void gn_lookup_unsent(struct gn_lookup *l, unsigned slot);
