@@ -68,8 +68,8 @@ struct focus {
 
 enum gn_fetch_provider_state {
     GN_FETCH_P_FREE,
-    GN_FETCH_P_IDLE, /* The provider is not connected. A connection may be opened once next_at is reached. */
-    GN_FETCH_P_CONNECTING,
+    GN_FETCH_P_IDLE,       /* The provider is not connected. A connection may be opened once next_at is reached. */
+    GN_FETCH_P_CONNECTING, /* The dial occupies a connection slot until next_at, which is then set to 0. */
     GN_FETCH_P_CONNECTED,
     GN_FETCH_P_DROPPED, /* The provider is not used until next_at, and is then forgotten. */
 };
@@ -78,9 +78,12 @@ struct gn_fetch_provider {
     enum gn_fetch_provider_state state;
     struct gn_id id;
     gn_time_us next_at;
+    /* The search that has reported the provider before its first dial, and the value of gn_fetch.reports then. */
+    unsigned search, report;
     gn_time_us pause_until; /* After a BUSY reply, no range is requested before this time. */
     struct gn_backoff backoff;
     uint32_t stalls, failures;
+    bool has_connected;
     bool delivered; /* The provider has delivered at least one range during this transfer. */
     /* Start of the current trial period, in which the provider must deliver data or risk being disconnected. */
     gn_time_us trial_at;
@@ -127,6 +130,7 @@ struct gn_fetch {
     uint64_t in_flight;
     gn_time_us search_at;
     unsigned searches;
+    unsigned reports; /* Numbers the providers in the order in which they are reported. */
     uint32_t lied, stalled;
     struct focus focuses[GN_FETCH_FOCUS_MAX]; /* The most recently renewed focus is last. */
     uint32_t focuses_len;
@@ -192,6 +196,14 @@ static bool fetch_pick_lacks(const struct gn_fetch_provider *p, const struct gn_
 static bool is_connected(const struct gn_fetch_provider *p)
 {
     return p->state == GN_FETCH_P_CONNECTED;
+}
+
+static uint32_t count_connected(const struct gn_fetch *f)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < f->providers_len; i++)
+        n += is_connected(&f->providers[i]);
+    return n;
 }
 
 static bool any_provider_has_part(const struct gn_fetch *f, uint32_t slot)
@@ -374,6 +386,7 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define MEASURE_FIRST ((uint64_t)256 * 1024U)
 #define BACKOFF_FIRST GN_MS(250)
 #define BACKOFF_MAX GN_SECONDS(15)
+#define DIAL_OVERDUE GN_SECONDS(2)
 #define BUSY_PAUSE GN_MS(300)
 #define FAILURES_MAX 6U /* A provider is dropped after this many consecutive connection failures. */
 #define LATE_TIMES 4U
@@ -463,13 +476,35 @@ static void fetch_provider_free(struct gn_fetch *f, struct gn_fetch_provider *p)
     memset(p, 0, sizeof *p);
 }
 
+/* A search reports the most promising providers first, and a later search knows more about departed providers. */
+static bool is_more_promising(const struct gn_fetch_provider *a, const struct gn_fetch_provider *b)
+{
+    return a->search != b->search ? a->search > b->search : a->report < b->report;
+}
+
+/* A full table forgets the least promising provider that is waiting for a dial since an earlier search. */
 static struct gn_fetch_provider *free_slot(struct gn_fetch *f)
 {
+    struct gn_fetch_provider *worst = NULL;
     for (uint32_t i = 0; i < f->providers_len; i++) {
-        if (f->providers[i].state == GN_FETCH_P_FREE)
-            return &f->providers[i];
+        struct gn_fetch_provider *p = &f->providers[i];
+        if (p->state == GN_FETCH_P_FREE)
+            return p;
+        if (p->state == GN_FETCH_P_IDLE && !p->has_connected && p->search != f->searches &&
+            (!worst || is_more_promising(worst, p)))
+            worst = p;
     }
-    return f->providers_len < GN_FETCH_PROVIDERS_MAX ? &f->providers[f->providers_len++] : NULL;
+    if (f->providers_len < GN_FETCH_PROVIDERS_MAX)
+        return &f->providers[f->providers_len++];
+    if (worst)
+        fetch_provider_free(f, worst);
+    return worst;
+}
+
+static void note_report(struct gn_fetch *f, struct gn_fetch_provider *p)
+{
+    p->search = f->searches;
+    p->report = f->reports++;
 }
 
 enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const struct gn_id *id, gn_time_us now)
@@ -480,6 +515,8 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
         if (p->state == GN_FETCH_P_FREE || !gn_id_eq(&p->id, id))
             continue;
         *provider = i;
+        if (p->failures == 0 && p->search != f->searches)
+            note_report(f, p);
         if (p->state != GN_FETCH_P_DROPPED)
             return GN_E_EXISTS;
         if (now < p->next_at || p->want_close || p->want_dropped)
@@ -502,6 +539,7 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
     p->path.requests_max = GN_FETCH_REQUESTS_MAX;
     p->state = GN_FETCH_P_IDLE;
     p->id = *id;
+    note_report(f, p);
     gn_backoff_init(&p->backoff, BACKOFF_FIRST, BACKOFF_MAX);
     for (uint32_t i = 0; i < f->files_len; i++)
         p->have[i].query_at = GN_TIME_NEVER;
@@ -553,6 +591,12 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     struct gn_fetch_provider *p = provider_of(f, provider);
     if (p->state != GN_FETCH_P_CONNECTING)
         return;
+    p->has_connected = true;
+    if (count_connected(f) >= f->config.connected_max) { /* An overdue dial has succeeded after all. */
+        gn_fetch_reconnect(f, provider);
+        p->want_close = true;
+        return;
+    }
     p->state = GN_FETCH_P_CONNECTED;
     p->failures = 0;
     p->received_at = now;
@@ -809,17 +853,24 @@ static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
     }
 }
 
+static bool may_connect(const struct gn_fetch *f)
+{
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < f->providers_len; i++)
+        taken += is_connected(&f->providers[i]) ||
+                 (f->providers[i].state == GN_FETCH_P_CONNECTING && f->providers[i].next_at != 0);
+    return taken < f->config.connected_max;
+}
+
 /* Returns true if the connection limit is reached while another provider is waiting to be connected. */
 static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
 {
-    uint32_t taken = 0;
     bool waits = false;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
-        taken += p->state == GN_FETCH_P_CONNECTED || p->state == GN_FETCH_P_CONNECTING;
         waits = waits || (p->state == GN_FETCH_P_IDLE && now >= p->next_at);
     }
-    return waits && taken >= f->config.connected_max;
+    return waits && !may_connect(f);
 }
 
 static bool is_downloader(const struct gn_fetch_provider *p, const struct gn_fetch_file *file)
@@ -1060,6 +1111,8 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
         fetch_provider_free(f, p); /* The next search may add this provider again. */
         return;
     }
+    if (p->state == GN_FETCH_P_CONNECTING && now >= p->next_at)
+        p->next_at = 0;
     if (now >= p->pause_until)
         p->pause_until = 0;
     if (p->state != GN_FETCH_P_CONNECTED || p->requests_len == 0)
@@ -1292,33 +1345,32 @@ static bool lacks_ranges(const struct gn_fetch *f)
     return false;
 }
 
-static uint32_t count_providers(const struct gn_fetch *f, enum gn_fetch_provider_state state)
+/* The provider that has been ready for longest is dialled first, so untried providers come first. Searches can supply
+ * those without end, so a transfer that has lost all connections prefers the providers that have been connected. */
+static bool is_dialled_before(const struct gn_fetch *f, const struct gn_fetch_provider *a,
+                              const struct gn_fetch_provider *b)
 {
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < f->providers_len; i++)
-        n += f->providers[i].state == state;
-    return n;
-}
-
-static bool may_connect(const struct gn_fetch *f)
-{
-    return count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) <
-           f->config.connected_max;
+    if (a->has_connected != b->has_connected && count_connected(f) == 0)
+        return a->has_connected;
+    return a->next_at != b->next_at ? a->next_at < b->next_at : is_more_promising(a, b);
 }
 
 static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
-    /* The provider that has been ready for longest is chosen, so untried providers come first. */
     uint32_t best = GN_FETCH_NONE;
-    for (uint32_t i = 0; i < f->providers_len && may_connect(f); i++) {
+    if (!may_connect(f))
+        return false;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
         if (p->state == GN_FETCH_P_IDLE && now >= p->next_at &&
-            (best == GN_FETCH_NONE || p->next_at < f->providers[best].next_at))
+            (best == GN_FETCH_NONE || is_dialled_before(f, p, &f->providers[best])))
             best = i;
     }
     if (best == GN_FETCH_NONE)
         return false;
     f->providers[best].state = GN_FETCH_P_CONNECTING;
+    /* A failing dial costs several lookups, so a transfer that has searched for minutes dials more slowly. */
+    f->providers[best].next_at = gn_time_add(now, DIAL_OVERDUE * (1U + f->searches / 8U));
     return set_fetch_act(out, GN_FETCH_CONNECT, best);
 }
 
@@ -1462,8 +1514,16 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
 
 static bool wants_providers(const struct gn_fetch *f)
 {
-    const uint32_t usable = count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) +
-                            count_providers(f, GN_FETCH_P_IDLE);
+    uint32_t usable = 0;
+    /* While a dial is failing, the untried providers may have departed too. */
+    bool is_failing = false;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        const struct gn_fetch_provider *p = &f->providers[i];
+        usable += p->state != GN_FETCH_P_FREE && p->state != GN_FETCH_P_DROPPED;
+        is_failing |= p->failures > 0 || (p->state == GN_FETCH_P_CONNECTING && p->next_at == 0);
+    }
+    if (is_failing && count_connected(f) < PROVIDERS_ENOUGH)
+        return true;
     return usable < (f->in_swarm ? PROVIDERS_ENOUGH_SWARM : PROVIDERS_ENOUGH);
 }
 
@@ -1500,7 +1560,7 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
         return 0;
     if (p->state == GN_FETCH_P_IDLE)
         return may_connect(f) ? p->next_at : GN_TIME_NEVER;
-    if (p->state == GN_FETCH_P_DROPPED)
+    if (p->state == GN_FETCH_P_DROPPED || (p->state == GN_FETCH_P_CONNECTING && p->next_at != 0))
         return p->next_at;
     if (p->state != GN_FETCH_P_CONNECTED)
         return GN_TIME_NEVER;

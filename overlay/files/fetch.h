@@ -5,6 +5,8 @@
  * given to gn_fetch_set_range_bytes.
  *
  * - Up to `connected_max` providers are connected. A failed connection is retried after a back-off.
+ * - A dial that is overdue gives up its slot, and the transfer keeps searching. The latest search's providers are
+ *   dialled first. In a full table, they replace providers of earlier searches that have never been connected.
  * - Each provider has a window of requested bytes, from two ranges up to 32 MiB. The window is the provider's recent
  *   volume in 250 ms or in eight round trips. In a swarm it is two round trips, so that choices use recent
  *   availability.

@@ -169,6 +169,50 @@ static void a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_
     }
 }
 
+static unsigned count_dials(void)
+{
+    struct gn_fetch_act act;
+    unsigned dials = 0;
+    while (next_act(GN_FETCH_CONNECT, &act))
+        dials++;
+    return dials;
+}
+
+static void overdue_dials_free_their_slots_without_raising_the_connection_limit(void **state)
+{
+    struct gn_fetch_stats stats;
+    (void)state;
+    for (uint8_t name = 1; name <= 20U; name++)
+        (void)add_provider(name);
+    assert_int_equal(count_dials(), GN_FETCH_CONNECTED_MAX);
+    assert_int_equal(gn_fetch_deadline(f), now + GN_SECONDS(2));
+    now += GN_SECONDS(2);
+    assert_int_equal(count_dials(), GN_FETCH_CONNECTED_MAX);
+    for (uint32_t i = 0; i < 2U * GN_FETCH_CONNECTED_MAX; i++)
+        gn_fetch_connected(f, i, now);
+    gn_fetch_stats(f, &stats);
+    assert_int_equal(stats.connected, GN_FETCH_CONNECTED_MAX);
+    assert_int_equal(time_until_close(), 0);
+}
+
+static void a_table_of_departed_providers_searches_again_and_dials_a_new_provider_first(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    for (uint8_t name = 1; name <= GN_FETCH_PROVIDERS_MAX; name++)
+        (void)add_provider(name);
+    (void)count_dials();
+    now += GN_SECONDS(2);
+    assert_true(next_act(GN_FETCH_SEARCH, &act));
+    const uint32_t mirror = add_provider(100);
+    (void)add_provider(101);
+    now += GN_SECONDS(2);
+    connect_provider(mirror, GN_MS(30));
+    gn_fetch_disconnected(f, mirror, now);
+    now += GN_SECONDS(1);
+    connect_provider(mirror, GN_MS(30)); /* The untried providers do not delay the reconnection. */
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -176,6 +220,8 @@ int main(void)
         T(the_stall_timeout_follows_the_round_trip_and_doubles),
         T(a_progress_map_decides_which_files_are_requested_and_queried),
         T(a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take),
+        T(overdue_dials_free_their_slots_without_raising_the_connection_limit),
+        T(a_table_of_departed_providers_searches_again_and_dials_a_new_provider_first),
         T(the_last_provider_keeps_its_stream_through_a_long_silence),
         T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
         T(requests_that_another_provider_has_served_are_cancelled),
