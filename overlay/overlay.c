@@ -348,6 +348,14 @@ static bool view_is_merging(void *ctx)
     return gn_merge_is_running(&((const struct gn_overlay *)ctx)->kad);
 }
 
+static const struct gn_providers *view_check_providers(void *ctx, const struct gn_store_answer *list)
+{
+    struct gn_kad *k = &((struct gn_overlay *)ctx)->kad;
+
+    gn_providers_check(k, list, 1);
+    return k->providers;
+}
+
 static bool view_declines(void *ctx, const struct gn_input_query *in, unsigned method)
 {
     return gn_probe_declines(&((struct gn_overlay *)ctx)->kad, in, method);
@@ -393,6 +401,7 @@ static const struct gn_server_calls server_calls = {
     .relies_on = view_relies_on,
     .updated = view_updated,
     .is_merging = view_is_merging,
+    .check_providers = view_check_providers,
 };
 
 static const struct gn_publish_calls publish_calls = {
@@ -485,6 +494,7 @@ void gn_overlay_free(struct gn_overlay *o)
     struct gn_kad *k = &o->kad;
     gn_op_fini(k);
     gn_merge_fini(k);
+    gn_providers_fini(k);
     gn_region_drop(k);
     gn_failed_peers_fini(k);
     gn_rpc_fini(k);
@@ -571,7 +581,8 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
 
     if (call->stage == GN_CALL_DEAD) {
         gn_rpc_end(k, call);
-        if (is_silence(copy.err) && is_sent_to_server(k, &copy, &gn_book_get(k->book, to)->id)) {
+        if (is_silence(copy.err) && copy.purpose.owner != GN_CALL_PROVIDER &&
+            is_sent_to_server(k, &copy, &gn_book_get(k->book, to)->id)) {
             note_timeout(o, gn_book_get(k->book, to));
         }
         if (is_silence(copy.err) && instead != 0) {
@@ -588,6 +599,8 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
         gn_op_stalled(k, &copy);
     } else if (copy.purpose.owner == GN_CALL_KEY_TRANSFER) {
         gn_key_transfer_stalled(k, &o->key_transfer, &copy);
+    } else if (copy.purpose.owner == GN_CALL_PROVIDER) {
+        gn_providers_stalled(k, &copy, GN_REQ_MAKE(GN_REQ_PROVIDERS, 0));
     }
     gn_book_drop(k->book, to);
     gn_book_drop(k->book, instead);
@@ -705,7 +718,9 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
     if (err == GN_OK && reply.txid != r->txid) {
         err = GN_E_MALFORMED;
     }
-    if (err == GN_OK && reply.status == GN_MSG_CLIENT) {
+    if (copy.purpose.owner == GN_CALL_PROVIDER) {
+        gn_providers_replied(k, &copy);
+    } else if (err == GN_OK && reply.status == GN_MSG_CLIENT) {
         gn_probe_declined(k, &r->from.id);
     } else if (err == GN_OK) {
         drop_contacts_out_of_scope(k, &reply, &gn_book_get(k->book, to)->addr);
@@ -869,6 +884,9 @@ static enum gn_err on_store(struct gn_overlay *o, const struct gn_input *in)
         return err;
     case GN_REQ_CORE:
         gn_op_stored(k, answer);
+        return GN_OK;
+    case GN_REQ_PROVIDERS:
+        gn_providers_check(k, answer, GN_PROVIDERS_AFTER_FAILURE);
         return GN_OK;
     case GN_REQ_KEY_TRANSFER:
         gn_key_transfer_stored(k, &o->key_transfer, answer);

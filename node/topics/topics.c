@@ -230,6 +230,7 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 #define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate carries out the engine's next search. */
 #define DEFER_FIRST GN_SECONDS(45)        /* Longest time for which the first announcement waits for a search. */
 #define LISTED_ONE_IN 8U
+#define FOUND_KEPT 4U
 #define RETRY_FIRST GN_SECONDS(2)
 #define RETRY_MAX GN_SECONDS(256)
 
@@ -360,8 +361,8 @@ static void announce_briefly(struct gn_topics *t, struct gn_topics_topic *topic)
 
 /* ---- Searching ---- */
 
-/* Adds the member in a provider record to the search result. Reservoir sampling gives every member the same chance
- * of being kept. */
+/* Adds the member in a provider record to the search result. The first records are the most likely to name running
+ * members, and are always kept. Reservoir sampling gives every other member the same chance. */
 static void sample_member(struct gn_topics_op *op, struct gn_slice record)
 {
     struct gn_topics *t = op->topics;
@@ -384,8 +385,9 @@ static void sample_member(struct gn_topics_op *op, struct gn_slice record)
         }
     }
     op->found_all++;
-    size_t slot =
-        op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : (size_t)gn_rng_below(&t->rng, op->found_all);
+    size_t slot = op->found_len < GN_GOSSIP_MEMBERS_MAX
+                      ? op->found_len++
+                      : FOUND_KEPT + (size_t)gn_rng_below(&t->rng, op->found_all - FOUND_KEPT);
     if (slot < GN_GOSSIP_MEMBERS_MAX)
         op->found[slot] = (struct gn_contact){.id = r.owner, .addr = *addr};
 }

@@ -46,6 +46,7 @@ enum gn_kad_timer {
 struct gn_failed_peers;
 struct gn_merge;
 struct gn_probe;
+struct gn_providers;
 struct gn_publish;
 struct gn_region;
 
@@ -87,6 +88,7 @@ struct gn_kad {
     struct gn_probe *probe;               /* State of the reachability test. NULL until it is needed. */
     struct gn_failed_peers *failed_peers; /* The peers that have failed recently, or NULL if there are none. */
     struct gn_merge *merge;               /* NULL until this node has seen an update of a mutable record. */
+    struct gn_providers *providers;       /* NULL until this node has used a long list of providers. */
     struct gn_lost_peers missing;
     struct gn_growth growth;
     struct gn_pace pace;

@@ -361,9 +361,11 @@ void gn_rpc_advance(struct gn_kad *k, struct gn_call *call)
         call->stage = GN_CALL_LATE;
         next = lossy ? gn_time_sub(k->now, call->sent_at) + gn_time_max(call->soft_us, LATE_MIN_US) : hard;
     } else {
-        k->counters->timeouts_hard++;
-        gn_rpc_note_silence(&k->rpc);
-        remember_expired(k, call);
+        if (call->purpose.owner != GN_CALL_PROVIDER) {
+            k->counters->timeouts_hard++;
+            gn_rpc_note_silence(&k->rpc);
+            remember_expired(k, call);
+        }
         call->stage = GN_CALL_DEAD;
         call->err = GN_E_TIMEOUT;
         return;

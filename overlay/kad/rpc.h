@@ -46,6 +46,7 @@ enum gn_call_owner {
     GN_CALL_MOVED,
     GN_CALL_PROBE,        /* A PROBE_ME or a dial-back. The node that replies does not enter the routing table. */
     GN_CALL_KEY_TRANSFER, /* A RECORDS query (key_transfer.h). */
+    GN_CALL_PROVIDER, /* A ping to a provider (providers.h), which affects neither the table nor the churn estimate. */
 };
 
 struct gn_call_for {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "overlay/msg/msg.h"
+#include "overlay/msg/record.h"
 #include "tests/support/step_lie.h"
 
 #define DATAGRAM_REPLY_MAX 1150U
@@ -206,6 +207,13 @@ static void take_op_event(struct step_net *n, const struct gn_op_event *e)
     if (e->type == GN_OPEV_HOP) {
         note_hop(op, &e->hop);
     } else if (e->type == GN_OPEV_RECORD) {
+        struct gn_crypto crypto;
+        struct gn_record r;
+
+        step_net_crypto(n, op->node, &crypto);
+        if (op->records == 0 && gn_record_decode(&r, e->record, &crypto) == GN_OK) {
+            op->first_owner = r.owner;
+        }
         free(op->record);
         op->record = copy_bytes(e->record);
         op->record_len = e->record.len;

@@ -34,8 +34,9 @@ struct step_net_config {
     bool is_one_host;       /* The nodes of that subnet share one IP address. */
     bool ipv6;
     bool has_network_key;
-    uint32_t keys_per_group_max;
-    gn_time_us store_us; /* how long a store takes */
+    uint32_t keys_per_group_max, providers_per_key_max;
+    unsigned first_client; /* If not 0, the nodes from this one on are DHT clients. */
+    gn_time_us store_us;   /* how long a store takes */
 };
 
 enum step_net_lie {
@@ -54,6 +55,7 @@ struct step_net_op {
     unsigned records;
     uint8_t *record; /* the last one, owned by the net */
     size_t record_len;
+    struct gn_id first_owner; /* The owner of the first record. */
     unsigned stored, conflicts, stored_events;
     unsigned queries, answers, timeouts, hops_max;
     gn_time_us started, elapsed_us, rtt_us, deadline;

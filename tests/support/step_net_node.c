@@ -21,8 +21,11 @@ static bool start(struct step_net *n, struct node *node)
     config.allow_private = n->config.local || n->config.is_subnet_private;
     config.without = n->config.has_network_key ? GN_WITHOUT_SUBNET_LIMITS : 0;
     config.keys_per_group_max = n->config.keys_per_group_max;
+    config.providers_per_key_max = n->config.providers_per_key_max;
     config.book = n->config.shared_book ? &n->book : NULL;
-    if (n->config.local || (n->config.is_subnet_private && node->index < n->config.one_subnet)) {
+    if (n->config.first_client > 0 && node->index >= n->config.first_client) {
+        config.mode = GN_MODE_CLIENT;
+    } else if (n->config.local || (n->config.is_subnet_private && node->index < n->config.one_subnet)) {
         config.mode = n->config.mode;
     } else if (n->config.first_auto > 0 && node->index >= n->config.first_auto) {
         config.mode = GN_MODE_AUTO;

@@ -2,10 +2,15 @@
 #include "base/check.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/op/op_state.h"
+#include "overlay/kad/providers.h"
+#include "overlay/kad/server/crowding.h"
 #include "overlay/msg/msg.h"
 #include "overlay/msg/record.h"
 
 #define LOCAL_WAIT_US GN_MS(50)
+/* Only this many records are taken from a local list that would fill the result, so that other nodes are queried too.
+ */
+#define LOCAL_PROVIDERS 48U
 
 /* ---- GET ----
  *
@@ -266,8 +271,19 @@ static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice 
 
 static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
-    for (size_t i = 0; answer && answer->err == GN_OK && i < answer->entries_len; i++) {
-        (void)accept_provider(k, op, answer->entries[i].record); /* A corrupt local copy is ignored. */
+    const struct gn_store_entry *list[GN_CROWDING_MAX];
+    size_t len = 0;
+
+    for (; answer && answer->err == GN_OK && len < answer->entries_len && len < GN_CROWDING_MAX; len++) {
+        list[len] = &answer->entries[len];
+    }
+    const size_t count = len < GN_OP_PROVIDERS_MAX ? len : LOCAL_PROVIDERS;
+    if (len > GN_MSG_VALUES_MAX) {
+        gn_providers_check(k, answer, 1);
+        gn_providers_choose(k->providers, k->env->rng, list, len, count);
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)accept_provider(k, op, list[i]->record); /* A corrupt local copy is ignored. */
     }
     op_note_local(op, answer);
     gn_op_lookup_begin(k, op, GN_MSG_GET_PROVIDERS, false);
@@ -276,7 +292,7 @@ static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_
 
 static enum gn_err providers_start(struct gn_kad *k, struct gn_op *op)
 {
-    struct gn_store_request request = {.op = GN_STORE_LIST, .limit = GN_OP_PROVIDERS_MAX};
+    struct gn_store_request request = {.op = GN_STORE_LIST, .limit = GN_CROWDING_MAX};
 
     op->kind = GN_RECORD_PROVIDER;
     request.entry.kind = op->kind;

@@ -241,51 +241,31 @@ static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, con
     return err;
 }
 
-/* Selects the provider for index `at` of the list: the newest remaining one at even indexes, and a random one at odd
- * indexes. */
-static void choose_provider(struct gn_server *s, uint16_t *list, size_t len, size_t at,
-                            const struct gn_store_entry *entries)
-{
-    size_t best = at;
-    uint16_t swap;
-
-    if (at % 2 == 1) {
-        best = at + (size_t)gn_rng_below(s->context.env->rng, len - at);
-    } else {
-        for (size_t i = at + 1; i < len; i++) {
-            best = entries[list[i]].stored_at > entries[list[best]].stored_at ? i : best;
-        }
-    }
-    swap = list[at];
-    list[at] = list[best];
-    list[best] = swap;
-}
-
-/* Replies with a mix of new and random providers. New providers are likely to be online, and random providers spread
- * the load. */
 static enum gn_err reply_providers(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                    const struct gn_store_answer *answer, gn_wall_s wall)
 {
-    uint16_t list[GN_SERVER_LIST_MAX];
+    const struct gn_server_view *view = &s->context.view;
+    const struct gn_store_entry *list[GN_SERVER_LIST_MAX];
     struct gn_slice records[GN_MSG_VALUES_MAX];
-    size_t len = 0, chosen = 0;
+    size_t len = 0;
 
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         return gn_server_reply_status(&s->context, box, query, GN_MSG_BUSY);
     }
     for (size_t i = 0; answer->err == GN_OK && i < answer->entries_len && i < GN_SERVER_LIST_MAX; i++) {
         if (is_servable(s, &answer->entries[i], wall)) {
-            list[len] = (uint16_t)i;
+            list[len] = &answer->entries[i];
             len++;
         }
     }
     if (len == 0) {
         return gn_server_reply_contacts(&s->context, box, query, GN_MSG_NOT_FOUND);
     }
-    while (chosen < len && chosen < GN_MSG_VALUES_MAX) {
-        choose_provider(s, list, len, chosen, answer->entries);
-        records[chosen] = answer->entries[list[chosen]].record;
-        chosen++;
+    const size_t chosen = len < GN_MSG_VALUES_MAX ? len : GN_MSG_VALUES_MAX;
+    gn_providers_choose(view->calls->check_providers ? view->calls->check_providers(view->ctx, answer) : NULL,
+                        s->context.env->rng, list, len, chosen);
+    for (size_t i = 0; i < chosen; i++) {
+        records[i] = list[i]->record;
     }
     return gn_server_reply_list(&s->context, box, query, records, chosen);
 }

@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "overlay/env.h"
 #include "overlay/io.h"
+#include "overlay/kad/providers.h"
 #include "overlay/msg/msg.h"
 #include "overlay/overlay.h"
 
@@ -44,6 +45,7 @@ enum gn_req_owner {
     GN_REQ_SERVER = 2,
     GN_REQ_PUBLISH = 3,
     GN_REQ_KEY_TRANSFER = 4,
+    GN_REQ_PROVIDERS = 5,
 };
 #define GN_REQ_OWNER(req) ((req) >> 28)
 #define GN_REQ_NUMBER_MAX 0x0fffffffU
@@ -86,6 +88,8 @@ struct gn_server_calls {
     void (*updated)(void *ctx);
     /* Returns true while the updates of a healed partition are being spread (merge.h). May be NULL. */
     bool (*is_merging)(void *ctx);
+    /* Reports the use of a key's provider records, and returns the results of earlier pings or NULL. May be NULL. */
+    const struct gn_providers *(*check_providers)(void *ctx, const struct gn_store_answer *list);
 };
 
 /* The server's access to the rest of the overlay. All pointers must outlive the server. */

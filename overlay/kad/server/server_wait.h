@@ -29,10 +29,8 @@ struct gn_server_wait {
     struct gn_store_entry entry;
     bool replaces; /* The write replaces an existing record. */
     size_t replaced_len;
-    bool exempt; /* The writer is exempt from the storage quotas per subnet. */
-    /* The write evicts the provider record `displaced`, whose subnet has more provider records for this key than the
-     * writer's subnet. */
-    bool displaces;
+    bool exempt;    /* The writer is exempt from the storage quotas per subnet. */
+    bool displaces; /* The write evicts the provider record `displaced`. */
     struct gn_id displaced;
     uint8_t scans; /* Number of store requests that a RECORDS query has made. */
 };

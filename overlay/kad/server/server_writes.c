@@ -421,6 +421,26 @@ static enum gn_err on_held_record(struct gn_server_writes *s, struct gn_outbox *
     return compare_with_held(s, box, w, &answer->entries[0], wall, gn_unsynced_needs_barrier(answer));
 }
 
+/* Returns the newest record of a silent provider that is in the subnet `group`, or in a subnet with more than `limit`
+ * records. Returns NULL if there is none. An old record is more likely to belong to a lasting provider behind a NAT. */
+static const struct gn_store_entry *find_silent_provider(const struct gn_providers *pings,
+                                                         const struct gn_store_answer *answer,
+                                                         const struct gn_crowding *crowding, uint64_t group,
+                                                         size_t limit)
+{
+    const struct gn_store_entry *found = NULL;
+
+    for (size_t i = 0; i < answer->entries_len; i++) {
+        const struct gn_store_entry *e = &answer->entries[i];
+
+        if ((!found || e->stored_at > found->stored_at) && gn_providers_is_silent(pings, e) &&
+            (e->group == group || gn_crowding_of(crowding, e->group) > limit)) {
+            found = e;
+        }
+    }
+    return found;
+}
+
 static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
                                     const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -439,14 +459,20 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
         }
     }
     gn_crowding_init(&crowding, answer->entries, len, wall);
-    if (!w->exempt && gn_crowding_of(&crowding, w->entry.group) >= share) {
-        return gn_server_writes_end(s, box, w, GN_MSG_QUOTA);
-    }
-    /* A full provider list accepts a new provider only by evicting one from a subnet that has more providers. A
-     * flood therefore cannot displace the existing providers, and a few networks cannot lock out all others. */
-    if (crowding.len >= s->providers_max) {
-        const struct gn_store_entry *victim = gn_crowding_victim(&crowding, answer->entries, len, w->entry.group, wall);
+    const struct gn_server_view *view = &s->context->view;
+    const struct gn_providers *pings =
+        view->calls->check_providers ? view->calls->check_providers(view->ctx, answer) : NULL;
+    const size_t used = gn_crowding_of(&crowding, w->entry.group);
+    const bool is_share_full = !w->exempt && used >= share;
+    /* A provider of another subnet is evicted only if that subnet has more providers. A flood therefore cannot displace
+     * the existing providers, and a few networks cannot lock out all others. */
+    if (is_share_full || crowding.len >= s->providers_max) {
+        const struct gn_store_entry *victim =
+            find_silent_provider(pings, answer, &crowding, w->entry.group, is_share_full ? SIZE_MAX : used);
 
+        if (!victim && !is_share_full) {
+            victim = gn_crowding_victim(&crowding, answer->entries, len, w->entry.group, wall);
+        }
         if (!victim) {
             return gn_server_writes_end(s, box, w, GN_MSG_QUOTA);
         }

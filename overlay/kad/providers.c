@@ -1,0 +1,198 @@
+/* overlay/kad/providers.c - pings the providers of stored records, and remembers the results in memory. */
+#include "overlay/kad/providers.h"
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/ratelimit.h"
+#include "overlay/kad/kad.h"
+#include "overlay/kad/server/crowding.h"
+#include "overlay/msg/msg.h"
+#include "overlay/msg/record.h"
+
+#define PINGS_MAX 128U /* Maximum number of pings in flight, and the burst of the rate limit. */
+#define PINGS_PER_S 32U
+#define LIVE_FOR_S 3U      /* A provider is not pinged for this long after its announcement or its last ping. */
+#define SILENT_FOR_S 3600U /* The same pause for a silent provider. */
+
+struct listing {
+    struct gn_id target, provider;
+};
+
+struct ping_result {
+    gn_wall_s sent_at;
+    bool has_failed;
+};
+
+struct gn_providers {
+    struct gn_map results; /* Maps a struct listing to a struct ping_result. */
+    struct gn_ratelimit rate;
+    struct {
+        uint32_t call; /* 0 if the slot is free. */
+        struct listing listing;
+    } pings[PINGS_MAX];
+};
+
+/* Returns NULL if the provider has not been pinged since its record was stored. */
+static const struct ping_result *find_result(const struct gn_providers *p, const struct gn_store_entry *e)
+{
+    const struct ping_result *r = p ? gn_map_get(&p->results, &(struct listing){e->target, e->sub}) : NULL;
+
+    return r && r->sent_at > e->stored_at ? r : NULL;
+}
+
+bool gn_providers_is_silent(const struct gn_providers *p, const struct gn_store_entry *e)
+{
+    const struct ping_result *r = find_result(p, e);
+
+    return r && r->has_failed;
+}
+
+void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const struct gn_store_entry **list,
+                         size_t len, size_t count)
+{
+    uint64_t ranks[GN_CROWDING_MAX];
+
+    GN_CHECK(count <= len && len <= GN_CROWDING_MAX);
+    for (size_t i = 0; i < len; i++) {
+        ranks[i] = list[i]->stored_at | (uint64_t)!gn_providers_is_silent(p, list[i]) << 63U;
+    }
+    for (size_t at = 0; at < count; at++) {
+        size_t best = at % 2U == 0 ? at : at + (size_t)gn_rng_below(rng, len - at);
+
+        for (size_t i = at + 1U; at % 2U == 0 && i < len; i++) {
+            best = ranks[i] > ranks[best] ? i : best;
+        }
+        const struct gn_store_entry *chosen = list[best];
+        list[best] = list[at];
+        ranks[best] = ranks[at];
+        list[at] = chosen;
+    }
+}
+
+/* Prefers an address in the subnet from which the record came. Any other private address is used only in a private
+ * network, so that a record cannot direct pings into this node's LAN. Returns false if no address is suitable. */
+static bool choose_ping_address(const struct gn_kad *k, struct gn_addr *out, const struct gn_store_entry *e)
+{
+    struct gn_record r;
+    unsigned best = 0;
+    const size_t len = gn_record_decode(&r, e->record, k->env->crypto) == GN_OK ? r.addrs_len : 0;
+
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_addr *a = &r.addrs[i];
+        const bool is_allowed = !gn_addr_is_private(a) || (k->table.exempt_private && gn_addr_is_in_scope(a, &k->addr));
+        const unsigned rank = gn_addr_group(a) == e->group ? 3U : is_allowed ? 1U + (a->family == k->addr.family) : 0;
+
+        if (rank > best) {
+            best = rank;
+            *out = *a;
+        }
+    }
+    return best > 0;
+}
+
+/* Returns false if no further ping can be sent now. A provider without a suitable address counts as silent. */
+static bool ping_provider(struct gn_kad *k, struct gn_providers *p, const struct gn_store_entry *e)
+{
+    struct gn_contact contact = {.id = e->sub};
+    const bool has_address = choose_ping_address(k, &contact.addr, e);
+    const struct ping_result result = {k->wall, !has_address || gn_providers_is_silent(p, e)};
+    struct gn_call_for purpose = {.owner = GN_CALL_PROVIDER, .why = GN_WHY_LIVENESS};
+    gn_book_handle to;
+
+    while (purpose.slot < PINGS_MAX && p->pings[purpose.slot].call != 0) {
+        purpose.slot++;
+    }
+    if (purpose.slot == PINGS_MAX || !gn_rpc_admits(&k->rpc, 0) || !gn_ratelimit_take(&p->rate, 1, k->now)) {
+        return false;
+    }
+    p->pings[purpose.slot].listing = (struct listing){e->target, e->sub};
+    enum gn_err err = gn_map_set(&p->results, &p->pings[purpose.slot].listing, &result);
+    if (err != GN_OK) {
+        gn_map_fini(&p->results);
+    } else if (has_address && gn_book_take(k->book, &to, &contact) == GN_OK) {
+        err = gn_rpc_send(k, &p->pings[purpose.slot].call, to, GN_VIA_DATAGRAM,
+                          &(struct gn_msg_query){.method = GN_MSG_PING}, purpose);
+        gn_book_drop(k->book, to);
+    }
+    return err == GN_OK;
+}
+
+static bool is_ping_due(const struct gn_kad *k, const struct gn_store_entry *e)
+{
+    const struct ping_result *r = find_result(k->providers, e);
+
+    return e->expires_at > k->wall && !gn_id_eq(&e->sub, &k->table.self) &&
+           k->wall >= (r ? r->sent_at : e->stored_at) + (r && r->has_failed ? SILENT_FOR_S : LIVE_FOR_S);
+}
+
+static bool allocate_providers(struct gn_kad *k)
+{
+    uint8_t hash_key[16];
+    struct gn_providers *p = k->providers = gn_alloc_zeroed(k->env->alloc, 1, sizeof *p);
+
+    if (p) {
+        gn_rng_bytes(k->env->rng, hash_key, sizeof hash_key);
+        gn_map_init(&p->results, k->env->alloc, sizeof(struct listing), sizeof(struct ping_result),
+                    GN_PROVIDERS_RESULTS_MAX);
+        gn_map_set_hash_key(&p->results, hash_key);
+        gn_ratelimit_init(&p->rate, PINGS_PER_S, PINGS_MAX, k->now);
+    }
+    return p != NULL;
+}
+
+void gn_providers_check(struct gn_kad *k, const struct gn_store_answer *list, unsigned count)
+{
+    const size_t len = list->err == GN_OK ? list->entries_len : 0;
+
+    if (len <= GN_MSG_VALUES_MAX || k->has_left || (!k->providers && !allocate_providers(k))) {
+        return;
+    }
+    const size_t start = (size_t)gn_rng_below(k->env->rng, len);
+    for (size_t i = 0; i < len && count > 0; i++) {
+        const struct gn_store_entry *e = &list->entries[(start + i) % len];
+
+        if (is_ping_due(k, e)) {
+            count = ping_provider(k, k->providers, e) ? count - 1U : 0;
+        }
+    }
+}
+
+static void end_ping(struct gn_providers *p, const struct gn_call *call, bool has_failed)
+{
+    struct ping_result *r = gn_map_get(&p->results, &p->pings[call->purpose.slot].listing);
+
+    p->pings[call->purpose.slot].call = 0;
+    if (r) {
+        r->has_failed = has_failed;
+    }
+}
+
+void gn_providers_replied(struct gn_kad *k, const struct gn_call *call)
+{
+    end_ping(k->providers, call, false);
+}
+
+void gn_providers_stalled(struct gn_kad *k, const struct gn_call *call, uint32_t req)
+{
+    struct gn_providers *p = k->providers;
+    struct gn_effect read = {.type = GN_FX_STORE,
+                             .u.store = {.req = req, .op = GN_STORE_LIST, .limit = GN_CROWDING_MAX}};
+
+    if (call->stage != GN_CALL_DEAD) { /* A lost packet must not make a running provider silent. */
+        (void)gn_rpc_resend(k, p->pings[call->purpose.slot].call, &(struct gn_msg_query){.method = GN_MSG_PING});
+        return;
+    }
+    const bool has_failed = !gn_rpc_is_shortage(call->err);
+    end_ping(p, call, has_failed);
+    read.u.store.entry.kind = GN_RECORD_PROVIDER;
+    read.u.store.entry.target = p->pings[call->purpose.slot].listing.target;
+    k->counters->outbox_full += has_failed && gn_outbox_push(k->out, &read) != GN_OK;
+}
+
+void gn_providers_fini(struct gn_kad *k)
+{
+    if (k->providers) {
+        gn_map_fini(&k->providers->results);
+        gn_alloc_free(k->env->alloc, k->providers);
+    }
+}

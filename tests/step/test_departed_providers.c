@@ -1,0 +1,140 @@
+/* tests/step/test_departed_providers.c - the records of departed providers do not hide a running provider. */
+#include "tests/support/gn_cmocka.h"
+
+#include "tests/support/step_net.h"
+
+#define LASTING 5U
+#define READER 1U
+#define MIRROR 4U
+
+static struct step_net *n;
+
+static struct step_net_op *run(unsigned node, struct gn_command command)
+{
+    command.target = (struct gn_id){{1, 2, 3}};
+    struct step_net_op *op = step_net_command(n, node, &command);
+
+    assert_true(step_net_finish(n, op, GN_SECONDS(30)));
+    return op;
+}
+
+static void join(unsigned node)
+{
+    assert_int_equal(run(node, (struct gn_command){.type = GN_CMD_BOOTSTRAP, .contact = step_net_contact(n, 0)})->err,
+                     GN_OK);
+}
+
+static enum gn_err provide(unsigned node)
+{
+    return run(node, (struct gn_command){.type = GN_CMD_PROVIDE})->err;
+}
+
+static struct step_net_op *search(void)
+{
+    return run(READER, (struct gn_command){.type = GN_CMD_GET_PROVIDERS});
+}
+
+/* The mirror announces itself first. The jobs are DHT clients, so the lasting nodes store every record. */
+static void start(unsigned jobs, struct step_net_config config)
+{
+    config.nodes = LASTING + jobs + 1U;
+    config.first_client = LASTING;
+    n = step_net_new(&config);
+    for (unsigned i = 1; i < LASTING; i++) {
+        join(i);
+    }
+    step_net_run(n, GN_SECONDS(30));
+    assert_int_equal(provide(MIRROR), GN_OK);
+    step_net_run(n, GN_SECONDS(2));
+    for (unsigned i = LASTING; i < LASTING + jobs; i++) {
+        join(i);
+        assert_int_equal(provide(i), GN_OK);
+    }
+    step_net_run(n, GN_SECONDS(5));
+}
+
+static int end(void **state)
+{
+    (void)state;
+    step_net_free(n);
+    return 0;
+}
+
+static void stop_jobs(unsigned jobs)
+{
+    for (unsigned i = LASTING; i < LASTING + jobs; i++) {
+        step_net_kill(n, i);
+    }
+}
+
+static bool is_found_first(unsigned node)
+{
+    const struct gn_contact contact = step_net_contact(n, node);
+
+    return gn_id_eq(&search()->first_owner, &contact.id);
+}
+
+static void search_for(unsigned seconds)
+{
+    for (unsigned i = 0; i < seconds; i++) {
+        (void)search();
+        step_net_run(n, GN_SECONDS(1));
+    }
+}
+
+static void the_oldest_provider_is_reported_first_soon_after_100_others_have_stopped_together(void **state)
+{
+    (void)state;
+    start(100, (struct step_net_config){.seed = 1});
+    stop_jobs(100);
+    assert_true(search()->queries > 0); /* The local records do not end the search. */
+    step_net_run(n, GN_SECONDS(6));
+    assert_true(is_found_first(MIRROR));
+    assert_int_equal(step_net_stored(n, READER), 101); /* A silent provider may be running behind a NAT. */
+    search_for(10);
+    const uint64_t pings = step_net_queries_to_dead(n);
+    search_for(10);
+    assert_int_equal(step_net_queries_to_dead(n), pings);
+}
+
+static void check_full_list(struct step_net_config config)
+{
+    const unsigned jobs = 23, late = LASTING + jobs;
+
+    config.providers_per_key_max = jobs + 1U;
+    start(jobs, config);
+    join(late);
+    search_for(5);
+    assert_int_not_equal(provide(late), GN_OK);
+    stop_jobs(jobs);
+    search_for(8);
+    assert_int_equal(provide(late), GN_OK);
+    assert_true(is_found_first(late));
+    assert_int_equal(step_net_stored(n, READER), jobs + 1U);
+    step_net_kill(n, late);
+    search_for(8);
+    assert_true(is_found_first(MIRROR));
+}
+
+static void a_full_list_replaces_only_a_provider_that_has_failed_a_ping(void **state)
+{
+    (void)state;
+    check_full_list((struct step_net_config){.seed = 2});
+}
+
+static void a_full_list_of_one_subnet_replaces_only_a_provider_that_has_failed_a_ping(void **state)
+{
+    (void)state;
+    check_full_list((struct step_net_config){.seed = 3, .local = true, .mode = GN_MODE_SERVER});
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(the_oldest_provider_is_reported_first_soon_after_100_others_have_stopped_together,
+                                  end),
+        cmocka_unit_test_teardown(a_full_list_replaces_only_a_provider_that_has_failed_a_ping, end),
+        cmocka_unit_test_teardown(a_full_list_of_one_subnet_replaces_only_a_provider_that_has_failed_a_ping, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
