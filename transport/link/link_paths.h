@@ -11,6 +11,8 @@
 
 /* While `has_many` is true, all searches for topics and spaces are brief, because another member will do. */
 void gn_links_set_many_members(struct gn_links *l, bool has_many);
+/* Turns a running brief search for `peer` into a full one, because a user is waiting for that peer. */
+void gn_links_search_fully(struct gn_links *l, const struct gn_id *peer);
 
 /* Starts a search for paths to `peer`, because a stream of type `kind` needs a connection or the existing connection
  * has stopped responding. The finder calls gn_links_way for each address that responds, and then gn_links_ways_over.

@@ -507,6 +507,14 @@ void gn_links_hint(struct gn_links *l, const struct gn_contact *peer)
         (void)!gn_link_conn_dial(l, &c, peer, false);
 }
 
+void gn_links_search_fully(struct gn_links *l, const struct gn_id *peer)
+{
+    const struct gn_link_conn *c = conn_find(l, peer, GN_LINK_FILE);
+
+    if (l->finder && c && !c->conn)
+        l->finder(l->finder_owner, &c->peer, GN_LINK_FILE);
+}
+
 /* Ends all streams of the connection with `err`, and frees the connection. */
 static void conn_end(struct gn_link_conn *c, enum gn_err err)
 {

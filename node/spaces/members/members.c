@@ -37,6 +37,7 @@
 #define TURN_PAUSE GN_SECONDS(90)
 /* A node that reaches fewer than GN_MEMBERS_MIN members pauses only this long, and not at all in a fresh outage. */
 #define ISOLATED_TURN_PAUSE GN_SECONDS(15)
+#define LONG_OUTAGE GN_MINUTES(30)
 #define FRESH_OUTAGE GN_SECONDS(45)
 #define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
@@ -1062,6 +1063,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (sync->is_incomplete && !m->synced_at)
         ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + JOIN_REPORT_DELAY);
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
+    m->returned_at = m->failures > 0 ? now : m->returned_at;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
     m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
     set_reach(m, GN_MEMBER_REACHED);
@@ -1101,6 +1103,14 @@ void gn_members_postponed(struct gn_members *ms, const struct gn_id *id)
     m->after = gn_os_clock_now() + gn_rng_jitter(ms->env->rng, gn_time_max(GN_SECONDS(1), m->rtt), 25);
 }
 
+static void schedule_retry(const struct gn_members *ms, struct gn_member *m, gn_time_us now)
+{
+    const bool is_recent = m->reach == GN_MEMBER_UNREACHABLE && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
+    const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
+    const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
+    m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
+}
+
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -1119,11 +1129,22 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
         m->push_after = 0;
     }
     set_reach(m, err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE);
-    const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
-    const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
-    const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
-    m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
+    schedule_retry(ms, m, now);
     notify_observer(ms, m, &m->writer);
+}
+
+void gn_members_share_attempt(struct gn_members *ms, const struct gn_member *other)
+{
+    struct gn_member *m = find_record(ms, &other->id);
+    if (!m || m == other || m->reach != GN_MEMBER_UNREACHABLE || m->meeting)
+        return;
+    if (other->failures == 0) {
+        gn_members_want(ms, &m->id, true);
+    } else if (m->after != 0 && !m->must_sync) {
+        m->begun_at = gn_time_max(m->begun_at, other->begun_at);
+        m->failures = m->failures > other->failures ? m->failures : other->failures;
+        schedule_retry(ms, m, gn_os_clock_now());
+    }
 }
 
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
@@ -1203,6 +1224,14 @@ bool gn_members_has_left(const struct gn_member *m)
     return (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN | GN_ROSTER_LEFT)) ||
            (m->reach == GN_MEMBER_REFUSING &&
             m->refused_at >= gn_time_max(m->refusing_since, m->heard_at) + LEFT_AFTER);
+}
+
+bool gn_members_is_sought(const struct gn_member *m)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (m->reach == GN_MEMBER_UNREACHABLE)
+        return now - m->lost_at < LONG_OUTAGE;
+    return m->failures > 0 || m->silent || (m->returned_at && !m->is_neighbour && now - m->returned_at < LINGER);
 }
 
 void gn_members_poll(struct gn_members *ms)

@@ -145,6 +145,7 @@ struct gn_member {
     gn_time_us polled_at;      /* When gn_members_poll requested a sync, or 0 if that sync has ended. */
     gn_time_us suspected_at;   /* When this node last sent or accepted a notice that the member is silent, or 0. */
     gn_time_us lost_at;        /* When the current series of failed syncs began. */
+    gn_time_us returned_at;    /* When a sync last ended such a series, or 0. */
     gn_time_us ping_at;        /* Earliest time for the next ping that checks whether the member is back. */
     bool silent;               /* True if the member did not respond to the last ping. */
     /* True if the peer is not known to be a member. Anyone can join the topic, for example. */
@@ -322,6 +323,9 @@ void gn_members_retry(struct gn_members *ms);
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
 /* Records that a session started by this node has failed, and schedules a retry with back-off. */
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err);
+/* Applies the outcome of another space's dial to a peer that is unreachable in this space too. `other` is that space's
+ * record. A failure postpones this space's retry unless that retry is urgent, and a success makes the retry due. */
+void gn_members_share_attempt(struct gn_members *ms, const struct gn_member *other);
 /* Schedules a retry of a session that either side has postponed. The member has responded, so nothing has failed. */
 void gn_members_postponed(struct gn_members *ms, const struct gn_id *id);
 /* Returns why this replica lacks entries that a member has offered, or GN_KV_REFUSALS if it lacks none. */
@@ -348,6 +352,9 @@ size_t gn_members_count_listed(const struct gn_members *ms);
 /* Returns true if the member was removed or forgotten, has announced that it has left, or has refused every sync for
  * a minute. One refusal proves nothing, because a busy member refuses too. */
 bool gn_members_has_left(const struct gn_member *m);
+/* Returns true if the member may be in another part of a split topic, so that the topic should search the DHT. After
+ * half an hour, an unreachable member is left to the pings and dials until it returns. */
+bool gn_members_is_sought(const struct gn_member *m);
 /* Requests one sync with every listed member. */
 void gn_members_poll(struct gn_members *ms);
 /* Returns a member that has become silent and that the other members should check, or NULL. Each is returned once. */

@@ -29,6 +29,7 @@
 #include "node/spaces/write/push.h"
 #include "rpc/api/spaces.h"
 #include "transport/link/link_admission.h"
+#include "transport/link/link_paths.h"
 
 #define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
 #define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
@@ -379,6 +380,17 @@ static void note_completed(struct exchange *m)
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
+/* Makes one dial to an absent peer serve all spaces. A failure on a working connection concerns only its own space. */
+static void share_attempt(const struct exchange *m)
+{
+    const struct gn_member *member = gn_members_record(m->space->members, &m->peer.id);
+    if (!member || (member->failures > 0 ? gn_links_connected(gn_host_links(m->sync->env->host), &member->id)
+                                         : member->returned_at != member->synced_at))
+        return;
+    GN_LIST_FOR (n, &m->sync->spaces)
+        gn_members_share_attempt(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, member);
+}
+
 /* Records the outcome of an exchange in the member table. */
 static void note_end(struct exchange *m, enum gn_err err, bool equal)
 {
@@ -394,6 +406,8 @@ static void note_end(struct exchange *m, enum gn_err err, bool equal)
         gn_members_postponed(members, &m->peer.id);
     else if (failed)
         gn_members_failed(members, &m->peer.id, err ? err : GN_E_CLOSED);
+    if (equal || (failed && !m->is_postponed))
+        share_attempt(m);
     GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done",
            GN_F_ID("space", &gn_replica_ticket(m->space->replica)->space), GN_F_ID("peer", &m->peer.id),
            GN_F_BOOL("equal", equal), GN_F_ERR("err", err), GN_F_U64("taken", m->taken),
@@ -1173,6 +1187,8 @@ static void sync_due_members(struct gn_sync_space *sp)
     gn_members_tick(sp->members, gn_replica_ticket(sp->replica)->is_owner);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
+        if (m->polled_at && m->meeting)
+            gn_links_search_fully(gn_host_links(s->env->host), &m->id);
         if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||
             is_catching_up(sp, &m->id))
             continue;

@@ -324,7 +324,7 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_buffer_fini(&sp->messages, a->env->alloc);
 }
 
-/* While no member is missing, the delegates are the members that are closer to the topic's id than their neighbours.
+/* While no member is sought, the delegates are the members that are closer to the topic's id than their neighbours.
  * Each part of a split topic therefore has one. Only a proven member counts, because anyone can join the topic. */
 static enum gn_topics_role choose_role(const struct gn_announce_space *sp)
 {
@@ -336,7 +336,7 @@ static enum gn_topics_role choose_role(const struct gn_announce_space *sp)
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (m->candidate || gn_members_has_left(m))
             continue;
-        if (m->failures > 0 || m->silent)
+        if (gn_members_is_sought(m))
             return GN_TOPICS_SEEKER;
         if (m->is_neighbour && m->reach == GN_MEMBER_REACHED) {
             has_neighbour = true;

@@ -162,6 +162,38 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
     assert_true(gn_members_is_due(members, gn_members_find(members, &peer(7)->id)));
 }
 
+static void a_dial_of_another_space_postpones_or_hastens_the_retry_of_an_absent_member(void **state)
+{
+    struct gn_member other = {.id = peer(0)->id, .failures = 8, .begun_at = gn_os_clock_now()};
+    (void)state;
+    sync_with(0);
+    struct gn_member *m = editable_member(members, &other.id);
+    gn_members_share_attempt(members, &other);
+    assert_int_equal(m->reach, GN_MEMBER_REACHED);
+    gn_members_failed(members, &m->id, GN_E_TIMEOUT);
+    m->after = 1; /* The back-off has ended. */
+    gn_members_share_attempt(members, &other);
+    assert_true(m->after >= other.begun_at + GN_SECONDS(8));
+    gn_members_share_attempt(members, &(struct gn_member){.id = m->id});
+    assert_true(gn_members_is_due(members, m));
+    gn_members_share_attempt(members, &other); /* An urgent retry is not postponed. */
+    assert_true(gn_members_is_due(members, m));
+}
+
+static void an_absent_member_is_sought_for_half_an_hour_and_after_its_return(void **state)
+{
+    (void)state;
+    sync_with(0);
+    struct gn_member *m = editable_member(members, &peer(0)->id);
+    assert_false(gn_members_is_sought(m));
+    gn_members_failed(members, &m->id, GN_E_TIMEOUT);
+    assert_true(gn_members_is_sought(m));
+    m->lost_at -= GN_MINUTES(30);
+    assert_false(gn_members_is_sought(m));
+    sync_with(0);
+    assert_true(gn_members_is_sought(m));
+}
+
 static void departed_members_together_get_less_than_one_ping_a_second(void **state)
 {
     const gn_time_us before = gn_os_clock_now();
@@ -425,6 +457,9 @@ static void a_forget_list_needs_the_owners_signature_and_spares_members_that_hav
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_dial_of_another_space_postpones_or_hastens_the_retry_of_an_absent_member,
+                                        start, end),
+        cmocka_unit_test_setup_teardown(an_absent_member_is_sought_for_half_an_hour_and_after_its_return, start, end),
         cmocka_unit_test_setup_teardown(a_forget_list_needs_the_owners_signature_and_spares_members_that_have_run_since,
                                         start, end),
         cmocka_unit_test_setup_teardown(changes_cause_syncs_only_with_neighbours_unless_there_are_too_few, start, end),

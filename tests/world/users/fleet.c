@@ -256,6 +256,34 @@ static void run_depart(struct action *a)
         check_departures(node);
 }
 
+/* The last pods get new addresses without a notice. A minute later, a poll on each other pod must reach all members. */
+static void run_readdress(struct action *a)
+{
+    char space[GN_ID_TEXT_LEN + 1];
+    if (a->args[0] >= fleet.pods)
+        return;
+    for (unsigned node = 0; node < fleet.pods; node++)
+        await_ready(node);
+    join_new_space(space);
+    for (unsigned node = fleet.pods - a->args[0]; node < fleet.pods; node++)
+        assign_new_addr(node);
+    scheduler_run_until(scheduler_now() + GN_MINUTES(1));
+    for (unsigned node = 0; node < fleet.pods - a->args[0]; node++) {
+        const struct call call = {.node = node};
+        const json_t *list = client_wait(&call, "GET /v1/spaces/%s/members?ask=1", space)->json;
+        for (unsigned i = 0; i < 300U && number_field(list, "pending") > 0; i++) {
+            scheduler_run_until(scheduler_now() + GN_MS(200));
+            list = client_wait(&call, "GET /v1/spaces/%s/members", space)->json;
+        }
+        const json_t *members = json_object_get(list, "members");
+        size_t reached = 0;
+        for (size_t i = 0; i < json_array_size(members); i++)
+            reached += strcmp(text_field(json_array_get(members, i), "state"), "reached") == 0;
+        if (reached == 0 || reached < json_array_size(members))
+            world_fail("poll", "node %u reaches %zu of %zu members", node, reached, json_array_size(members));
+    }
+}
+
 /* ---- Audits ---- */
 
 /* The routing tables must lead from every pod to the first one. This check sends no packet. */
@@ -375,6 +403,7 @@ static const struct verb verbs[] = {
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
     {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}, {"parts", 4, NULL}, {"bridge", 0, "no|yes"}}},
     {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
+    {"readdress", run_readdress, {{"pods", MACHINES_MAX, NULL}}},
     {"reinstall", run_reinstall, {{"group", 12, NULL}}},
     {"fill", run_fill, {{"values", VALUES_MAX, NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
