@@ -609,7 +609,7 @@ static bool is_unannounced(struct gn_files_catalog *c, const struct gn_id *id)
 static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
     const struct gn_files_item *item = gn_files_item_edit(c, id);
-    return item && (item->flags & (GN_BLOB_PUBLIC | GN_BLOB_SYMLINKS));
+    return item && (item->flags & GN_BLOB_PUBLIC);
 }
 
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide)
@@ -725,7 +725,8 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
         gn_files_item_entry(c, &old, &e.id) == GN_OK)
         /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
         e = old;
-    e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
+    e.flags =
+        (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & (GN_BLOB_PUBLIC | GN_BLOB_SYMLINKS));
     e.flags = (e.flags & ~ACCESS_FLAGS) | access;
     if (!item->name)
         e.flags |= GN_BLOB_MEMBER;

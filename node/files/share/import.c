@@ -152,7 +152,7 @@ static enum gn_err list_root(struct gn_files_import *import, const char **detail
     const struct gn_files_item *item = gn_files_item_get(import->catalog, &entry.id);
     const bool keeps_listing = a->limited && item && item->name;
     if (keeps_listing)
-        entry.flags |= item->flags & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_MANIFEST | GN_BLOB_SYMLINKS);
+        entry.flags |= item->flags & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_MANIFEST);
     enum gn_err err =
         gn_files_item_put(import->catalog, &entry, keeps_listing ? NULL : file->name, file->path, file->size);
     if (!err && a->restricted) {
