@@ -2,20 +2,27 @@
  */
 #include "cli/commands/files/standalone.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
 #include "cli/code/resume.h"
 #include "cli/code/temp_node.h"
 #include "node/api/server.h"
+#include "node/files/fetch/plan.h"
+#include "node/files/fetch/target.h"
 #include "node/system/own_files.h"
 
 /* A build job must not wait forever, and no node would continue the download later. */
 #define STALL_TIMEOUT GN_SECONDS(60)
+#define LOCK_RETRY_MS 50
 #define STACK_BYTES ((size_t)8 << 20)
 
 struct standalone {
@@ -112,8 +119,8 @@ static void open_cache(struct standalone *s)
     gn_resume_open(&s->resume, key);
 }
 
-int gn_cli_standalone(struct gn_cli *cli, const struct gn_cli_fetch *fetch,
-                      int (*run)(struct gn_cli *cli, const struct gn_cli_fetch *fetch))
+static int run_on_temporary_node(struct gn_cli *cli, const struct gn_cli_fetch *fetch,
+                                 int (*run)(struct gn_cli *cli, const struct gn_cli_fetch *fetch))
 {
     struct standalone s = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .has_no_code = true},
                            .resume.fd = -1,
@@ -142,5 +149,41 @@ int gn_cli_standalone(struct gn_cli *cli, const struct gn_cli_fetch *fetch,
     gn_rpc_server_free(s.api);
     gn_resume_mark(&s.resume, &fetch->link, code && (resumes || stats.fetched_bytes > 0));
     gn_resume_close(&s.resume);
+    return code;
+}
+
+/* Without --timeout, the wait ends with the other command, which gives up after STALL_TIMEOUT without data. */
+static int wait_for_lock(struct gn_cli *cli, int lock)
+{
+    const gn_time_us start = gn_os_clock_now();
+    for (bool is_first = true; flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; is_first = false) {
+        if (cli->timeout_us && gn_os_clock_now() - start >= cli->timeout_us)
+            return gn_cli_fail(GN_EXIT_TIMEOUT, "fetch: another command is still downloading to the same path");
+        if (is_first)
+            gn_cli_say(cli, "waiting for another command that is downloading to the same path");
+        (void)poll(NULL, 0, LOCK_RETRY_MS);
+    }
+    return GN_EXIT_DONE;
+}
+
+/* Commands with one target take turns, because their nodes would recreate each other's part files. */
+int gn_cli_standalone(struct gn_cli *cli, const struct gn_cli_fetch *fetch,
+                      int (*run)(struct gn_cli *cli, const struct gn_cli_fetch *fetch))
+{
+    char target[GN_BLOB_PATH_MAX + 1U], resolved[GN_BLOB_PATH_MAX + 1U];
+    struct gn_file_link link = fetch->link;
+    struct gn_resume cache = {.fd = -1};
+    gn_files_target_name(&link, fetch->path);
+    if (fetch->path[0] && !gn_cli_value(cli, "dry-run") && !gn_files_target_choose(target, &link, fetch->path)) {
+        gn_files_plan_resolve(resolved, target);
+        gn_resume_open(&cache, resolved);
+    }
+    const int lock = cache.fd >= 0 ? openat(cache.fd, "fetch.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+    int code = lock >= 0 ? wait_for_lock(cli, lock) : GN_EXIT_DONE;
+    if (!code)
+        code = run_on_temporary_node(cli, fetch, run);
+    if (lock >= 0)
+        (void)close(lock);
+    gn_resume_close(&cache);
     return code;
 }
