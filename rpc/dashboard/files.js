@@ -77,7 +77,8 @@ async function sharePaths(paths, to, symlinks) {
   for (const path of paths) {
     const skipped = [];
     const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(to.length > 0 && { to }) });
-    const warning = exposureOf(shared) + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
+    const warning = exposureOf(shared) + (shared.warning ? ` ${sentence(shared.warning)}` : "")
+      + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
     await loadFiles();
   }

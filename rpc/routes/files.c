@@ -14,7 +14,8 @@ GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_F
               GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write), GN_FIELD(kind, .choices = "file|folder"),
               GN_FIELD(state), GN_FIELD(link, GN_NULLABLE), GN_FIELD(size), GN_FIELD(have), GN_FIELD(served),
               GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public), GN_FIELD(restricted),
-              GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL));
+              GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL),
+              GN_FIELD_COMPUTED("warning", GN_TYPE_STRING, GN_OPTIONAL));
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
@@ -239,6 +240,8 @@ static void on_shared(struct gn_rpc_task *t, const void *result)
     const struct gn_api_shared *shared = result;
     struct gn_json j = {.object = gn_json_write(gn_rpc_file_json, &shared->file)};
     gn_json_set(&j, "skipped", json_integer((json_int_t)shared->skipped));
+    if (shared->warning && shared->warning[0])
+        gn_json_set(&j, "warning", gn_json_text(shared->warning));
     gn_rpc_task_result(t, t->route->status, gn_json_end(&j));
 }
 

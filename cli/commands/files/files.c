@@ -121,6 +121,8 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
     /* Only the response to the share itself reports these fields, and make_public replaces that response. */
     const bool is_exposed = json_is_true(json_object_get(file, "exposed"));
     const json_int_t skipped = json_integer_value(json_object_get(file, "skipped"));
+    if (*gn_cli_text(file, "warning"))
+        gn_cli_warn("%s", gn_cli_text(file, "warning"));
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, &file);
     if (!code && is_exposed)
@@ -275,13 +277,16 @@ static int check_pruned_target(struct gn_file_link link, const char *path)
 static int check_fetch_options(const struct gn_cli *cli, const struct gn_file_link *link)
 {
     static const struct gn_cli_option network[] = {GN_TEMP_NODE_OPTIONS};
-    const char *output = gn_cli_value(cli, "output");
+    const char *output = gn_cli_value(cli, "output"), *reuse = gn_cli_value(cli, "reuse");
+    struct stat st;
     for (size_t i = 0; i < GN_ARRAY_LEN(network); i++) {
         if (gn_cli_value(cli, network[i].name) && !gn_cli_value(cli, "standalone"))
             return gn_cli_fail(GN_EXIT_USAGE, "--%s requires --standalone", network[i].name);
     }
-    if (gn_cli_value(cli, "reuse") && output && strcmp(output, "-") == 0)
+    if (reuse && output && strcmp(output, "-") == 0)
         return gn_cli_fail(GN_EXIT_USAGE, "--reuse and '-o -' cannot be combined");
+    if (reuse && stat(reuse, &st) == 0 && !S_ISDIR(st.st_mode))
+        gn_cli_warn("--reuse '%.200s' has no effect: expected a directory, got a file", reuse);
     if (!gn_cli_value(cli, "delete"))
         return gn_cli_value(cli, "dry-run") ? gn_cli_fail(GN_EXIT_USAGE, "--dry-run requires --delete") : GN_EXIT_DONE;
     if (!output || strcmp(output, "-") == 0 || !gn_cli_value(cli, "force"))

@@ -249,6 +249,8 @@ static int upload(struct sender *s, json_t **file)
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
     (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
+    if (s->walk.warning[0])
+        (void)json_object_set_new(*file, "warning", json_string(s->walk.warning));
     return *file ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "share: the node's response is not valid JSON");
 }
 

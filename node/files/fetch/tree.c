@@ -16,6 +16,11 @@ static int compare_tree_entries(const void *a, const void *b)
     return gn_manifest_compare(ea->path, eb->path);
 }
 
+void gn_files_tree_sort(struct gn_files_tree *t)
+{
+    qsort(t->entries, t->len, sizeof *t->entries, compare_tree_entries);
+}
+
 enum gn_err gn_files_tree_init(struct gn_files_tree *t, const struct gn_files_selection *selection)
 {
     const struct gn_manifest *m = selection->manifest;
@@ -34,7 +39,7 @@ enum gn_err gn_files_tree_init(struct gn_files_tree *t, const struct gn_files_se
         t->entries[t->len++] = e;
         t->files += gn_manifest_is_file(&e);
     }
-    qsort(t->entries, t->len, sizeof *t->entries, compare_tree_entries);
+    gn_files_tree_sort(t);
     return GN_OK;
 }
 

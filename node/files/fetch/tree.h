@@ -15,6 +15,8 @@ struct gn_files_tree {
 /* Borrows the selection's manifest. Returns GN_E_NO_MEMORY on failure. Call gn_files_tree_fini even after an error. */
 GN_MUST_CHECK enum gn_err gn_files_tree_init(struct gn_files_tree *t, const struct gn_files_selection *selection);
 void gn_files_tree_fini(struct gn_files_tree *t);
+/* Sorts a tree whose entries the caller has filled. */
+void gn_files_tree_sort(struct gn_files_tree *t);
 /* Returns the entry at the relative `path`, or NULL. The parent of an entry is a folder entry without a path. */
 const struct gn_manifest_entry *gn_files_tree_find(const struct gn_files_tree *t, struct gn_slice path);
 

@@ -248,7 +248,8 @@ static void end_share(struct share *s)
             out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
             /* The paths are compared too, because a file that was edited since `--to` has another content id. */
             out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
-            gn_api_done(call, &(struct gn_api_shared){.file = out, .skipped = s->walk.skipped});
+            gn_api_done(call,
+                        &(struct gn_api_shared){.file = out, .skipped = s->walk.skipped, .warning = s->walk.warning});
         }
     }
     free_share(s);

@@ -13,6 +13,7 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "base/path.h"
+#include "node/files/fetch/tree.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
@@ -24,6 +25,7 @@
 struct todo {
     char **paths;
     size_t len, cap;
+    char closed[GN_BLOB_PATH_MAX + 1U]; /* The last subdirectory that only its owner can enter, or an empty string. */
 };
 
 static const char why_full_path[] = "the absolute path exceeds the limit of 4095 bytes";
@@ -197,6 +199,16 @@ static const char *follow_link(struct gn_walk *w, struct stat *st, const char *f
     return why;
 }
 
+static void warn_about_directory(struct gn_walk *w, const char *path)
+{
+    char shown[SHOWN_MAX];
+    show_walk_name(shown, path);
+    (void)snprintf(w->warning, sizeof w->warning,
+                   "the private directory %s will be readable for the other users of a receiving machine. To keep its "
+                   "files private, run 'chmod -R go=' on it and share again",
+                   shown);
+}
+
 /* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
 static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, const char *folder, const char *name)
 {
@@ -223,6 +235,8 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
     *kept = true;
     if (S_ISDIR(st.st_mode))
         return push_folder(w, t, relative);
+    if (S_ISREG(st.st_mode) && (st.st_mode & 0077U) && !w->warning[0] && gn_path_below(t->closed, relative))
+        warn_about_directory(w, t->closed);
     target[target_len] = '\0';
     const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st.st_size);
     return err || !*target ? err : gn_os_walk_set_target(w, target);
@@ -239,6 +253,7 @@ static enum gn_err add_folder(struct gn_walk *w, const char *folder)
 static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *folder, const atomic_bool *stop)
 {
     char full[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
     bool kept = false;
     enum gn_err err = GN_OK;
     if (!*folder)
@@ -252,6 +267,8 @@ static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *fo
     }
     if (!dir)
         return fail_walk(w, gn_err_from_errno(errno), *folder ? folder : full);
+    if (!gn_path_below(t->closed, folder) && stat(full, &st) == 0 && !(st.st_mode & 0077U))
+        (void)snprintf(t->closed, sizeof t->closed, "%s", folder);
     while (!err) {
         errno = 0;
         const struct dirent *e = readdir(dir);
@@ -274,6 +291,29 @@ static int compare_walk_files(const void *a, const void *b)
                                gn_slice_str(fb->coded ? fb->coded : fb->path));
 }
 
+/* Counts the links that receivers will omit. They stay listed, so that the folder keeps its id. */
+static enum gn_err skip_unsafe_links(struct gn_walk *w)
+{
+    struct gn_files_tree links = {.alloc = w->alloc};
+    links.entries = gn_alloc_zeroed(w->alloc, w->len + 1U, sizeof *links.entries);
+    if (!links.entries)
+        return GN_E_NO_MEMORY;
+    for (size_t i = 0; i < w->len; i++) {
+        if (w->files[i].target)
+            links.entries[links.len++] = (struct gn_manifest_entry){.type = GN_MANIFEST_SYMLINK,
+                                                                    .path = gn_slice_str(w->files[i].path),
+                                                                    .target = gn_slice_str(w->files[i].target)};
+    }
+    gn_files_tree_sort(&links);
+    for (size_t i = 0; i < links.len; i++) {
+        if (!gn_files_tree_confines(&links, &links.entries[i], NULL, NULL))
+            gn_os_walk_skip(w, (const char *)links.entries[i].path.data,
+                            "receivers omit a symbolic link that may lead out of the folder");
+    }
+    gn_files_tree_fini(&links);
+    return GN_OK;
+}
+
 static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
 {
     struct todo t = {0};
@@ -288,7 +328,7 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     gn_alloc_free(w->alloc, t.paths);
     if (!err && w->len > 1)
         qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
-    return err;
+    return err || w->symlinks != GN_API_SYMLINKS_KEEP ? err : skip_unsafe_links(w);
 }
 
 enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop)

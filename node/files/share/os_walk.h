@@ -42,10 +42,11 @@ struct gn_walk {
     struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
     size_t len, cap;
     uint64_t total; /* Total size of the files in bytes. */
-    size_t skipped; /* Number of skipped entries. */
+    size_t skipped; /* Number of skipped entries, and of listed symbolic links that receivers will omit. */
     /* A message with the path and the reason for each of the first skipped entries. */
     char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
-    char detail[256]; /* A message that explains why the walk failed. */
+    char warning[320]; /* Names the first private subdirectory whose files are not private, or is empty. */
+    char detail[256];  /* A message that explains why the walk failed. */
 };
 
 /* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never` and `guard`.
