@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/pasted.h"
+#include "overlay/files/manifest.h"
 
 #define SCHEME "ghost:"
 #define SCHEME_LEN 6U
@@ -38,6 +39,17 @@ static void parse_peer(struct gn_file_link *out, struct gn_slice v)
         return;
     if (gn_addr_is_usable(&c.addr))
         out->peers[out->peers_len++] = c;
+}
+
+static void parse_bitmap(struct gn_file_link *out, struct gn_slice v)
+{
+    const size_t at = GN_ID_TEXT_LEN + 1U;
+    struct gn_id root;
+    uint64_t length = 0;
+    if (v.len > at && v.data[at - 1U] == '.' && gn_id_parse(&root, (const char *)v.data, GN_ID_TEXT_LEN) == GN_OK &&
+        read_size(&length, gn_slice_of(v.data + at, v.len - at)) && length > 0 &&
+        length <= gn_private_bitmap_size(GN_MANIFEST_ENTRIES_MAX))
+        out->bitmap = (struct gn_private_ref){.length = (uint32_t)length, .root = root};
 }
 
 /* Compares `key` with `want` case-insensitively, because some programs convert a whole link to upper case. */
@@ -87,6 +99,8 @@ static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struc
         parse_name(out, v);
     else if (is_key(key, "private"))
         gn_private_read(out->private_files, v);
+    else if (is_key(key, "bitmap"))
+        parse_bitmap(out, v);
     else if (is_key(key, "size"))
         out->has_size = read_size(&out->size, v) || out->has_size;
     else if (is_key(key, "kind"))
@@ -270,6 +284,13 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
         put_parameter(&t, "public", "1");
     if (link->private_files[0] != '\0')
         put_parameter(&t, "private", link->private_files);
+    if (link->bitmap.length > 0) {
+        gn_id_print(id, &link->bitmap.root);
+        print_number(number, link->bitmap.length);
+        put_parameter(&t, "bitmap", id);
+        append_link_text(&t, ".", 1);
+        append_link_text(&t, number, strlen(number));
+    }
     for (size_t i = 0; i < link->peers_len && i < GN_FILE_LINK_PEERS_MAX; i++) {
         gn_contact_print(peer, &link->peers[i]);
         put_parameter(&t, "peer", peer);

@@ -1,4 +1,4 @@
-/* overlay/files/private.c - parses and prints lists of number ranges. */
+/* overlay/files/private.c - encodes the private files of a folder as number ranges, and as a bitmap. */
 #include "overlay/files/private.h"
 
 #include <inttypes.h>
@@ -42,7 +42,7 @@ static bool read_range(uint64_t *first, uint64_t *last, const char **at)
 void gn_private_add(char text[GN_PRIVATE_MAX + 1U], uint64_t end, bool follows)
 {
     size_t len = strlen(text);
-    if (len > 0 && text[len - 1U] == '-')
+    if (gn_private_is_full(text))
         return; /* The last range is open-ended, so it already includes this entry. */
     const char *dot = strrchr(text, '.'), *dash = strchr(dot ? dot : text, '-');
     const bool full = GN_PRIVATE_MAX - len < ITEM_MAX;
@@ -79,4 +79,43 @@ void gn_private_read(char out[GN_PRIVATE_MAX + 1U], struct gn_slice word)
         continue;
     if (*at || strlen(out) != word.len)
         (void)snprintf(out, GN_PRIVATE_MAX + 1U, "0-");
+}
+
+bool gn_private_is_full(const char *text)
+{
+    return text[0] && text[strlen(text) - 1U] == '-';
+}
+
+/* ---- the bitmap ---- */
+
+static const uint8_t bitmap_magic[] = {'G', 'N', 'P', 'B', 1}; /* The last byte is the format number. */
+#define BITMAP_HEADER (sizeof bitmap_magic + GN_ID_BYTES)
+
+size_t gn_private_bitmap_size(size_t entries)
+{
+    return BITMAP_HEADER + (entries + 7U) / 8U;
+}
+
+void gn_private_bitmap_set(uint8_t *bitmap, uint32_t index)
+{
+    bitmap[BITMAP_HEADER + index / 8U] |= (uint8_t)(0x80U >> (index % 8U));
+}
+
+void gn_private_bitmap_bind(uint8_t *bitmap, const struct gn_id *folder)
+{
+    memcpy(bitmap, bitmap_magic, sizeof bitmap_magic);
+    memcpy(bitmap + sizeof bitmap_magic, folder->b, GN_ID_BYTES);
+}
+
+bool gn_private_bitmap_is_valid(struct gn_slice bitmap, const struct gn_id *folder, uint32_t entries)
+{
+    uint8_t header[BITMAP_HEADER];
+    gn_private_bitmap_bind(header, folder);
+    return bitmap.len == gn_private_bitmap_size(entries) && memcmp(bitmap.data, header, sizeof header) == 0;
+}
+
+bool gn_private_bitmap_has(struct gn_slice bitmap, uint32_t index)
+{
+    const size_t at = BITMAP_HEADER + index / 8U;
+    return at >= bitmap.len || (bitmap.data[at] & (0x80U >> (index % 8U)));
 }

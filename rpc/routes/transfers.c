@@ -65,16 +65,18 @@ static void on_started(struct gn_rpc_task *t, const void *result)
 struct fetch_request {
     struct gn_api_fetch_part part;
     struct gn_rpc_path target;
-    bool prunes;
+    bool prunes, attached;
     const char *reuse;
 };
 
+/* `attached` is in the query, because earlier releases reject an unknown field in the body. */
 static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", part.fetch.link),
                      GN_FIELD_AS("path", target.path, GN_OPTIONAL), GN_FIELD_AS("escaped", target.escaped, GN_OPTIONAL),
                      GN_FIELD_AS("overwrite", part.fetch.overwrite, GN_OPTIONAL),
                      GN_FIELD_VALUES("only", part.only, part.only_len, GN_OPTIONAL, .max = PATTERNS_MAX),
                      GN_FIELD_AS("list", part.list, GN_OPTIONAL), GN_FIELD_AS("separate", part.separate, GN_OPTIONAL),
-                     GN_FIELD_AS("delete", prunes, GN_OPTIONAL), GN_FIELD_AS("reuse", reuse, GN_OPTIONAL));
+                     GN_FIELD_AS("delete", prunes, GN_OPTIONAL), GN_FIELD_AS("reuse", reuse, GN_OPTIONAL),
+                     GN_FIELD(attached, GN_AS_QUERY));
 
 static void begin_fetch(struct gn_rpc_task *t, void *request)
 {
@@ -83,7 +85,8 @@ static void begin_fetch(struct gn_rpc_task *t, void *request)
     char buffer[GN_RPC_PATH_MAX];
     if (req->target.path && !gn_rpc_path_decode(t, &part.fetch.path, buffer, &req->target, GN_RPC_PATH_CONTENT))
         return;
-    const struct gn_api_fetch_with with = {.part = part, .prunes = req->prunes, .reuse = req->reuse};
+    const struct gn_api_fetch_with with = {
+        .part = part, .prunes = req->prunes, .reuse = req->reuse, .is_attached = req->attached};
     /* After a final slash, the link would choose the last name, which was not checked and may be a symbolic link. */
     if (part.fetch.path && !t->x->request.from_unix && (part.fetch.overwrite || !strrchr(part.fetch.path, '/')[1]))
         gn_rpc_task_fail(t, GN_E_PERMISSION,
@@ -92,6 +95,11 @@ static void begin_fetch(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"delete\" and \"reuse\" are accepted only on the Unix socket");
     else if (part.only && part.only_len == 0)
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"only\": expected at least one pattern");
+    else if (with.is_attached && !(with.prunes && t->lines))
+        gn_rpc_task_fail(t, GN_E_INVALID,
+                         "\"attached\" requires \"delete\" and the header Accept: application/x-ndjson");
+    else if (with.is_attached)
+        GN_RPC_CALL(t, fetch_with, &with, on_ended, gn_rpc_respond_part);
     else if (with.prunes || with.reuse)
         GN_RPC_CALL(t, fetch_with, &with, on_started, NULL);
     else if (part.only || part.list || part.separate)

@@ -107,7 +107,7 @@ bool gn_place_make_executable(int fd)
            ((st.st_mode & S_IXUSR) || fchmod(fd, executable_mode(st.st_mode)) == 0);
 }
 
-void gn_place_apply_flags(int folder, const char *name, uint32_t flags)
+void gn_place_apply_flags(int folder, const char *name, uint32_t flags, bool is_entry)
 {
     struct stat st;
     const int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
@@ -115,7 +115,8 @@ void gn_place_apply_flags(int folder, const char *name, uint32_t flags)
         return;
     if (flags & GN_BLOB_EXECUTABLE)
         (void)gn_place_make_executable(fd);
-    const mode_t removed = (flags & GN_BLOB_EXECUTABLE ? 0U : 0111U) | (flags & GN_BLOB_PRIVATE ? 0077U : 0U);
+    const mode_t removed =
+        ((flags & GN_BLOB_EXECUTABLE) || !is_entry ? 0U : 0111U) | (flags & GN_BLOB_PRIVATE ? 0077U : 0U);
     if (fstat(fd, &st) == 0 && (st.st_mode & removed))
         (void)fchmod(fd, st.st_mode & 0777U & ~removed);
     (void)close(fd);
@@ -167,6 +168,19 @@ static mode_t inherited_mode(const struct gn_place *p, mode_t old)
            (p->flags & GN_BLOB_PRIVATE ? 0700U : 0777U);
 }
 
+/* The group is set separately, because a user who may not give a file away may still choose its group. The part file
+ * stays writable, so that the transfer can resume if the rename fails. */
+static void inherit_access(const struct gn_place *p, const struct stat *old)
+{
+    struct stat st;
+    const bool is_known = fstat(p->fd, &st) == 0;
+    if (is_known && st.st_gid != old->st_gid)
+        (void)!fchown(p->fd, (uid_t)-1, old->st_gid);
+    (void)fchmod(p->fd, inherited_mode(p, old->st_mode) | 0600U);
+    if (is_known && st.st_uid != old->st_uid)
+        (void)!fchown(p->fd, old->st_uid, (gid_t)-1);
+}
+
 static int rename_over_target(const struct gn_place *p)
 {
     struct stat old;
@@ -177,8 +191,8 @@ static int rename_over_target(const struct gn_place *p)
     const int error = p->policy == GN_PLACE_KEEP_COPY ? keep_old_file(p->folder, p->name) : 0;
     if (error)
         return error;
-    if (inherits) /* The part file stays writable, so that the transfer can resume if the rename fails. */
-        (void)fchmod(p->fd, inherited_mode(p, old.st_mode) | 0600U);
+    if (inherits)
+        inherit_access(p, &old);
     if (renameat(p->part_folder, p->part, p->folder, p->name) != 0)
         return errno;
     if (inherits && (old.st_mode & 0600U) != 0600U)

@@ -8,7 +8,8 @@
 #include "base/path.h"
 #include "storage/blob/blob_entry.h"
 
-/* The treatment of an existing target. A folder, device, FIFO or socket is never replaced. */
+/* The treatment of an existing target. A folder, device, FIFO or socket is never replaced. A replacement
+ * gets the owner and the group of the old file where that is permitted. */
 enum gn_place_policy {
     GN_PLACE_REFUSE,
     GN_PLACE_REPLACE,   /* The new file inherits the read and write permissions of the old file. */
@@ -50,8 +51,9 @@ bool gn_place_is_replaceable(int folder, const char *name);
 /* Lets everyone who may read the regular file `fd` run it. Returns false if the file system refuses. */
 bool gn_place_make_executable(int fd);
 /* Applies GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE to the regular file `name`, which gains no read or write permission.
- * Errors are ignored, because some file systems have no permissions. */
-void gn_place_apply_flags(int folder, const char *name, uint32_t flags);
+ * Only the entry of a manifest stops being executable, because a link may have lost its parameters. Errors are ignored,
+ * because some file systems have no permissions. */
+void gn_place_apply_flags(int folder, const char *name, uint32_t flags, bool is_entry);
 
 /* Is called between reads, and returns true to end the hashing with GN_E_CANCELLED. */
 typedef bool (*gn_place_cancel_fn)(void *data);

@@ -94,6 +94,10 @@ def the_recipe_brings_three_versions_to_three_machines():
         for node, home in zip(servers, homes):
             loops.callback(os.killpg, type_block(node, home, follow), signal.SIGKILL)
         for number, entries in enumerate(VERSIONS, 1):
+            if number == 3:
+                for incomplete in {"empty": None}, {**entries, "python": "/usr/bin/python3"}:
+                    make(top / "dist", incomplete)
+                    type_block(build, top, publish, succeeds=False)
             make(top / "dist", entries)
             if number == 2:
                 servers[0].stop()
@@ -198,13 +202,15 @@ def delete_stays_inside_its_target_and_spares_secrets():
 def a_failed_deletion_still_updates_the_links():
     with nodes(1) as (top, node):
         link = share(node, top / "app", {"a.2": b"2", "a": "a.2"})
-        live = make(top / "live", {"a.1": b"1", "a": "a.1", "locked/f": b"f"})
+        live = make(top / "live", {"a.1": b"1", "a": "a.1", "locked/f": b"f", "lost+found": None})
+        (live / "lost+found").chmod(0)
         (live / "locked").chmod(0o555)
         unprivileged = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
         done = subprocess.run([*unprivileged, PROGRAM, "fetch", link, "--standalone", "--data-dir", node.dir, "--listen", "127.0.0.1:0",
                                "-f", "--delete", "-o", live], capture_output=True, env={"HOME": str(top / "home")}, timeout=30 * PATIENCE)
         (live / "locked").chmod(0o755)
-        expect(done, 6, "cannot delete")
+        (live / "lost+found").chmod(0o755)
+        expect(done, text="deleted 1 unlisted path; had no permission to delete 2 paths: lo")
         check(os.readlink(live / "a") == "a.2", "the link still leads to the old version")
 
 

@@ -36,7 +36,7 @@ export interface FetchOptions {
   reuse?: string;
   /** The gitignore-style patterns that select a part of a folder. */
   only?: string[];
-  /** Throws Timeout if no data arrives for this many seconds, 60 by default. The node continues the download. */
+  /** Throws Timeout if no data arrives for this many seconds, 60 by default. The node continues a download without `delete`. */
   timeout?: number;
   progress?: (transfer: Transfer) => void;
 }
@@ -119,7 +119,8 @@ export class BaseClient {
   async fetch(link: string, { timeout = 60, progress, ...options }: FetchOptions = {}): Promise<Transfer> {
     const exchange = this.api.newExchange(timeout);
     try {
-      const lines = await this.api.lines(exchange, "startTransfer", { body: { ...options, link } });
+      const query = options.delete ? { attached: 1 } : {};
+      const lines = await this.api.lines(exchange, "startTransfer", { query, body: { ...options, link } });
       let have = 0, advancedAt = performance.now();
       for (;;) {
         const line = (await lines.next()).value;

@@ -794,6 +794,7 @@ class Client:
         Unlike the command's `-o`, a `path` of "." or "DIR/" names that directory itself, and not a subdirectory.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
+        With `delete`, the download stops with this call instead, and another call resumes it.
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **_target_fields(path, delete, reuse)}
@@ -816,6 +817,7 @@ class Client:
                           reuse: Path | None = None) -> Transfer:
         """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs.
 
+        With `delete`, the node deletes entries even after this program has ended or the node has restarted.
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **_target_fields(path, delete, reuse)}
@@ -823,7 +825,8 @@ class Client:
 
     async def _run_transfer(self, body: dict[str, Any], timeout: float | None,
                             progress: Callable[[Transfer], object] | None) -> Transfer:
-        with contextlib.closing(await self._http.stream(Request("POST", "/v1/transfers", body=body))) as connection:
+        request = Request("POST", "/v1/transfers", query={"attached": 1 if body.get("delete") else None}, body=body)
+        with contextlib.closing(await self._http.stream(request)) as connection:
             deadline, have, reason = deadline_after(timeout), 0, None
             while True:
                 try:

@@ -239,6 +239,7 @@ class File:
     restricted: bool = False
     exposed: bool = False
     skipped: int = 0
+    warning: str | None = None
 
 
 @dataclass(frozen=True)

@@ -42,13 +42,14 @@ struct copy {
     struct gn_resume resume; /* Has a marker from the start of a download until the node's copy is deleted. */
     bool resumed;            /* An earlier run of this command has started the download. */
     json_t *done;            /* The result of the node's transfer, or NULL. */
-    uint8_t *bytes;          /* The encoded manifest. */
+    uint8_t *bytes;          /* The encoded manifest, followed by the bitmap of its private files. */
     size_t bytes_len;
     struct gn_manifest manifest;
     struct gn_files_selection selection;
     struct gn_update update;
-    bool *present; /* For each selected entry, whether its target already has the right content. */
-    bool by_name;  /* Only the missing files are downloaded, and the node lists each of them. */
+    char entry[GN_NAME_PATH_MAX + 1U]; /* The relative path of the last result of next_target. */
+    bool *present;                     /* For each selected entry, whether its target already has the right content. */
+    bool by_name;                      /* Only the missing files are downloaded, and the node lists each of them. */
     uint64_t total, written;
     struct gn_save save;
     enum gn_err write_err;
@@ -107,7 +108,6 @@ static void single_target(const struct copy *c, struct gn_save_target *out, uint
 /* Describes the next selected file or empty folder. Returns false at the end, or after an error in *code. */
 static bool next_target(struct copy *c, struct gn_save_target *out, int *code)
 {
-    char path[GN_NAME_PATH_MAX + 1U];
     struct gn_manifest_entry e;
     size_t end = 0;
     do {
@@ -120,13 +120,12 @@ static bool next_target(struct copy *c, struct gn_save_target *out, int *code)
                                    .size = e.length,
                                    .folder = e.type == GN_MANIFEST_FOLDER,
                                    .executable = e.type == GN_MANIFEST_PROGRAM,
-                                   .is_private = gn_private_has(c->link->private_files, end),
+                                   .is_private = gn_os_update_is_private(&c->update, c->selection.next.index - 1U, end),
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL};
     if (!out->folder)
         gn_files_member_id(&out->id, &e);
-    gn_manifest_path_decode(path, e.path);
-    const int n = snprintf(out->path, sizeof out->path, "%s/%s", c->target, path);
-    if (n < 0 || (size_t)n >= sizeof out->path)
+    gn_manifest_path_decode(c->entry, e.path);
+    if (!gn_os_update_path(&c->update, out->path, c->target, c->entry))
         *code = fail_target(c, out->path, GN_E_LIMIT);
     return !*code;
 }
@@ -143,8 +142,8 @@ static bool reuse_target(const struct copy *c, const struct gn_save_target *targ
     const char *folder = gn_cli_value(c->cli, "reuse");
     if (!folder)
         return false;
-    (void)snprintf(source, sizeof source, "%s%s", folder,
-                   target->root_len > 0 ? target->path + target->root_len : strrchr(target->path, '/'));
+    (void)snprintf(source, sizeof source, "%s/%s", folder,
+                   target->root_len > 0 ? c->entry : strrchr(target->path, '/') + 1);
     return gn_os_save_reuse(target, source);
 }
 
@@ -273,7 +272,7 @@ static enum gn_err on_manifest_bytes(void *data, struct gn_slice bytes)
     return GN_OK;
 }
 
-static int select_entries(struct copy *c)
+static int select_entries(struct copy *c, size_t manifest_len)
 {
     char only[GN_FILES_ONLY_BYTES + 1U];
     const char *patterns[GN_CLI_GIVEN_MAX];
@@ -285,7 +284,7 @@ static int select_entries(struct copy *c)
     const char *problem = len > 0 ? gn_files_selection_join(only, patterns, len) : NULL;
     if (problem)
         return gn_cli_fail(GN_EXIT_USAGE, "fetch: %s", problem);
-    enum gn_err err = gn_manifest_open(&c->manifest, gn_slice_of(c->bytes, c->bytes_len));
+    enum gn_err err = gn_manifest_open(&c->manifest, gn_slice_of(c->bytes, manifest_len));
     if (!err)
         err = gn_files_selection_init(&c->selection, gn_alloc_default(), &c->manifest, len > 0 ? only : NULL);
     if (!err && !(c->present = calloc(c->selection.count + 1U, sizeof *c->present)))
@@ -296,10 +295,12 @@ static int select_entries(struct copy *c)
                : GN_EXIT_DONE;
 }
 
-static int init_update(struct copy *c)
+static int init_update(struct copy *c, struct gn_slice bitmap)
 {
     char own[PATH_MAX];
-    c->update = (struct gn_update){.root = c->target,
+    c->update = (struct gn_update){.alloc = gn_alloc_default(),
+                                   .link = c->link,
+                                   .root = c->target,
                                    .selection = &c->selection,
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL,
                                    .prunes = gn_cli_value(c->cli, "delete") != NULL,
@@ -307,6 +308,8 @@ static int init_update(struct copy *c)
     enum gn_err err = gn_blob_guard_new(&c->update.guard, c->cli->data_dir);
     if (!err)
         err = gn_own_files_add_node(c->update.guard, c->cli->data_dir);
+    if (!err)
+        err = gn_os_update_set_bitmap(&c->update, &c->manifest, bitmap);
     if (!err && gn_datadir_default(own) == GN_OK)
         err = gn_own_files_add_node(c->update.guard, own);
     return err ? fail_target(c, c->target, err) : GN_EXIT_DONE;
@@ -322,22 +325,26 @@ static int report_update(struct copy *c, enum gn_err err)
 
 static int load_manifest(struct copy *c)
 {
+    const struct gn_rpc_request get = {.method = "GET", .on_bytes = on_manifest_bytes};
+    const struct gn_id bitmap = gn_files_bitmap_id(&c->link->bitmap);
     c->bytes_len = 0;
     int code = gn_cli_transfer_list(c->cli, c->link_text);
     if (!code)
-        code =
-            request_content(c, (struct gn_rpc_request){.method = "GET", .on_bytes = on_manifest_bytes}, &c->link->root);
+        code = request_content(c, get, &c->link->root);
+    const size_t len = c->bytes_len;
+    if (!code && c->link->bitmap.length > 0 && (code = request_content(c, get, &bitmap)) == REPEAT_COPY)
+        code = GN_EXIT_DONE; /* No provider had the bitmap. */
     if (!code)
-        code = select_entries(c);
-    return code ? code : init_update(c);
+        code = select_entries(c, len);
+    return code ? code : init_update(c, gn_slice_of(c->bytes + len, c->bytes_len - len));
 }
 
 /* Returns a pattern that selects only this file of the folder, or NULL. */
-static json_t *pattern_of(const struct gn_save_target *target)
+static json_t *pattern_of(const char *entry)
 {
     char path[GN_NAME_PATH_MAX + 1U], pattern[2U * GN_NAME_PATH_MAX + 1U] = "/";
     size_t len = 1;
-    if (gn_manifest_path_encode(path, gn_slice_str(target->path + target->root_len + 1U)))
+    if (gn_manifest_path_encode(path, gn_slice_str(entry)))
         return NULL;
     for (const char *at = path; *at; at++) {
         if (strchr("*?[\\ ", *at))
@@ -355,7 +362,7 @@ static int download_by_name(struct copy *c, size_t missing)
     for (size_t i = 0, bytes = 0; next_target(c, &target, &code); i++) {
         if (c->present[i] || target.folder)
             continue;
-        json_t *pattern = pattern_of(&target);
+        json_t *pattern = pattern_of(c->entry);
         bytes += json_string_length(pattern) + 1U;
         if (json_array_append_new(patterns, pattern)) {
             code = fail_target(c, target.path, GN_E_NO_MEMORY);
@@ -480,6 +487,7 @@ static json_t *describe(const struct copy *c)
 static void free_copy(struct copy *c)
 {
     gn_blob_guard_free(c->update.guard);
+    gn_os_update_fini(&c->update);
     gn_files_selection_fini(&c->selection);
     free(c->present);
     free(c->bytes);

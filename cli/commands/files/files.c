@@ -242,7 +242,8 @@ static int fetch_in_place(struct gn_cli *cli, json_t **done, const char *link, c
                                     path);
     if (gn_cli_value(cli, "delete"))
         (void)json_object_set_new(body, "delete", json_true());
-    code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), done);
+    code = gn_cli_transfer_post(cli, gn_cli_value(cli, "delete") ? "/v1/transfers?attached=1" : "/v1/transfers",
+                                gn_cli_transfer_with_only(cli, body), done);
     return code ? code : check_visible(gn_cli_text(*done, "path"));
 }
 
@@ -313,7 +314,8 @@ static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
         (void)printf("%s\n", gn_cli_text(done, "path"));
         gn_cli_say(cli, "%s fetched and verified%s", size,
                    gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
-        if (*gn_cli_text(done, "detail") && (f->link.has_symlinks || !gn_cli_value(cli, "only")))
+        if (*gn_cli_text(done, "detail") && (f->link.has_symlinks || gn_private_is_full(f->link.private_files) ||
+                                             gn_cli_value(cli, "force") || !gn_cli_value(cli, "only")))
             gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
     }
     json_decref(done);
@@ -361,6 +363,7 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
     .summary = "download a shared file or folder",
     .help = "Downloads from all providers in parallel, verifies every 16 KiB block, and prints the path of the\n"
             "result. To resume an interrupted download, run the same command again.\n"
+            "The node continues a download after Ctrl-C, but a download with --delete stops with the command.\n"
             "With '-o -', verified bytes are written as they arrive. For a folder, --only must then match one file.\n"
             "If the node runs as another user, this command writes the files, and the node does not serve them.\n"
             "Put LINK in quotes, because the shell treats '&' specially.\n"

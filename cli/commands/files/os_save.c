@@ -31,7 +31,7 @@ static enum gn_err check_in(bool *present, int folder, const struct gn_save_targ
     *present = t->folder || ((t->size == UINT64_MAX || t->size == (uint64_t)st.st_size) &&
                              gn_place_has_content(folder, name, &t->id));
     if (*present && t->overwrite && !t->folder)
-        gn_place_apply_flags(folder, name, flags_of(t));
+        gn_place_apply_flags(folder, name, flags_of(t), t->root_len > 0);
     return *present || t->overwrite ? GN_OK : GN_E_EXISTS;
 }
 

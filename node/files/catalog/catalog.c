@@ -14,10 +14,13 @@
 #include "overlay/files/discovery.h"
 
 #define META_VERSION 1U
+/* Starts the reference to a bitmap of private files. Earlier releases ignore this value as an invalid number of peers.
+ */
+#define META_BITMAP 0xffU
 #define OTHERS_MAX (GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U))
 #define META_MAX \
     (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U + 1U + \
-     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES)
+     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref))
 #define ACCESS_FLAGS ((uint32_t)(GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED))
 #define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
 #define PAGE 256U      /* Number of entries that are read from the store in one call. */
@@ -109,6 +112,7 @@ static void item_free(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_alloc_free(c->env->alloc, item->path);
     gn_alloc_free(c->env->alloc, item->copy);
     gn_alloc_free(c->env->alloc, item->private_files);
+    gn_alloc_free(c->env->alloc, item->bitmap);
     gn_files_audience_free(item->audience, c->env->alloc);
     gn_alloc_free(c->env->alloc, item);
 }
@@ -187,6 +191,33 @@ static enum gn_err item_list(struct gn_files_catalog *c, struct gn_files_item *i
     return GN_OK;
 }
 
+struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap)
+{
+    struct gn_merkle_hash root;
+    struct gn_id id;
+    memcpy(root.b, bitmap->root.b, sizeof root.b);
+    gn_merkle_content_id(&id, bitmap->length, &root);
+    return id;
+}
+
+static struct gn_files_item *find_bitmap(struct gn_files_catalog *c, const struct gn_files_item *folder)
+{
+    if (!folder->bitmap)
+        return NULL;
+    const struct gn_id id = gn_files_bitmap_id(folder->bitmap);
+    return gn_files_item_edit(c, &id);
+}
+
+static enum gn_err set_bitmap(struct gn_files_catalog *c, struct gn_files_item *folder,
+                              const struct gn_private_ref *ref)
+{
+    gn_alloc_free(c->env->alloc, folder->bitmap);
+    folder->bitmap = ref->length > 0 ? gn_alloc_zeroed(c->env->alloc, 1, sizeof *ref) : NULL;
+    if (folder->bitmap)
+        *folder->bitmap = *ref;
+    return folder->bitmap || ref->length == 0 ? GN_OK : GN_E_NO_MEMORY;
+}
+
 /* ---- items in the store ---- */
 
 struct pending_write {
@@ -203,29 +234,40 @@ static void meta_name(char out[META_NAME_MAX], const struct gn_id *id)
     gn_id_print(out + 5, id);
 }
 
+static void write_listing(struct gn_writer *w, const struct gn_files_item *item)
+{
+    const char *path = item->path ? item->path : "";
+    const char *others = item->path ? path + strlen(path) + 1U : item->copy ? item->copy : "";
+    gn_writer_u8(w, META_VERSION);
+    gn_writer_u64(w, item->total);
+    gn_writer_u16(w, (uint16_t)strlen(item->name));
+    gn_writer_bytes(w, item->name, strlen(item->name));
+    gn_writer_u16(w, (uint16_t)strlen(path));
+    gn_writer_bytes(w, path, strlen(path));
+    /* Earlier releases ignore this field and all following fields. */
+    gn_writer_u16(w, (uint16_t)gn_files_paths_len(others));
+    gn_writer_bytes(w, others, gn_files_paths_len(others));
+    const char *private_files = item->private_files ? item->private_files : "";
+    gn_writer_u16(w, (uint16_t)strlen(private_files));
+    gn_writer_bytes(w, private_files, strlen(private_files));
+    gn_writer_u8(w, item->pinned ? 1U : 0U);
+    gn_writer_u64(w, item->used_at);
+    if (item->audience) {
+        gn_writer_u8(w, (uint8_t)item->audience->peers_len);
+        gn_writer_bytes(w, item->audience->peers, item->audience->peers_len * sizeof(struct gn_id));
+    }
+}
+
 static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *item)
 {
     struct gn_writer w;
-    const char *path = item->path ? item->path : "";
-    const char *others = item->path ? path + strlen(path) + 1U : item->copy ? item->copy : "";
     gn_writer_init(&w, out, META_MAX);
-    gn_writer_u8(&w, META_VERSION);
-    gn_writer_u64(&w, item->total);
-    gn_writer_u16(&w, (uint16_t)strlen(item->name));
-    gn_writer_bytes(&w, item->name, strlen(item->name));
-    gn_writer_u16(&w, (uint16_t)strlen(path));
-    gn_writer_bytes(&w, path, strlen(path));
-    /* Earlier releases ignore this field and all following fields. */
-    gn_writer_u16(&w, (uint16_t)gn_files_paths_len(others));
-    gn_writer_bytes(&w, others, gn_files_paths_len(others));
-    const char *private_files = item->private_files ? item->private_files : "";
-    gn_writer_u16(&w, (uint16_t)strlen(private_files));
-    gn_writer_bytes(&w, private_files, strlen(private_files));
-    gn_writer_u8(&w, item->pinned ? 1U : 0U);
-    gn_writer_u64(&w, item->used_at);
-    if (item->audience) {
-        gn_writer_u8(&w, (uint8_t)item->audience->peers_len);
-        gn_writer_bytes(&w, item->audience->peers, item->audience->peers_len * sizeof(struct gn_id));
+    if (item->name)
+        write_listing(&w, item);
+    if (item->bitmap) {
+        gn_writer_u8(&w, META_BITMAP);
+        gn_writer_u32(&w, item->bitmap->length);
+        gn_writer_bytes(&w, item->bitmap->root.b, GN_ID_BYTES);
     }
     return w.overflow ? 0 : w.len;
 }
@@ -264,15 +306,22 @@ static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *i
     item->path = all;
 }
 
-/* Reads the peers of a restricted share. If the list is damaged, the share is served to nobody. */
-static enum gn_err read_audience(struct gn_files_catalog *c, const struct gn_files_item *item, struct gn_reader *r)
+/* Reads the optional peers of a restricted share, and the optional bitmap. If the list of peers is damaged, the share
+ * is not served. */
+static enum gn_err read_meta_tail(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_reader *r)
 {
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const size_t len = gn_reader_u8(r);
-    if (len > GN_API_SHARE_PEERS_MAX)
-        return GN_OK;
-    gn_reader_copy(r, peers, len * sizeof *peers);
-    return r->failed ? GN_OK : gn_files_item_admit(c, &item->id, peers, len);
+    enum gn_err err = GN_OK;
+    size_t next = gn_reader_u8(r);
+    if (item->name && next <= GN_API_SHARE_PEERS_MAX) {
+        gn_reader_copy(r, peers, next * sizeof *peers);
+        if (!r->failed && (item->flags & GN_BLOB_UNANNOUNCED))
+            err = gn_files_item_admit(c, &item->id, peers, next);
+        next = gn_reader_u8(r);
+    }
+    struct gn_private_ref bitmap = {.length = gn_reader_u32(r)};
+    gn_reader_copy(r, bitmap.root.b, GN_ID_BYTES);
+    return err || r->failed || next != META_BITMAP ? err : set_bitmap(c, item, &bitmap);
 }
 
 static bool read_meta_head(struct gn_reader *r, uint64_t *total, char name[GN_NAME_COMPONENT_MAX + 1U],
@@ -305,6 +354,8 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
     char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U], private_files[GN_PRIVATE_MAX + 1U];
     uint64_t total = 0;
     gn_reader_init(&r, bytes);
+    if (item->flags & GN_BLOB_MEMBER)
+        return read_meta_tail(c, item, &r);
     if (!read_meta_head(&r, &total, name, path))
         return GN_E_CORRUPT;
     enum gn_err err = item_list(c, item, name, path[0] ? path : NULL, total);
@@ -316,7 +367,7 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
         item->pinned = gn_reader_u8(&r) != 0;
         item->used_at = gn_reader_u64(&r);
     }
-    return err || !(item->flags & GN_BLOB_UNANNOUNCED) ? err : read_audience(c, item, &r);
+    return err ? err : read_meta_tail(c, item, &r);
 }
 
 static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
@@ -343,8 +394,8 @@ static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_
     return GN_OK;
 }
 
-static enum gn_err queue_listed(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
-                                const struct gn_files_item *item)
+static enum gn_err queue_with_meta(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
+                                   const struct gn_files_item *item)
 {
     uint8_t meta[META_MAX];
     return queue_bytes(c, entry, item, gn_slice_of(meta, meta_encode(meta, item)));
@@ -354,7 +405,8 @@ static enum gn_err queue_listed(struct gn_files_catalog *c, const struct gn_blob
 static enum gn_err queue_write(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                const struct gn_files_item *item)
 {
-    return entry && item->name ? queue_listed(c, entry, item) : queue_bytes(c, entry, item, gn_slice_of(NULL, 0));
+    return entry && (item->name || item->bitmap) ? queue_with_meta(c, entry, item)
+                                                 : queue_bytes(c, entry, item, gn_slice_of(NULL, 0));
 }
 
 static enum gn_err allow_missing(enum gn_err err)
@@ -510,7 +562,8 @@ bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item
         return true;
     GN_LIST_FOR (n, &c->audiences) {
         struct gn_files_audience *a = GN_CONTAINER_OF(n, struct gn_files_audience, node);
-        if (gn_files_audience_has_peer(a, peer) && is_in_share(c, a, &item->id))
+        if (gn_files_audience_has_peer(a, peer) &&
+            (is_in_share(c, a, &item->id) || item == find_bitmap(c, gn_files_item_get(c, &a->share))))
             return true;
     }
     return false;
@@ -653,6 +706,8 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
                        item->private_files ? item->private_files : "");
     else if (item->flags & GN_BLOB_PRIVATE)
         link.private_files[0] = '1';
+    if (item->bitmap)
+        link.bitmap = *item->bitmap;
     if (item->name)
         gn_name_sanitize(link.name, gn_slice_str(item->name));
     keep_raw_name(&link, item);
@@ -752,7 +807,8 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     return queue_write(c, &e, item);
 }
 
-enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id, const char *private_files)
+enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id, const char *private_files,
+                                  const struct gn_private_ref *bitmap)
 {
     struct gn_files_item *item = gn_files_item_edit(c, id);
     char *copy = private_files[0] ? gn_files_text(c->env, private_files) : NULL;
@@ -762,7 +818,11 @@ enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id
     }
     gn_alloc_free(c->env->alloc, item->private_files);
     item->private_files = copy;
-    return GN_OK;
+    struct gn_files_item *old = find_bitmap(c, item);
+    const enum gn_err err = set_bitmap(c, item, bitmap);
+    if (old && !old->name && old != find_bitmap(c, item))
+        erase_item(c, old);
+    return err;
 }
 
 static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
@@ -788,6 +848,9 @@ static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
 {
     struct gn_files_item *item = gn_files_item_edit(c, id);
+    struct gn_files_item *bitmap = item ? find_bitmap(c, item) : NULL;
+    if (bitmap && !bitmap->name)
+        erase_item(c, bitmap);
     if (item)
         erase_item(c, item);
 }
@@ -1136,7 +1199,7 @@ static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_en
     item->total = e->length;
     item->flags = e->flags;
     c->has_restricted |= (e->flags & GN_BLOB_RESTRICTED) != 0;
-    if (e->flags & GN_BLOB_MEMBER)
+    if ((e->flags & GN_BLOB_MEMBER) && !(e->flags & GN_BLOB_MANIFEST))
         return GN_OK;
     meta_name(name, &e->id);
     err = gn_store_meta_get(c->env->store, &meta, name);
@@ -1144,7 +1207,7 @@ static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_en
         err = meta_decode(c, item, meta);
     /* A file whose metadata is lost is still listed, under a placeholder name. */
     if (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT)
-        err = item_list(c, item, "unnamed", e->path, e->length);
+        err = e->flags & GN_BLOB_MEMBER ? GN_OK : item_list(c, item, "unnamed", e->path, e->length);
     return err;
 }
 

@@ -25,8 +25,9 @@ struct entry {
 
 struct watcher {
     struct gn_list_node node;
-    struct gn_files_download *download;
+    struct entry *entry;
     struct gn_api_call *call;
+    bool is_attached; /* The call has requested an attached transfer, which runs only while such a call waits. */
 };
 
 struct gn_files_download {
@@ -117,39 +118,77 @@ static void free_watcher(struct watcher *w)
     gn_list_remove(&w->node);
     w->call->work = NULL;
     w->call->cancel = NULL;
-    gn_alloc_free(w->download->shared.env->alloc, w);
+    gn_alloc_free(w->entry->download->shared.env->alloc, w);
+}
+
+static bool is_abandoned(const struct entry *e)
+{
+    struct gn_files_saved saved;
+    GN_LIST_FOR (n, &e->watchers) {
+        if (GN_CONTAINER_OF(n, struct watcher, node)->is_attached)
+            return false;
+    }
+    gn_files_transfer_save(e->transfer, &saved);
+    return saved.is_attached;
+}
+
+static void fail_watch(struct entry *e, struct gn_api_call *call, enum gn_err err)
+{
+    if (is_abandoned(e))
+        gn_files_transfer_suspend(e->transfer);
+    gn_api_fail(call, err, NULL);
 }
 
 static void on_watcher_cancel(struct gn_api_call *call)
 {
-    free_watcher(call->work);
-    gn_api_fail(call, GN_E_CANCELLED, NULL);
+    struct watcher *w = call->work;
+    struct entry *e = w->entry;
+    free_watcher(w);
+    fail_watch(e, call, GN_E_CANCELLED);
 }
 
-void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id)
+static void watch_entry(struct entry *e, struct gn_api_call *call, bool is_attached)
 {
-    struct entry *e = find_transfer(d, id);
     struct gn_api_transfer now;
-    if (!e) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "no such transfer");
-        return;
-    }
     gn_files_transfer_describe(e->transfer, &now);
     if (!is_running(e)) {
         gn_api_done(call, &now);
         return;
     }
-    struct watcher *w = gn_alloc_zeroed(d->shared.env->alloc, 1, sizeof *w);
+    struct watcher *w = gn_alloc_zeroed(e->download->shared.env->alloc, 1, sizeof *w);
     if (!w) {
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        fail_watch(e, call, GN_E_NO_MEMORY);
         return;
     }
-    w->download = d;
-    w->call = call;
+    *w = (struct watcher){.entry = e, .call = call, .is_attached = is_attached};
     call->work = w;
     call->cancel = on_watcher_cancel;
     gn_list_push_back(&e->watchers, &w->node);
     gn_api_part(call, &now);
+}
+
+void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id)
+{
+    struct entry *e = find_transfer(d, id);
+    if (e)
+        watch_entry(e, call, false);
+    else
+        gn_api_fail(call, GN_E_NOT_FOUND, "no such transfer");
+}
+
+/* An attached call stays behind, and therefore fails, if the new transfer would not make its exact copy. */
+static void move_watchers(struct entry *e, struct entry *old)
+{
+    struct gn_files_saved saved;
+    gn_files_transfer_save(e->transfer, &saved);
+    GN_LIST_FOR_SAFE (n, after, &old->watchers) {
+        struct watcher *w = GN_CONTAINER_OF(n, struct watcher, node);
+        if (w->is_attached && !saved.prunes)
+            continue;
+        w->entry = e;
+        gn_list_remove(n);
+        gn_list_push_back(&e->watchers, n);
+    }
 }
 
 static void notify_watchers(struct entry *e, bool ended)
@@ -184,7 +223,7 @@ static void save_transfers(struct gn_files_download *d)
         if (!gn_files_transfer_is_running(transfer_at(n)) || len == GN_FILES_TRANSFERS_MAX)
             continue;
         gn_files_transfer_save(transfer_at(n), &saved[len]);
-        len += !saved[len].list;
+        len += !saved[len].list && !saved[len].is_attached;
     }
     const enum gn_err err = gn_files_resume_save(d->shared.env, saved, len);
     if (err)
@@ -341,9 +380,8 @@ static void forget_ended_transfers(struct gn_files_download *d)
     }
 }
 
-/* Starts the entry's transfer, unless an equal transfer is running well. Returns the transfer that
- * is now running. */
-static const struct gn_files_transfer *start_or_join(struct gn_files_download *d, struct entry *e, bool separate)
+/* Starts the entry's transfer, unless an equal transfer is running well. Returns the running entry. */
+static struct entry *start_or_join(struct gn_files_download *d, struct entry *e, bool separate)
 {
     GN_LIST_FOR (n, &d->transfers) {
         struct entry *old = GN_CONTAINER_OF(n, struct entry, node);
@@ -353,12 +391,11 @@ static const struct gn_files_transfer *start_or_join(struct gn_files_download *d
             free_entry(e);
             gn_list_move_back(&d->transfers, n);
             save_transfers(d);
-            return old->transfer;
+            return old;
         }
         e->id = old->id;
         old->id = 0;
-        for (struct gn_list_node *watcher; (watcher = gn_list_pop_front(&old->watchers));)
-            gn_list_push_back(&e->watchers, watcher);
+        move_watchers(e, old);
         gn_files_transfer_take_over(e->transfer, old->transfer);
         break;
     }
@@ -366,7 +403,7 @@ static const struct gn_files_transfer *start_or_join(struct gn_files_download *d
     forget_ended_transfers(d);
     save_transfers(d);
     gn_files_transfer_start(e->transfer);
-    return e->transfer;
+    return e;
 }
 
 static const char *explain_refusal(enum gn_err err)
@@ -387,6 +424,7 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
                                           .path = req->path,
                                           .overwrite = req->overwrite,
                                           .prunes = with->prunes,
+                                          .is_attached = with->is_attached,
                                           .reuse = with->reuse,
                                           .only = only,
                                           .list = part->list};
@@ -406,7 +444,12 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
         gn_api_fail(call, err, explain_refusal(err));
         return;
     }
-    gn_files_transfer_describe(start_or_join(d, e, part->separate), &out);
+    e = start_or_join(d, e, part->separate);
+    if (with->is_attached) {
+        watch_entry(e, call, true);
+        return;
+    }
+    gn_files_transfer_describe(e->transfer, &out);
     gn_api_done(call, &out);
 }
 

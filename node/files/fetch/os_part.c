@@ -63,6 +63,12 @@ bool gn_os_part_is_special(const char *path)
     return gn_blob_folder_is_special(AT_FDCWD, path);
 }
 
+bool gn_os_part_may_write(const char *path, bool overwrite)
+{
+    struct stat st;
+    return lstat(path, &st) == 0 ? overwrite && gn_place_is_replaceable(AT_FDCWD, path) : errno == ENOENT;
+}
+
 bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target)
 {
     struct gn_blob_state state;
@@ -457,8 +463,9 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
     distrust_index(g);
     enum gn_err err = g->what.again ? distrust_target(g, folder) : check_target(g, folder);
     if (!err && g->policy == GN_PLACE_REPLACE && is_user_target(g)) {
-        gn_place_apply_flags(folder, gn_blob_folder_name(g->what.target), g->what.flags);
-        g->entry.flags &= g->what.flags | ~(uint32_t)GN_BLOB_EXECUTABLE;
+        gn_place_apply_flags(folder, gn_blob_folder_name(g->what.target), g->what.flags, g->what.root_len > 0);
+        if (g->what.root_len > 0)
+            g->entry.flags &= g->what.flags | ~(uint32_t)GN_BLOB_EXECUTABLE;
     }
     if (err == GN_E_EXISTS && g->policy == GN_PLACE_REFUSE && is_left_over(g, folder))
         g->policy = GN_PLACE_REPLACE;

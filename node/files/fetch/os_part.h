@@ -69,6 +69,8 @@ bool gn_os_part_is_folder(const char *path);
 bool gn_os_part_is_home(const char *path);
 /* Returns true if `path` is a device, a FIFO or a socket, or a link to one. */
 bool gn_os_part_is_special(const char *path);
+/* Returns true if nothing exists at `path`, or if `overwrite` lets a file replace the existing entry. */
+bool gn_os_part_may_write(const char *path, bool overwrite);
 /* Returns true if no earlier download of the content is on disk, and nothing exists at `target`, which may be NULL. */
 bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target);
 

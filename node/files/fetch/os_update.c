@@ -6,12 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/os_compat_file.h"
 #include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
 #include "node/files/fetch/tree.h"
 #include "node/system/own_files.h"
+#include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
 #include "storage/folder/os_tree.h"
 
@@ -19,16 +21,24 @@
  * distinguish them from the user's own links, through which it may write. */
 #define FETCHED_LINK_TIME 946684800
 #define PATH_SHOWN 140U
+#define STAGE_NAME_MAX 48U
+#define REPORT_NAMES_END 180U
 
 enum update_pass {
     PASS_CHECK,   /* Finds the conflicts that show without reading a file. */
     PASS_COMPARE, /* Hashes the existing files. */
-    PASS_CLEAR,   /* Moves the obstacles away. */
+    PASS_RECHECK, /* Repeats PASS_CHECK before the deletion, but records no obstacles. */
     PASS_PRUNE,
 };
 
-/* An obstacle is at a listed path, but a rename cannot replace it with the listed entry. */
-enum update_role { ROLE_LISTED, ROLE_UNLISTED, ROLE_OBSTACLE };
+/* An entry is kept if the folder has a link at its path, but that link is omitted. */
+enum update_role { ROLE_LISTED, ROLE_UNLISTED, ROLE_OBSTACLE, ROLE_KEPT };
+
+/* A number of entries for the report, and the first of their names. */
+struct update_tally {
+    size_t count;
+    char names[PATH_SHOWN];
+};
 
 struct update_walk {
     struct gn_update *u;
@@ -36,8 +46,9 @@ struct update_walk {
     struct gn_os_tree disk;
     enum update_pass pass;
     size_t files, obstacles, spared, deleted; /* Numbers of entries in the current pass. */
-    size_t omitted;                           /* Number of symbolic links that were not created. */
-    char omitted_names[PATH_SHOWN];
+    struct update_tally omitted;              /* The symbolic links that were not created. */
+    struct update_tally denied;               /* The entries that this user may not read or delete. */
+    struct update_tally hidden;               /* The files that are private here, but not in the shared folder. */
     gn_update_list_fn list;
     void *data;
     char path[PATH_MAX];  /* The absolute path of the current entry. */
@@ -71,6 +82,186 @@ static enum gn_err fail_conflict(struct update_walk *w, const struct stat *st)
         w->path,
         w->u->overwrite && !w->u->prunes && w->obstacles > 0 ? "only --delete changes the type of a directory entry"
                                                              : NULL);
+}
+
+static void tally_path(struct update_tally *t, const char *path)
+{
+    char shown[PATH_SHOWN];
+    const size_t len = strlen(t->names);
+    t->count++;
+    if (!gn_name_escape(shown, sizeof shown, gn_slice_str(path), true) &&
+        (size_t)snprintf(t->names + len, PATH_SHOWN - len, "%c %s", len ? ',' : ':', shown) >= PATH_SHOWN - len)
+        t->names[len] = '\0';
+}
+
+/* Another user's entry, such as lost+found, is reported and does not stop the update. */
+static enum gn_err skip_or_fail(struct update_walk *w, const char *before)
+{
+    if (errno == EACCES || errno == EPERM)
+        tally_path(&w->denied, w->relative);
+    else if (errno != ENOENT)
+        return fail_system(w, before);
+    return GN_OK;
+}
+
+/* ---- private files ---- */
+
+enum gn_err gn_os_update_set_bitmap(struct gn_update *u, const struct gn_manifest *m, struct gn_slice bitmap)
+{
+    if (!gn_private_bitmap_is_valid(bitmap, &u->link->root, m->entries))
+        return GN_OK;
+    u->bitmap = gn_alloc_zeroed(u->alloc, 1, bitmap.len);
+    if (!u->bitmap)
+        return GN_E_NO_MEMORY;
+    memcpy(u->bitmap, bitmap.data, bitmap.len);
+    u->bitmap_len = bitmap.len;
+    return GN_OK;
+}
+
+bool gn_os_update_is_private(const struct gn_update *u, uint32_t index, size_t end)
+{
+    return gn_private_bitmap_has(gn_slice_of(u->bitmap, u->bitmap_len), index) &&
+           gn_private_has(u->link->private_files, end);
+}
+
+static void find_hidden_files(struct update_walk *w)
+{
+    const struct gn_files_selection *s = w->u->selection;
+    struct gn_manifest_entry e;
+    struct stat st;
+    for (struct gn_files_position at = {0}; gn_manifest_next(s->manifest, &e, &at.at); at.index++) {
+        if (!gn_manifest_is_file(&e) || !gn_files_selection_has(s, &at) ||
+            gn_os_update_is_private(w->u, at.index, at.at))
+            continue;
+        gn_manifest_path_decode(w->target, e.path);
+        if (fstatat(w->disk.fd, w->target, &st, AT_SYMLINK_NOFOLLOW) == 0 && !(st.st_mode & 0044U))
+            tally_path(&w->hidden, w->target);
+    }
+}
+
+/* ---- obstacles ---- */
+
+static int compare_obstacles(const void *a, const void *b)
+{
+    return gn_manifest_compare(gn_slice_str(*(const char *const *)a), gn_slice_str(*(const char *const *)b));
+}
+
+static int compare_with_obstacle(const void *path, const void *obstacle)
+{
+    const char *text = path;
+    return gn_path_below(*(const char *const *)obstacle, text) ? 0 : compare_obstacles(&text, obstacle);
+}
+
+/* Returns the obstacle that is at the path `relative` or at one of its parents, or NULL. */
+static const char *find_obstacle(const struct gn_update *u, const char *relative)
+{
+    char **found = u->obstacles_len > 0
+                       ? bsearch(relative, u->obstacles, u->obstacles_len, sizeof *found, compare_with_obstacle)
+                       : NULL;
+    return found ? *found : NULL;
+}
+
+static enum gn_err record_obstacle(struct gn_update *u, const char *relative)
+{
+    const size_t size = strlen(relative) + 1U;
+    char *copy = NULL;
+    if (GN_ARRAY_RESERVE(u->alloc, &u->obstacles, &u->obstacles_cap, u->obstacles_len + 1U, 8U, SIZE_MAX) ||
+        !(copy = gn_alloc_zeroed(u->alloc, 1, size)))
+        return GN_E_NO_MEMORY;
+    u->obstacles[u->obstacles_len++] = memcpy(copy, relative, size);
+    return GN_OK;
+}
+
+static void forget_obstacles(struct gn_update *u)
+{
+    while (u->obstacles_len > 0)
+        gn_alloc_free(u->alloc, u->obstacles[--u->obstacles_len]);
+}
+
+/* The name depends on the folder's id, so that a download finds its own staged entries, and none of another version. */
+static void name_stage(const struct gn_update *u, char out[STAGE_NAME_MAX])
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    gn_id_print(id, &u->link->root);
+    (void)snprintf(out, STAGE_NAME_MAX, ".new-%.8s" GN_PATH_PART_SUFFIX "/", id);
+}
+
+bool gn_os_update_path(const struct gn_update *u, char out[GN_BLOB_PATH_MAX + 1U], const char *root,
+                       const char *relative)
+{
+    char stage[STAGE_NAME_MAX] = "";
+    const char *obstacle = find_obstacle(u, relative);
+    const int parent = obstacle ? (int)(gn_blob_folder_name(obstacle) - obstacle) : 0;
+    if (obstacle)
+        name_stage(u, stage);
+    return (size_t)snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s/%.*s%s%s", root, parent, relative, stage,
+                            relative + parent) <= GN_BLOB_PATH_MAX;
+}
+
+/* Renames `staged` to `name`. The old entry gets an unlisted name, or returns after an error. Without `prunes`, it must
+ * be a link, and is deleted here. */
+static enum gn_err swap_entry(struct update_walk *w, int folder, const char *staged, const char *name)
+{
+    char aside[GN_NAME_COMPONENT_MAX + 1U];
+    struct stat st = {0};
+    const bool exists = fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    if (exists && !w->u->prunes && !S_ISLNK(st.st_mode))
+        return fail_conflict(w, &st);
+    (void)snprintf(aside, sizeof aside, "%.200s.before-fetch-%llu", name, (unsigned long long)st.st_ino);
+    if (exists && renameat(folder, name, folder, aside) != 0)
+        return fail_system(w, "cannot replace");
+    const enum gn_err err = renameat(folder, staged, folder, name) == 0 ? GN_OK : fail_system(w, "cannot replace");
+    if (exists && err)
+        (void)renameat(folder, aside, folder, name);
+    else if (exists && !w->u->prunes)
+        (void)unlinkat(folder, aside, 0);
+    return err;
+}
+
+/* Checks that a staged entry is still there. A link is created later, so it only needs its directory. */
+static enum gn_err check_staged(struct update_walk *w, const struct gn_manifest_entry *e)
+{
+    const bool is_link = e->type == GN_MANIFEST_SYMLINK;
+    int folder = -1;
+    if (!gn_os_update_path(w->u, w->path, w->u->root, (const char *)e->path.data))
+        return GN_E_LIMIT;
+    if (!is_link && access(w->path, F_OK) != 0)
+        return fail_update(w->u, GN_E_REFUSED, "cannot install", w->path, "the fetched entry has disappeared");
+    const enum gn_err err = is_link ? gn_blob_folder_open(&folder, w->path, strlen(w->u->root), true) : GN_OK;
+    if (folder >= 0)
+        (void)close(folder);
+    return err;
+}
+
+static enum gn_err replace_obstacle(struct update_walk *w, const char *obstacle)
+{
+    char stage[STAGE_NAME_MAX];
+    const char *name = gn_blob_folder_name(obstacle);
+    int folder = -1;
+    name_stage(w->u, stage);
+    (void)snprintf(w->path, sizeof w->path, "%s/%s", w->u->root, obstacle);
+    (void)snprintf(w->target, sizeof w->target, "%s%s", stage, name);
+    enum gn_err err = gn_blob_folder_open(&folder, w->path, strlen(w->u->root), false);
+    if (err)
+        return err;
+    err = swap_entry(w, folder, w->target, name);
+    (void)unlinkat(folder, stage, AT_REMOVEDIR); /* This call succeeds after the directory's last obstacle. */
+    if (!err && gn_os_sync_written(folder) != 0)
+        err = fail_system(w, "cannot sync");
+    (void)close(folder);
+    return err;
+}
+
+static enum gn_err replace_obstacles(struct update_walk *w)
+{
+    enum gn_err err = atomic_load(&w->u->stop) ? GN_E_CANCELLED : GN_OK;
+    for (size_t i = 0; !err && i < w->tree.len; i++) {
+        if (find_obstacle(w->u, (const char *)w->tree.entries[i].path.data))
+            err = check_staged(w, &w->tree.entries[i]);
+    }
+    for (size_t i = 0; !err && i < w->u->obstacles_len; i++)
+        err = replace_obstacle(w, w->u->obstacles[i]);
+    return err;
 }
 
 /* ---- directories in which nothing may be deleted ---- */
@@ -142,30 +333,23 @@ static enum gn_err place_link(struct update_walk *w, int folder, const struct gn
     char part[GN_NAME_COMPONENT_MAX + 1U];
     const char *name = gn_blob_folder_name(w->path);
     struct stat st;
-    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-        (!w->u->overwrite || !gn_place_is_replaceable(folder, name) || gn_blob_guard_uses(w->u->guard, folder, name)))
+    const bool exists = fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    const bool is_obstacle = exists && w->u->prunes && S_ISDIR(st.st_mode);
+    if (exists && (!w->u->overwrite || !(is_obstacle || gn_place_is_replaceable(folder, name)) ||
+                   gn_blob_guard_uses(w->u->guard, folder, name)))
         return fail_conflict(w, &st);
     (void)snprintf(part, sizeof part, ".%.200s" GN_PATH_PART_SUFFIX, name);
     (void)snprintf(w->target, sizeof w->target, "%.*s", (int)e->target.len, (const char *)e->target.data);
     (void)unlinkat(folder, part, 0);
-    if (symlinkat(w->target, folder, part) == 0) {
-        (void)utimensat(folder, part, times, AT_SYMLINK_NOFOLLOW);
-        if (renameat(folder, part, folder, name) == 0)
-            return GN_OK;
-    }
-    const enum gn_err err = fail_system(w, "cannot create the symbolic link");
-    (void)unlinkat(folder, part, 0);
+    if (symlinkat(w->target, folder, part) != 0)
+        return fail_system(w, "cannot create the symbolic link");
+    (void)utimensat(folder, part, times, AT_SYMLINK_NOFOLLOW);
+    enum gn_err err = is_obstacle ? swap_entry(w, folder, part, name) : GN_OK;
+    if (!is_obstacle && renameat(folder, part, folder, name) != 0)
+        err = fail_system(w, "cannot create the symbolic link");
+    if (err)
+        (void)unlinkat(folder, part, 0);
     return err;
-}
-
-static void omit_link(struct update_walk *w)
-{
-    char shown[PATH_SHOWN];
-    const size_t len = strlen(w->omitted_names);
-    w->omitted++;
-    if (!gn_name_escape(shown, sizeof shown, gn_slice_str(w->relative), true) &&
-        (size_t)snprintf(w->omitted_names + len, PATH_SHOWN - len, "%c %s", len ? ',' : ':', shown) >= PATH_SHOWN - len)
-        w->omitted_names[len] = '\0';
 }
 
 static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_entry *e)
@@ -199,10 +383,22 @@ static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_e
     if (!exists && gn_files_tree_confines(&w->tree, e, read_existing_link, w))
         err = place_link(w, folder, e);
     else if (!exists)
-        omit_link(w);
+        tally_path(&w->omitted, w->relative);
     if (!err && !exists && gn_os_sync_written_dir(folder, ".") != 0)
         err = fail_system(w, "cannot sync");
     (void)close(folder);
+    return err;
+}
+
+/* A cancellation does not interrupt this step, because a new link may lead through another new link. */
+static enum gn_err create_links(struct update_walk *w)
+{
+    enum gn_err err = GN_OK;
+    w->omitted = (struct update_tally){0};
+    for (size_t i = 0; !err && i < w->tree.len; i++) {
+        if (w->tree.entries[i].type == GN_MANIFEST_SYMLINK)
+            err = create_link(w, &w->tree.entries[i]);
+    }
     return err;
 }
 
@@ -220,7 +416,7 @@ static enum update_role role_of(struct update_walk *w, int folder, const char *n
     }
     if (e->type == GN_MANIFEST_SYMLINK && !gn_slice_eq(read_link(w, folder, name), e->target) &&
         !gn_files_tree_confines(&w->tree, e, prunes ? NULL : read_existing_link, w))
-        return ROLE_UNLISTED;
+        return ROLE_KEPT;
     return S_ISDIR(st->st_mode) ? ROLE_OBSTACLE : ROLE_LISTED;
 }
 
@@ -246,10 +442,10 @@ static bool is_different(struct update_walk *w, int folder, const char *name, co
            !gn_id_eq(&found, &expected);
 }
 
-/* Checks, lists or deletes an entry with its contents. A directory stays if it contains a spared entry. */
+/* Checks, lists or deletes an entry with its contents. A directory stays if it contains an entry that stays. */
 static enum gn_err visit_unwanted(struct update_walk *w, int folder, const char *name)
 {
-    const size_t spared = w->spared;
+    const size_t staying = w->spared + w->denied.count;
     bool is_mount = false;
     struct stat st;
     enum gn_err err = gn_os_tree_stat(&w->disk, &st, &is_mount, w->relative);
@@ -260,30 +456,26 @@ static enum gn_err visit_unwanted(struct update_walk *w, int folder, const char 
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : fail_update(w->u, err, "cannot read", w->path, gn_err_text(err));
     err = S_ISDIR(st.st_mode) ? walk_directory(w, folder, name) : GN_OK;
-    if (err || w->pass != PASS_PRUNE || w->spared > spared)
+    if (err || w->pass != PASS_PRUNE || w->spared + w->denied.count > staying)
         return err;
-    w->deleted++;
     if (w->list)
         w->list(w->data, w->path);
-    else if (unlinkat(folder, name, S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0) != 0 && errno != ENOENT)
-        return fail_system(w, "cannot delete");
+    else if (unlinkat(folder, name, S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0) != 0)
+        return skip_or_fail(w, "cannot delete");
+    w->deleted++;
     return GN_OK;
 }
 
-/* An obstacle gets an unlisted name, so that it is deleted only if the download succeeds. Without `prunes`, only a link
- * of an earlier download is replaced. */
-static enum gn_err visit_obstacle(struct update_walk *w, int folder, const char *name, const struct stat *st)
+/* Without `prunes`, only a link of an earlier download is replaced. A new link needs no staging. */
+static enum gn_err visit_obstacle(struct update_walk *w, int folder, const char *name, const struct stat *st,
+                                  const struct gn_manifest_entry *e)
 {
-    char aside[GN_NAME_COMPONENT_MAX + 1U];
     const size_t spared = w->spared;
     w->obstacles++;
     if (!w->u->prunes && !(w->u->overwrite && S_ISLNK(st->st_mode)))
         return fail_conflict(w, st);
-    if (w->pass == PASS_CLEAR) {
-        (void)snprintf(aside, sizeof aside, "%.200s.before-fetch-%llu", name, (unsigned long long)st->st_ino);
-        const int result = w->u->prunes ? renameat(folder, name, folder, aside) : unlinkat(folder, name, 0);
-        return result == 0 ? GN_OK : fail_system(w, "cannot replace");
-    }
+    if (w->pass == PASS_CHECK && e->type != GN_MANIFEST_SYMLINK && record_obstacle(w->u, w->relative))
+        return GN_E_NO_MEMORY;
     const enum gn_err err = w->u->prunes ? visit_unwanted(w, folder, name) : GN_OK;
     if (err || w->spared == spared)
         return err;
@@ -297,12 +489,14 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
     if (!w->u->prunes && (!e || gn_own_files_belongs_to_node("", w->path)))
         return GN_OK;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-        return errno == ENOENT ? GN_OK : fail_system(w, "cannot read");
+        return e && errno != ENOENT ? fail_system(w, "cannot read") : skip_or_fail(w, "cannot read");
     const enum update_role role = role_of(w, folder, name, &st, e);
+    if (role == ROLE_KEPT)
+        return GN_OK;
     if (role == ROLE_UNLISTED)
-        return w->u->prunes && w->pass != PASS_CLEAR ? visit_unwanted(w, folder, name) : GN_OK;
+        return visit_unwanted(w, folder, name);
     if (role == ROLE_OBSTACLE)
-        return visit_obstacle(w, folder, name, &st);
+        return visit_obstacle(w, folder, name, &st, e);
     if (S_ISDIR(st.st_mode))
         return walk_directory(w, folder, name);
     w->files += gn_manifest_is_file(e);
@@ -317,12 +511,12 @@ static enum gn_err walk_directory(struct update_walk *w, int parent, const char 
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     enum gn_err err = GN_OK;
     if (!dir) {
-        err = errno == EACCES && !w->u->prunes ? GN_OK : fail_system(w, "cannot read");
+        err = skip_or_fail(w, "cannot read");
         if (fd >= 0)
             (void)close(fd);
         return err;
     }
-    if (w->u->prunes && w->pass == PASS_CHECK)
+    if (w->u->prunes && w->pass != PASS_PRUNE)
         err = check_unmanaged(w->u, w->path);
     while (!err) {
         errno = 0;
@@ -347,6 +541,8 @@ static enum gn_err run_pass(struct update_walk *w, enum update_pass pass)
 {
     w->pass = pass;
     w->files = w->obstacles = w->spared = 0;
+    w->denied = (struct update_tally){0};
+    w->path[strlen(w->u->root)] = '\0';
     return w->disk.fd >= 0 ? walk_directory(w, w->disk.fd, ".") : GN_OK;
 }
 
@@ -373,15 +569,20 @@ static enum gn_err close_walk(struct update_walk *w, enum gn_err err)
 enum gn_err gn_os_update_begin(struct gn_update *u)
 {
     struct update_walk w;
+    forget_obstacles(u);
     if (!u->prunes && !gn_os_part_is_folder(u->root))
         return GN_OK;
     enum gn_err err = open_walk(&w, u);
     if (!err)
         err = run_pass(&w, PASS_CHECK);
+    if (u->obstacles_len > 0)
+        qsort(u->obstacles, u->obstacles_len, sizeof *u->obstacles, compare_obstacles);
+    u->had_files = w.files > 0;
     /* If no file is missing, the download adds none before it finds a difference itself. */
-    if (!err && !u->overwrite && !u->trusts_files && w.files < w.tree.files)
-        err = run_pass(&w, PASS_COMPARE);
-    return close_walk(&w, err || w.obstacles == 0 ? err : run_pass(&w, PASS_CLEAR));
+    const bool needs_equal_files = !u->overwrite && !u->trusts_files && u->had_files;
+    const bool compares = needs_equal_files && w.files < w.tree.files;
+    u->may_differ = needs_equal_files && !compares;
+    return close_walk(&w, err || !compares ? err : run_pass(&w, PASS_COMPARE));
 }
 
 enum gn_err gn_os_update_preview(struct gn_update *u, gn_update_list_fn list, void *data)
@@ -398,39 +599,64 @@ enum gn_err gn_os_update_preview(struct gn_update *u, gn_update_list_fn list, vo
 /* If the file system ignores case, a listed file can exist under an unlisted name. */
 static enum gn_err prune_complete(struct update_walk *w)
 {
-    const enum gn_err err = run_pass(w, PASS_CHECK);
+    const enum gn_err err = run_pass(w, PASS_RECHECK);
     if (!err && w->files < w->tree.files)
         return refuse_pruning(w->u, w->path, "a fetched file has disappeared, or its name differs in case");
     return err ? err : run_pass(w, PASS_PRUNE);
 }
 
-static void add_to_report(struct gn_update *u, const char *verb, size_t count, const char *noun, const char *rest)
+/* The names are left out if they would leave no space for the other counts. */
+static void add_to_report(struct gn_update *u, const char *verb, size_t count, const char *noun, const char *names)
 {
     const size_t len = strlen(u->message);
     if (count > 0)
         (void)snprintf(u->message + len, sizeof u->message - len, "%s%s %zu %s%s%s", len ? "; " : "", verb, count, noun,
-                       count == 1 ? "" : "s", rest);
+                       count == 1 ? "" : "s", len + strlen(names) < REPORT_NAMES_END ? names : "");
+}
+
+static enum gn_err complete_tree(struct update_walk *w)
+{
+    enum gn_err err = replace_obstacles(w);
+    if (!err)
+        err = create_links(w);
+    if (!err && w->u->prunes)
+        err = prune_complete(w);
+    if (!err && w->deleted > 0) /* A link that has led through a deleted link may be safe now. */
+        err = create_links(w);
+    return err || w->disk.fd < 0 || gn_os_sync_finish(w->disk.fd) == 0 ? err : gn_err_from_errno(errno);
 }
 
 enum gn_err gn_os_update_finish(struct gn_update *u)
 {
     struct update_walk w;
-    if (!u->prunes && u->selection->manifest->symlinks == 0)
+    const bool has_work = u->prunes || u->selection->manifest->symlinks > 0 || u->obstacles_len > 0;
+    const bool is_inexact = gn_private_is_full(u->link->private_files) && !u->bitmap;
+    if (!has_work && !is_inexact && !(u->overwrite && u->had_files))
         return GN_OK;
     enum gn_err err = open_walk(&w, u);
-    /* The links are created even if a deletion fails, because the old links may lead to files that were deleted. */
-    const enum gn_err prune_err = !err && u->prunes ? prune_complete(&w) : GN_OK;
-    for (size_t i = 0; !err && i < w.tree.len; i++) {
-        if (w.tree.entries[i].type == GN_MANIFEST_SYMLINK)
-            err = is_update_stopped(u) ? GN_E_CANCELLED : create_link(&w, &w.tree.entries[i]);
-    }
-    if (!err && w.disk.fd >= 0 && gn_os_sync_finish(w.disk.fd) != 0)
-        err = gn_err_from_errno(errno);
-    err = err ? err : prune_err;
-    if (!err) {
-        add_to_report(u, "deleted", w.deleted, "unlisted path", "");
-        add_to_report(u, "kept", w.spared, "protected path", "");
-        add_to_report(u, "skipped", w.omitted, "unsafe symbolic link", w.omitted_names);
-    }
-    return close_walk(&w, err);
+    if (!err && has_work)
+        err = complete_tree(&w);
+    if (err)
+        return close_walk(&w, err);
+    if (u->overwrite && u->had_files)
+        find_hidden_files(&w);
+    if (is_inexact)
+        (void)snprintf(u->message, sizeof u->message,
+                       "too many files may be private, because their exact list is unavailable");
+    add_to_report(u, "deleted", w.deleted, "unlisted path", "");
+    add_to_report(u, "kept", w.spared, "protected path", "");
+    add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
+    add_to_report(u, "had no permission to delete", w.denied.count, "path", w.denied.names);
+    add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);
+    return close_walk(&w, GN_OK);
+}
+
+void gn_os_update_fini(struct gn_update *u)
+{
+    forget_obstacles(u);
+    gn_alloc_free(u->alloc, u->obstacles);
+    gn_alloc_free(u->alloc, u->bitmap);
+    u->obstacles = NULL;
+    u->bitmap = NULL;
+    u->obstacles_cap = u->bitmap_len = 0;
 }

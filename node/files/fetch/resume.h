@@ -17,6 +17,7 @@ struct gn_files_saved {
     const char *path; /* The target path, or NULL for the data folder. */
     bool overwrite;
     bool prunes;         /* Entries that the folder does not list are deleted. This requires `overwrite`. */
+    bool is_attached;    /* The transfer ends with its caller, and is not stored. This requires `prunes`. */
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
     struct gn_files_anchor anchor;
     const char *reuse; /* A folder that may have older versions of the files, or NULL. */

@@ -26,6 +26,7 @@ enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER
 enum transfer_phase {
     PHASE_INFO,       /* The content's length and Merkle root are being requested. */
     PHASE_MANIFEST,   /* The folder's manifest is being fetched. */
+    PHASE_BITMAP,     /* The bitmap of the folder's private files is being fetched. */
     PHASE_READING,    /* A worker thread is reading the folder's manifest. */
     PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
     PHASE_FILES,      /* The folder's files are being fetched, and the manifest may list more. */
@@ -37,8 +38,8 @@ enum transfer_phase {
 /* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
-/* A replaced download or another program can change the target after gn_os_update_begin has cleared its obstacles. An
- * exact copy then clears them again, and goes through the manifest a second time. */
+/* A replaced download or another program can change the target after gn_os_update_begin has found its obstacles. An
+ * exact copy then searches for them again, and goes through the manifest a second time. */
 enum transfer_attempt { ATTEMPT_FIRST, ATTEMPT_OBSTRUCTED, ATTEMPT_LAST };
 
 struct gn_files_transfer {
@@ -65,6 +66,8 @@ struct gn_files_transfer {
     bool list;         /* Only the folder's manifest is fetched. */
     bool link_is_file; /* The link of a partial transfer describes a single file. */
     bool overwrite;    /* The user allows different files at the target to be replaced. */
+    bool is_attached;
+    bool may_be_refused; /* Existing files may still make the transfer fail, so it does not cancel other transfers. */
     /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
      * link. */
     bool kind_known;
@@ -79,6 +82,7 @@ struct gn_files_transfer {
     uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
     gn_time_us help_at, help_search_at;
 
+    bool is_bitmap_new; /* The catalog did not have the link's bitmap before this transfer. */
     uint8_t *manifest_bytes;
     struct gn_manifest manifest;
     struct gn_files_selection
@@ -326,6 +330,65 @@ static enum gn_err add_manifest(struct gn_files_transfer *t)
     return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
 }
 
+static enum gn_err describe_bitmap(const struct gn_files_transfer *t, struct gn_blob_state *out)
+{
+    *out = (struct gn_blob_state){
+        .id = gn_files_bitmap_id(&t->link.bitmap), .length = t->link.bitmap.length, .started_at = gn_os_clock_wall()};
+    memcpy(out->root.b, t->link.bitmap.root.b, sizeof out->root.b);
+    return set_own_target(t, out);
+}
+
+static void start_bitmap(struct gn_files_transfer *t)
+{
+    struct gn_blob_state what;
+    enum gn_err err = describe_bitmap(t, &what);
+    t->phase = PHASE_BITMAP;
+    t->is_bitmap_new = !gn_files_item_get(t->shared->catalog, &what.id);
+    t->status.progress_at = gn_os_clock_now();
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
+    if (!err)
+        err = add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
+    if (err)
+        fail_transfer(t, err, NULL);
+    else
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+}
+
+static enum gn_err read_bitmap(struct gn_files_transfer *t)
+{
+    struct gn_blob_state what;
+    uint8_t *bytes = NULL;
+    size_t len = 0;
+    enum gn_err err = describe_bitmap(t, &what);
+    if (!err)
+        err = gn_os_file_read(t->shared->env->alloc, &bytes, &len, what.target, t->link.bitmap.length);
+    if (!err)
+        err = gn_os_update_set_bitmap(&t->update, &t->manifest, gn_slice_of(bytes, len));
+    gn_alloc_free(t->shared->env->alloc, bytes);
+    return err;
+}
+
+/* A fetched link does not change which files of the user's own share are private. */
+static bool is_own_share(const struct gn_files_transfer *t)
+{
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    return item && item->name && !(item->flags & GN_BLOB_FETCHED);
+}
+
+/* Gives a valid bitmap to the folder's item, and forgets any other bitmap. */
+static void keep_bitmap(struct gn_files_transfer *t)
+{
+    struct gn_files_catalog *catalog = t->shared->catalog;
+    const struct gn_id id = gn_files_bitmap_id(&t->link.bitmap);
+    if (t->update.bitmap && !is_own_share(t) &&
+        !gn_files_item_private(catalog, &t->link.root, t->link.private_files, &t->link.bitmap) &&
+        !gn_files_item_rewrite(catalog, gn_files_item_get(catalog, &t->link.root)))
+        return;
+    if (t->is_bitmap_new)
+        gn_files_item_remove(catalog, &id);
+    t->link.bitmap.length = 0;
+}
+
 /* Frees the manifest, which can take 64 MiB, and ends the tracking of the folder's unsynced files. */
 static void drop_manifest(struct gn_files_transfer *t)
 {
@@ -336,6 +399,7 @@ static void drop_manifest(struct gn_files_transfer *t)
     gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
     t->manifest_bytes = NULL;
     t->manifest = (struct gn_manifest){0};
+    gn_os_update_fini(&t->update);
     gn_files_selection_fini(&t->selection);
 }
 
@@ -350,6 +414,8 @@ static void run_read_manifest(struct gn_job *w)
             gn_os_file_read(t->shared->env->alloc, &t->manifest_bytes, &len, what.target, GN_MANIFEST_BYTES_MAX);
     if (!t->work_err)
         t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
+    if (!t->work_err && t->link.bitmap.length > 0)
+        t->work_err = read_bitmap(t);
     if (!t->work_err && !t->list)
         t->work_err = gn_files_selection_init(&t->selection, t->shared->env->alloc, &t->manifest, t->only);
     if (!t->work_err && t->update.root)
@@ -393,6 +459,8 @@ static void on_manifest_read(struct gn_job *w)
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->phase = PHASE_ADMISSION;
     t->update.overwrite = t->overwrite;
+    if (t->link.bitmap.length > 0)
+        keep_bitmap(t);
     if (!t->fetch) {
         drop_manifest(t);
         return;
@@ -404,6 +472,7 @@ static void on_manifest_read(struct gn_job *w)
         return;
     }
     t->total = t->selection.total;
+    t->may_be_refused = t->update.may_differ;
     if (t->update_err)
         fail_transfer(t, t->update_err, t->update.message);
     else if (t->list)
@@ -414,11 +483,23 @@ static void on_manifest_read(struct gn_job *w)
 
 static void start_reading_manifest(struct gn_files_transfer *t)
 {
-    GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->active.len == 0);
+    GN_CHECK(t->fetch && (t->phase == PHASE_MANIFEST || t->phase == PHASE_BITMAP) && t->active.len == 0);
     t->phase = PHASE_READING;
     t->update.overwrite = t->overwrite;
     t->update.root = t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target;
     gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
+}
+
+/* Continues with the link's own list if no provider has the bitmap, which earlier releases do not pass on. */
+static void skip_missing_bitmap(struct gn_files_transfer *t)
+{
+    if (!t->fetch || t->phase != PHASE_BITMAP || t->status.wait != GN_FILES_WAIT_PROVIDERS ||
+        !gn_files_providers_are_exhausted(t->providers))
+        return;
+    gn_fetch_file_remove(t->fetch, t->active.files[0].number);
+    gn_files_active_end(&t->active, true);
+    t->link.bitmap.length = 0;
+    start_reading_manifest(t);
 }
 
 /* A file that is selected for the data folder is listed under its own name, because its folder is not listed. The
@@ -440,7 +521,7 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
         gn_merkle_content_id(&what.id, e->length, &what.root);
     if (e->type == GN_MANIFEST_PROGRAM)
         what.flags |= GN_BLOB_EXECUTABLE;
-    if (!folder && gn_private_has(t->link.private_files, end))
+    if (!folder && gn_os_update_is_private(&t->update, t->entry, end))
         what.flags |= GN_BLOB_PRIVATE;
     const struct gn_files_item *item = lists_each_file(t) ? gn_files_item_get(t->shared->catalog, &what.id) : NULL;
     if (!folder && item && item->state == GN_FILES_SHARED) {
@@ -453,8 +534,7 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
     }
     char path[GN_NAME_PATH_MAX + 1U];
     gn_manifest_path_decode(path, e->path);
-    int n = snprintf(what.target, sizeof what.target, "%s/%s", t->target, path);
-    if (n < 0 || (size_t)n >= sizeof what.target)
+    if (!gn_os_update_path(&t->update, what.target, t->target, path))
         return GN_E_LIMIT;
     what.root_len = (uint16_t)strlen(t->target);
     what.folder_ino = t->folder_ino;
@@ -474,8 +554,8 @@ static enum gn_err list_content(struct gn_files_transfer *t)
         entry.flags |= GN_BLOB_RESTRICTED;
     if (!err && t->manifest.symlinks > 0)
         entry.flags |= GN_BLOB_SYMLINKS;
-    if (!err && t->link.folder)
-        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
+    if (!err && t->link.folder && !is_own_share(t))
+        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files, &t->link.bitmap);
     if (!err)
         err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->target, t->total);
     return err ? err : gn_files_items_flush(shared->catalog);
@@ -554,6 +634,7 @@ static void complete_transfer(struct gn_files_transfer *t)
         gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_sync_small_files, on_small_files_synced);
         return;
     }
+    t->may_be_refused = false;
     t->shared->planned(t->owner, true);
     if (t->only) {
         complete_partial(t);
@@ -577,6 +658,8 @@ static void complete_transfer(struct gn_files_transfer *t)
     if (t->update.prunes)
         gn_files_unshare_replaced(t->shared->unsharer, &t->link.root, t->target);
     struct gn_files_relocator *relocator = t->shared->unsharer->relocator;
+    if (t->update.obstacles_len > 0) /* The index still has the paths at which the replacements were staged. */
+        gn_files_recheck_start(relocator);
     if (t->link.folder && item && (item->changed > 0 || gn_files_relocator_is_busy(relocator)))
         gn_files_relocate_recount(relocator);
     t->have = t->total;
@@ -632,6 +715,7 @@ static enum gn_err choose_target(struct gn_files_transfer *t)
     t->target = gn_files_text(t->shared->env, target);
     if (!t->target)
         return GN_E_NO_MEMORY;
+    t->may_be_refused = !gn_os_part_may_write(target, t->overwrite);
     t->reuses_target = t->overwrite && may_reuse(t, target);
     if (t->origin == GN_FILES_TRANSFER_FETCH)
         t->anchor = gn_files_plan_anchor(target);
@@ -827,7 +911,9 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
         t->have += gn_files_part_target(g)->length;
     gn_files_active_remove(&t->active, g);
     gn_files_part_end(g, false);
-    if (t->phase == PHASE_MANIFEST)
+    if (t->phase == PHASE_MANIFEST && t->link.bitmap.length > 0)
+        start_bitmap(t);
+    else if (t->phase < PHASE_READING)
         start_reading_manifest(t);
     else
         fill_files(t);
@@ -1192,7 +1278,10 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->id = params->id;
     t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
     t->overwrite = params->overwrite;
-    t->update = (struct gn_update){.selection = &t->selection,
+    t->is_attached = params->is_attached;
+    t->update = (struct gn_update){.alloc = t->shared->env->alloc,
+                                   .link = &t->link,
+                                   .selection = &t->selection,
                                    .guard = t->shared->env->guard,
                                    .dir = t->shared->env->dir,
                                    .prunes = params->prunes,
@@ -1326,10 +1415,13 @@ static bool has_lost_folder(const struct gn_files_transfer *t, const struct gn_f
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
 {
     const bool is_stuck = other->status.wait == GN_FILES_WAIT_DISK || other->dropped > 0;
-    const bool has_new_options = (t->overwrite && !other->overwrite) || t->update.prunes != other->update.prunes ||
+    const bool has_new_options = (t->overwrite && !other->overwrite) ||
+                                 (t->update.prunes != other->update.prunes && !other->is_attached) ||
                                  (t->reuse && !is_same_text(t->reuse, other->reuse));
     if (t->origin == GN_FILES_TRANSFER_FETCH && (is_stuck || has_new_options || has_lost_folder(t, other)))
         return false;
+    if (t->update.prunes && !t->is_attached)
+        other->is_attached = false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
     pump_transfer(other);
@@ -1340,6 +1432,10 @@ void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_tr
 {
     t->id = t->status.transfer = old->id;
     t->announced = old->announced;
+    if (old->overwrite && !has_lost_folder(t, old)) { /* A refusal of the new request would end the update too. */
+        t->overwrite = true;
+        t->reuses_target = old->reuses_target;
+    }
     gn_files_providers_copy(old->providers, t->providers);
     gn_files_transfer_suspend(old);
 }
@@ -1372,7 +1468,7 @@ void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_
 {
     struct gn_files_plan ours, theirs;
     if (!t->fetch || !newer->fetch || !t->target || !newer->target || newer->origin == GN_FILES_TRANSFER_REPAIR ||
-        !gn_files_plan_overlaps(t->resolved, newer->resolved) || !get_plan(newer, &theirs) ||
+        newer->may_be_refused || !gn_files_plan_overlaps(t->resolved, newer->resolved) || !get_plan(newer, &theirs) ||
         (gn_files_transfer_is_sibling(t, newer) && strcmp(t->resolved, newer->resolved) == 0))
         return;
     const bool is_known = get_plan(t, &ours);
@@ -1456,6 +1552,7 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .path = t->target,
                                    .overwrite = t->overwrite,
                                    .prunes = t->update.prunes,
+                                   .is_attached = t->is_attached,
                                    .folder_ino = t->folder_ino,
                                    .anchor = t->anchor,
                                    .reuse = t->reuse,
@@ -1514,6 +1611,7 @@ void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_tim
     gn_fetch_set_window(t->fetch, window);
     gn_files_providers_tick(t->providers, now);
     update_status(t, now);
+    skip_missing_bitmap(t);
     help_waiting_files(t, now);
     pump_transfer(t);
 }

@@ -59,8 +59,8 @@ bool gn_files_transfer_is_equal(const struct gn_files_transfer *t, const struct 
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other);
 /* Ends the equal transfer `old`. `t` has not been started, and continues with its id, providers and verified bytes. */
 void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_transfer *old);
-/* Cancels `t` if it would undo the work of `newer`. If that is still unknown when `newer` is complete, `t` may no
- * longer overwrite files. */
+/* Cancels `t` if it would undo the work of `newer`, and the existing files permit that work. If the entries of `t` are
+ * still unknown when `newer` is complete, `t` may no longer overwrite files. */
 void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_transfer *newer, bool is_complete);
 /* Handles the timeouts of a running transfer, and limits its requests in flight to `window` bytes. */
 void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now);

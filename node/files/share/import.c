@@ -103,6 +103,7 @@ struct share {
     struct gn_blob_entry manifest;
     /* The list of the folder's files that only their owner may read, in the format of overlay/files/private.h. */
     char private_files[GN_PRIVATE_MAX + 1U];
+    struct gn_blob_entry bitmap; /* Its length is 0 unless `private_files` is full. */
     enum gn_err err;
     char detail[256];
 };
@@ -216,6 +217,8 @@ static void free_share(struct share *s)
         gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
     else if (s->err && (s->manifest.flags & GN_BLOB_OWN_FILE) && !gn_files_item_get(import->catalog, &s->manifest.id))
         gn_files_discard(import->catalog, &s->manifest.id, s->manifest.flags);
+    if (s->err && s->bitmap.length > 0)
+        gn_files_discard(import->catalog, &s->bitmap.id, s->bitmap.flags);
     for (size_t i = 0; s->found && i < s->walk.len; i++) {
         if (s->err)
             forget_tree(s, i);
@@ -346,13 +349,23 @@ static enum gn_err begin_indexing(struct share *s)
     return s->walk.folder ? gn_files_item_put(s->import->catalog, &s->manifest, NULL, NULL, s->walk.total) : GN_OK;
 }
 
+static enum gn_err index_private_files(struct share *s)
+{
+    struct gn_private_ref ref = {.length = (uint32_t)s->bitmap.length};
+    memcpy(ref.root.b, s->bitmap.root.b, sizeof ref.root.b);
+    const enum gn_err err = gn_files_item_private(s->import->catalog, &s->manifest.id, s->private_files, &ref);
+    if (err || ref.length == 0)
+        return err;
+    apply_access(s->import, &s->access, &s->bitmap, false);
+    return gn_files_item_put(s->import->catalog, &s->bitmap, NULL, NULL, ref.length);
+}
+
 static void list_share(struct share *s)
 {
     struct gn_files_import *import = s->import;
     char name[GN_NAME_COMPONENT_MAX + 1U];
     gn_name_sanitize(name, gn_slice_str(s->unpack ? s->path : base_name(s->walk.root)));
-    enum gn_err err =
-        s->walk.folder ? gn_files_item_private(import->catalog, &s->manifest.id, s->private_files) : GN_OK;
+    enum gn_err err = s->walk.folder ? index_private_files(s) : GN_OK;
     const struct gn_api_file file = {.name = name, .path = s->unpack ? NULL : s->walk.root, .size = s->walk.total};
     const char *detail = NULL;
     if (!err)
@@ -425,7 +438,7 @@ static bool leaves_empty(const struct share *s, struct gn_slice *folder, struct 
            (i + 1U == s->walk.len || !is_path_inside(listed_path(s, i + 1U), *folder));
 }
 
-static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b)
+static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b, uint8_t *bitmap)
 {
     struct gn_blob_entry e;
     struct gn_slice last = {0};
@@ -448,8 +461,10 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
         if (!err)
             err = gn_manifest_builder_add(b, &m);
         const bool is_private = s->found[i] && (e.flags & GN_BLOB_PRIVATE);
-        if (!err && is_private)
+        if (!err && is_private) {
             gn_private_add(s->private_files, b->len, before);
+            gn_private_bitmap_set(bitmap, b->entries - 1U);
+        }
         before = is_private;
         last = m.path;
     }
@@ -461,13 +476,19 @@ static void run_keep_manifest(struct gn_job *w)
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     struct gn_manifest_builder b;
     gn_manifest_builder_init(&b, s->import->env->alloc);
-    enum gn_err err = build_manifest(s, &b);
+    uint8_t *bitmap = gn_alloc_zeroed(b.alloc, 1, gn_private_bitmap_size(s->walk.len));
+    enum gn_err err = bitmap ? build_manifest(s, &b, bitmap) : GN_E_NO_MEMORY;
     struct gn_slice bytes = gn_manifest_builder_bytes(&b);
     if (!err && bytes.len == 0)
         err = GN_E_NO_MEMORY;
     if (!err)
         err = gn_blob_keep(s->import->env->dir, &s->manifest, bytes);
     s->manifest.flags |= GN_BLOB_MANIFEST | (b.symlinks > 0 ? GN_BLOB_SYMLINKS : 0U);
+    if (!err && gn_private_is_full(s->private_files)) {
+        gn_private_bitmap_bind(bitmap, &s->manifest.id);
+        err = gn_blob_keep(s->import->env->dir, &s->bitmap, gn_slice_of(bitmap, gn_private_bitmap_size(b.entries)));
+    }
+    gn_alloc_free(b.alloc, bitmap);
     gn_manifest_builder_fini(&b);
     s->hashers[0].err = err;
 }

@@ -70,9 +70,25 @@ static void what_is_not_understood_keeps_everything_private(void **state)
     }
 }
 
+static void a_bitmap_has_format_1_and_fits_only_its_folder(void **state)
+{
+    static const uint8_t expected[] = {'G', 'N', 'P', 'B', 1, 7, [37] = 0x40, 0x80};
+    const struct gn_id folder = {{7}}, other = {{8}};
+    uint8_t bytes[sizeof expected] = {0};
+    const struct gn_slice bitmap = gn_slice_of(bytes, sizeof bytes);
+    (void)state;
+    gn_private_bitmap_bind(bytes, &folder);
+    gn_private_bitmap_set(bytes, 1);
+    gn_private_bitmap_set(bytes, 8);
+    assert_memory_equal(bytes, expected, sizeof expected);
+    assert_true(gn_private_bitmap_is_valid(bitmap, &folder, 9));
+    assert_false(gn_private_bitmap_is_valid(bitmap, &folder, 8) || gn_private_bitmap_is_valid(bitmap, &other, 9));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_bitmap_has_format_1_and_fits_only_its_folder),
         cmocka_unit_test(neighbours_are_one_range),
         cmocka_unit_test(what_finds_no_room_is_private_with_its_neighbours),
         cmocka_unit_test(what_is_not_understood_keeps_everything_private),

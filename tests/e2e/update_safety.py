@@ -1,0 +1,171 @@
+"""An interrupted or refused update leaves a working tree, and the permissions of an update are exact."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+
+from libswarm import PATIENCE, PROGRAM, Node, check, extended, main, wait_for
+from releases import VERSIONS, differences, expect, make, nodes, share
+from updates import KIB, noise, outcome, start, transfer
+
+KEYS = {f"site{i}/key" for i in range(60)}
+
+
+def spawn(node: Node, *arguments: str | pathlib.Path, env: dict[str, str] | None = None) -> subprocess.Popen:
+    return subprocess.Popen([PROGRAM, "--data-dir", node.dir, *arguments], stdout=subprocess.DEVNULL, env=env)
+
+
+def running(node: Node) -> list[dict]:
+    return [t for t in node.json("GET", "/v1/transfers")["transfers"] if t["state"] not in ("done", "failed", "cancelled")]
+
+
+def make_sites(top: pathlib.Path) -> pathlib.Path:
+    make(top, {name: name.encode() for key in KEYS for name in (key, key + ".html")})
+    for key in KEYS:
+        (top / key).chmod(0o600)
+    return top
+
+
+def private_files(top: pathlib.Path) -> set[str]:
+    return {str(path.relative_to(top)) for path in top.rglob("*") if not path.stat().st_mode & 0o077}
+
+
+def no_entry_changes_its_type_before_the_download_is_complete() -> None:
+    old = {"to-link/a": b"1", "to-file/a": b"2", "to-directory": b"3", "sub/link": "../to-file", "to-links": b"4", "python": b"5"}
+    new = {"to-link": "sub", "to-file": b"a", "to-directory/deep/a": b"b", "sub/link/a": b"c", "to-links/a": "../late", "late": b"late"}
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", new | {"python": "/usr/bin/python3"}), make(top / "live", old)
+        (top / "new/late").rename(top / "withheld")
+        number = start(node, link, live, overwrite=True, delete=True)
+        wait_for("the other files", lambda: transfer(node, number)["have"] == 3, 30)
+        expect(node.cli("files", "--cancel", link[6:58]))
+        found = differences(make(top / "old", old), live).splitlines()
+        check(all(line.endswith(b".ghostnet-part") for line in found), f"the cancelled update has changed the tree: {found}")
+        (top / "withheld").rename(top / "new/late")
+        expect(node.cli("fetch", link, "-o", live, "--force", "--delete"), text="skipped 1 unsafe symbolic link: python")
+        found = differences(make(top / "expected", new | {"python": b"5"}), live)
+        check(not found, found)
+        expect(publisher.cli("files", "--unshare", link[6:58]))
+        expect(publisher.cli("fetch", f"{link}&peer={node.address}", "-o", top / "back"))
+
+
+def the_deletion_ends_with_its_command() -> None:
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", {"early": b"e", "late": b"l"}), make(top / "live", {"mine": b"m", "late": b"old"})
+        (top / "new/late").rename(top / "withheld")
+        fetch = ("fetch", link, "-o", live, "--force", "--delete")
+        for restarts in False, True:
+            command = spawn(node, *fetch)
+            wait_for("the first file", lambda: any(t["have"] for t in running(node)), 30)
+            check(start(node, link, live) == running(node)[0]["id"], "a plain request did not join the update")
+            if restarts:
+                node.kill()
+                node.start().wait_ready()
+            else:
+                command.send_signal(signal.SIGINT)
+            check(command.wait(30 * PATIENCE) != 0, "the interrupted command has succeeded")
+            wait_for("the end of the transfer", lambda: not running(node))
+        check((live / "mine").exists(), "a file was deleted")
+        (top / "withheld").rename(top / "new/late")
+        expect(node.cli(*fetch))
+        check(not differences(top / "new", live), differences(top / "new", live))
+
+
+def a_refused_request_cancels_no_download() -> None:
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", {"early": b"e", "late": b"new"}), make(top / "live", {"late": b"old"})
+        (top / "new/late").rename(top / "withheld")
+        number = start(node, link, live, overwrite=True)
+        wait_for("the first file", (live / "early").exists)
+        expect(node.cli("fetch", share(node, top / "other", {"late": b"odd"}), "-o", live), 1, "already exists")
+        expect(node.cli("fetch", expect(node.cli("share", top / "other/late")), "-o", live), 1, "already exists")
+        start(node, link, live, reuse=str(top / "other"))
+        (top / "withheld").rename(top / "new/late")
+        check(outcome(node, number) == "done" and not differences(top / "new", live), transfer(node, number))
+
+
+def exactly_the_private_files_arrive_private() -> None:
+    with nodes(2) as (top, publisher, mirror):
+        link = expect(publisher.cli("share", make_sites(top / "sites")))
+        expect(mirror.cli("fetch", link, "-o", top / "mirror"))
+        expect(publisher.cli("files", "--unshare", link[6:58]))
+        wait_for("the deletion of the bitmap", lambda: not list(pathlib.Path(publisher.dir, "blobs").glob("*.data")))
+        mirror.stop()
+        mirror.start().wait_ready()
+        expect(publisher.cli("fetch", mirror.json("GET", "/v1/files")["files"][0]["link"], "-o", top / "back"))
+        check(private_files(top / "mirror") == private_files(top / "back") == KEYS, "the wrong files are private")
+
+
+@extended
+def a_restricted_bitmap_is_served_and_a_missing_or_foreign_one_exposes_nothing() -> None:
+    with nodes(2) as (top, publisher, node):
+        expect(publisher.cli("share", make_sites(top / "sites"), "--copy", "--to", node.id))
+        publisher.stop()
+        publisher.start().wait_ready()
+        link = publisher.json("GET", "/v1/files")["files"][0]["link"]
+        expect(node.cli("fetch", link, "-o", top / "exact"))
+        check(private_files(top / "exact") == KEYS, "the wrong files are private")
+        (top / "sites/site0/key").write_text("changed")
+        other, bitmap = expect(publisher.cli("share", top / "sites", "--to", node.id)), re.search("bitmap=[^&]+", link)[0]
+        for name, parameter in ("missing", bitmap + "0"), ("foreign", bitmap):
+            expect(node.cli("fetch", f"{other}&{parameter}", "-o", top / name), text="exact list is unavailable")
+            check(private_files(top / name) > KEYS, f"a {name} bitmap has exposed a file")
+
+
+def an_update_keeps_the_access_to_a_file_and_reports_private_ones() -> None:
+    with nodes(1) as (top, node):
+        link = share(node, top / "new", {"changed": b"new", "equal": b"equal"})
+        live = make(top / "live", {"changed": b"old", "equal": b"equal"})
+        owner = (1234, 5678) if os.geteuid() == 0 else (os.geteuid(), max(os.getgroups(), default=os.getegid()))
+        for path in live.iterdir():
+            os.chown(path, *owner)
+            path.chmod(0o600)
+        expect(node.cli("fetch", link, "-o", live, "--force"), text="kept the private mode of 2 public files: changed, equal")
+        found = (live / "changed").stat()
+        check((found.st_uid, found.st_gid, found.st_mode & 0o777) == (*owner, 0o600), found)
+        (live / "equal").chmod(0o755)
+        file = expect(node.cli("share", top / "new/equal"))
+        expect(node.cli("fetch", file[:58], "-o", live / "equal", "--force", "--reuse", live / "changed"), text="expected a directory")
+        check(os.access(live / "equal", os.X_OK), "a bare id has cleared the executable permission")
+
+
+def share_reports_the_entries_that_arrive_differently() -> None:
+    with nodes(1) as (top, node):
+        source = make(top / "source", {"keys/deep/key": b"k", "python3": "/usr/bin/python3", "python": "python3", "safe": "keys"})
+        (source / "keys").chmod(0o700)
+        for options in [], ["--copy"]:
+            shared = json.loads(expect(node.cli("share", source, "--json", "--symlinks", "keep", *options), text="private directory keys "))
+            check(shared["skipped"] == 2 and len(node.json("GET", f"/v1/files/{shared['root']}/entries")["entries"]) == 4, shared)
+
+
+def a_copied_data_folder_keeps_the_marker_of_its_links() -> None:
+    with nodes(2) as (top, publisher, node):
+        root = share(publisher, top / "source", VERSIONS[0])[6:58]
+        publisher.stop()
+        shutil.copytree(shutil.move(publisher.dir, top / "first"), publisher.dir)
+        publisher.start().wait_ready()
+        expect(node.cli("ls", f"ghost:{root}?peer={publisher.address}"))
+        check("/symlinks?" in publisher.json("GET", "/v1/files")["files"][0]["link"], "an earlier release would accept the link")
+
+
+@extended
+def standalone_fetches_to_one_path_take_turns() -> None:
+    with nodes(1) as (top, publisher):
+        link = share(publisher, top / "source", {str(i): noise(200 * KIB, i) for i in range(5)})
+        expect(publisher.cli("limits", "up=1MB"))
+        env = {**os.environ, "XDG_CACHE_HOME": str(top / "cache")}
+        commands = [spawn(publisher, "fetch", link, "--standalone", "--listen", "127.0.0.1:0", "-o", top / "copy", env=env) for _ in range(3)]
+        codes = [command.wait(60 * PATIENCE) for command in commands]
+        check(codes == [0, 0, 0] and not differences(top / "source", top / "copy"), f"the exit codes are {codes}")
+
+
+if __name__ == "__main__":
+    os.umask(0o022)
+    main(no_entry_changes_its_type_before_the_download_is_complete, the_deletion_ends_with_its_command,
+         a_refused_request_cancels_no_download, exactly_the_private_files_arrive_private,
+         a_restricted_bitmap_is_served_and_a_missing_or_foreign_one_exposes_nothing,
+         an_update_keeps_the_access_to_a_file_and_reports_private_ones, share_reports_the_entries_that_arrive_differently,
+         a_copied_data_folder_keeps_the_marker_of_its_links, standalone_fetches_to_one_path_take_turns)
