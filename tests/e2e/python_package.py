@@ -187,6 +187,8 @@ def the_asyncio_client_moves_keys_files_and_messages():
             for fetch in node.fetch, node.start_fetch:
                 raises(ghostnet.Invalid, fetch, "ghost:b" + "a" * 51, "", overwrite=True, delete=True)
             check(node.cancel_transfer(node.transfers()[-1].id).state == "cancelled", "the stalled download")
+            raises(ghostnet.Timeout, node.fetch, "ghost:b" + "a" * 51, swarm.dir + "/exact", overwrite=True, delete=True, timeout=0.5)
+            wait_for("the end of the exact copy", lambda: node.transfers()[-1].state == "failed")
         swarm.drain()
 
 

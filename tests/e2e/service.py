@@ -10,6 +10,7 @@ import shutil
 import subprocess
 
 from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run, wait_for
+from update_safety import KEYS, make_sites, private_files
 
 SERVICE, MEMBER = 47481, 47482
 BYTES = {"Content-Type": "application/octet-stream"}
@@ -145,6 +146,9 @@ def a_member_gets_an_exact_tree_through_the_service():
         m.member("fetch", link, "-o", "live", "--force", "--delete", text="deleted 4")
         check(tree(m.home + "/live") == tree(photos) and os.readlink(m.home + "/live/twin") == "deep", "the trees differ")
         check(without_peers(m.member("share", "live", "--symlinks", "keep"))[0][:67] == link[:67], "the copy has another id")
+        sites = make_sites(pathlib.Path(m.home).with_name("sites"))
+        m.member("fetch", m.other.json("POST", "/v1/files", {"path": str(sites)})["link"], "-o", "sites")
+        check(private_files(pathlib.Path(m.home, "sites")) == KEYS, "the wrong files are private")
 
 
 @extended
