@@ -92,7 +92,7 @@ def peers_tell_direct_connections_from_relayed_ones():
 def tried(pairs):
     """Three at once, begun now; {pair: its row of the matrix, to come}."""
     pool = concurrent.futures.ThreadPoolExecutor(3)
-    options = argparse.Namespace(publics=1, known=False, settle=3, keep=os.environ.get("GN_KEEP"))
+    options = argparse.Namespace(publics=1, known=False, neighbours=False, settle=3, keep=os.environ.get("GN_KEEP"))
     return {pair: pool.submit(try_pair, pair, options) for pair in pairs}
 
 
