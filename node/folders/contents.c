@@ -40,9 +40,11 @@ static void on_copy_changed(void *data, const char *path)
         gn_folders_worker_send(c->config.worker, m);
 }
 
+/* Without its database, the node would deny having its own files, and the client would regard them as abandoned. */
 static bool refuses_client(void *data, const struct gn_id *peer)
 {
-    return gn_attachment_refuses(((struct gn_folders_contents *)data)->config.space, peer);
+    const struct gn_folders_contents *c = data;
+    return gn_attachment_refuses(c->config.space, peer) || !gn_folders_worker_can_locate(c->config.worker);
 }
 
 size_t gn_folders_contents_sources(struct gn_attachment *space, struct gn_contact *out, size_t max)
@@ -74,7 +76,7 @@ static void answer_fetch(struct gn_folders_contents *c, uint64_t tag, enum gn_er
 static void on_pulled(void *data, uint64_t tag, enum gn_folder_pull_outcome outcome, enum gn_err err)
 {
     if (outcome == GN_FOLDER_PULL_UNAVAILABLE)
-        err = err == GN_E_UNREACHABLE ? err : GN_E_NOT_FOUND;
+        err = err == GN_E_NOT_FOUND ? err : GN_E_UNREACHABLE;
     else if (outcome == GN_FOLDER_PULL_FAILED && (err == GN_E_NOT_FOUND || err == GN_OK))
         err = GN_E_IO; /* The engine would take GN_E_NOT_FOUND to mean that no member has the content. */
     answer_fetch(data, tag, outcome == GN_FOLDER_PULL_STAGED ? GN_OK : err);

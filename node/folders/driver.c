@@ -103,7 +103,8 @@ static enum gn_err offer_batch(struct gn_folders_driver *d, const struct gn_fold
     uint8_t *room = d->loaded ? NULL : gn_buffer_room(&d->keys, d->alloc, sizeof m->key);
     if (!d->loaded && !room)
         return GN_E_NO_MEMORY;
-    const enum gn_err err = gn_folder_engine_add_batch(d->engine, &m->key, gn_slice_of(m->data, m->len), m->number);
+    const enum gn_err err = gn_folder_engine_add_batch(d->engine, &m->key, gn_slice_of(m->data, m->len), m->number,
+                                                       gn_load_u64(m->author.b));
     d->has_newer_batch |= err == GN_E_VERSION;
     if (err)
         return err == GN_E_MALFORMED || err == GN_E_VERSION ? GN_OK : err;

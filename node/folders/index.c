@@ -45,6 +45,7 @@ static bool on_space_change(void *owner, const struct gn_api_kv_change *change)
     if (!m)
         return false;
     m->key = key;
+    m->author = change->writer;
     m->number = change->deleted ? gn_attachment_is_revoked(x->space, &change->writer)
                                 : gn_kv_version_ms(change->version) / 1000U;
     x->has_removal |= change->deleted;

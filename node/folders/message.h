@@ -17,7 +17,7 @@ struct gn_api_call;
 
 enum gn_folders_message_type {
     /* Changes of the index, which the worker handles in order. */
-    GN_FOLDERS_BATCH,   /* The space holds the batch `data` under `key`. It was published at the time `number`. */
+    GN_FOLDERS_BATCH,   /* The space holds the batch `data` under `key`. `author` wrote it at the time `number`. */
     GN_FOLDERS_REMOVED, /* The batch `key` has left the space. `number` is 1 if its writer was revoked. */
     GN_FOLDERS_LOADED,  /* Every batch that the space held at the start has been sent. */
     GN_FOLDERS_MET,     /* A sync with a member has finished, and its batches have been sent. */

@@ -205,7 +205,8 @@ static void leave_lane(struct want *w)
 static void fail_attempt(struct want *w, enum gn_err why)
 {
     gn_folder_staging_stop(w->staging);
-    if (why != GN_E_UNREACHABLE && (why != GN_E_NOT_FOUND || w->why == GN_E_UNREACHABLE))
+    const bool by_author = w->lane && is_author(w, w->lane->member);
+    if (why != GN_E_UNREACHABLE && (why != GN_E_NOT_FOUND || (by_author && w->why == GN_E_UNREACHABLE)))
         w->why = why;
     touch(w);
 }

@@ -32,9 +32,9 @@ struct gn_folder_pull_want {
 enum gn_folder_pull_outcome {
     /* The staging file is complete, verified and closed. The owner must still sync it. */
     GN_FOLDER_PULL_STAGED,
-    /* No member delivered the content. The owner decides when to try again. `err` is GN_E_UNREACHABLE if no member
-     * responded, GN_E_NOT_FOUND if none has the content, GN_E_CHANGED if a member's file no longer has this content,
-     * or GN_E_IO if a member could not read its file. */
+    /* No member delivered the content. The owner decides when to try again. `err` is GN_E_CHANGED if a member's
+     * file no longer has this content, GN_E_IO if a member could not read its file, GN_E_NOT_FOUND if even the author
+     * has denied having the content, and otherwise GN_E_UNREACHABLE. */
     GN_FOLDER_PULL_UNAVAILABLE,
     /* The staging file could not be written. `err` is a system error such as GN_E_NO_SPACE. */
     GN_FOLDER_PULL_FAILED,

@@ -304,6 +304,14 @@ void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze)
         unlock_worker(w);
 }
 
+bool gn_folders_worker_can_locate(struct gn_folders_worker *w)
+{
+    lock_worker(w);
+    const bool is_open = w->db != NULL;
+    unlock_worker(w);
+    return is_open;
+}
+
 bool gn_folders_worker_locate(struct gn_folders_worker *w, char path[GN_FOLDER_COPY_PATH_MAX + 1U],
                               const struct gn_merkle_hash *root, bool skips_trash, unsigned nth)
 {

@@ -53,5 +53,7 @@ void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze);
 /* Implements the `locate` callback of struct gn_folder_copies. */
 bool gn_folders_worker_locate(struct gn_folders_worker *w, char path[GN_FOLDER_COPY_PATH_MAX + 1U],
                               const struct gn_merkle_hash *root, bool skips_trash, unsigned nth);
+/* Returns true while the database that gn_folders_worker_locate reads is open. */
+bool gn_folders_worker_can_locate(struct gn_folders_worker *w);
 
 #endif

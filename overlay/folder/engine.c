@@ -27,6 +27,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/index/removals.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/publish/inbox.h"
 #include "overlay/folder/scan/deletions.h"
@@ -435,11 +436,25 @@ static void sync_expected_rules(struct gn_folder_engine *e)
         e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
 }
 
+/* Returns false if the path is ignored, cannot be written on this disk, or was abandoned by its author. */
+static bool expects_download(void *engine, const char *path)
+{
+    struct gn_folder_engine *e = engine;
+    const struct gn_folder_problem failure = gn_folder_problems_failure(&e->store, path);
+    if (gn_folder_rules_ignore(&e->rules, path, GN_FOLDER_FILE))
+        return false;
+    if (failure.path)
+        return failure.reason == GN_FOLDER_UNAVAILABLE && failure.error != GN_E_NOT_FOUND;
+    return count_of(e, GN_FOLDER_T_QUEUE) > 0 || gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path);
+}
+
 static void sync_all_paths(struct gn_folder_engine *e)
 {
     scan_tree(e);
     /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
     change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
+    if (gn_folder_removals_advance(&e->index, expects_download, e))
+        e->stalled = false;
     track_watching(e);
     if (awaits_review(e) && e->has_met)
         review_after_readmission(e);
@@ -576,12 +591,13 @@ static enum gn_err store_inbox(struct gn_folder_engine *e)
 
 static void push_input(struct gn_folder_engine *e, enum gn_folder_input input, const struct gn_id *keys, size_t len)
 {
-    if (!gn_folder_inbox_push(&e->inbox, e->config.alloc, input, gn_slice_of(keys, len * sizeof *keys), 0))
+    if (!gn_folder_inbox_push(&e->inbox, e->config.alloc, input, gn_slice_of(keys, len * sizeof *keys),
+                              (struct gn_folder_origin){0}))
         e->lost_input = true;
 }
 
 enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key, struct gn_slice batch,
-                                       gn_wall_s published_at)
+                                       gn_wall_s published_at, uint64_t writer)
 {
     struct gn_id hash;
     enum gn_err err = gn_folder_batch_check(batch);
@@ -595,8 +611,9 @@ enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct 
     err = store_inbox(e);
     if (err != GN_OK)
         return err == GN_E_VERSION ? GN_E_CORRUPT : err; /* GN_E_VERSION would blame the batch. */
-    return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch, published_at) ? GN_OK
-                                                                                                      : GN_E_NO_MEMORY;
+    const struct gn_folder_origin origin = {published_at, writer};
+    return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch, origin) ? GN_OK
+                                                                                                : GN_E_NO_MEMORY;
 }
 
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked)
@@ -864,13 +881,13 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .dirs = meta->dirs,
         .bytes = meta->bytes,
         .pending = gn_folder_dirty_count(&e->dirty) + count_of(e, GN_FOLDER_T_QUEUE) +
-                   count_of(e, GN_FOLDER_T_WAITING) + (meta->held > 0 ? 0 : missing),
+                   count_of(e, GN_FOLDER_T_WAITING) + count_of(e, GN_FOLDER_T_LEAVING) + (meta->held > 0 ? 0 : missing),
         .fetch_bytes = e->wants.open_bytes,
         .held = meta->held,
         .conflicts = count_of(e, GN_FOLDER_T_CONFLICTS),
         .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
                     count_of(e, GN_FOLDER_T_OVERFULL) + count_of(e, GN_FOLDER_T_RETURNED) + e->rules.notices +
-                    (meta->held > 0 ? missing : 0),
+                    count_of(e, GN_FOLDER_T_LEAVING) + (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
@@ -903,19 +920,20 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
 
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
 {
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED,  GN_FOLDER_T_FAILED,   GN_FOLDER_T_UNREADABLE,
-                                                  GN_FOLDER_T_LOCAL,    GN_FOLDER_T_MISSING,  GN_FOLDER_T_REPAIRED,
-                                                  GN_FOLDER_T_OVERFULL, GN_FOLDER_T_RETURNED, GN_FOLDER_T_SKIPPED};
+    static const enum gn_folder_table tables[] = {
+        GN_FOLDER_T_DAMAGED,  GN_FOLDER_T_FAILED,   GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_LOCAL,   GN_FOLDER_T_MISSING,
+        GN_FOLDER_T_REPAIRED, GN_FOLDER_T_OVERFULL, GN_FOLDER_T_RETURNED,   GN_FOLDER_T_SKIPPED, GN_FOLDER_T_LEAVING};
     struct gn_folder_store *s = &e->store;
     size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
     gn_folder_store_begin(s);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        const bool deletions = tables[i] == GN_FOLDER_T_MISSING;
+        const bool deletions = tables[i] == GN_FOLDER_T_MISSING,
+                   is_bare = deletions || tables[i] == GN_FOLDER_T_LEAVING;
         struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(tables[i]));
         for (; count < max && (!deletions || s->meta.held > 0) && gn_folder_store_next(s, &c); count++) {
             const struct gn_folder_problem held = {.path = (const char *)c.value.data,
-                                                   .reason = GN_FOLDER_DELETION_HELD};
-            const struct gn_folder_problem problem = deletions ? held : gn_folder_problems_decode(s, c.value);
+                                                   .reason = deletions ? GN_FOLDER_DELETION_HELD : GN_FOLDER_LEAVING};
+            const struct gn_folder_problem problem = is_bare ? held : gn_folder_problems_decode(s, c.value);
             fn(data, &problem);
         }
     }

@@ -129,9 +129,9 @@ void gn_folder_engine_check(struct gn_folder_engine *e);
 /* Copies a batch that the space holds. Known batches, including the engine's own, are ignored. Returns GN_E_MALFORMED
  * if the batch is invalid or `key` is not its hash, and GN_E_VERSION if it has a newer format. The owner skips such a
  * batch. Any other error means that the database or the memory failed, and the owner must offer the batch again.
- * Only gn_folder_engine_rewind uses `published_at`. */
+ * Only gn_folder_engine_rewind uses `published_at`. `writer` is the start of the key that has signed the batch. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key,
-                                                     struct gn_slice batch, gn_wall_s published_at);
+                                                     struct gn_slice batch, gn_wall_s published_at, uint64_t writer);
 /* Reports that a batch has left the space. Records that are still needed are published again. If the batch's writer
  * `is_revoked`, their changes are undone instead, and their files become conflict copies. */
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked);
@@ -149,9 +149,9 @@ void gn_folder_engine_synced(struct gn_folder_engine *e);
 
 /* Answers a `fetch` output. The owner must have closed the staging file. GN_OK means that the file is complete and that
  * every byte was verified against the root. The engine sets its attributes and syncs it. GN_E_UNREACHABLE or
- * GN_E_NOT_FOUND means that no reachable member has the content. Report that promptly, because open requests hold up
- * other paths. Other errors, such as GN_E_NO_SPACE, appear in the status. The engine repeats failed requests, and
- * deletes staging files that it no longer needs. */
+ * GN_E_NOT_FOUND means that no reachable member has the content, and the latter means that its author has abandoned it.
+ * Report both promptly, because open requests hold up other paths. Other errors, such as GN_E_NO_SPACE, appear in the
+ * status. The engine repeats failed requests, and deletes staging files that it no longer needs. */
 void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder_root *root, enum gn_err result);
 
 /* Records that the disk was watched until now. Call this after the last event, before the engine is freed. */
@@ -297,6 +297,7 @@ enum gn_folder_reason {
 
     GN_FOLDER_OPEN,        /* A local program has the file open for writing, so another member's change waits. */
     GN_FOLDER_FOREIGN_LOG, /* The log belongs to another content of its database, so it is not installed. */
+    GN_FOLDER_LEAVING,     /* The removal of the path waits for downloads. */
 };
 
 struct gn_folder_problem {

@@ -13,7 +13,7 @@ static void add(struct gn_fmember *m, struct gn_slice batch)
 {
     struct gn_id key;
     gn_hash_256(&key, batch);
-    GN_CHECK(gn_folder_engine_add_batch(m->engine, &key, batch, 1) == GN_OK);
+    GN_CHECK(gn_folder_engine_add_batch(m->engine, &key, batch, 1, 1) == GN_OK);
 }
 
 /* Introduces the actors that the corpus uses, so that its records are merged. Actor 2 follows actor 1. */

@@ -191,7 +191,26 @@ TEST(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member)
     EXPECT_STATE(a, "synced");
 }
 
+TEST(a_log_stays_until_the_next_version_of_its_database_has_arrived)
+{
+    share_database();
+    put(a, "x.db-wal", "1rows");
+    settle();
+    b->holds_fetches = true;
+    put(a, "x.db", DB "2");
+    rm(a, "x.db-wal");
+    settle();
+    put(a, "x.db", DB "3");
+    put(a, "x.db-wal", "3rows");
+    settle();
+    EXPECT_TREE(b, "x.db=" DB "1 x.db-wal=1rows");
+    b->holds_fetches = false;
+    settle();
+    EXPECT_EVERYWHERE("x.db=" DB "3 x.db-wal=3rows");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_log_stays_until_the_next_version_of_its_database_has_arrived),
     CASE(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member),
     CASE(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save),
     CASE(a_log_that_another_member_publishes_again_stays_with_its_database),

@@ -20,8 +20,9 @@ struct round {
     struct gn_folder_local local;
     struct gn_folder_intents *intents;
     bool moves_dirs;            /* A new directory may be made by renaming a removed one. */
+    bool frees_names;           /* The next round removes paths with which new names may collide. */
     struct gn_map roots;        /* The contents that the round's intents install. */
-    struct gn_buffer postponed; /* A stack of paths for the next round. */
+    struct gn_buffer postponed; /* A stack of paths for the next round, each with its priority. */
 };
 
 /* The result of looking for content. GN_OK and the errors of the disk also occur. */
@@ -29,7 +30,7 @@ struct round {
 
 static enum gn_err postpone(struct round *r, const char *path)
 {
-    gn_folder_store_push(r->local.store, &r->postponed, path, 0);
+    gn_folder_store_push(r->local.store, &r->postponed, path, GN_FOLDER_PRIORITY_NORMAL);
     return WAITING;
 }
 
@@ -38,6 +39,40 @@ static enum gn_err postpone(struct round *r, const char *path)
 static bool finds_damage(struct round *r, struct gn_folder_row *row)
 {
     return !row->base.damaged && gn_folder_damage_verify(&r->local, row) == GN_E_CORRUPT;
+}
+
+/* ---- Removals that cannot wait ---- */
+
+static bool hasten_removal(struct gn_folder_index *x, struct gn_folder_row *row, void *round)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_LEAVING, row->path);
+    if (gn_folder_store_del(x->store, &key))
+        gn_folder_store_push(x->store, &((struct round *)round)->postponed, row->path, GN_FOLDER_PRIORITY_REMOVAL);
+    return true;
+}
+
+/* Ends the waits at and below the paths that the keys with `prefix` list. Returns true if a wait has ended. */
+static bool hasten_removals(struct round *r, struct gn_folder_key prefix)
+{
+    struct gn_folder_store *s = r->local.store;
+    const uint64_t before = gn_folder_store_count(s, GN_FOLDER_T_LEAVING);
+    for (struct gn_folder_cursor c = gn_folder_store_cursor(s, prefix); before > 0 && gn_folder_store_next(s, &c);)
+        gn_folder_index_walk(r->local.index, (const char *)c.value.data, hasten_removal, r);
+    return gn_folder_store_count(s, GN_FOLDER_T_LEAVING) < before;
+}
+
+/* Only the disk knows which names are equal, so all removals in the directory precede a colliding path. */
+static void free_colliding_name(struct round *r, const char *path)
+{
+    struct gn_folder_store *s = r->local.store;
+    const char *dir = gn_folder_store_string(s, gn_folder_path_parent(path));
+    if (gn_folder_problems_failure(s, path).reason != GN_FOLDER_COLLISION)
+        return;
+    r->frees_names |= hasten_removals(r, gn_folder_key_children(GN_FOLDER_T_LEAVING, dir));
+    if (r->frees_names) {
+        gn_folder_problems_clear(s, GN_FOLDER_T_FAILED, path);
+        (void)postpone(r, path);
+    }
 }
 
 /* ---- Finding content ---- */
@@ -107,6 +142,11 @@ static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, c
         intent->source = staged;
         intent->source_is_staged = true;
         return GN_OK;
+    }
+    if (hasten_removals(r, gn_folder_key_root(GN_FOLDER_T_ROOTS, root))) { /* A move passes through the trash. */
+        void *unused;
+        gn_folder_store_fail(r->local.store, gn_map_add(&r->roots, &unused, root));
+        return postpone(r, row->path);
     }
     const enum gn_err err = copy_local(r, intent);
     if (err != GN_E_NOT_FOUND)
@@ -449,8 +489,17 @@ static void plan_path(struct round *r, const char *path)
             revive_parents(r, path);
         return;
     }
-    if (plan.action != GN_FOLDER_DO_REMOVE && !gn_folder_intents_check_disk(r->intents, &row))
+    if (plan.goal.kind == GN_FOLDER_ABSENT && gn_folder_problems_has(x->store, GN_FOLDER_T_LEAVING, path))
         return;
+    if (plan.action == GN_FOLDER_DO_REMOVE && plan.winner &&
+        hasten_removals(r, gn_folder_key_children(GN_FOLDER_T_LEAVING, path))) { /* A file replaces a directory. */
+        (void)postpone(r, path);
+        return;
+    }
+    if (plan.action != GN_FOLDER_DO_REMOVE && !gn_folder_intents_check_disk(r->intents, &row)) {
+        free_colliding_name(r, path);
+        return;
+    }
     if (plan.action == GN_FOLDER_DO_KEEP_DIR) {
         gn_folder_author_keep_dir(r->local.author, &row);
     } else if (plan.action == GN_FOLDER_DO_ADOPT) {
@@ -490,8 +539,11 @@ bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_prio
         plan_path(&r, (const char *)c.value.data);
         gn_folder_store_release(s, mark);
     }
-    for (const char *path; (path = gn_folder_store_pop(s, &r.postponed, NULL)); gn_folder_store_release(s, mark))
-        gn_folder_index_enqueue(r.local.index, path, GN_FOLDER_PRIORITY_NORMAL);
+    uint8_t next = 0;
+    for (const char *path; (path = gn_folder_store_pop(s, &r.postponed, &next)); gn_folder_store_release(s, mark)) {
+        gn_folder_index_enqueue(r.local.index, path, (enum gn_folder_priority)next);
+        can_continue |= next == GN_FOLDER_PRIORITY_REMOVAL;
+    }
     gn_buffer_fini(&r.postponed, s->alloc);
     gn_map_fini(&r.roots);
     return can_continue || intents->order.len > 0;

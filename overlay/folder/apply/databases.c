@@ -71,16 +71,26 @@ static void set_aside(struct gn_folder_intents *in, const struct gn_folder_row *
         gn_folder_intents_fail(in, log.path, err);
 }
 
+static bool awaits_download(struct gn_folder_intents *in, const struct gn_folder_plan *plan)
+{
+    return gn_folder_plan_needs_content(plan) && !gn_folder_wants_staged(in->wants, &plan->goal.root) &&
+           !gn_folder_index_has_content(in->local.index, &plan->goal.root);
+}
+
 static bool admit_log(struct gn_folder_intents *in, const struct gn_folder_row *log, struct gn_folder_plan *plan,
                       const char *path)
 {
     struct gn_folder_row database;
     const bool is_database = gn_folder_companion_is_database(&in->local.tree->disk, path);
-    if (plan->goal.kind != GN_FOLDER_FILE || gn_folder_rules_ignore(in->local.rules, path, GN_FOLDER_FILE) ||
-        (!is_database && !gn_folder_companion_is_bound(plan->winner->rank)))
+    if (gn_folder_rules_ignore(in->local.rules, path, GN_FOLDER_FILE))
         return true;
     gn_folder_index_load(in->local.index, &database, path);
-    const struct gn_folder_content goal = gn_folder_plan_path(&in->local.index->actors, &database).goal;
+    const struct gn_folder_plan next = gn_folder_plan_path(&in->local.index->actors, &database);
+    const struct gn_folder_content goal = next.goal;
+    if (is_database && awaits_download(in, &next))
+        return false;
+    if (plan->goal.kind != GN_FOLDER_FILE || (!is_database && !gn_folder_companion_is_bound(plan->winner->rank)))
+        return true;
     const bool is_current = gn_folder_content_eq(&goal, &database.base.content);
     const bool is_ready = is_current && fits(log, &plan->goal, &goal, true);
     if (is_ready && plan->action == GN_FOLDER_DO_MOVE_ASIDE && is_database && log->base.content.length > 0) {
@@ -112,8 +122,14 @@ static bool admit_database(struct gn_folder_intents *in, const struct gn_folder_
         return false;
     if (fits(&log, &log.base.content, &plan->goal, plan->action != GN_FOLDER_DO_MOVE_ASIDE))
         return true;
-    if (log.base.unpublished || gn_folder_plan_find(&log, &log.base.content))
+    if (log.base.unpublished || gn_folder_plan_find(&log, &log.base.content)) {
         set_aside(in, database, log);
+    } else if (!awaits_download(in, plan)) {
+        gn_folder_problems_clear(in->local.store, GN_FOLDER_T_LEAVING, path);
+        gn_folder_index_review(in->local.index, &log);
+    } else if (!gn_folder_wants_request(in->wants, database, plan->winner)) {
+        gn_folder_index_enqueue(in->local.index, database->path, GN_FOLDER_PRIORITY_NORMAL);
+    }
     return false;
 }
 

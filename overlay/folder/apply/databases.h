@@ -1,7 +1,7 @@
 /* overlay/folder/apply/databases.h - prevents the combination of a log with a database to which it does not belong.
  *
- * The old log leaves first, then the database changes, and then the new log arrives. A path that waits for its turn is
- * queued again when the row of its relative is saved.
+ * The new database is downloaded first. The old log then leaves, then the database changes, and then the new log
+ * arrives. A path that waits for its turn is queued again when the row of its relative is saved.
  */
 #ifndef GN_OVERLAY_FOLDER_APPLY_DATABASES_H
 #define GN_OVERLAY_FOLDER_APPLY_DATABASES_H

@@ -7,6 +7,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/index/removals.h"
 
 #define HOUR_S UINT64_C(3600)
 #define DAY_S (24U * HOUR_S)
@@ -192,9 +193,10 @@ void gn_folder_retention_make_room(struct gn_folder_retention *r)
     struct gn_folder_store *s = r->trash->local.store;
     struct gn_folder_index *x = r->trash->local.index;
     struct space space;
-    uint64_t needed = 0;
-    if (s->meta.trash_bytes == 0 || gn_folder_store_count(s, GN_FOLDER_T_FAILED) == 0 || !read_space(r, &space))
+    uint64_t needed = 0, shortfall = UINT64_MAX;
+    if (gn_folder_store_count(s, GN_FOLDER_T_FAILED) == 0 || !read_space(r, &space))
         return;
+    const uint64_t room = space.free_bytes + s->meta.trash_bytes;
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_FAILED));
     while (gn_folder_store_next(s, &c)) {
         const struct gn_folder_problem problem = gn_folder_problems_decode(s, c.value);
@@ -203,9 +205,13 @@ void gn_folder_retention_make_room(struct gn_folder_retention *r)
             continue;
         gn_folder_index_load(x, &row, problem.path);
         const uint64_t size = gn_folder_plan_path(&x->actors, &row).goal.length + FILE_OVERHEAD;
-        if (needed + size <= space.free_bytes + s->meta.trash_bytes) /* A file that can never fit costs no version. */
+        if (needed + size <= room) /* A file that can never fit costs no version. */
             needed += size;
+        else if (needed + size - room < shortfall)
+            shortfall = needed + size - room;
     }
+    if (shortfall != UINT64_MAX) /* The next call finds those files in the trash. */
+        gn_folder_removals_make_room(x, shortfall);
     if (needed > 0)
         give_space_back(r, needed);
 }

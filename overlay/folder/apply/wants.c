@@ -253,7 +253,7 @@ static void notify_paths(struct gn_folder_wants *w, const struct gn_folder_root 
         }
         const struct gn_folder_problem problem = {.path = path,
                                                   .reason = unavailable ? GN_FOLDER_UNAVAILABLE : GN_FOLDER_UNWRITABLE,
-                                                  .error = unavailable ? GN_OK : want->result,
+                                                  .error = want->result,
                                                   .author = want->author};
         gn_folder_problems_set(s, GN_FOLDER_T_FAILED, problem);
     }

@@ -487,6 +487,8 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
     gn_folder_history_update(x->store, row, plan.winner ? &plan.goal : &(struct gn_folder_content){0});
     store_row(x, row);
     update_derived(x->store, row);
+    if (!gn_folder_plan_is_removed(&plan, row))
+        gn_folder_problems_clear(x->store, GN_FOLDER_T_LEAVING, row->path);
     if (live != row->stored_live)
         update_parents(x, row->path, live);
     queue_row(x, row, &plan);
@@ -531,6 +533,12 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
         return false;
     gn_folder_index_load(x, row, (const char *)path.data);
     return true;
+}
+
+bool gn_folder_index_has_content(struct gn_folder_index *x, const struct gn_folder_root *root)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, root));
+    return gn_folder_store_next(x->store, &c);
 }
 
 static void walk(struct gn_folder_index *x, const char *path, bool enters_missing,

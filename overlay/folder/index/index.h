@@ -31,6 +31,8 @@ enum gn_folder_place { GN_FOLDER_IN_TRASH, GN_FOLDER_IN_TREE };
 struct gn_folder_index {
     struct gn_folder_store *store;
     struct gn_folder_actors actors;
+    uint64_t arrival;       /* The serial number that dates the records that are being merged, or 0. */
+    uint64_t arrivals_kept; /* The length of GN_FOLDER_T_ARRIVALS after its finished entries were last dropped. */
     /* The ids of recently used directories. The length of a path selects its slot, and longer paths are not cached. */
     struct gn_folder_cached_dir {
         struct gn_folder_path_id id;
@@ -62,6 +64,8 @@ bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path);
 const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c);
 /* Loads the row whose base most recently had the inode number. Returns false if there is none. */
 bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode);
+/* Returns true if the tree or the trash is believed to have a file with this root. */
+bool gn_folder_index_has_content(struct gn_folder_index *x, const struct gn_folder_root *root);
 /* Calls `fn` for `path` and every path below it that has a base, parents first, until `fn` returns false. */
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
                           bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data);

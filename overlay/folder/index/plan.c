@@ -160,6 +160,17 @@ struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors,
     return plan;
 }
 
+bool gn_folder_plan_needs_content(const struct gn_folder_plan *plan)
+{
+    return (plan->action == GN_FOLDER_DO_INSTALL || plan->action == GN_FOLDER_DO_MOVE_ASIDE) &&
+           plan->goal.kind == GN_FOLDER_FILE && plan->goal.length > 0;
+}
+
+bool gn_folder_plan_is_removed(const struct gn_folder_plan *plan, const struct gn_folder_row *row)
+{
+    return !plan->winner && row->base.content.kind != GN_FOLDER_ABSENT && !row->base.missing && !row->base.unpublished;
+}
+
 uint8_t gn_folder_plan_local_mode(const struct gn_folder_base *base, uint8_t mode)
 {
     return (uint8_t)(mode | (base->stat.mode & ~base->content.mode & GN_FOLDER_MODE_PRIVATE));

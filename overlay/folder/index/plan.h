@@ -29,6 +29,10 @@ struct gn_folder_plan {
 };
 
 struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors, const struct gn_folder_row *row);
+/* Returns true if the plan installs a file that is not empty. */
+bool gn_folder_plan_needs_content(const struct gn_folder_plan *plan);
+/* Returns true if the path is still on this disk, although all of its versions were removed. */
+bool gn_folder_plan_is_removed(const struct gn_folder_plan *plan, const struct gn_folder_row *row);
 /* Returns the live version with the highest rank and stamp among those that have `content`, or NULL. */
 const struct gn_folder_record *gn_folder_plan_find(const struct gn_folder_row *row,
                                                    const struct gn_folder_content *content);

@@ -29,6 +29,13 @@ struct gn_folder_problem gn_folder_problems_decode(struct gn_folder_store *s, st
     return problem;
 }
 
+struct gn_folder_problem gn_folder_problems_failure(struct gn_folder_store *s, const char *path)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_FAILED, path);
+    struct gn_slice value;
+    return gn_folder_store_get(s, &key, &value) ? gn_folder_problems_decode(s, value) : (struct gn_folder_problem){0};
+}
+
 bool gn_folder_problems_has(struct gn_folder_store *s, enum gn_folder_table table, const char *path)
 {
     if (gn_folder_store_count(s, table) == 0)
@@ -103,6 +110,8 @@ static const struct {
         {"open", "is open for writing in a program. The change of another member waits until the file is closed"},
     [GN_FOLDER_FOREIGN_LOG] =
         {"foreign_log", "belongs to another version of its SQLite database. Close the database on the other members"},
+    [GN_FOLDER_LEAVING] = {"leaving",
+                           "was deleted by another member, and stays until that member's earlier changes have arrived"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

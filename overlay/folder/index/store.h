@@ -55,6 +55,8 @@ enum gn_folder_table {
     GN_FOLDER_T_OLD_ROWS,    /* During a rebuild, the surviving entries of GN_FOLDER_T_ROWS. */
     GN_FOLDER_T_OLD_REMOVED, /* During a rebuild, the surviving entries of GN_FOLDER_T_REMOVED. */
     GN_FOLDER_T_RETURNED,    /* Paths whose deletion a rebuild may have undone. */
+    GN_FOLDER_T_ARRIVALS,    /* Each writer's unfinished downloads and removals. See removals.h. */
+    GN_FOLDER_T_LEAVING,     /* Paths whose removal waits. Version 0.5.0 ignores these two tables. */
     GN_FOLDER_TABLES = 40,   /* The number of counters that the stored format has for tables. */
 };
 

@@ -10,6 +10,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/index/removals.h"
 #include "overlay/folder/path.h"
 
 #define INCOMPLETE_MAX 1024U
@@ -26,6 +27,7 @@ struct group {
     bool own;               /* True if this database created the group, and the group holds records. */
     gn_wall_s published_at; /* 0 if the time is unknown. */
     uint64_t counter;       /* The value of meta.last_counter when this database sealed the group, or 0. */
+    uint64_t writer;        /* The writer of a received group, or 0. */
 };
 
 /* The value of GN_FOLDER_T_KEYS. */
@@ -94,6 +96,7 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
         group.own = gn_reader_u8(&r) != 0;
         group.published_at = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
         group.counter = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
+        group.writer = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
         (void)gn_folder_store_decoded(s, &r);
     }
     return group;
@@ -102,11 +105,12 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
 static void save_group(struct gn_folder_store *s, const struct group *group)
 {
     const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_GROUPS, group->id);
-    uint8_t value[22] = {[4] = group->merged, [5] = group->own};
+    uint8_t value[30] = {[4] = group->merged, [5] = group->own};
     gn_store_u16(value, group->total);
     gn_store_u16(value + 2, group->present);
     gn_store_u64(value + 6, group->published_at);
     gn_store_u64(value + 14, group->counter);
+    gn_store_u64(value + 22, group->writer);
     gn_folder_store_put(s, &key, gn_slice_of(value, sizeof value));
 }
 
@@ -184,7 +188,7 @@ static bool has_batch(struct gn_folder_groups *g, const struct gn_id *key)
 }
 
 void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
-                          gn_wall_s published_at)
+                          struct gn_folder_origin origin)
 {
     struct gn_folder_store *s = g->index->store;
     struct gn_folder_batch batch;
@@ -201,7 +205,8 @@ void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, s
     gn_folder_store_put(s, &part, bytes);
     save_location(s, key, at);
     group.total = batch.total;
-    group.published_at = published_at;
+    group.published_at = origin.published_at;
+    group.writer = origin.writer;
     group.present++;
     save_group(s, &group);
     if (group.present == group.total)
@@ -299,7 +304,8 @@ static void release_copy(struct gn_folder_index *x, const char *original, const 
     }
 }
 
-static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch *b, gn_wall_s published_at)
+static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch *b, gn_wall_s published_at,
+                         uint64_t writer)
 {
     struct gn_folder_row row;
     gn_folder_index_load(x, &row, b->path);
@@ -315,6 +321,7 @@ static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch
     const size_t before_len = row.records_len;
     gn_folder_index_add(x, &row, &b->record);
     gn_folder_index_save(x, &row);
+    gn_folder_removals_track(x, &row, &b->record, writer);
     for (size_t i = 0; i < before_len; i++) {
         if (before[i].live && !gn_folder_plan_find(&row, &before[i].record.content))
             release_copy(x, b->path, &before[i].record);
@@ -341,7 +348,7 @@ static size_t merge_group(struct gn_folder_groups *g, struct group group)
         if (it.batch.has_actor)
             merge_actor(g, &it.batch.actor);
         else
-            merge_record(g->index, &it.batch, group.published_at);
+            merge_record(g->index, &it.batch, group.published_at, group.writer);
     }
     group.merged = true;
     save_group(s, &group);
@@ -710,7 +717,7 @@ static void merge_orphaned_paths(struct gn_folder_groups *g, bool writable)
             continue;
         for (start_records(s, &it, group.id); next_record(s, &it);)
             if (!it.batch.has_actor && gn_folder_problems_has(s, GN_FOLDER_T_ORPHANED, it.batch.path))
-                merge_record(g->index, &it.batch, s->wall_s);
+                merge_record(g->index, &it.batch, s->wall_s, group.writer);
     }
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED));
 }

@@ -26,9 +26,15 @@ void gn_folder_groups_reset(struct gn_folder_groups *g);
 
 /* ---- Batches in the space ---- */
 
+/* See gn_folder_engine_add_batch. */
+struct gn_folder_origin {
+    gn_wall_s published_at;
+    uint64_t writer;
+};
+
 /* Stores a batch that gn_folder_batch_check has accepted. */
 void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
-                          gn_wall_s published_at);
+                          struct gn_folder_origin origin);
 void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key, bool is_revoked);
 /* Removes every acknowledged batch whose key is not in `sorted_keys`, which is an array of struct gn_id. */
 void gn_folder_groups_retain(struct gn_folder_groups *g, struct gn_slice sorted_keys);

@@ -7,7 +7,7 @@
 
 #include "base/hash.h"
 
-#define HEADER_LEN 17U
+#define HEADER_LEN 25U
 
 static int compare_keys(const void *a, const void *b)
 {
@@ -15,14 +15,15 @@ static int compare_keys(const void *a, const void *b)
 }
 
 bool gn_folder_inbox_push(struct gn_buffer *inbox, const struct gn_alloc *alloc, enum gn_folder_input input,
-                          struct gn_slice data, uint64_t number)
+                          struct gn_slice data, struct gn_folder_origin origin)
 {
     uint8_t *p = gn_buffer_room(inbox, alloc, HEADER_LEN + data.len);
     if (!p)
         return false;
     p[0] = (uint8_t)input;
     gn_store_u64(p + 1, data.len);
-    gn_store_u64(p + 9, number);
+    gn_store_u64(p + 9, origin.published_at);
+    gn_store_u64(p + 17, origin.writer);
     if (data.len > 0)
         memcpy(p + HEADER_LEN, data.data, data.len);
     if (input == GN_FOLDER_INPUT_RETAIN)
@@ -40,13 +41,13 @@ bool gn_folder_inbox_deliver(const struct gn_buffer *inbox, struct gn_folder_gro
     for (size_t at = 0; at < all.len; gn_folder_store_release(s, mark)) {
         const enum gn_folder_input input = (enum gn_folder_input)all.data[at];
         const struct gn_slice data = gn_slice_of(all.data + at + HEADER_LEN, (size_t)gn_load_u64(all.data + at + 1U));
-        const uint64_t number = gn_load_u64(all.data + at + 9U);
+        const struct gn_folder_origin origin = {gn_load_u64(all.data + at + 9U), gn_load_u64(all.data + at + 17U)};
         struct gn_id key;
         at += HEADER_LEN + data.len;
         switch (input) {
         case GN_FOLDER_INPUT_ADD:
             gn_hash_256(&key, data);
-            gn_folder_groups_add(groups, &key, data, number);
+            gn_folder_groups_add(groups, &key, data, origin);
             break;
         case GN_FOLDER_INPUT_REMOVE:
         case GN_FOLDER_INPUT_REVOKE:

@@ -36,6 +36,7 @@ struct trial {
     bool sole_editor;
     bool had_doubt; /* An engine has found doubtful bytes, so its tree may have changed. */
     bool has_reader;
+    bool is_packing;  /* See run_packing. */
     bool destructive; /* The history may contain events that destroy the only copy of a published version. */
 };
 
@@ -69,10 +70,22 @@ static bool may_edit(const struct participant *p)
     return !p->revoked && (!p->trial->sole_editor || index_of(p) == 0);
 }
 
+static void check_packing(struct participant *p)
+{
+    const struct gn_fdisk *d = &p->user.member->disk;
+    struct gn_fdisk_inode unused;
+    if (!(gn_fdisk_find(d, "loose/1", &unused) && gn_fdisk_find(d, "loose/2", &unused)) &&
+        !(gn_fdisk_find(d, "pack", &unused) && gn_fdisk_find(d, "packs/2", &unused)))
+        gn_foracle_fail(&p->trial->oracle, "premature: member %u has removed a file before its replacement arrived",
+                        index_of(p));
+}
+
 static enum gn_err on_operation(void *data, const char *operation, const char *path)
 {
     static const enum gn_err errors[] = {GN_E_IO, GN_E_NO_SPACE, GN_E_PERMISSION, GN_E_DESCRIPTORS};
     struct participant *p = data;
+    if (p->trial->is_packing && !p->revoked && strcmp(operation, "sync") == 0)
+        check_packing(p);
     /* Most operations only read, so they count less. */
     const bool reads =
         strcmp(operation, "stat") == 0 || strcmp(operation, "read") == 0 || strcmp(operation, "attach") == 0;
@@ -388,6 +401,43 @@ static void settle(struct trial *t)
     }
 }
 
+/* A writer replaces two files by two others, as "git gc" does. Every member must always have one complete pair. */
+static void run_packing(struct trial *t, struct gn_rng *rng)
+{
+    static const enum gn_fhistory_event faults[] = {GN_FHISTORY_PARTITION, GN_FHISTORY_CRASH, GN_FHISTORY_POWER_CUT,
+                                                    GN_FHISTORY_SYNC};
+    struct gn_fswarm *s = &t->swarm;
+    struct gn_fuser *author = &t->participants[gn_rng_below(rng, s->len - 1U)].user;
+    struct gn_fdisk *d = &author->member->disk;
+    (void)gn_fdisk_interface(d).make_dir(d, "loose", 0);
+    gn_fuser_save(author, "loose/1");
+    gn_fuser_save(author, "loose/2");
+    run_for(t, GN_SECONDS(6), 100);
+    t->is_packing = true;
+    for (unsigned i = 0; i < s->len; i++)
+        s->members[i].holds_fetches = true;
+    gn_fuser_save(author, "pack");
+    run_for(t, GN_SECONDS(5U * gn_rng_below(rng, 2)), 100);
+    (void)gn_fdisk_interface(d).make_dir(d, "packs", 0);
+    gn_fuser_save(author, "packs/2");
+    if (d->quirks.granularity_ns > 1000000000) /* Such a disk would publish the removals before the files. */
+        run_for(t, GN_SECONDS(5), 100);
+    gn_foracle_release(&t->oracle, author->member, "loose");
+    gn_fdisk_remove_tree(d, "loose");
+    run_for(t, GN_SECONDS(1), 0);
+    for (unsigned i = 0; i < 6U; i++) {
+        struct participant *p = &t->participants[gn_rng_below(rng, s->len)];
+        p->user.member->holds_fetches = false;
+        (gn_rng_below(rng, 3) == 0 ? gn_fmember_stop : gn_fmember_start)(p->user.member);
+        run_event(p, faults[gn_rng_below(rng, GN_ARRAY_LEN(faults))], rng);
+        run_wait(p, rng);
+    }
+    for (unsigned i = 0; i < s->len; i++)
+        s->members[i].holds_fetches = false;
+    end_faults(t);
+    settle(t);
+}
+
 static void print_entry(void *data, const char *path, const struct gn_fdisk_inode *inode)
 {
     say(data, "    %s%s %s (mode %u)", path, inode->stat.kind == GN_FOLDER_DIR ? "/" : "", inode->data,
@@ -480,6 +530,7 @@ void gn_fhistory_run(const struct gn_fhistory *h, struct gn_fhistory_report *out
     settle(t);
     if (t->sole_editor && !t->had_doubt)
         gn_foracle_check_equal(&t->oracle, "overruled editor", &edited, &t->swarm.members[0].disk);
+    run_packing(t, &rng);
     check(t);
     memcpy(out->verdict, t->oracle.verdict, sizeof out->verdict);
     for (struct participant *p = t->participants; p < t->participants + t->swarm.len; p++) {

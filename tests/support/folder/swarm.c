@@ -28,6 +28,7 @@ struct output {
 
 struct fetch {
     struct gn_folder_root root;
+    const struct gn_fmember *author;
     char staging[96];
     uint64_t length;
     bool started, cancelled;
@@ -117,7 +118,9 @@ static struct fetch *find_fetch(const struct gn_fmember *m, const struct gn_fold
 static void on_fetch(void *ctx, const struct gn_folder_fetch *request)
 {
     struct gn_fmember *m = ctx;
-    struct fetch fetch = {.root = request->root, .length = request->length};
+    struct fetch fetch = {.root = request->root,
+                          .length = request->length,
+                          .author = &m->swarm->members[(request->author.b[0] >> 3U) % m->swarm->len]};
     const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(request->path));
     GN_CHECK(gn_map_set(&m->requested, &id, &(bool){true}) == GN_OK);
     for (size_t i = 0; i < m->fetches.len / sizeof fetch; i++)
@@ -188,7 +191,8 @@ static bool offer_batch(struct gn_fmember *m, size_t i)
 {
     const struct batch *batch = batch_at(m->swarm, i);
     const enum gn_err err =
-        gn_folder_engine_add_batch(m->engine, &batch->key, gn_buffer_slice(&batch->bytes), batch->published_at);
+        gn_folder_engine_add_batch(m->engine, &batch->key, gn_buffer_slice(&batch->bytes), batch->published_at,
+                                   1U + (uint64_t)(batch->writer - m->swarm->members));
     GN_CHECK(err == GN_OK || err == GN_E_NO_MEMORY);
     return err == GN_OK;
 }
@@ -347,12 +351,13 @@ struct search {
     const struct gn_folder_root *root;
     uint64_t length;
     struct gn_fdisk_inode file;
-    bool found;
+    bool has_candidate, found;
 };
 
 static bool try_candidate(void *data, const char *path)
 {
     struct search *search = data;
+    search->has_candidate = true;
     if (gn_fdisk_find(&search->holder->disk, path, &search->file) && search->file.stat.kind == GN_FOLDER_FILE) {
         search->file.data[search->length] = '\0';
         const struct gn_folder_root root = gn_fdisk_root(search->file.data);
@@ -377,7 +382,7 @@ static enum gn_err transfer(struct gn_fmember *m, const struct fetch *fetch)
             return gn_fdisk_interface(&m->disk).write(&m->disk, fetch->staging, gn_slice_str(search.file.data));
         }
     }
-    return GN_E_UNREACHABLE;
+    return connected(m, fetch->author) && !search.has_candidate ? GN_E_NOT_FOUND : GN_E_UNREACHABLE;
 }
 
 static void count_staged(void *count, const char *path, const struct gn_fdisk_inode *inode)
