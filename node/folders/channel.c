@@ -214,6 +214,11 @@ void gn_folder_channel_send(struct gn_folder_channel *c, const struct gn_folder_
     c->outstanding += gn_folder_wire_body_len(r);
 }
 
+void *gn_folder_channel_oldest(struct gn_folder_channel *c)
+{
+    return c->client.pending.len > 0 ? ((struct pending *)gn_transfer_queue_at(&c->client.pending, 0))->token : NULL;
+}
+
 /* Returns true if a delay is not the member's fault. The links have their own timeout for a connection attempt. */
 static bool is_delay_excused(const struct gn_folder_channel *c, gn_time_us now)
 {

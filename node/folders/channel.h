@@ -32,6 +32,8 @@ void gn_folder_channel_close(struct gn_folder_channel *c);
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c);
 /* Sends a request. The channel must have room, unless the request is MISMATCH. `token` is passed to `replied`. */
 void gn_folder_channel_send(struct gn_folder_channel *c, const struct gn_folder_wire_request *r, void *token);
+/* Returns the token of the oldest unanswered request, or NULL. */
+void *gn_folder_channel_oldest(struct gn_folder_channel *c);
 /* Returns the flow-control credit that was withheld, if the worker threads have caught up. */
 void gn_folder_channel_resume(struct gn_folder_channel *c);
 

@@ -236,6 +236,18 @@ static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t c
     return more_len > 0 ? GN_E_LIMIT : err;
 }
 
+static enum gn_err disk_read_at(void *ctx, const char *path, uint64_t offset, uint8_t *out, size_t cap, size_t *len)
+{
+    struct stat st;
+    int fd = -1;
+    enum gn_err err = open_regular(ctx, &fd, &st, path, O_RDONLY);
+    if (err)
+        return err;
+    err = gn_os_io_read_at(fd, out, cap, len, offset);
+    (void)close(fd);
+    return err;
+}
+
 static enum gn_err disk_read_link(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U])
 {
     struct gn_folders_disk *d = ctx;
@@ -453,6 +465,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .birth_ns = disk_birth,
                                    .has_writer = disk_has_writer,
                                    .read = disk_read,
+                                   .read_at = disk_read_at,
                                    .read_link = disk_read_link,
                                    .write = disk_write,
                                    .copy = disk_copy,

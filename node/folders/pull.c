@@ -42,6 +42,7 @@ struct lane {
     struct gn_list ready;              /* The active files that may have a request to send. */
     struct gn_list waiting;            /* The large files that are not active yet. */
     unsigned active;
+    gn_time_us compared_at;           /* When the lane was last idle, or was compared with the other members. */
     bool relieves;                    /* The latest request could also have been sent to its author. */
     struct gn_folder_backlog backlog; /* The files of this class that the member has published. */
 };
@@ -290,6 +291,8 @@ static void feed_lane(struct lane *lane, gn_time_us now)
             fail_lane(lane, now);
             return;
         }
+        if (!gn_folder_channel_oldest(lane->channel))
+            lane->compared_at = now;
         gn_folder_channel_send(lane->channel, &r, w);
         w->replies++;
         if (lane->member->replies++ == 0)
@@ -496,6 +499,26 @@ static void continue_attempt(struct want *w)
     }
 }
 
+/* Takes the files from an overdue lane if an idle member is much faster. Only the end of the stream withdraws requests,
+ * so an author keeps its lane, because no other member may have the files. */
+static void leave_slow_lane(struct lane *lane, gn_time_us now)
+{
+    struct member *m = lane->member;
+    const struct want *w = lane->channel ? gn_folder_channel_oldest(lane->channel) : NULL;
+    if (!w || !w->pull || is_author(w, m) || gn_time_sub(now, lane->compared_at) < COMMIT_FOR + 8U * m->rtt)
+        return;
+    lane->compared_at = now;
+    const struct choice other = choose_member(w, now);
+    const gn_time_us waited = gn_time_sub(now, m->awaited_from), avoid_until = m->avoid_until;
+    if (other.rank > RANK_NORMAL || m->pull->members[other.index]->assigned > 0 ||
+        other.cost >= gn_time_max(cost_of(w, m, 0), waited) / 2U)
+        return;
+    lane->relieves = true;
+    fail_lane(lane, now);
+    m->avoid_until = avoid_until; /* The member still gets as many files as its speed allows. */
+    m->recent_time += waited;
+}
+
 static void reap_cancelled(struct want *w)
 {
     struct gn_folder_puller *puller = w->puller;
@@ -622,8 +645,11 @@ static void on_wake(void *data)
     bool has_streams = false;
     GN_LIST_FOR (n, &puller->pulls) {
         const struct gn_folder_pull *pull = GN_CONTAINER_OF(n, struct gn_folder_pull, node);
-        for (size_t i = 0; i < CLASSES * pull->members_len; i++)
-            has_streams |= run_lane(&pull->members[i / CLASSES]->lanes[i % CLASSES], now);
+        for (size_t i = 0; i < CLASSES * pull->members_len; i++) {
+            struct lane *lane = &pull->members[i / CLASSES]->lanes[i % CLASSES];
+            leave_slow_lane(lane, now);
+            has_streams |= run_lane(lane, now);
+        }
     }
     gn_folder_staging_flush(&puller->shared);
     if (has_streams)

@@ -104,6 +104,8 @@ struct gn_folder_disk {
     /* Reads a whole regular file. Returns GN_E_LIMIT and the first `cap` bytes if it is longer, and GN_E_INVALID if the
      * path is not a regular file. */
     enum gn_err (*read)(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len);
+    /* Reads at most `cap` bytes of a regular file, starting at `offset`. */
+    enum gn_err (*read_at)(void *ctx, const char *path, uint64_t offset, uint8_t *out, size_t cap, size_t *len);
     /* Reads the target of a symbolic link as a NUL-terminated string. */
     enum gn_err (*read_link)(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U]);
 

@@ -156,6 +156,24 @@ def a_forced_takeover_does_not_wait_for_the_lost_owners_files():
 
 
 @extended
+def a_throttled_member_does_not_delay_the_files_of_an_idle_author():
+    with Swarm() as swarm:
+        desk, server, laptop = paired(swarm, "desk", "server", "laptop")
+        for member, name in (server, "server"), (laptop, "laptop"):
+            desk.folder("offer", name, "--write")
+            accept(member)
+        wait_for("all members", lambda: sum(m["reached"] for m in laptop.status()["members"]) == 2, 60)
+        laptop.folder("pause")
+        for i in range(6):
+            (desk.root / f"{i}.jpg").write_bytes(os.urandom(3_000_000))
+        wait_for("the server's copies", lambda: len(list(server.root.glob("*.jpg"))) == 6, 60)
+        say(server.node, "limits", "up=20kB")  # One photo would take 150 s.
+        laptop.folder("resume")
+        wait_for("the laptop's copies", lambda: len(list(laptop.root.glob("*.jpg"))) == 6, 60)
+        swarm.drain()
+
+
+@extended
 def the_newer_edit_keeps_the_name_after_a_takeover(restarts=False):
     with Swarm() as swarm:
         desk, server, laptop = paired(swarm, "desk", "server", "laptop")
@@ -248,6 +266,6 @@ if __name__ == "__main__":
     main(a_member_takes_over_and_no_file_is_sent_again, the_newer_edit_keeps_the_name_after_a_takeover,
          the_newer_edit_keeps_the_name_if_a_crash_follows_the_acceptance,
          devices_that_were_off_get_their_offers_and_catch_up, a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal,
-         a_forced_takeover_does_not_wait_for_the_lost_owners_files,
+         a_forced_takeover_does_not_wait_for_the_lost_owners_files, a_throttled_member_does_not_delay_the_files_of_an_idle_author,
          accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
          a_change_waits_while_a_program_has_the_file_open_for_writing)

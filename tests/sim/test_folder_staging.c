@@ -69,7 +69,42 @@ TEST(a_rotated_log_keeps_its_download)
     assert_int_equal(b->fetched, 2);
 }
 
+TEST(a_growing_file_that_is_not_text_awaits_a_pause)
+{
+    char bytes[GN_FDISK_DATA_MAX + 1U] = "";
+    for (unsigned length = 1; length <= 120U; length++) {
+        put(a, "film", memset(bytes, 1, length));
+        run(GN_MS(200));
+    }
+    assert_false(has(b, "film"));
+    settle();
+    assert_int_equal(inode_at(b, "film").stat.size, 120);
+}
+
+static void note_inode(void *number, const char *path, const struct gn_fdisk_inode *inode)
+{
+    (void)path;
+    *(uint64_t *)number = inode->stat.inode;
+}
+
+TEST(an_interrupted_download_follows_a_rename)
+{
+    uint64_t staged = 0;
+    gn_fmember_stop(c);
+    b->holds_fetches = true;
+    put(a, "dir/film", "film");
+    settle();
+    gn_fdisk_walk(&b->disk, GN_FOLDER_TMP_DIR, true, note_inode, &staged);
+    mv(a, "dir", "moved");
+    b->holds_fetches = false;
+    settle();
+    assert_int_equal(inode_at(b, "moved/film").stat.inode, staged);
+    assert_int_equal(gn_fmember_staged(b), 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_growing_file_that_is_not_text_awaits_a_pause),
+    CASE(an_interrupted_download_follows_a_rename),
     CASE(a_path_has_one_staging_file_until_it_is_deleted),
     CASE(a_file_arrives_although_it_grows_during_every_download),
     CASE(a_file_that_grows_without_a_pause_is_sent_every_ten_seconds),

@@ -12,13 +12,15 @@
 #define STAGED_MAX 65536U
 #define SWEEP_INTERVAL GN_SECONDS(5)
 
-enum want_state { OPEN, CANCELLED, ANSWERED, STAGED };
+/* A failed or cancelled request becomes PARTIAL if it has left a staging file. */
+enum want_state { OPEN, CANCELLED, ANSWERED, STAGED, PARTIAL };
 
 struct want {
     enum want_state state;
     enum gn_err result;
     struct gn_folder_record version; /* Has only a content and a stamp. */
     struct gn_folder_path_id owner;  /* The path whose staging file is used. */
+    struct gn_folder_path_id waiter; /* The last path that has needed the content. A rename changes this path. */
     bool is_outdated;                /* The owner waits for the staging file, because it needs another version. */
     bool is_useless;                 /* That version is not a continuation of this one. */
     struct gn_id author;
@@ -190,6 +192,18 @@ static bool open_request(struct gn_folder_wants *w, const struct gn_folder_row *
     return true;
 }
 
+/* Gives the staging file of an interrupted download to the path that needs the content now. */
+static void reuse_partial(struct gn_folder_wants *w, const struct want *want, const struct gn_folder_path_id *owner)
+{
+    const struct gn_folder_disk *disk = &w->local.tree->disk;
+    const char *from = staging_path(w->local.store, &want->owner), *to = staging_path(w->local.store, owner);
+    forget(w, want);
+    if (w->local.store->error != GN_OK)
+        return;
+    (void)disk->remove_file(disk->ctx, to);
+    (void)disk->rename(disk->ctx, from, to);
+}
+
 bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_row *row,
                              const struct gn_folder_record *version)
 {
@@ -198,9 +212,12 @@ bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_r
     struct gn_folder_store *s = w->local.store;
     const struct gn_folder_root *root = &version->content.root;
     const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(row->path));
-    const bool is_requested = gn_map_get(&w->wants, root) != NULL;
+    struct want *same = gn_map_get(&w->wants, root);
+    const bool is_requested = same && same->state != PARTIAL;
+    if (same)
+        same->waiter = id;
     struct want *occupant = occupant_of(w, id);
-    if (occupant && occupant->state != STAGED) {
+    if (occupant && occupant->state < STAGED) {
         occupant->is_outdated = !is_requested;
         occupant->is_useless = !is_requested && !has_grown_to(occupant, version);
         w->has_abandoned = true;
@@ -208,6 +225,8 @@ bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_r
     } else if (!is_requested) {
         if (occupant)
             forget(w, occupant);
+        if ((same = gn_map_get(&w->wants, root)))
+            reuse_partial(w, same, &id);
         if (!open_request(w, row, version, &id))
             return false;
     }
@@ -265,11 +284,14 @@ void gn_folder_wants_process_answers(struct gn_folder_wants *w)
     void *value;
     for (uint32_t at = 0; w->has_answers && gn_map_next(&w->wants, &at, &root, &value);) {
         struct want *want = value;
-        bool keep = want->state != STAGED || gn_map_len(&w->wants) <= STAGED_MAX;
+        struct gn_folder_stat st;
+        bool keep = want->state < STAGED || gn_map_len(&w->wants) <= STAGED_MAX;
         if (want->state == ANSWERED) {
             notify_paths(w, root, want);
-            want->state = STAGED;
-            keep = want->result == GN_OK;
+            want->state = want->result == GN_OK ? STAGED : PARTIAL;
+            keep = want->result == GN_OK ||
+                   (gn_folder_tree_stat(w->local.tree, staging_path(w->local.store, &want->owner), &st) == GN_OK &&
+                    st.size > 0);
         }
         if (!keep)
             forget(w, want);
@@ -320,7 +342,7 @@ static bool delete_litter(struct gn_folder_wants *w, const char *name, const str
     size_t len = 0;
     if (gn_hex_decode(owner.b, sizeof owner.b, &len, name, strlen(name)) == GN_OK && len == sizeof owner.b) {
         const struct want *want = occupant_of(w, owner);
-        if ((want && want->state != STAGED) || gn_map_get(unfinished, &owner))
+        if ((want && (want->state < STAGED || gn_map_get(unfinished, &want->waiter))) || gn_map_get(unfinished, &owner))
             return false;
         if (want)
             forget(w, want);

@@ -2,7 +2,7 @@
  * scan.
  *
  * A staging file is named after the path that has requested it. A path therefore has at most one staging file, and each
- * version reuses the blocks of the previous one, even after a restart.
+ * version reuses the blocks of the previous one, even after a restart. An interrupted download follows a rename.
  */
 #ifndef GN_OVERLAY_FOLDER_APPLY_WANTS_H
 #define GN_OVERLAY_FOLDER_APPLY_WANTS_H

@@ -105,6 +105,18 @@ void gn_folder_changes_remove(const struct gn_folder_local *local, struct gn_fol
     update_companions(local, row);
 }
 
+/* The start of a log is useful, whereas the start of a download or a recording looks like a damaged file. */
+static bool ends_with_text(const struct gn_folder_disk *disk, const char *path, uint64_t size)
+{
+    uint8_t end[4096];
+    size_t len = 0;
+    bool is_text =
+        disk->read_at(disk->ctx, path, size > sizeof end ? size - sizeof end : 0, end, sizeof end, &len) == GN_OK;
+    for (size_t i = 0; is_text && i < len; i++)
+        is_text = end[i] >= '\a';
+    return is_text;
+}
+
 /* If the program also overwrites bytes, the root may describe a mixture. No member can then download that version. */
 void gn_folder_changes_sample(const struct gn_folder_local *local, const char *path)
 {
@@ -124,6 +136,8 @@ void gn_folder_changes_sample(const struct gn_folder_local *local, const char *p
         st.size > busy * SAMPLE_BYTES_PER_US || !gn_folder_companion_is_independent(&local->tree->disk, path))
         return;
     gn_folder_dirty_sampled(local->dirty, path);
+    if (!ends_with_text(&local->tree->disk, path, st.size))
+        return;
     const enum gn_err err = gn_folder_tree_hash(local->tree, path, &content.root, &hashed);
     if ((err != GN_OK && err != GN_E_CHANGED) || hashed.kind != GN_FOLDER_FILE || hashed.inode != st.inode)
         return;

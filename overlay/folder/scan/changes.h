@@ -11,7 +11,7 @@ bool gn_folder_changes_await_database(const struct gn_folder_local *local, const
 void gn_folder_changes_publish(const struct gn_folder_local *local, struct gn_folder_row *row,
                                const struct gn_folder_content *content, struct gn_slice target);
 void gn_folder_changes_remove(const struct gn_folder_local *local, struct gn_folder_row *row);
-/* Publishes the present start of a file that is being written without a pause, if the file grows as
+/* Publishes the present start of a text file that is being written without a pause, if the file grows as
  * slowly as a log. */
 void gn_folder_changes_sample(const struct gn_folder_local *local, const char *path);
 

@@ -370,6 +370,15 @@ static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t c
     return p.inode.stat.size > cap ? GN_E_LIMIT : GN_OK;
 }
 
+static enum gn_err disk_read_at(void *ctx, const char *path, uint64_t offset, uint8_t *out, size_t cap, size_t *len)
+{
+    struct place p;
+    const enum gn_err err = start_on(ctx, "read", path, GN_FOLDER_FILE, &p);
+    for (*len = 0; err == GN_OK && *len < cap && offset + *len < p.inode.stat.size; (*len)++)
+        out[*len] = (uint8_t)p.inode.data[offset + *len];
+    return err;
+}
+
 static enum gn_err disk_read_link(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U])
 {
     struct place p;
@@ -526,6 +535,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .birth_ns = disk_birth,
                                    .has_writer = disk_has_writer,
                                    .read = disk_read,
+                                   .read_at = disk_read_at,
                                    .read_link = disk_read_link,
                                    .write = disk_write,
                                    .copy = disk_copy,
