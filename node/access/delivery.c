@@ -85,6 +85,7 @@ static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice rep
     char why[GN_API_DETAIL_MAX];
     const unsigned status = !err && reply.len == 1 ? reply.data[0] : GN_OFFER_FAILED;
     const struct gn_invitation *invitation = gn_issuer_find(d->node->issuer, gn_slice_str(d->offer.id));
+    const uint32_t lifetime_s = gn_folder_offer_lifetime_s(&d->offer);
     (void)stream;
     if ((!err || err == GN_E_UNSUPPORTED) && status == GN_OFFER_FAILED && !gn_id_is_zero(&d->offer.lineage.previous)) {
         d->offer.lineage = (struct gn_api_folder_lineage){0}; /* Releases up to 0.4.0 reject a lineage. */
@@ -100,10 +101,10 @@ static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice rep
         fail_attempt(d, GN_E_REFUSED, "the device has too many open offers. Accept or decline some there");
     } else if (status != GN_OFFER_STORED) {
         fail_attempt(d, GN_E_REFUSED, "the device cannot store the offer. Its log names the cause");
-    } else if (invitation && (err = gn_issuer_mark_delivered(d->node->issuer, why, invitation))) {
+    } else if (invitation && (err = gn_issuer_mark_delivered(d->node->issuer, why, invitation, lifetime_s))) {
         fail_attempt(d, err, gn_err_text(err));
     } else {
-        const gn_wall_s expires = gn_os_clock_wall() + (gn_wall_s)GN_API_INVITATION_TTL_S;
+        const gn_wall_s expires = gn_os_clock_wall() + lifetime_s;
         if (d->call)
             gn_api_done(d->call, &(struct gn_api_invitation){.id = d->offer.id, .expires = expires});
         end_delivery(d);

@@ -112,10 +112,10 @@ static void start_lifetime(const struct gn_issuer *issuer, struct gn_invitation 
 }
 
 enum gn_err gn_issuer_mark_delivered(struct gn_issuer *issuer, char why[GN_API_DETAIL_MAX],
-                                     const struct gn_invitation *invitation)
+                                     const struct gn_invitation *invitation, uint32_t ttl_s)
 {
     struct gn_invitation changed = *invitation;
-    start_lifetime(issuer, &changed, 0);
+    start_lifetime(issuer, &changed, ttl_s);
     const enum gn_err err = store_change(issuer, why, invitation, &changed);
     sodium_memzero(&changed, sizeof changed);
     return err;
@@ -214,10 +214,10 @@ static enum gn_err admit_device(struct gn_issuer *issuer, struct gn_kv_ticket *o
         (void)snprintf(why, GN_API_DETAIL_MAX, "cannot add a writer: %s", gn_err_text(err));
     }
     if (!err) {
-        if (gn_invitation_is_reserved(invitation))
+        if (gn_invitation_is_reserved(invitation)) { /* An accepted offer is kept only for repeated requests. */
             changed.ticket.devices_len = 0;
-        if (gn_invitation_is_waiting(invitation)) /* The device's response to the offer was lost. */
             start_lifetime(issuer, &changed, 0);
+        }
         memcpy(changed.writer_seeds[changed.ticket.devices_len], out->writer_seed, sizeof out->writer_seed);
         changed.ticket.devices[changed.ticket.devices_len++] = *device;
         err = store_change(issuer, why, invitation, &changed);

@@ -39,7 +39,7 @@ const struct gn_invitation *gn_issuer_next(const struct gn_issuer *issuer, size_
 const struct gn_invitation *gn_issuer_find(const struct gn_issuer *issuer, struct gn_slice id);
 /* Starts the lifetime of a waiting invitation, which its device has received. Can return a database error. */
 GN_MUST_CHECK enum gn_err gn_issuer_mark_delivered(struct gn_issuer *issuer, char why[GN_API_DETAIL_MAX],
-                                                   const struct gn_invitation *invitation);
+                                                   const struct gn_invitation *invitation, uint32_t ttl_s);
 /* Deletes the offers that `device` has not accepted. Can return a database error. */
 GN_MUST_CHECK enum gn_err gn_issuer_cancel_offers(struct gn_issuer *issuer, const struct gn_id *device);
 

@@ -27,6 +27,11 @@ static bool has_lineage(const struct gn_folder_offer *offer)
     return !gn_id_is_zero(&offer->lineage.previous);
 }
 
+uint32_t gn_folder_offer_lifetime_s(const struct gn_folder_offer *offer)
+{
+    return has_lineage(offer) ? UINT32_MAX : GN_API_INVITATION_TTL_S;
+}
+
 struct gn_slice gn_folder_offer_encode(uint8_t out[GN_OFFER_MESSAGE_MAX], const struct gn_folder_offer *offer)
 {
     struct gn_writer w;
@@ -173,7 +178,7 @@ enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const str
     if (!may_offer(offers, sender))
         return GN_OFFER_UNNAMED;
     const bool is_valid = gn_folder_offer_decode(&offer, message) && gn_id_eq(&offer.sender, sender);
-    offer.expires = gn_os_clock_wall() + (gn_wall_s)GN_API_INVITATION_TTL_S;
+    offer.expires = gn_os_clock_wall() + gn_folder_offer_lifetime_s(&offer);
     enum gn_err err = is_valid ? gn_offers_load(offers, &list) : GN_E_MALFORMED;
     if (!err || err == GN_E_CORRUPT) /* Senders can repeat lost offers, so damage must not block new ones. */
         err = insert_offer(offers, &list, &offer);

@@ -32,6 +32,8 @@ struct gn_folder_offer {
     char invitation[GN_INVITATION_TEXT_MAX];
 };
 
+/* A takeover's offer lasts 136 years, because clients expect every received offer to have an expiry. */
+uint32_t gn_folder_offer_lifetime_s(const struct gn_folder_offer *offer);
 /* Encodes the fields `write`, `lineage`, `name` and `invitation`. The result points into `out`. */
 struct gn_slice gn_folder_offer_encode(uint8_t out[GN_OFFER_MESSAGE_MAX], const struct gn_folder_offer *offer);
 /* Fills all fields except `expires`. Returns false if the message is invalid. */

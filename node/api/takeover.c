@@ -4,7 +4,6 @@
 
 #include "node/api/roots.h"
 #include "node/folders/folders.h"
-#include "node/folders/lineage.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"
@@ -25,7 +24,6 @@ struct takeover {
     struct gn_api_call *call, replacing;
     struct gn_id folder; /* The old folder, and then the new folder. */
     char path[PATH_MAX];
-    bool keeps_history;
     size_t pending;                       /* The unfinished calls, including `replacing`. */
     struct gn_api_takeover_offer *offers; /* One for each recipient. */
     size_t len;
@@ -42,11 +40,10 @@ static void release_takeover(struct takeover *t)
 {
     if (--t->pending > 0)
         return;
-    gn_api_done(t->call, &(struct gn_api_takeover){.id = t->folder,
-                                                   .path = t->path,
-                                                   .keeps_history = t->keeps_history,
-                                                   .offers = t->offers,
-                                                   .offers_len = t->len});
+    gn_api_done(
+        t->call,
+        &(struct gn_api_takeover){
+            .id = t->folder, .path = t->path, .keeps_history = true, .offers = t->offers, .offers_len = t->len});
     free_takeover(t);
 }
 
@@ -87,8 +84,6 @@ static void on_folder_replaced(struct gn_api_call *call, enum gn_err err, const 
         return;
     }
     t->folder = folder->id;
-    const struct gn_id first = gn_folders_lineage_first(t->node->spaces, &folder->id);
-    t->keeps_history = !gn_id_eq(&first, &folder->id);
     (void)snprintf(t->path, sizeof t->path, "%s", folder->path);
     for (size_t i = 0; i < t->len; i++)
         offer_new_folder(t, &t->recipients[i], &t->offers[i]);

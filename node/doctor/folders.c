@@ -1,7 +1,9 @@
 /* node/doctor/folders.c - the check of synced folders. */
 #include "node/doctor/subjects.h"
 
+#include "node/access/issuer.h"
 #include "node/folders/folders.h"
+#include "node/folders/lineage.h"
 
 #define CHECKS_MAX 4U /* Maximum number of folders that `doctor` names. */
 
@@ -34,7 +36,7 @@ static void check_folder(void *data, const struct gn_api_folder *folder, enum gn
 
 static void check_takeovers(const struct gn_node *n, struct checking *c)
 {
-    char id[GN_ID_TEXT_LEN + 1], sender[GN_NAMES_LABEL_MAX];
+    char id[GN_ID_TEXT_LEN + 1], device[GN_NAMES_LABEL_MAX];
     struct gn_stored_list list;
     const enum gn_err err = gn_offers_load(&n->offers, &list);
     for (size_t i = 0; !err && i < list.len; i++) {
@@ -43,10 +45,19 @@ static void check_takeovers(const struct gn_node *n, struct checking *c)
         gn_id_print(id, &folder);
         if (!gn_id_is_zero(&folder) && c->reported++ < CHECKS_MAX)
             gn_machine_say(c->report, "folders", "warn", "accept its offer, as 'ghostnet folder list' shows",
-                           "%s has taken over the synced folder %.8s", gn_names_label(n->names, sender, &o->sender, ""),
+                           "%s has taken over the synced folder %.8s", gn_names_label(n->names, device, &o->sender, ""),
                            id);
     }
     gn_stored_list_fini(&list);
+    size_t cursor = 0;
+    for (const struct gn_invitation *sent; n->issuer && (sent = gn_issuer_next(n->issuer, &cursor));) {
+        const struct gn_id previous = gn_folders_lineage_load(n->spaces, &sent->space).previous;
+        gn_id_print(id, &sent->space);
+        if (gn_invitation_is_reserved(sent) && !gn_id_is_zero(&previous) && c->reported++ < CHECKS_MAX)
+            gn_machine_say(c->report, "folders", "warn", "run 'ghostnet folder list' on that device",
+                           "%s has not accepted the offer of the synced folder %.8s",
+                           gn_names_label(n->names, device, sent->ticket.devices, ""), id);
+    }
 }
 
 void gn_doctor_check_folders(struct gn_node *n, struct gn_machine_report *r)

@@ -293,7 +293,7 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
     else if (is_alone)
         (void)snprintf(detail, cap, "%s",
                        members.known > 0   ? "no other member is reachable"
-                       : l->space.is_owner ? "no other member has joined yet"
+                       : l->space.is_owner ? "no other member has joined yet, or all have left"
                                            : "no other member was found yet");
     else if (is_idle && members.waiting)
         (void)snprintf(detail, cap, "waiting for the member %s", member);
@@ -444,14 +444,6 @@ const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f)
     if (!l.worker.status.has_applied_all || l.worker.status.damaged > 0 || lacks_source(f))
         return "some files are not scanned, downloaded or repaired yet";
     return NULL;
-}
-
-bool gn_synced_folder_can_continue(struct gn_synced_folder *f)
-{
-    struct local l;
-    examine_folder(f, &l);
-    return !f->is_restored && f->last.fetch_bytes == 0 &&
-           !(l.worker.problems && l.worker.problems->cause == GN_FOLDERS_CAUSE_UNAVAILABLE);
 }
 
 static bool has_ready_note(const struct gn_synced_folder *f)

@@ -74,8 +74,6 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_is_behind. */
 /* Returns the reason why the directory may lack some of the folder's known files, or NULL. */
 const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f);
-/* Returns true if this node has the folder's history, and awaits no content that may be lost with the owner. */
-bool gn_synced_folder_can_continue(struct gn_synced_folder *f);
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);

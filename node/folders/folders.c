@@ -428,8 +428,7 @@ void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, cons
     } else {
         struct gn_api_folder_add add = {
             .path = gn_synced_folder_settings(folder)->root, .replace = true, .lineage.previous = req->folder};
-        if (gn_synced_folder_can_continue(folder))
-            add.lineage.first = gn_folders_lineage_first(all->env.spaces, &req->folder);
+        add.lineage.first = gn_folders_lineage_first(all->env.spaces, &req->folder);
         gn_folders_add(all, call, &add);
     }
 }

@@ -240,6 +240,8 @@ static void maintain_groups(struct gn_folder_engine *e)
     e->retract_due = false;
     if (can_repair(e))
         e->repair_due = !gn_folder_groups_repair(&e->groups, e->config.writable);
+    e->dirty.everything |= e->groups.needs_scan;
+    e->groups.needs_scan = false;
     if (e->config.writable && meta->obsoleted >= threshold &&
         meta->obsoleted >= (count_of(e, GN_FOLDER_T_ROWS) + count_of(e, GN_FOLDER_T_REMOVED)) / 8U) {
         meta->obsoleted = 0;
@@ -298,6 +300,8 @@ static void begin_unwatched(struct gn_folder_store *s)
 static bool open_tree(struct gn_folder_engine *e)
 {
     const bool is_new = e->store.meta.epoch == 0 && e->store.meta.rebuild == GN_FOLDER_REBUILD_NONE;
+    if (is_new)
+        e->author.inherits_files = gn_folder_tree_has_other_marker(&e->tree);
     if ((is_new && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
         e->recovered = false;
         e->tree_due = e->tree.now + RESUME_AFTER;
@@ -451,6 +455,7 @@ static bool expects_download(void *engine, const char *path)
 static void sync_all_paths(struct gn_folder_engine *e)
 {
     scan_tree(e);
+    e->author.inherits_files &= e->store.meta.joining != 0;
     /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
     change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
     if (gn_folder_removals_advance(&e->index, expects_download, e))
@@ -623,8 +628,10 @@ void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_i
 
 void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len)
 {
-    if (keys_len == 0 && e->config.writable && !e->config.joined)
+    if (keys_len == 0 && e->config.writable && !e->config.joined) {
         push_input(e, GN_FOLDER_INPUT_REPUBLISH, NULL, 0);
+        e->repair_due |= e->groups.follows_takeover;
+    }
     push_input(e, GN_FOLDER_INPUT_RETAIN, keys, keys_len);
 }
 
@@ -894,7 +901,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .damage_found = e->tree.damage_found,
         .undelivered = count_undelivered(meta),
         .check = e->scan.check,
-        .is_publishing = count_of(e, GN_FOLDER_T_OUTBOX) > 0,
+        .is_publishing = count_of(e, GN_FOLDER_T_OUTBOX) > 0 || e->repair_due,
         .needs_restart = e->store.has_bad_value,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),

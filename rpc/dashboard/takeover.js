@@ -20,8 +20,7 @@ export const takeoverButton = ({ id, path }, onDone) => actionButton("Take over"
   const force = h("input", { type: "checkbox" });
   async function takeOver() {
     const result = await api.ask("POST", `/v1/folders/${id}/takeover`, { force: force.checked });
-    output.replaceChildren(h("p", {}, "This device now owns the folder.",
-      !result.keeps_history && " The folder has a new history, so a device that is behind brings deleted files back."), h("ul", {}, result.offers.map(outcome)));
+    output.replaceChildren(h("p", {}, "This device now owns the folder."), h("ul", {}, result.offers.map(outcome)));
     await onDone(result);
   }
   const output = h("div", { class: "choice" },

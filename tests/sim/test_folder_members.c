@@ -329,7 +329,55 @@ TEST(merged_files_are_undelivered_after_a_lost_database_a_confirmation_or_a_larg
     expect_undelivered_once(b, "d/x:1 ");
 }
 
+TEST(a_takeover_gives_up_only_the_versions_that_nobody_has)
+{
+    put(c, "edited", "1");
+    put(c, "kept", "1");
+    put(c, "old", "moved");
+    settle();
+    a->holds_fetches = true;
+    put(c, "kept", "2");
+    put(c, "twice", "t1");
+    settle();
+    b->holds_fetches = true;
+    put(c, "edited", "lost");
+    put(c, "twice", "t2");
+    settle();
+    put(c, "edited", "lost again");
+    put(c, "video", "video");
+    mv(c, "old", "new");
+    settle();
+    gn_fmember_stop(c);
+    gn_fmember_stop(b);
+    a->holds_fetches = b->holds_fetches = false;
+    gn_fmember_replace_folder(a, 1);
+    settle();
+    EXPECT_STATE(a, "synced");
+    EXPECT_TREE(a, "edited=1 kept=1 new=moved");
+    gn_fmember_replace_folder(b, 1);
+    wipe(c);
+    gn_fmember_replace_folder(c, 1);
+    settle();
+    EXPECT_EVERYWHERE("edited=1 kept=2 new=moved twice=t1");
+}
+
+TEST(the_files_of_another_folder_rank_by_their_dates_in_a_join)
+{
+    put(a, "x", "old");
+    settle();
+    gn_fmember_stop(b);
+    put(b, "x", "new");
+    gn_fmember_replace_folder(a, 1);
+    settle();
+    gn_fdb_fini(&b->db);
+    gn_fmember_replace_folder(b, 1);
+    settle();
+    EXPECT_TREE(a, "x=new x~=old");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_takeover_gives_up_only_the_versions_that_nobody_has),
+    CASE(the_files_of_another_folder_rank_by_their_dates_in_a_join),
     CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
     CASE(a_reader_drops_its_conflict_copy_only_if_a_writer_has_replaced_the_loser),
     CASE(a_reader_reverts_its_changes_into_the_trash),

@@ -102,8 +102,6 @@ static void explain_takeover(const struct gn_cli *cli, const json_t *takeover)
     const json_t *offers = json_object_get(takeover, "offers");
     const char *id = gn_cli_text(takeover, "id");
     gn_cli_say(cli, "this device now owns the folder");
-    if (!json_is_true(json_object_get(takeover, "keeps_history")))
-        gn_cli_warn("the folder has a new history, so a member that is behind brings deleted files back");
     for (size_t i = 0; i < json_array_size(offers); i++) {
         const json_t *offer = json_array_get(offers, i);
         const char *name = gn_cli_text(offer, "name"), *error = gn_cli_text(offer, "error");
@@ -147,7 +145,7 @@ static int cmd_folder_takeover(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_takeover_options[] = {
     {"yes", 'y', NULL, "do not ask"},
-    {"force", 0, NULL, "proceed although this device may lack files; unfinished downloads then restart the history"},
+    {"force", 0, NULL, "proceed although this device may lack files; versions that no member has are given up"},
     {0},
 };
 

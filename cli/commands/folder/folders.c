@@ -187,6 +187,16 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
     .run = cmd_folder_join,
 };
 
+/* Returns true if the offer takes over the folder to which the directory has already sent its files. */
+static bool continues_writing(struct gn_cli *cli, const json_t *offer)
+{
+    struct gn_cli_folder folder;
+    char path[PATH_MAX];
+    const char *replaced = gn_cli_text(offer, "replaces");
+    return *replaced && realpath(cli->args[1], path) && !gn_cli_folder_look_up(cli, &folder, path) &&
+           !folder.is_reader && strcmp(folder.id, replaced) == 0;
+}
+
 static int cmd_folder_accept(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -201,7 +211,7 @@ static int cmd_folder_accept(struct gn_cli *cli)
         const json_t *offer = json_array_get(offers, i);
         if (strcmp(gn_cli_text(offer, "id"), cli->args[0]) == 0 ||
             strcmp(gn_cli_text(offer, "name"), cli->args[0]) == 0)
-            writes |= json_is_true(json_object_get(offer, "write"));
+            writes |= json_is_true(json_object_get(offer, "write")) && !continues_writing(cli, offer);
     }
     gn_rpc_target_init(&target, "/v1/offers/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));

@@ -291,7 +291,7 @@ static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
 
 /* ---- The queue ---- */
 
-void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority)
+static struct gn_folder_key queue_key(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority)
 {
     GN_CHECK(priority <= GN_FOLDER_PRIORITY_NORMAL);
     struct gn_folder_key key = gn_folder_key_table(GN_FOLDER_T_QUEUE);
@@ -303,7 +303,20 @@ void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum g
                  priority == GN_FOLDER_PRIORITY_REMOVAL && order[0] == priority ? UINT16_MAX - depth : depth);
     gn_folder_key_add(&key, order, sizeof order);
     gn_folder_key_add_entry(&key, parent_id(x, path), path);
+    return key;
+}
+
+void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority)
+{
+    const struct gn_folder_key key = queue_key(x, path, priority);
     gn_folder_store_put(x->store, &key, gn_slice_str(path));
+}
+
+bool gn_folder_index_is_pending(struct gn_folder_index *x, const char *path)
+{
+    const struct gn_folder_key key = queue_key(x, path, GN_FOLDER_PRIORITY_NORMAL);
+    return gn_folder_store_get(x->store, &key, NULL) || gn_folder_problems_has(x->store, GN_FOLDER_T_WAITING, path) ||
+           gn_folder_problems_has(x->store, GN_FOLDER_T_FAILED, path);
 }
 
 static void queue_row(struct gn_folder_index *x, const struct gn_folder_row *row, const struct gn_folder_plan *plan)

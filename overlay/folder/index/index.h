@@ -78,6 +78,8 @@ void gn_folder_index_mark_missing(struct gn_folder_index *x, const char *path);
 void gn_folder_index_forget(struct gn_folder_index *x, const char *path);
 
 void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority);
+/* Returns true if the path is queued with the normal priority, waits or has failed. */
+bool gn_folder_index_is_pending(struct gn_folder_index *x, const char *path);
 /* Queues the row's path if it needs an action, or if it waits or has failed. */
 void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row);
 void gn_folder_index_review_path(struct gn_folder_index *x, const char *path);

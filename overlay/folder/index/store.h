@@ -49,7 +49,7 @@ enum gn_folder_table {
     GN_FOLDER_T_CONFLICTS,   /* Paths of the conflict copies on this disk. */
     GN_FOLDER_T_SHELVED,     /* Maps an entry key to the base that the path had when it became ignored. */
     GN_FOLDER_T_DELETED,     /* Maps an entry key to the serial number of the path's last removed file in the trash. */
-    GN_FOLDER_T_ORPHANED,    /* Paths with a record that no batch contains, and that this member cannot publish. */
+    GN_FOLDER_T_ORPHANED,    /* Paths with a dropped record. A final NUL marks a version that was given up. */
     GN_FOLDER_T_HISTORY,     /* Maps a time and a serial number to a period that ended then. */
     GN_FOLDER_T_OVERFULL,    /* Paths of which a record was dropped, because the row was full. */
     GN_FOLDER_T_OLD_ROWS,    /* During a rebuild, the surviving entries of GN_FOLDER_T_ROWS. */

@@ -174,6 +174,15 @@ bool gn_folder_tree_open(struct gn_folder_tree *t)
     return true;
 }
 
+bool gn_folder_tree_has_other_marker(struct gn_folder_tree *t)
+{
+    char own[MARKER_LEN + 1U], text[MARKER_LEN];
+    size_t len = 0;
+    format_marker(t, own);
+    return attach(t) && t->disk.read(t->disk.ctx, GN_FOLDER_MARKER, (uint8_t *)text, sizeof text, &len) == GN_OK &&
+           len == MARKER_LEN && memcmp(text, own, MARKER_NUMBERS) != 0;
+}
+
 bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
 {
     GN_CHECK(epoch != 0);

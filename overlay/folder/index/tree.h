@@ -50,6 +50,8 @@ void gn_folder_tree_read_clock(struct gn_folder_tree *t);
 bool gn_folder_tree_open(struct gn_folder_tree *t);
 /* Makes the existing root the folder's directory, by writing a marker with a new non-zero `epoch`. */
 bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch);
+/* Returns true if another folder has synced the directory before. */
+bool gn_folder_tree_has_other_marker(struct gn_folder_tree *t);
 /* Finds out whether the disk stores attributes, and whether it folds case or normalizes Unicode. */
 void gn_folder_tree_probe(struct gn_folder_tree *t);
 

@@ -175,8 +175,8 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
     GN_CHECK(content->kind >= GN_FOLDER_FILE && content->kind <= GN_FOLDER_SYMLINK);
     GN_CHECK(row->path[0] != '\0' || a->groups->index->store->error != GN_OK);
     struct gn_folder_index *x = a->groups->index;
-    const bool yields =
-        x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(row, NULL);
+    const bool yields = !a->inherits_files && x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT &&
+                        gn_folder_plan_find(row, NULL);
     const bool adopts = can_adopt(a, row, content);
     gn_folder_history_expect_own(x->store, row);
     gn_folder_problems_clear(x->store, GN_FOLDER_T_OVERFULL, row->path);

@@ -11,6 +11,7 @@ struct gn_folder_author {
     struct gn_folder_groups *groups;
     struct gn_id member;
     bool writable;
+    bool inherits_files;  /* A join is scanning the files of another folder, which rank by their dates. */
     uint64_t actor;       /* This run's actor, or 0 until the run needs a stamp. */
     struct gn_map dirs;   /* Ids of the directories that the unsent records already account for. */
     uint64_t dirs_serial; /* `dirs` is valid while the unsent record with this serial number exists. */

@@ -393,14 +393,34 @@ static bool is_in_outbox(struct gn_folder_store *s, struct gn_slice batch)
     return load_location(s, &at, &hash) && at.serial != 0;
 }
 
+/* After a takeover, no member passes on a version that it has failed to download. The version therefore reaches the new
+ * folder only if some member has it. */
+static bool is_given_up(struct gn_folder_groups *g, const struct gn_folder_batch *b)
+{
+    struct gn_folder_index *x = g->index;
+    struct gn_folder_row row;
+    if (!g->follows_takeover || b->has_actor || b->record.content.kind != GN_FOLDER_FILE ||
+        !gn_folder_index_is_pending(x, b->path))
+        return false;
+    gn_folder_index_load(x, &row, b->path);
+    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
+    return gn_folder_plan_needs_content(&plan) && !gn_folder_index_has_content(x, &plan.goal.root) &&
+           !gn_folder_vector_covers(&x->actors, row.base.vector, b->record.stamp);
+}
+
 void gn_folder_groups_republish(struct gn_folder_groups *g)
 {
     struct gn_folder_store *s = g->index->store;
-    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BATCHES));
-    while (gn_folder_store_next(s, &c)) {
-        const struct group group = load_group(s, gn_load_u64(c.key.b + 1));
-        if (group.present == group.total && !is_in_outbox(s, c.value))
-            put_in_outbox(s, group.id, (uint16_t)last_number(&c), c.value);
+    struct gn_folder_cursor groups = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_GROUPS));
+    while (gn_folder_store_next(s, &groups)) {
+        const struct group group = load_group(s, last_number(&groups));
+        bool is_kept = group.present == group.total;
+        struct records it;
+        for (start_records(s, &it, group.id); is_kept && group.merged && next_record(s, &it);)
+            is_kept = !is_given_up(g, &it.batch);
+        for (struct gn_folder_cursor c = batches_of(s, group.id); is_kept && gn_folder_store_next(s, &c);)
+            if (!is_in_outbox(s, c.value))
+                put_in_outbox(s, group.id, (uint16_t)last_number(&c), c.value);
     }
 }
 
@@ -648,6 +668,9 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
     struct gn_folder_row_record *r = gn_folder_index_find(g->index, &row, &b->record);
     if (!r || r->copies == 0)
         return;
+    const bool gives_up = how == RESCUE && is_given_up(g, b);
+    if (gives_up)
+        how = DROP;
     if (how == UNDO)
         how = r->copies > 1U || prepare_undo(g, &row, &record) ? DROP : RESCUE;
     if (how == RESCUE && must_demote(g, &row, &record))
@@ -657,7 +680,7 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
         gn_folder_groups_send(g, &row, &record);
     } else if (r->copies == 0) {
         const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ORPHANED, row.path);
-        gn_folder_store_put(g->index->store, &key, gn_slice_str(row.path));
+        gn_folder_store_put(g->index->store, &key, gn_slice_of(row.path, strlen(row.path) + gives_up));
     }
     gn_folder_index_save(g->index, &row);
 }
@@ -702,6 +725,17 @@ static void clear_records(struct gn_folder_index *x, const char *path, bool writ
     gn_folder_index_save(x, &row);
 }
 
+/* A file whose successor was given up must stay, even if no batch has its own version any longer. */
+static void keep_predecessor(struct gn_folder_groups *g, const char *path)
+{
+    struct gn_folder_row row;
+    gn_folder_index_load(g->index, &row, path);
+    if (row.base.content.kind == GN_FOLDER_ABSENT || gn_folder_plan_knows(&g->index->actors, &row, row.base.vector))
+        return;
+    row.base.unpublished = g->needs_scan = true;
+    gn_folder_index_save(g->index, &row);
+}
+
 /* Merges the orphaned paths again from the remaining batches, which revives the records that an orphan had replaced. */
 static void merge_orphaned_paths(struct gn_folder_groups *g, bool writable)
 {
@@ -719,7 +753,11 @@ static void merge_orphaned_paths(struct gn_folder_groups *g, bool writable)
             if (!it.batch.has_actor && gn_folder_problems_has(s, GN_FOLDER_T_ORPHANED, it.batch.path))
                 merge_record(g->index, &it.batch, s->wall_s, group.writer);
     }
-    gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED));
+    for (c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED)); gn_folder_store_next(s, &c);) {
+        if (c.value.len > strlen((const char *)c.value.data))
+            keep_predecessor(g, (const char *)c.value.data);
+        (void)gn_folder_store_del(s, &c.key);
+    }
 }
 
 /* Returns true while some batches of a broken group may still have to be output or retracted. */
