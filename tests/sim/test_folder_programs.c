@@ -209,7 +209,23 @@ TEST(a_log_stays_until_the_next_version_of_its_database_has_arrived)
     EXPECT_EVERYWHERE("x.db=" DB "3 x.db-wal=3rows");
 }
 
+TEST(git_add_wins_against_git_status_on_either_member)
+{
+    for (unsigned i = 0; i < 2U; i++) {
+        put(a, ".git/index", "first");
+        put(a, ".git/logs/HEAD", i ? "1" : "0");
+        settle();
+        b->partition = 1;
+        put(i ? a : b, ".git/index", "FIRST");
+        settle();
+        put(i ? b : a, ".git/index", "add");
+        settle_concurrently();
+        assert_string_equal(inode_at(c, ".git/index").data, "add");
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(git_add_wins_against_git_status_on_either_member),
     CASE(a_log_stays_until_the_next_version_of_its_database_has_arrived),
     CASE(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member),
     CASE(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save),

@@ -41,6 +41,15 @@ static uint32_t rank_index(const struct gn_folder_index *x, const struct gn_fold
     return dated->rank - (yields ? 1U : 0U);
 }
 
+/* A rewrite that changes the length is an edit, so it outranks a concurrent rewrite that only refreshes the index. */
+static uint32_t rank_rewrite(const struct gn_folder_row *row, const struct gn_folder_content *content, uint32_t least)
+{
+    const struct gn_folder_record *held = gn_folder_plan_find(row, &row->base.content);
+    if (!held || held->rank < least)
+        return least;
+    return held->rank + (content->length != held->content.length && held->rank < content->mtime_ns / 1000000000);
+}
+
 /* Returns the rank of a companion's new content, or 0 if the path is not a companion. */
 static uint32_t rank_companion(const struct gn_folder_local *local, const struct gn_folder_row *row,
                                const struct gn_folder_content *content)
@@ -53,7 +62,9 @@ static uint32_t rank_companion(const struct gn_folder_local *local, const struct
     if (anchor.base.content.kind != GN_FOLDER_FILE)
         return 0;
     if (relative.kind == GN_FOLDER_COMPANION_INDEX)
-        return row->base.content.kind == GN_FOLDER_FILE ? rank_index(local->index, row, &anchor) : 0;
+        return row->base.content.kind == GN_FOLDER_FILE
+                   ? rank_rewrite(row, content, rank_index(local->index, row, &anchor))
+                   : 0;
     if (!is_synced_database(local, anchor.path))
         return 0;
     return content->length > 0 ? gn_folder_companion_bind(&anchor.base.content) : 1U;
