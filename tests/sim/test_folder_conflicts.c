@@ -186,7 +186,22 @@ TEST(a_new_date_loses_against_new_content_even_with_an_old_or_repeated_date)
     EXPECT_EVERYWHERE("x=work x~=old y=work y~=old");
 }
 
+TEST(an_old_private_conflict_copy_does_not_make_a_new_file_private)
+{
+    put(a, "x", "1");
+    put(b, "x", "2");
+    set_attributes(a, "x", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    settle_concurrently();
+    rm(a, "x");
+    settle();
+    put(a, "x", "3");
+    settle();
+    expect_equal();
+    assert_int_equal(inode_at(a, "x").stat.mode, 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(an_old_private_conflict_copy_does_not_make_a_new_file_private),
     CASE(a_new_date_loses_against_new_content_even_with_an_old_or_repeated_date),
     CASE(an_open_file_is_replaced_or_removed_only_after_it_is_closed),
     CASE(a_write_to_an_open_file_beats_a_waiting_change_from_a_fast_clock),

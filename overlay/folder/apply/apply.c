@@ -237,8 +237,12 @@ static const char *find_like(struct round *r, const struct gn_folder_intent *int
         return row->path;
     const bool has_left = old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0;
     const char *loser = old->kind == GN_FOLDER_ABSENT ? find_conflict_copy(r, row->path, NULL) : NULL;
-    /* This disk may never have had the path. Equal bytes stay private, because a rekey may have undone the path. */
-    if (loser && !has_left && inherits_privacy(r, intent, loser, 0) && !find_conflict_copy(r, row->path, &intent->goal))
+    const struct gn_folder_record *winner = gn_folder_plan_find(row, &intent->goal);
+    const bool was_rival = has_left && !(winner && gn_folder_vector_covers_all(&r->local.index->actors,
+                                                                               winner->replaces, row->base.vector));
+    /* The copy may stem from another conflict. Equal bytes stay private, because a rekey may have undone the path. */
+    if (loser && !was_rival && inherits_privacy(r, intent, loser, 0) &&
+        !find_conflict_copy(r, row->path, &intent->goal))
         loser = NULL;
     if (loser || intent->source_serial != 0)
         return loser;
