@@ -45,7 +45,7 @@ def a_log_arrives_while_it_grows_without_a_pause():
     with Swarm() as swarm:
         a, b = start(swarm, "read")
         with open(a.root / "log", "wb", buffering=0) as log:
-            log.write(os.urandom(5_000_000))
+            log.write(os.urandom(2_500_000).hex().encode())
             wait_for("the log", lambda: log.write(b"line\n") and (b.root / "log").exists(), 40)
         check((a.root / "log").read_bytes().startswith((b.root / "log").read_bytes()), "the start of the log")
         settle(a, b)

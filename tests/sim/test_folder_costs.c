@@ -165,7 +165,28 @@ TEST(compaction_bounds_the_space_and_a_new_member_gets_the_same_tree)
     EXPECT_EVERYWHERE("kept=1 x=59");
 }
 
+TEST(the_cost_of_a_waiting_removal_does_not_grow_with_their_number)
+{
+    char path[64];
+    uint64_t first_quarter = 0;
+    gn_fmember_stop(c);
+    put_many(a, "d", 200);
+    settle();
+    b->holds_fetches = true;
+    put(a, "pack", "pack");
+    b->db.seeks = 0;
+    for (unsigned i = 0; i < 200U; i++) {
+        first_quarter = i == 50U ? b->db.seeks : first_quarter;
+        (void)snprintf(path, sizeof path, "d/%u/%u", i % 7U, i);
+        rm(a, path);
+        run(GN_MS(400));
+    }
+    assert_int_equal(status(b).problems, 200);
+    assert_in_range(b->db.seeks, first_quarter, 5U * first_quarter);
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(the_cost_of_a_waiting_removal_does_not_grow_with_their_number),
     CASE(a_moved_tree_is_neither_hashed_nor_copied_nor_sent),
     CASE(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand),
     CASE(a_slow_removal_does_not_review_all_missing_paths_after_each_scan),

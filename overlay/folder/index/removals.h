@@ -1,7 +1,7 @@
 /* overlay/folder/index/removals.h - makes each removal wait for the earlier downloads from the same writer.
  *
  * A removal has no stamp, so GN_FOLDER_T_ARRIVALS lists each writer's downloads and removals in the order of their
- * arrival. Groups that are merged together count as simultaneous, and their downloads come first. Finished entries are
+ * arrival. Groups that are merged together count as simultaneous, and their downloads sort first. Finished entries are
  * dropped whenever the list has doubled, so its length is proportional to the number of unfinished paths.
  */
 #ifndef GN_OVERLAY_FOLDER_INDEX_REMOVALS_H

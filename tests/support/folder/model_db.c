@@ -173,6 +173,7 @@ static enum gn_err db_get(void *ctx, struct gn_slice key, struct gn_slice *value
 
 static enum gn_err db_seek(void *ctx, struct gn_slice from, struct gn_slice *key, struct gn_slice *value)
 {
+    ((struct gn_fdb *)ctx)->seeks++;
     return gn_fdb_seek(ctx, from, key, value) ? GN_OK : GN_E_NOT_FOUND;
 }
 
