@@ -176,7 +176,7 @@ static void on_job_done(uv_work_t *req, int status)
         w->heavy -= job->job_class == GN_JOB_HEAVY;
         submit_ready_jobs(w);
     }
-    if (job->job_class == GN_JOB_SHORT) /* This job stands for a batch, and does not hold the group itself. */
+    if (job->job_class == GN_JOB_SHORT) /* This job represents a batch, and does not hold the group itself. */
         job->done(job);
     else
         report_job(job, NULL);
