@@ -39,7 +39,7 @@ static bool fits_budget(const struct gn_rpc_budget *b, const struct gn_rpc_holde
     return used_bytes(b) - h->bytes + bytes <= budget_limit(b);
 }
 
-/* Returns the oldest waiter if its turn has come, and otherwise NULL. */
+/* Returns the oldest waiter if it can be admitted now, and otherwise NULL. */
 static struct gn_rpc_holder *next_waiter(const struct gn_rpc_budget *b)
 {
     struct gn_list_node *n = gn_list_first(&b->waiters);
