@@ -111,6 +111,19 @@ def the_program_of_the_guide_finds_the_local_node():
         check(run("node", "app.mjs", cwd=APP, HOME=swarm.dir, XDG_DATA_HOME="") == "red\nhello\n", "the output differs from the guide")
 
 
+def a_subscription_reports_the_losses_of_a_burst():
+    (APP / "burst.mjs").write_text("""import { Client } from "ghostnet";
+        let dropped = 0, received = 0;
+        const space = await new Client({ dataDir: process.argv[2] }).createSpace();
+        const messages = await space.subscribe("news", { onDropped: (count) => dropped += count });
+        for (let i = 0; i < 400; i++) await space.publish("news", new Uint8Array(15000));
+        for await (const _ of messages) if (++received + dropped >= 400) break;
+        console.log(dropped > 0, received + dropped);""")
+    with Swarm() as swarm:
+        node, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
+        check(run("node", "burst.mjs", node.dir, cwd=APP) == "true 400\n", "the losses are not reported")
+
+
 def the_package_works_in_node():
     run_with_two_nodes("in_node.mjs")
 
@@ -138,5 +151,5 @@ if __name__ == "__main__":
         print(f"SKIPPED: {reason}")
         sys.exit(77)
     main(npm_pack_builds_the_package_with_strict_types, returned_bytes_have_the_type_that_a_blob_requires,
-         eslint_accepts_the_package, the_methods_have_the_names_of_the_python_package,
+         eslint_accepts_the_package, the_methods_have_the_names_of_the_python_package, a_subscription_reports_the_losses_of_a_burst,
          the_program_of_the_guide_finds_the_local_node, the_package_works_in_node, the_package_and_the_example_work_in_chromium, in_order=True)

@@ -146,7 +146,20 @@ def subscribe_warns_when_it_truncates_a_message():
             check("4096 bytes was truncated" in command.stdout.readline(), "the warning is missing")
 
 
+def python_reports_the_losses_of_a_burst():
+    with Swarm() as swarm:
+        node, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
+        space, losses = ghostnet.Client(node.dir).create_space(), []
+        with space.subscribe("news", on_dropped=losses.append) as messages:
+            for data in [bytes(15000)] * 400 + [b"end"]:
+                space.publish("news", data)
+            received = [messages.next(WAIT)]
+            while received[-1].data != b"end":
+                received.append(messages.next(WAIT))
+        check(0 < sum(losses) == sum(m.missed for m in received) == 401 - len(received), f"{len(received)} messages and the losses {losses}")
+
+
 main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead_to_a_subscriber,
      redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member,
      a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted, a_rekey_does_not_count_earlier_messages_as_missed,
-     subscribe_warns_when_it_truncates_a_message)
+     subscribe_warns_when_it_truncates_a_message, python_reports_the_losses_of_a_burst)

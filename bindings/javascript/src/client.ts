@@ -4,8 +4,8 @@ import { type Bytes, type Data, toBytes } from "./bytes.js";
 import { fromProblem, Invalid, Timeout } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { Space } from "./space.js";
-import { Stream, type StreamOptions } from "./stream.js";
-import { type Message, Subscription } from "./subscription.js";
+import { Stream } from "./stream.js";
+import { type Message, type SubscribeOptions, Subscription } from "./subscription.js";
 
 export type File = Schemas["File"];
 export type Transfer = Schemas["Transfer"];
@@ -95,8 +95,8 @@ export class BaseClient {
   }
 
   /** Starts to receive the messages of a topic, including those that this node publishes. */
-  async subscribe(topic: string, options: StreamOptions = {}): Promise<Stream<Message>> {
-    return Stream.open(this.api, new Subscription(this.api, topic), options);
+  async subscribe(topic: string, options: SubscribeOptions = {}): Promise<Stream<Message>> {
+    return Stream.open(this.api, new Subscription(this.api, topic, options), options);
   }
 
   /** Returns the topics that the node has joined. */

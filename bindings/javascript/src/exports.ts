@@ -5,5 +5,5 @@ export { Conflict, Denied, Exists, GhostnetError, Incomplete, Invalid, NotFound,
 export type { Operations, Schemas } from "./schema.js";
 export type * from "./space.js";
 export type { Stream, StreamOptions } from "./stream.js";
-export type { Message } from "./subscription.js";
+export type { Message, SubscribeOptions } from "./subscription.js";
 export type { Change, WatchOptions } from "./watch.js";

@@ -3,8 +3,8 @@ import type { Api, RequestOf, ResponseOf } from "./api.js";
 import { type Bytes, type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
 import { ignoreNotFound, Incomplete, INCOMPLETE } from "./errors.js";
 import type { Schemas } from "./schema.js";
-import { Stream, type StreamOptions } from "./stream.js";
-import { type Message, Subscription } from "./subscription.js";
+import { Stream } from "./stream.js";
+import { type Message, type SubscribeOptions, Subscription } from "./subscription.js";
 import { type Change, Watch, type WatchOptions } from "./watch.js";
 
 export type Written = Schemas["KvWritten"];
@@ -137,8 +137,8 @@ export class Space {
   }
 
   /** Starts to receive the messages of a topic of this space. `topic` may be a pattern, such as "sensors/*". */
-  async subscribe(topic: string, options: StreamOptions = {}): Promise<Stream<Message>> {
-    return Stream.open(this.#api, new Subscription(this.#api, topic, this.id), options);
+  async subscribe(topic: string, options: SubscribeOptions = {}): Promise<Stream<Message>> {
+    return Stream.open(this.#api, new Subscription(this.#api, topic, options, this.id), options);
   }
 
   /** Waits until a joined space has completed its first sync. Throws Timeout after `timeout` seconds. */

@@ -2,7 +2,7 @@
 import type { Api, FeedEvent } from "./api.js";
 import { type Bytes, fromHex, toBytes } from "./bytes.js";
 import type { Schemas } from "./schema.js";
-import { HEARTBEAT_SECONDS, type Source } from "./stream.js";
+import { HEARTBEAT_SECONDS, type Source, type StreamOptions } from "./stream.js";
 import type { Exchange } from "./transport.js";
 
 export interface Message extends Omit<Schemas["Message"], "text" | "hex"> {
@@ -12,11 +12,17 @@ export interface Message extends Omit<Schemas["Message"], "text" | "hex"> {
   gap: boolean;
 }
 
+export interface SubscribeOptions extends StreamOptions {
+  /** Called with the number of messages that the node has discarded because the stream was read too slowly, even if no message follows. */
+  onDropped?: (count: number) => void;
+}
+
 export class Subscription implements Source<Message> {
   #dropped = 0;
   #wasInterrupted = false;
 
-  constructor(private readonly api: Api, private readonly topic: string, private readonly space?: string) {}
+  constructor(private readonly api: Api, private readonly topic: string, private readonly options: SubscribeOptions,
+    private readonly space?: string) {}
 
   connect(exchange: Exchange, isReconnect: boolean): Promise<AsyncIterable<FeedEvent>> {
     this.#wasInterrupted = isReconnect;
@@ -26,7 +32,10 @@ export class Subscription implements Source<Message> {
   }
 
   convert(event: FeedEvent): Message | undefined {
-    if (event.type === "dropped") this.#dropped += event.data.events;
+    if (event.type === "dropped") {
+      this.#dropped += event.data.events;
+      this.options.onDropped?.(event.data.events);
+    }
     if (event.type !== "message") return undefined;
     const { text = "", hex, ...fields } = event.data;
     const missed = fields.missed + this.#dropped;

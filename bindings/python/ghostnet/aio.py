@@ -168,9 +168,10 @@ class _Watch(Stream[Change]):
 
 
 class _Subscription(Stream[Message]):
-    def __init__(self, connection: Connection, topic: str) -> None:
+    def __init__(self, connection: Connection, topic: str, on_dropped: Callable[[int], object] | None) -> None:
         super().__init__(connection)
         self._topic = topic
+        self._on_dropped = on_dropped
         self._dropped = 0  # Events that the node has dropped since the last message, because the stream was read too slowly.
 
     async def _read(self, deadline: float | None) -> Message:
@@ -178,6 +179,8 @@ class _Subscription(Stream[Message]):
             kind, data = await self._read_event(deadline)
             if kind == "dropped":
                 self._dropped += data["events"]
+                if self._on_dropped is not None:
+                    self._on_dropped(data["events"])
             elif kind == "message":
                 missed, self._dropped = data["missed"] + self._dropped, 0
                 payload = data["text"].encode() if "text" in data else bytes.fromhex(data["hex"])
@@ -362,9 +365,9 @@ class Space:
         request = Request("POST", "/v1/spaces/{space}/topics/{topic}/lines", self.id, topic, body=_to_bytes(lines))
         return int((await self._http.call(request))["neighbours"])
 
-    async def subscribe(self, topic: str) -> Stream[Message]:
-        """Starts to receive the messages of a topic of this space. `topic` may be a pattern, such as "sensors/*"."""
-        return _Subscription(await self._http.events(Request("GET", "/v1/spaces/{space}/topics/{topic}", self.id, topic)), topic)
+    async def subscribe(self, topic: str, *, on_dropped: Callable[[int], object] | None = None) -> Stream[Message]:
+        """Works like Client.subscribe for a topic of this space. `topic` may be a pattern, such as "sensors/*"."""
+        return _Subscription(await self._http.events(Request("GET", "/v1/spaces/{space}/topics/{topic}", self.id, topic)), topic, on_dropped)
 
     async def conflicts(self, prefix: str = "") -> list[LostWrite]:
         """Returns the writes that lost against a concurrent write, for the keys that start with `prefix`.
@@ -947,9 +950,13 @@ class Client:
         """
         return int((await self._http.call(Request("POST", "/v1/topics/{topic}/lines", topic, body=_to_bytes(lines))))["neighbours"])
 
-    async def subscribe(self, topic: str) -> Stream[Message]:
-        """Starts to receive the messages of a topic, including those that this node publishes."""
-        return _Subscription(await self._http.events(Request("GET", "/v1/topics/{topic}", topic)), topic)
+    async def subscribe(self, topic: str, *, on_dropped: Callable[[int], object] | None = None) -> Stream[Message]:
+        """Starts to receive the messages of a topic, including those that this node publishes.
+
+        If the node discards messages because the stream is read too slowly, reading calls `on_dropped` with their number, even if no
+        message follows. The next message also counts them in `missed`.
+        """
+        return _Subscription(await self._http.events(Request("GET", "/v1/topics/{topic}", topic)), topic, on_dropped)
 
     async def topics(self) -> list[TopicInfo]:
         """Returns the topics that the node has joined."""
