@@ -1345,7 +1345,7 @@ static bool lacks_ranges(const struct gn_fetch *f)
     return false;
 }
 
-/* The provider that has been ready for longest is dialled first, so untried providers come first. Searches can supply
+/* The provider that has been ready for longest is dialled first, which favours untried providers. Searches can supply
  * those without end, so a transfer that has lost all connections prefers the providers that have been connected. */
 static bool is_dialled_before(const struct gn_fetch *f, const struct gn_fetch_provider *a,
                               const struct gn_fetch_provider *b)

@@ -69,7 +69,7 @@ void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const
     }
 }
 
-/* Prefers an address in the subnet from which the record came. Any other private address is used only in a private
+/* Prefers an address in the subnet of the record's writer. Any other private address is used only in a private
  * network, so that a record cannot direct pings into this node's LAN. Returns false if no address is suitable. */
 static bool choose_ping_address(const struct gn_kad *k, struct gn_addr *out, const struct gn_store_entry *e)
 {
