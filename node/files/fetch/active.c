@@ -18,7 +18,7 @@ enum gn_err gn_files_active_add(struct gn_files_active *a, struct gn_files_parts
 {
     GN_CHECK(a->len < GN_FETCH_FILES_MAX);
     struct gn_files_active_file *file = &a->files[a->len];
-    enum gn_err err = gn_files_part_new(&file->part, parts, config);
+    enum gn_err err = gn_files_part_new(&file->part, parts, config, path);
     file->number = UINT32_MAX;
     file->path = path;
     if (err)

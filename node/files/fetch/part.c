@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "overlay/files/manifest_path.h"
 #include "overlay/files/wire.h"
 
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
@@ -116,10 +117,14 @@ struct gn_files_leftovers *gn_files_parts_leftovers(struct gn_files_parts *all)
 }
 
 enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
-                              const struct gn_files_part_config *config)
+                              const struct gn_files_part_config *config, struct gn_slice path)
 {
-    const char *target = config->what.target;
-    const char *below = config->what.root_len > 0 ? target + config->what.root_len + 1 : gn_blob_folder_name(target);
+    char relative[GN_NAME_PATH_MAX + 1U];
+    const char *below = gn_blob_folder_name(config->what.target);
+    if (config->reuse && path.len > 0) { /* The target may be staged under a different path. */
+        gn_manifest_path_decode(relative, path);
+        below = relative;
+    }
     const size_t named_size = config->reuse ? strlen(config->reuse) + strlen(below) + 2U : 0;
     struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g + named_size);
     *out = g;

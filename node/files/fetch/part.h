@@ -62,9 +62,10 @@ enum gn_files_part_state {
 };
 
 /* Creates a file download in the waiting state, which gn_files_parts_start later opens. Copies `config`. Returns
- * GN_E_NO_MEMORY on failure. */
+ * GN_E_NO_MEMORY on failure.
+ * `path` is the file's path in its manifest, or is empty. */
 GN_MUST_CHECK enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
-                                            const struct gn_files_part_config *config);
+                                            const struct gn_files_part_config *config, struct gn_slice path);
 /* Moves the complete file to its target as soon as its last job has finished. */
 void gn_files_part_finish(struct gn_files_part *g);
 /* Puts a file download that could not be opened back into the waiting state until the time `at`. */
