@@ -23,6 +23,7 @@
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
 #include "overlay/files/manifest.h"
+#include "overlay/files/private.h"
 #include "overlay/sodium_crypto.h"
 #include "storage/blob/os_blob_folder.h"
 
@@ -208,8 +209,9 @@ static bool is_user_content(const char *path, int fd)
     uint8_t start[16];
     const char *suffix = strrchr(path, '.');
     const ssize_t len = pread(fd, start, sizeof start, 0);
-    return suffix && strcmp(suffix, ".data") == 0 &&
-           !gn_manifest_is_claimed(gn_slice_of(start, len > 0 ? (size_t)len : 0));
+    const struct gn_slice head = gn_slice_of(start, len > 0 ? (size_t)len : 0);
+    return suffix && strcmp(suffix, ".data") == 0 && !gn_manifest_is_claimed(head) &&
+           !gn_private_bitmap_is_claimed(head);
 }
 
 /* Stores the file at s->path under `name`. Returns GN_E_NOT_FOUND, and writes nothing, if there is no such file. */

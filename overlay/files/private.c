@@ -107,6 +107,11 @@ void gn_private_bitmap_bind(uint8_t *bitmap, const struct gn_id *folder)
     memcpy(bitmap + sizeof bitmap_magic, folder->b, GN_ID_BYTES);
 }
 
+bool gn_private_bitmap_is_claimed(struct gn_slice start)
+{
+    return start.len >= sizeof bitmap_magic && memcmp(start.data, bitmap_magic, sizeof bitmap_magic) == 0;
+}
+
 bool gn_private_bitmap_is_valid(struct gn_slice bitmap, const struct gn_id *folder, uint32_t entries)
 {
     uint8_t header[BITMAP_HEADER];

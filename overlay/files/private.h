@@ -38,6 +38,8 @@ size_t gn_private_bitmap_size(size_t entries);
 void gn_private_bitmap_set(uint8_t *bitmap, uint32_t index);
 /* Writes the header, which binds the bitmap to its folder. */
 void gn_private_bitmap_bind(uint8_t *bitmap, const struct gn_id *folder);
+/* Returns true if `start` is the beginning of a bitmap. */
+bool gn_private_bitmap_is_claimed(struct gn_slice start);
 bool gn_private_bitmap_is_valid(struct gn_slice bitmap, const struct gn_id *folder, uint32_t entries);
 /* Returns false if the bitmap shows that the entry is not private. An empty bitmap exempts no entry. */
 bool gn_private_bitmap_has(struct gn_slice bitmap, uint32_t index);
