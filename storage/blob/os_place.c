@@ -173,11 +173,13 @@ static mode_t inherited_mode(const struct gn_place *p, mode_t old)
 static void inherit_access(const struct gn_place *p, const struct stat *old)
 {
     struct stat st;
-    const bool is_known = fstat(p->fd, &st) == 0;
-    if (is_known && st.st_gid != old->st_gid)
+    /* In a directory such as /tmp, any user could have created the old file in order to receive the new file. */
+    const bool keeps_owner = fstat(p->folder, &st) == 0 && (st.st_mode & (S_ISVTX | S_IWOTH)) != (S_ISVTX | S_IWOTH) &&
+                             fstat(p->fd, &st) == 0;
+    if (keeps_owner && st.st_gid != old->st_gid)
         (void)!fchown(p->fd, (uid_t)-1, old->st_gid);
     (void)fchmod(p->fd, inherited_mode(p, old->st_mode) | 0600U);
-    if (is_known && st.st_uid != old->st_uid)
+    if (keeps_owner && st.st_uid != old->st_uid)
         (void)!fchown(p->fd, old->st_uid, (gid_t)-1);
 }
 
