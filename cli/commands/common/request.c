@@ -78,7 +78,7 @@ static const char *continuation_hint(const struct gn_cli *cli)
 {
     if (!is_command(cli, "fetch"))
         return "";
-    if (gn_cli_value(cli, "standalone"))
+    if (gn_cli_value(cli, "standalone") || gn_cli_value(cli, "delete"))
         return ". To resume the download, run the same command again";
     return gn_cli_service_is_other_user(cli)
                ? ". The node continues the download into its data folder. To get the files, run the same command again"

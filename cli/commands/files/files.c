@@ -314,8 +314,7 @@ static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
         (void)printf("%s\n", gn_cli_text(done, "path"));
         gn_cli_say(cli, "%s fetched and verified%s", size,
                    gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
-        if (*gn_cli_text(done, "detail") && (f->link.has_symlinks || gn_private_is_full(f->link.private_files) ||
-                                             gn_cli_value(cli, "force") || !gn_cli_value(cli, "only")))
+        if (*gn_cli_text(done, "detail"))
             gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
     }
     json_decref(done);
