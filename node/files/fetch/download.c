@@ -21,6 +21,7 @@ struct entry {
     struct gn_files_transfer *transfer;
     uint64_t id; /* The id is 0 if a newer transfer has taken it over. Such an entry is not listed. */
     struct gn_list watchers;
+    bool defers_takeover; /* An equal transfer continues until this transfer has checked its target. */
 };
 
 struct watcher {
@@ -176,10 +177,16 @@ void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *ca
         gn_api_fail(call, GN_E_NOT_FOUND, "no such transfer");
 }
 
-/* An attached call stays behind, and therefore fails, if the new transfer would not make its exact copy. */
-static void move_watchers(struct entry *e, struct entry *old)
+/* Replaces the equal transfer of `old`. An attached call stays behind, and therefore fails, if the new transfer would
+ * not make its exact copy. */
+static void take_over_entry(struct entry *e, struct entry *old)
 {
     struct gn_files_saved saved;
+    e->defers_takeover = gn_files_transfer_needs_check(e->transfer, old->transfer);
+    if (e->defers_takeover)
+        return;
+    e->id = old->id;
+    old->id = 0;
     gn_files_transfer_save(e->transfer, &saved);
     GN_LIST_FOR_SAFE (n, after, &old->watchers) {
         struct watcher *w = GN_CONTAINER_OF(n, struct watcher, node);
@@ -189,6 +196,7 @@ static void move_watchers(struct entry *e, struct entry *old)
         gn_list_remove(n);
         gn_list_push_back(&e->watchers, n);
     }
+    gn_files_transfer_take_over(e->transfer, old->transfer);
 }
 
 static void notify_watchers(struct entry *e, bool ended)
@@ -277,6 +285,9 @@ static void on_transfer_planned(void *owner, bool is_complete)
     GN_LIST_FOR (n, &e->download->transfers) {
         if (n == &e->node)
             is_older = false;
+        else if (e->defers_takeover && !is_complete && is_running(e) &&
+                 gn_files_transfer_is_equal(e->transfer, transfer_at(n)))
+            take_over_entry(e, GN_CONTAINER_OF(n, struct entry, node));
         else if (is_older)
             gn_files_transfer_yield(transfer_at(n), e->transfer, is_complete);
         else if (!is_complete)
@@ -393,10 +404,7 @@ static struct entry *start_or_join(struct gn_files_download *d, struct entry *e,
             save_transfers(d);
             return old;
         }
-        e->id = old->id;
-        old->id = 0;
-        move_watchers(e, old);
-        gn_files_transfer_take_over(e->transfer, old->transfer);
+        take_over_entry(e, old);
         break;
     }
     d->next_transfer++;

@@ -198,6 +198,7 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 /* ---- starting the file, or the files of a folder ---- */
 
 #define DISK_RETRY GN_SECONDS(2) /* Interval between attempts to open a file whose disk is not mounted. */
+#define BITMAP_TIMEOUT GN_SECONDS(30)
 #define ROUNDS_MAX 2U
 #define QUICK_MAX \
     GN_FETCH_RANGE_BYTES /* Files of a folder up to this size have no state file, so they are fetched again after a \
@@ -491,10 +492,12 @@ static void start_reading_manifest(struct gn_files_transfer *t)
 }
 
 /* Continues with the link's own list if no provider has the bitmap, which earlier releases do not pass on. */
-static void skip_missing_bitmap(struct gn_files_transfer *t)
+static void skip_missing_bitmap(struct gn_files_transfer *t, gn_time_us now)
 {
     if (!t->fetch || t->phase != PHASE_BITMAP || t->status.wait != GN_FILES_WAIT_PROVIDERS ||
         !gn_files_providers_are_exhausted(t->providers))
+        return;
+    if (gn_files_providers_have_slow(t->providers) && gn_time_sub(now, t->status.progress_at) < BITMAP_TIMEOUT)
         return;
     gn_fetch_file_remove(t->fetch, t->active.files[0].number);
     gn_files_active_end(&t->active, true);
@@ -1428,10 +1431,17 @@ bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_t
     return true;
 }
 
+bool gn_files_transfer_needs_check(const struct gn_files_transfer *t, const struct gn_files_transfer *old)
+{
+    /* Before PHASE_READING, `old` may be stuck with the manifest, which the check needs. */
+    return t->is_attached && t->phase < PHASE_ADMISSION && !old->update.prunes && old->link.folder &&
+           old->phase >= PHASE_READING;
+}
+
 void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_transfer *old)
 {
     t->id = t->status.transfer = old->id;
-    t->announced = old->announced;
+    t->announced |= old->announced;
     if (old->overwrite && !has_lost_folder(t, old)) { /* A refusal of the new request would end the update too. */
         t->overwrite = true;
         t->reuses_target = old->reuses_target;
@@ -1611,7 +1621,7 @@ void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_tim
     gn_fetch_set_window(t->fetch, window);
     gn_files_providers_tick(t->providers, now);
     update_status(t, now);
-    skip_missing_bitmap(t);
+    skip_missing_bitmap(t, now);
     help_waiting_files(t, now);
     pump_transfer(t);
 }

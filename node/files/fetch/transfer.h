@@ -57,7 +57,9 @@ bool gn_files_transfer_is_equal(const struct gn_files_transfer *t, const struct 
 /* Adds the providers of `t` to the equal transfer `other`, so that `t` need not be started. Returns false instead if
  * `other` has other options, is stuck or has lost its folder. */
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other);
-/* Ends the equal transfer `old`. `t` has not been started, and continues with its id, providers and verified bytes. */
+/* Returns true if the attached transfer `t` must check its target before it takes over the equal transfer `old`. */
+bool gn_files_transfer_needs_check(const struct gn_files_transfer *t, const struct gn_files_transfer *old);
+/* Ends the equal transfer `old`. `t` has written no file, and continues with its id, providers and verified bytes. */
 void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_transfer *old);
 /* Cancels `t` if it would undo the work of `newer`, and the existing files permit that work. If the entries of `t` are
  * still unknown when `newer` is complete, `t` may no longer overwrite files. */
