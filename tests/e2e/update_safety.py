@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 from libswarm import PATIENCE, PROGRAM, Node, check, extended, main, wait_for
 from releases import VERSIONS, differences, expect, make, nodes, share
@@ -15,7 +16,7 @@ KEYS = {f"site{i}/key" for i in range(60)}
 
 
 def spawn(node: Node, *arguments: str | pathlib.Path, env: dict[str, str] | None = None) -> subprocess.Popen:
-    return subprocess.Popen([PROGRAM, "--data-dir", node.dir, *arguments], stdout=subprocess.DEVNULL, env=env)
+    return subprocess.Popen([PROGRAM, "--data-dir", node.dir, *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, env=env)
 
 
 def running(node: Node) -> list[dict]:
@@ -45,6 +46,7 @@ def no_entry_changes_its_type_before_the_download_is_complete() -> None:
         found = differences(make(top / "old", old), live).splitlines()
         check(all(line.endswith(b".ghostnet-part") for line in found), f"the cancelled update has changed the tree: {found}")
         (top / "withheld").rename(top / "new/late")
+        expect(publisher.cli("share", top / "new", "--symlinks", "keep"))
         expect(node.cli("fetch", link, "-o", live, "--force", "--delete"), text="skipped 1 unsafe symbolic link: python")
         found = differences(make(top / "expected", new | {"python": b"5"}), live)
         check(not found, found)
@@ -67,9 +69,11 @@ def the_deletion_ends_with_its_command() -> None:
             else:
                 command.send_signal(signal.SIGINT)
             check(command.wait(30 * PATIENCE) != 0, "the interrupted command has succeeded")
+            check(b"command again" in command.stderr.read(), "the error does not say how to resume")
             wait_for("the end of the transfer", lambda: not running(node))
         check((live / "mine").exists(), "a file was deleted")
         (top / "withheld").rename(top / "new/late")
+        expect(publisher.cli("share", top / "new", "--symlinks", "keep"))
         expect(node.cli(*fetch))
         check(not differences(top / "new", live), differences(top / "new", live))
 
@@ -82,9 +86,59 @@ def a_refused_request_cancels_no_download() -> None:
         wait_for("the first file", (live / "early").exists)
         expect(node.cli("fetch", share(node, top / "other", {"late": b"odd"}), "-o", live), 1, "already exists")
         expect(node.cli("fetch", expect(node.cli("share", top / "other/late")), "-o", live), 1, "already exists")
-        start(node, link, live, reuse=str(top / "other"))
-        (top / "withheld").rename(top / "new/late")
-        check(outcome(node, number) == "done" and not differences(top / "new", live), transfer(node, number))
+        make(live / "synced", {".ghostnet/id": b""})
+        expect(node.cli("fetch", link, "-o", live, "--force", "--delete"), 6, "synced folder")
+        shutil.rmtree(live / "synced")
+        older = make(top / "older", {"late": b"new"})
+        check(start(node, link, live, reuse=str(older)) == number, "a refused request has ended the download")
+        check(outcome(node, number) == "done" and (live / "late").read_bytes() == b"new", transfer(node, number))
+
+
+def an_accepted_deletion_takes_over_the_running_download() -> None:
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", {"early": b"e", "dir/late": b"l"}), make(top / "live", {"unlisted": b"u"})
+        older = shutil.copytree(top / "new", top / "older")
+        (top / "new/dir/late").unlink()
+        number = start(node, link, live)
+        wait_for("the first file", (live / "early").exists)
+        done = json.loads(expect(node.cli("fetch", link, "-o", live, "--force", "--delete", "--reuse", older, "--json")))
+        check(done["id"] == number and not running(node) and not differences(older, live), done)
+
+
+def files_under_an_entry_that_changes_its_type_are_reused() -> None:
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", {"lib/caf\udce9": b"a", "doc": b"d"}), make(top / "live", {"lib": b"l", "doc/x": b"x"})
+        older = (top / "new").rename(top / "older")
+        expect(node.cli("fetch", link, "-o", live, "--force", "--delete", "--reuse", older, timeout=30))
+        check(not differences(older, live), differences(older, live))
+
+
+@extended
+def a_backup_without_content_has_the_bitmap() -> None:
+    with nodes(2) as (top, publisher, node):
+        expect(publisher.cli("share", make_sites(top / "sites")))
+        (top / "phrase").write_text("correct horse battery staple")
+        expect(publisher.cli("backup", top / "backup", "--passphrase-file", top / "phrase", "--no-content"))
+        publisher.stop()
+        shutil.rmtree(publisher.dir)
+        expect(publisher.cli("restore", top / "backup", "--passphrase-file", top / "phrase"))
+        publisher.start().wait_ready()
+        expect(node.cli("fetch", publisher.json("GET", "/v1/files")["files"][0]["link"], "-o", top / "copy"))
+        check(private_files(top / "copy") == KEYS, "the wrong files are private")
+
+
+@extended
+def a_mirror_without_the_bitmap_does_not_outrun_a_slow_publisher() -> None:
+    with nodes(3) as (top, mirror, publisher, node):
+        link = expect(publisher.cli("share", make_sites(top / "sites")))
+        plain = re.sub("&bitmap=[^&]+", "", link)
+        expect(node.cli("ls", plain))
+        expect(mirror.cli("fetch", plain, "-o", top / "mirror"))
+        publisher.process.send_signal(signal.SIGSTOP)
+        number = start(node, f"{link}&peer={mirror.address}", top / "copy")
+        time.sleep(9)
+        publisher.process.send_signal(signal.SIGCONT)
+        check(outcome(node, number) == "done" and private_files(top / "copy") == KEYS, transfer(node, number))
 
 
 def exactly_the_private_files_arrive_private() -> None:
@@ -126,6 +180,11 @@ def an_update_keeps_the_access_to_a_file_and_reports_private_ones() -> None:
         expect(node.cli("fetch", link, "-o", live, "--force"), text="kept the private mode of 2 public files: changed, equal")
         found = (live / "changed").stat()
         check((found.st_uid, found.st_gid, found.st_mode & 0o777) == (*owner, 0o600), found)
+        live.chmod(0o1777)
+        (live / "changed").write_text("planted")
+        expect(node.cli("fetch", link, "-o", live, "--force"))
+        found = (live / "changed").stat()
+        check((found.st_uid, found.st_gid) == (os.geteuid(), os.getegid()), "the creator of the old file owns the new file")
         (live / "equal").chmod(0o755)
         file = expect(node.cli("share", top / "new/equal"))
         expect(node.cli("fetch", file[:58], "-o", live / "equal", "--force", "--reuse", live / "changed"), text="expected a directory")
@@ -166,6 +225,8 @@ if __name__ == "__main__":
     os.umask(0o022)
     main(no_entry_changes_its_type_before_the_download_is_complete, the_deletion_ends_with_its_command,
          a_refused_request_cancels_no_download, exactly_the_private_files_arrive_private,
+         an_accepted_deletion_takes_over_the_running_download, files_under_an_entry_that_changes_its_type_are_reused,
+         a_backup_without_content_has_the_bitmap, a_mirror_without_the_bitmap_does_not_outrun_a_slow_publisher,
          a_restricted_bitmap_is_served_and_a_missing_or_foreign_one_exposes_nothing,
          an_update_keeps_the_access_to_a_file_and_reports_private_ones, share_reports_the_entries_that_arrive_differently,
          a_copied_data_folder_keeps_the_marker_of_its_links, standalone_fetches_to_one_path_take_turns)
