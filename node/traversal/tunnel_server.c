@@ -16,6 +16,9 @@
 /* Maximum number of bytes that are queued for a slow client. Further datagrams are dropped, which QUIC treats as
  * packet loss. */
 #define QUEUE_MAX ((size_t)512 * 1024)
+/* A firewall that blocks UDP may also block ICMP, without which TCP stalls on a narrow path. This segment size fits an
+ * MTU of 1,280 bytes. */
+#define SEGMENT_MAX 1220
 #define DRAIN GN_MS(500)
 #define PROOF_TIMEOUT_MS 10000U
 #define IDLE_TIMEOUT GN_SECONDS(10) /* How long a TCP connection may stay open without a request. */
@@ -374,6 +377,7 @@ enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out, const struct gn_
         return err;
     }
     gn_uv_http_server_limit_clients(e->server, connection_limit);
+    gn_uv_http_server_limit_segments(e->server, SEGMENT_MAX);
     gn_group_init(&e->group, config->loop, NULL, free_tunnel_server, e);
     gn_alarm_init(&e->proof_timer, &e->group, dismiss_overdue_clients, e);
     GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));

@@ -7,6 +7,7 @@ from libdays import movable_clock
 from libswarm import check, main, wait_for
 
 sys.path.insert(0, str(HERE / "lab"))
+from changes import DROP_TOO_BIG  # noqa: E402
 from incidents import forward_ports, shell, wait_for_path  # noqa: E402 - the path comes first
 
 
@@ -89,7 +90,19 @@ def a_used_up_allowance_still_introduces_two_homes() -> None:
         wait_for("the direct download", lambda: d.json("GET", transfer)["state"] == "done", 60)
 
 
+def a_tunnel_passes_a_narrow_path_without_icmp() -> None:
+    with Lab("noudp", pubs=1) as lab, NatSwarm(lab) as swarm:
+        for host, interface in ("ra", "wan"), ("inet", "p-ra"):
+            shell(lab, host, f"ip link set {interface} mtu 1300; nft 'table inet hole {{ {DROP_TOO_BIG}; }}'")
+        public = swarm.start_recipe("pub1")
+        office = swarm.start_in("a")[0]
+        wait_for_path(office, public, "through the tunnel")
+        transfer = start_download(swarm, public, office, 200000)
+        wait_for("the download", lambda: office.json("GET", transfer)["state"] == "done", 30)
+
+
 enter()
 main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node, a_distant_bootstrap_node_relays_before_a_nearby_member,
      a_neighbour_introduces_a_direct_path, a_member_takes_over_when_the_allowance_is_used_up,
-     a_used_up_allowance_still_introduces_two_homes, a_peer_without_a_record_is_called_at_the_bootstrap_node)
+     a_used_up_allowance_still_introduces_two_homes, a_peer_without_a_record_is_called_at_the_bootstrap_node,
+     a_tunnel_passes_a_narrow_path_without_icmp)

@@ -73,6 +73,8 @@ void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread);
  * connections. When connections_max is reached, the oldest connection without a running request is closed in favor
  * of a new one. Each accept scans the open connections, so this suits hundreds of connections but not thousands. */
 void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, gn_uv_http_client_max_fn client_max);
+/* Limits the TCP segments of later connections to the present listeners, in both directions. Errors are ignored. */
+void gn_uv_http_server_limit_segments(struct gn_uv_http_server *s, int bytes);
 /* Opens the idle and check handles and adds them to b->handles. */
 void gn_uv_http_base_begin(struct gn_uv_http_base *b);
 /* Closes the idle and check handles. */

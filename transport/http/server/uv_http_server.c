@@ -1,5 +1,6 @@
 /* transport/http/server/uv_http_server.c - the HTTP server's listeners, timeout timer and graceful shutdown. */
 #include <ghostnet/http_server.h>
+#include <netinet/tcp.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -426,6 +427,15 @@ enum gn_err gn_uv_http_server_listen_tcp(struct gn_uv_http_server *s, struct gn_
 enum gn_err gn_uv_http_server_listen_tls(struct gn_uv_http_server *s, struct gn_addr *bound, const struct gn_addr *addr)
 {
     return s->base.cred ? listen_ip(s, bound, addr, GN_UV_HTTP_TLS) : GN_E_INVALID;
+}
+
+void gn_uv_http_server_limit_segments(struct gn_uv_http_server *s, int bytes)
+{
+    GN_LIST_FOR (node, &s->listeners) {
+        uv_os_fd_t fd = -1;
+        if (uv_fileno(&GN_CONTAINER_OF(node, struct listener, node)->u.handle, &fd) == 0)
+            (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof bytes);
+    }
 }
 
 enum gn_err gn_uv_http_server_listen_quic(struct gn_uv_http_server *s, struct gn_addr *bound,
