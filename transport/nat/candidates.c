@@ -157,11 +157,11 @@ size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct g
         return len;
     }
     uint16_t ports[GN_NAT_CANDIDATES_SEEN_MAX];
-    const uint16_t newest = ports[list_seen_ports(ports, peer) - 1];
+    const size_t ports_len = list_seen_ports(ports, peer);
 
-    for (int i = 1; i <= PREDICTED && len < cap; i++) {
+    for (int i = 1; ports_len > 0 && i <= PREDICTED && len < cap; i++) {
         out[len] = *seen;
-        out[len++].port = (uint16_t)(newest + step * i);
+        out[len++].port = (uint16_t)(ports[ports_len - 1] + step * i);
     }
     return len;
 }
