@@ -246,7 +246,9 @@ static void report_listing(struct gn_host_store_waiter *disk)
     struct listing *l = GN_CONTAINER_OF(disk, struct listing, disk);
     const size_t len = l->page_len;
     struct gn_api_kv_entry *entries = l->no_memory ? NULL : calloc(len ? len : 1, sizeof *entries);
-    if (disk->err || !entries) {
+    if (l->node->closing) { /* The callers add the state of the spaces, which may be closed by now. */
+        gn_api_fail(l->call, GN_E_CLOSED, NULL);
+    } else if (disk->err || !entries) {
         gn_api_fail(l->call, entries ? disk->err : GN_E_NO_MEMORY, gn_store_error_text(l->node->store));
     } else {
         if (l->len > 0)

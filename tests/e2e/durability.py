@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import select
+import time
 from typing import Any, Optional
 
 from libdays import preloaded
@@ -167,6 +168,28 @@ def responses_about_a_pending_deletion_fail_with_its_sync() -> Optional[str]:
     return check_retried_deletion("app", True) or check_retried_deletion("own", True)
 
 
+@extended
+def a_node_stops_while_a_listing_waits_for_the_disk() -> Optional[str]:
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define RESULT 0\n#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        check(node.ask("PUT", "/v1/kv/own/key", b"1")[0] < 300, "the write has failed")
+        flag.touch()
+        write = request(node, "PUT", "own/key", "2")
+        wait_for("the sync", flag.with_suffix(".reached").exists)
+        listing = request(node, "GET", "own")
+        write.close()
+        listing.close()
+        node.process.terminate()
+        time.sleep(1)  # The node closes its spaces meanwhile.
+        flag.unlink()
+        node.wait_end()
+    return None
+
+
 if __name__ == "__main__":
-    main(each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4,
+    main(each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4, a_node_stops_while_a_listing_waits_for_the_disk,
          responses_about_a_pending_deletion_wait_for_its_sync, responses_about_a_pending_deletion_fail_with_its_sync)
