@@ -30,23 +30,34 @@ static bool copy_acl(int fd, int dir, const char *name)
 #endif
 }
 
+void gn_os_owned_give(int fd, int dir, const char *name, const struct stat *like)
+{
+    if (fchown(fd, like->st_uid, like->st_gid) == 0 && faccessat(dir, name, R_OK | W_OK, 0) != 0 && errno == EACCES)
+        (void)!fchown(fd, 0, (gid_t)-1);
+}
+
 /* Returns false and sets errno on failure. fchown is called only if necessary, because a sandbox may forbid it. */
-static bool inherit_permissions(int fd, int dir, const char *name, enum gn_owned_kind kind)
+static bool inherit_permissions(int fd, int dir, const char *temporary, const char *name, enum gn_owned_kind kind)
 {
     struct stat created, like;
     const bool exists = fstatat(dir, name, &like, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(like.st_mode);
     if (fstat(fd, &created) != 0 || (!exists && fstat(dir, &like) != 0))
         return false;
     mode_t mode = exists ? like.st_mode & (kind == GN_OWNED_SECRET ? 0770U : 0777U) : 0600U;
+    /* Other programs read settings, so a lost owner or group could lock them out. */
+    const bool needs_owners = kind == GN_OWNED_SETTINGS && (mode & S_IROTH) == 0;
     if (exists && created.st_gid != like.st_gid && fchown(fd, (uid_t)-1, like.st_gid) != 0) {
-        if ((like.st_mode & (S_IRGRP | S_IROTH)) == S_IRGRP)
+        if (needs_owners && (mode & S_IRGRP) != 0)
             return false;
         mode &= 0707U | mode << 3U; /* The new group gets no more permissions than other users. */
     }
     if ((exists && !copy_acl(fd, dir, name)) || fchmod(fd, mode) != 0)
         return false;
-    if (geteuid() == 0 && created.st_uid != like.st_uid)
-        (void)!fchown(fd, like.st_uid, like.st_gid); /* Root may lack this privilege in a container or on NFS. */
+    if (geteuid() != 0 || created.st_uid == like.st_uid)
+        return true;
+    if (exists)
+        return fchown(fd, like.st_uid, like.st_gid) == 0 || !needs_owners;
+    gn_os_owned_give(fd, dir, temporary, &like);
     return true;
 }
 
@@ -61,7 +72,7 @@ enum gn_err gn_os_owned_write_at(int dir, const char *name, const void *data, si
             return gn_err_from_errno(errno);
     }
     enum gn_err err = gn_os_io_write(fd, data, len);
-    if (!err && (!inherit_permissions(fd, dir, name, kind) || fsync(fd) != 0))
+    if (!err && (!inherit_permissions(fd, dir, temporary, name, kind) || fsync(fd) != 0))
         err = gn_err_from_errno(errno);
     if (close(fd) != 0 && !err)
         err = gn_err_from_errno(errno);

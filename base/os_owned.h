@@ -8,6 +8,7 @@
 #define GN_BASE_OS_OWNED_H
 
 #include <stddef.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 
@@ -16,11 +17,14 @@ enum gn_owned_kind {
     GN_OWNED_SECRET, /* Users outside the file's group lose their permissions. */
 };
 
-/* Replaces the file `name` in the open directory `dir`. Returns GN_E_PERMISSION, and changes nothing, if the file's
- * group would lose its access. Can also return any other file error. */
+/* Replaces the file `name` in the open directory `dir`. Returns GN_E_PERMISSION, and changes nothing, if the owner or
+ * the group of settings would lose its access. A secret is replaced anyway. Can also return any other file error. */
 GN_MUST_CHECK enum gn_err gn_os_owned_write_at(int dir, const char *name, const void *data, size_t len,
                                                enum gn_owned_kind kind);
 /* Works like gn_os_owned_write_at for a path. */
 GN_MUST_CHECK enum gn_err gn_os_owned_write(const char *path, const void *data, size_t len, enum gn_owned_kind kind);
+/* Gives root's open file `fd`, which is `name` in `dir`, the owner and group of `like`. Root keeps the file if it lacks
+ * the privilege to change the owner or to use the file afterwards, as in some containers. */
+void gn_os_owned_give(int fd, int dir, const char *name, const struct stat *like);
 
 #endif

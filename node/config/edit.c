@@ -89,11 +89,12 @@ static enum gn_err lock_folder(struct editor *e)
     return GN_E_IN_USE;
 }
 
-/* Root follows a user's link only into a folder where that user could replace the file anyway. */
+/* Root follows a user's link only to valid settings, or into a folder of that user. */
 static enum gn_err check_link_owner(struct editor *e)
 {
     struct stat st;
-    if (geteuid() != 0 || e->link_owner == 0 || (fstat(e->folder_fd, &st) == 0 && st.st_uid == e->link_owner))
+    if (geteuid() != 0 || e->link_owner == 0 || (e->original && e->old_errors == 0) ||
+        (fstat(e->folder_fd, &st) == 0 && st.st_uid == e->link_owner))
         return GN_OK;
     (void)snprintf(e->cause, sizeof e->cause,
                    "root does not follow another user's symbolic link to %.200s. Name that file with --config",
@@ -243,9 +244,9 @@ enum gn_err gn_config_edit_apply(char why[GN_CONF_EDIT_WHY_MAX], const char *pat
     if (!err)
         err = lock_folder(&e);
     if (!err)
-        err = check_link_owner(&e);
-    if (!err)
         err = read_old_file(&e);
+    if (!err)
+        err = check_link_owner(&e);
     if (!err)
         err = apply_changes(&e);
     if (!err)

@@ -126,6 +126,8 @@ static void on_ready(void *data)
         return;
     }
     (void)gn_os_owner_hand_over(d->node->dir.path, d->node->dir.locked_at); /* The node may not stop cleanly. */
+    if (d->log_file > 0)
+        gn_os_owner_hand_over_new(gn_config_text(d->node->config, GN_CONF_LOG_FILE));
     (void)gn_host_listen(d->node->host, listen);
     gn_addr_print(text, &listen[0]);
     gn_id_print(id, gn_host_id(d->node->host));

@@ -129,7 +129,8 @@ static void store_epoch(const struct gn_datadir *d)
     (void)futimens(d->lock_fd, times);
 }
 
-static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
+/* A node follows all links, because the folder's owner controls the node through its settings and its token anyway. */
+static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], bool is_node)
 {
     char path[PATH_MAX], pid[32];
     enum gn_err err = gn_datadir_join(path, d->path, "lock");
@@ -156,11 +157,11 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     (void)fstat(d->lock_fd, &st);
     d->has_lock = true;
     d->locked_at = st.st_mtime; /* The file system's clock also dates the other files. */
-    const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at);
+    const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at) || is_node;
     store_epoch(d);
     return is_safe ? GN_OK
                    : fail_datadir(why, GN_E_REFUSED, "root cannot use the data folder", d->path,
-                                  "a symbolic link in it leads to a path that does not belong to the folder's owner. "
+                                  "a symbolic link leads a database to a path that the folder's owner cannot write. "
                                   "Run the command as that user");
 }
 
@@ -295,19 +296,14 @@ enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
 {
     enum gn_err err = make_folder(d, why, path);
     if (!err)
-        err = take_lock(d, why);
+        err = take_lock(d, why, false);
     if (err)
         gn_datadir_close(d);
     return err;
 }
 
-enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
-{
-    return gn_datadir_open_with(d, why, path, "", "");
-}
-
-enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
-                                 const char *identity_file, const char *token_file)
+static enum gn_err open_data_folder(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
+                                    const char *identity_file, const char *token_file, bool is_node)
 {
     uint8_t token[32];
     enum gn_err err = make_folder(d, why, path);
@@ -321,7 +317,7 @@ enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_M
         return fail_datadir(why, err, "cannot use the folder", d->path,
                             "it contains other files and no ghostnet data. Choose an empty folder with --data-dir");
     restrict_permissions(d);
-    err = take_lock(d, why);
+    err = take_lock(d, why, is_node);
     if (!err)
         err = check_not_moved(d, why);
     if (!err)
@@ -336,6 +332,17 @@ enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_M
     if (err)
         gn_datadir_close(d);
     return err;
+}
+
+enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
+{
+    return open_data_folder(d, why, path, "", "", false);
+}
+
+enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
+                                 const char *identity_file, const char *token_file)
+{
+    return open_data_folder(d, why, path, identity_file, token_file, true);
 }
 
 enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_MAX], const char *path)

@@ -4,6 +4,7 @@
 #include <libgen.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_owned.h"
 #include "node/system/layout.h"
 
 #define OWNED_DEPTH_MAX 4U
@@ -35,12 +36,18 @@ static void hand_over_entry(const struct handover *h, int dir, const char *name)
     if (fd < 0)
         return;
     if (fstat(fd, &st) == 0 && is_new_and_of_root(h, &st))
-        (void)!fchown(fd, h->folder.st_uid, h->folder.st_gid);
+        gn_os_owned_give(fd, dir, name, &h->folder);
     (void)close(fd);
 }
 
-/* Takes the directory `fd`, which may be -1. */
-static void hand_over_entries(struct handover *h, int fd, unsigned depth) /* NOLINT(misc-no-recursion) */
+static bool is_writable_by_owner(const struct handover *h, const struct stat *st)
+{
+    return st->st_uid == h->folder.st_uid || (st->st_mode & (st->st_gid == h->folder.st_gid ? S_IWGRP : S_IWOTH)) != 0;
+}
+
+/* Takes the directory `fd`, which may be -1. A directory that a link leads to is only checked for further links. */
+/* NOLINTNEXTLINE(misc-no-recursion) */
+static void hand_over_entries(struct handover *h, int fd, unsigned depth, bool is_linked)
 {
     DIR *dir = fd >= 0 && depth < OWNED_DEPTH_MAX ? fdopendir(fd) : NULL;
     for (const struct dirent *e; dir && (e = readdir(dir));) {
@@ -50,12 +57,17 @@ static void hand_over_entries(struct handover *h, int fd, unsigned depth) /* NOL
         if (*name == '.' || (depth == 0 && !entry) || (h->since && strcmp(name, "config.ini") == 0) ||
             fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
-        if (is_new_and_of_root(h, &st))
+        if (!is_linked && is_new_and_of_root(h, &st))
             hand_over_entry(h, fd, name);
+        const int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
         if (S_ISDIR(st.st_mode))
-            hand_over_entries(h, openat(fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), depth + 1U);
-        else if (S_ISLNK(st.st_mode) && st.st_uid != 0 && (!entry || entry->kind != GN_LAYOUT_FILE))
-            h->has_unsafe_link |= fstatat(fd, name, &st, 0) != 0 || st.st_uid != h->folder.st_uid;
+            hand_over_entries(h, openat(fd, name, flags | O_NOFOLLOW), depth + 1U, is_linked);
+        if (!S_ISLNK(st.st_mode) || (entry && (entry->kind == GN_LAYOUT_FILE || entry->kind == GN_LAYOUT_BLOBS)))
+            continue;
+        if (st.st_uid != 0 && (fstatat(fd, name, &st, 0) != 0 || !is_writable_by_owner(h, &st)))
+            h->has_unsafe_link = true;
+        else if (entry)
+            hand_over_entries(h, openat(fd, name, flags), depth + 1U, true);
     }
     if (fd >= 0)
         (void)(dir ? closedir(dir) : close(fd));
@@ -64,7 +76,7 @@ static void hand_over_entries(struct handover *h, int fd, unsigned depth) /* NOL
 bool gn_os_owner_hand_over(const char *folder, time_t since)
 {
     struct handover h = {.since = since};
-    hand_over_entries(&h, open_foreign_folder(&h, folder), 0);
+    hand_over_entries(&h, open_foreign_folder(&h, folder), 0, false);
     return !h.has_unsafe_link;
 }
 

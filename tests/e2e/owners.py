@@ -3,10 +3,12 @@
 import json
 import os
 import pathlib
+import shutil
+import subprocess
 from typing import Any, Optional
 
 from backup import say
-from libswarm import Node, Swarm, check, extended, main
+from libswarm import PROGRAM, Node, Swarm, check, extended, launch_here, main
 
 SERVICE = 4747
 NEEDS_ROOT = "SKIPPED: changing an owner needs root"
@@ -48,7 +50,7 @@ def new_files_belong_to_the_owner_of_the_data_folder() -> Optional[str]:
         return NEEDS_ROOT
     with Swarm() as swarm:
         node = service_node(swarm)
-        say(node, "config", "set", "log.level", "info")
+        say(node, "config", "set", "log.file", f"{node.dir}/node.log")
         node.start().wait_ready()
         check(not files_of_root(node), f"after the start: {files_of_root(node)}")
         say(node, "kv", "space", "new")
@@ -66,8 +68,11 @@ def root_follows_no_link_to_the_paths_of_another_user() -> Optional[str]:
         return NEEDS_ROOT
     with Swarm() as swarm:
         node, outside = service_node(swarm), pathlib.Path(swarm.dir, "outside")
-        outside.mkdir()
-        for name, target, command in (("store", outside, ("run", "--listen", "127.0.0.1:0")),
+        outside.mkdir(0o755)
+        key = pathlib.Path(node.dir, "identity.key")
+        key.touch(0o600)
+        key.write_text("ab" * 32)
+        for name, target, command in (("store", outside, ("backup", f"{swarm.dir}/backup", "--passphrase-file", str(key))),
                                       ("config.ini", outside / "file", ("config", "set", "log.level", "info"))):
             os.symlink(target, f"{node.dir}/{name}")
             os.lchown(f"{node.dir}/{name}", SERVICE, SERVICE)
@@ -77,6 +82,60 @@ def root_follows_no_link_to_the_paths_of_another_user() -> Optional[str]:
         os.chown(outside, SERVICE, SERVICE)
         say(node, "config", "set", "log.level", "info")
         check(permissions(outside / "file") == (SERVICE, SERVICE, 0o600), "the user's own link was not followed")
+    return None
+
+
+def root_uses_linked_settings_and_subfolders() -> Optional[str]:
+    if os.geteuid() != 0:
+        return NEEDS_ROOT
+    with Swarm() as swarm:
+        node, top = service_node(swarm), pathlib.Path(swarm.dir)
+        (top / "config.ini").write_text("# These are the settings.\n")
+        (top / "blobs").mkdir(0o755)
+        (top / "store").mkdir(0o755)
+        for name in "config.ini", "blobs", "store":
+            os.symlink(top / name, f"{node.dir}/{name}")
+            os.lchown(f"{node.dir}/{name}", SERVICE, SERVICE)
+        say(node, "config", "set", "log.level", "info")
+        say(node.start().wait_ready(), "limits", "up=1MB", "--save")
+        os.chown(top / "store", 0, SERVICE)
+        (top / "store").chmod(0o770)
+        node.stop()
+        check((top / "store/data.mdb").stat().st_uid == 0, "an owner was changed through a link")
+        passphrase = "--passphrase-file", f"{node.dir}/api.token"
+        say(node, "backup", top / "backup", *passphrase)
+        os.symlink(top / "missing", top / "store/log")
+        os.lchown(top / "store/log", SERVICE, SERVICE)
+        check(b"symbolic link" in node.cli("backup", f"{top}/second", *passphrase).stderr, "a second link was not checked")
+    return None
+
+
+def root_with_few_capabilities_locks_nobody_out() -> Optional[str]:
+    def without(capabilities: str) -> Any:
+        return lambda *command, **options: launch_here("setpriv", "--bounding-set", capabilities, *command, **options)
+
+    no_override, no_chown = without("-dac_override"), without("-chown")
+    if os.geteuid() != 0 or not shutil.which("setpriv") or no_override(PROGRAM, "version", stdout=subprocess.DEVNULL).wait() != 0:
+        return "SKIPPED: dropping a capability needs root and setpriv"
+    with Swarm() as swarm:
+        node = service_node(swarm)
+        os.chown(node.dir, SERVICE, 0)
+        os.chmod(node.dir, 0o770)
+        node.launcher = without("-dac_override,-fowner")
+        for _ in range(2):
+            node.start().wait_ready().stop()
+
+        tokens, settings = pathlib.Path(node.dir, "tokens.json"), pathlib.Path(node.dir, "config.ini")
+        say(node, "config", "set", "log.level", "info")
+        code = no_chown(PROGRAM, "--data-dir", node.dir, "config", "set", "log.level", "warn", stderr=subprocess.DEVNULL).wait()
+        check(code != 0 and settings.stat().st_uid == SERVICE, "the settings have lost their owner")
+
+        node.launcher = no_chown
+        say(node.start().wait_ready(), "token", "new", "app", "--metrics")
+        os.chown(tokens, 0, SERVICE)
+        tokens.chmod(0o640)
+        say(node, "token", "revoke", "app")
+        check(permissions(tokens)[2] == 0o600, "another group can read the tokens")
     return None
 
 
@@ -121,4 +180,5 @@ def a_failed_reload_is_reported_until_the_file_is_fixed() -> None:
 if __name__ == "__main__":
     main(rewritten_token_files_keep_their_permissions, new_files_belong_to_the_owner_of_the_data_folder,
          root_follows_no_link_to_the_paths_of_another_user, a_restore_names_the_files_that_the_owner_cannot_access,
+         root_uses_linked_settings_and_subfolders, root_with_few_capabilities_locks_nobody_out,
          a_failed_reload_is_reported_until_the_file_is_fixed)
