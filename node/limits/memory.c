@@ -103,6 +103,11 @@ uint64_t gn_memory_limit(const struct gn_memory *m)
     return atomic_load(&m->limit);
 }
 
+uint64_t gn_memory_limit_of(const struct gn_alloc *alloc)
+{
+    return alloc && alloc->calloc == memory_calloc ? gn_memory_limit(alloc->ctx) : 0;
+}
+
 void gn_memory_set_external(struct gn_memory *m, uint64_t bytes)
 {
     (void)atomic_fetch_add(&m->used, bytes - m->external);

@@ -22,6 +22,8 @@ const struct gn_alloc *gn_memory_alloc(const struct gn_memory *m);
 /* Changes the limit for future allocations. 0 means unlimited. */
 void gn_memory_set(struct gn_memory *m, uint64_t limit);
 uint64_t gn_memory_limit(const struct gn_memory *m);
+/* Returns the limit of an allocator from gn_memory_alloc, or 0 for any other allocator. */
+uint64_t gn_memory_limit_of(const struct gn_alloc *alloc);
 /* Counts the buffers of the API's clients, which use a different allocator. Only one thread may call this function. */
 void gn_memory_set_external(struct gn_memory *m, uint64_t bytes);
 uint64_t gn_memory_used(const struct gn_memory *m);

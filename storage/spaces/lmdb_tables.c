@@ -421,7 +421,7 @@ static bool start_background(struct gn_space_tables *t)
         return false;
     b->twin->sums = (struct gn_space_sums){.env = &b->twin->env, .table = GN_SPACE_SUMS};
     b->twin->batch_format = t->format;
-    gn_space_log_init(&b->twin->log, t->env.alloc, NULL, true);
+    gn_space_log_init(&b->twin->log, NULL, NULL, true);
     if (gn_lmdb_env_open_twin(&b->twin->env, &t->env) || gn_lmdb_env_begin(&b->twin->env, false) ||
         !can_hold_dirty_bytes(gn_lmdb_env_room(&b->twin->env), estimate_dirty_bytes(t)) ||
         gn_space_log_freeze(&t->log, wanted_log_bytes(t))) {
@@ -449,7 +449,7 @@ static bool request_catch_up(struct gn_space_tables *t)
     const struct gn_slice records = remaining_records(t);
     b->twin->log.records.len = 0;
     if (b->err || records.len <= (b->rounds++ < CATCH_UP_ROUNDS ? REMAINDER_SMALL : REMAINDER_LARGE) ||
-        !gn_buffer_append(&b->twin->log.records, t->env.alloc, records.data, records.len))
+        !gn_buffer_append(&b->twin->log.records, b->twin->log.alloc, records.data, records.len))
         return false;
     b->copied += records.len;
     request_step(b, GN_SPACE_CATCHING_UP);
@@ -578,7 +578,8 @@ enum gn_err gn_lmdb_tables_open(struct gn_space_tables *t, const struct gn_alloc
     enum gn_err err =
         is_lost ? refuse_lost_database(t, options->path) : gn_lmdb_env_open(&t->env, alloc, options, &schema);
     t->sums = (struct gn_space_sums){.env = &t->env, .table = GN_SPACE_SUMS};
-    gn_space_log_init(&t->log, alloc, t->env.path, options->no_sync);
+    /* The log has its own limit. A refusal by `alloc` would fail a whole batch, or the recovery from a crash. */
+    gn_space_log_init(&t->log, NULL, t->env.path, options->no_sync);
     t->format = t->env.opened_version;
     if (!err)
         err = load_log(t);

@@ -256,6 +256,13 @@ static size_t clamp_log_limit(uint64_t wanted)
     return wanted < GN_SPACE_LOG_MIN ? GN_SPACE_LOG_MIN : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX : (size_t)wanted;
 }
 
+void gn_space_log_restrict(struct gn_space_log *log, uint64_t bytes)
+{
+    log->ceiling = bytes;
+    if (bytes > 0 && bytes < log->limit)
+        log->limit = bytes < STEP ? STEP : (size_t)bytes;
+}
+
 int gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
 {
     struct gn_buffer open_record = {0};
@@ -271,6 +278,7 @@ int gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
     log->records = open_record;
     log->durable_len = 0;
     log->limit = clamp_log_limit(wanted);
+    gn_space_log_restrict(log, log->ceiling);
     if (log->start >= log->limit / 2U) {
         log->end = log->start;
         log->offset = GN_WAL_BLOCK;
@@ -313,6 +321,7 @@ void gn_space_log_restart(struct gn_space_log *log, uint64_t generation, uint64_
     gn_buffer_fini(&log->records, log->alloc);
     log->generation = generation;
     log->limit = clamp_log_limit(wanted);
+    gn_space_log_restrict(log, log->ceiling);
     log->number = 0;
     log->durable_len = 0;
     gn_space_log_rewind(log);

@@ -30,6 +30,7 @@ struct gn_space_log {
      * power cut can damage only the last record. */
     size_t unsynced_len;
     size_t limit;      /* `records` must fit into this many bytes. */
+    uint64_t ceiling;  /* The argument of gn_space_log_restrict. */
     size_t start, end; /* The part of the file that `records` may use. */
     size_t offset;     /* The position of the next record in the file. */
     size_t allocated;  /* The file has been written up to this offset, so a sync need not change its metadata. */
@@ -71,6 +72,8 @@ int gn_space_log_sync(const struct gn_space_log *log); /* Any thread may call th
 void gn_space_log_finish_sync(struct gn_space_log *log, int rc);
 void gn_space_log_rollback(struct gn_space_log *log);
 
+/* Keeps the limit on the records at about `bytes` or less. 0 removes the restriction at the next checkpoint. */
+void gn_space_log_restrict(struct gn_space_log *log, uint64_t bytes);
 /* Moves the durable records to log->frozen, and makes room for about `wanted` more bytes. No record may be unsynced. */
 int gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted);
 /* Gives the frozen records to the caller, and reuses their part of the file. LMDB must have committed them. */

@@ -2,6 +2,8 @@
 #include "node/spaces/replica/checkpoint.h"
 
 #include "base/os_clock.h"
+#include "node/limits/memory.h"
+#include "storage/spaces/lmdb_tables.h"
 #include "storage/store/os_commit_meter.h"
 
 #define CHECKPOINT_DELAY GN_SECONDS(5)
@@ -33,6 +35,8 @@ enum gn_err gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_
 {
     const gn_time_us now = gn_os_clock_now();
     enum gn_err err = GN_OK;
+    if (db)
+        gn_space_log_restrict(&gn_lmdb_space_tables(db)->log, gn_memory_limit_of(env->alloc) / 8U);
     if (!db || c->working)
         return GN_OK;
     const enum gn_space_backlog backlog = gn_lmdb_space_backlog(db);

@@ -306,9 +306,15 @@ bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s)
     return s->open.has_retraction || s->submitted.has_retraction;
 }
 
+/* A node with little memory has a short log, which must still hold several batches. */
+static uint64_t congested_bytes(const struct gn_spaces_store *s)
+{
+    return gn_time_min(CONGESTED_BYTES, gn_lmdb_space_tables(s->db)->log.limit / 6U);
+}
+
 bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len)
 {
-    return s->open.len > 0 && (s->open.len + len > GN_SPACE_BATCH || s->open.bytes >= CONGESTED_BYTES) &&
+    return s->open.len > 0 && (s->open.len + len > GN_SPACE_BATCH || s->open.bytes >= congested_bytes(s)) &&
            syncs_on_thread(s);
 }
 

@@ -184,6 +184,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
     const struct gn_api_kv_batch *req = &timed->base;
     const struct gn_kv_ticket *ticket = gn_replica_ticket(replica);
     const bool sealed = ticket->seal != GN_KV_SEAL_NONE;
+    const bool is_grouped = gn_replica_writes_groups(replica);
     size_t cap = 1;
     enum gn_err err = GN_OK;
     *out = NULL;
@@ -191,8 +192,8 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
     for (size_t i = 0; i < req->len && !err; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
         err = check_operation(why, op, i, ticket);
-        cap +=
-            GN_KV_ENTRY_FIXED + 3U * op->key.len + 2U * ((op->del ? 0 : op->value.len) + (sealed ? SEAL_OVERHEAD : 0));
+        cap += GN_KV_ENTRY_FIXED + 3U * op->key.len + (is_grouped ? 1U : 2U) * (op->del ? 0 : op->value.len) +
+               (sealed ? 2U * SEAL_OVERHEAD : 0);
     }
     struct gn_batch *b = err ? NULL : gn_alloc_zeroed(env->alloc, 1, sizeof *b);
     if (!b)
@@ -204,8 +205,8 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
                            .deletes_absent_keys = timed->deletes_absent_keys,
                            .depends_on_pending = timed->depends_on_pending,
-                           .is_grouped = gn_replica_writes_groups(replica),
-                           .bytes = gn_alloc_resize(env->alloc, NULL, cap),
+                           .is_grouped = is_grouped,
+                           .bytes = gn_alloc_resize(NULL, NULL, cap), /* The clients' budget limits the values. */
                            .bytes_cap = cap};
     gn_sodium_crypto_init(&b->crypto, &b->writer);
     err = b->items && b->bytes ? GN_OK : GN_E_NO_MEMORY;
@@ -229,7 +230,7 @@ void gn_batch_free(struct gn_batch *b)
     GN_CHECK(b->signing == 0);
     gn_sodium_crypto_wipe(&b->writer);
     gn_alloc_free(alloc, b->items);
-    gn_alloc_free(alloc, b->bytes);
+    gn_alloc_free(NULL, b->bytes);
     gn_alloc_free(alloc, b);
 }
 

@@ -69,6 +69,7 @@ static void fail_call(const struct gn_writes *s, struct gn_api_call *call, enum 
 #define WAIT_DEFAULT_S 10U
 #define WAIT_MAX_S 3600U
 
+/* This copy uses the default allocator, because the clients' budget has already counted the request. */
 struct queued_key {
     struct gn_api_kv_write req;
     bool del;
@@ -438,11 +439,11 @@ static void queue_write(struct write *w)
 static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
 {
     const size_t value_len = del ? 0 : req->value.len;
-    struct queued_key *q = gn_alloc_resize(s->env->alloc, NULL, sizeof *q + req->key.len + value_len);
+    struct queued_key *q = gn_alloc_resize(NULL, NULL, sizeof *q + req->key.len + value_len);
     struct write *w = q ? gn_alloc_zeroed(s->env->alloc, 1, sizeof *w) : NULL;
     struct gn_writer copy;
     if (!w) {
-        gn_alloc_free(s->env->alloc, q);
+        gn_alloc_free(NULL, q);
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
@@ -570,7 +571,7 @@ static void store_queued_writes(struct gn_writes *s)
             if (sp)
                 store_key(sp, w->call, &w->queued->req, w->queued->del, true);
         }
-        gn_alloc_free(s->env->alloc, w->queued);
+        gn_alloc_free(NULL, w->queued);
         gn_alloc_free(s->env->alloc, w);
     }
 }
