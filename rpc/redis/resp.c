@@ -200,7 +200,7 @@ void gn_resp_string_header(struct gn_resp_writer *w, size_t len)
 
 void gn_resp_string(struct gn_resp_writer *w, struct gn_slice value)
 {
-    append_header(w, '$', (int64_t)value.len);
+    gn_resp_string_header(w, value.len);
     append_reply(w, value.data, value.len);
     append_reply(w, "\r\n", 2);
 }

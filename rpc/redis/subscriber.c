@@ -76,6 +76,7 @@ static void queue_payload(struct gn_redis_subscriber *s, struct gn_slice payload
     struct gn_rpc_budget *budget = &s->context->backend->api->budget;
     s->unread.pool = &budget->unread;
     s->unread.on_lost = on_message_lost;
+    s->unread.is_loss_fatal = true;
     gn_resp_string_header(s->output, payload.len);
     s->output->overflow =
         s->output->overflow || !gn_unread_push(&s->unread, gn_buffer_slice(&s->output->bytes), payload, number);

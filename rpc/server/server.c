@@ -50,13 +50,24 @@ static void on_body(struct gn_exchange *x, struct gn_slice body)
         gn_rpc_request_serve(t, body.data ? body : gn_slice_of("", 0));
 }
 
+static void on_chunk(struct gn_exchange *x, struct gn_slice data)
+{
+    gn_rpc_task_add_chunk(x->app, data);
+}
+
+static void on_last_chunk(struct gn_exchange *x)
+{
+    on_body(x, gn_buffer_slice(&((struct gn_rpc_task *)x->app)->chunks));
+}
+
 static void on_close(struct gn_exchange *x, bool complete)
 {
     (void)complete;
     gn_rpc_task_closed(x->app);
 }
 
-static const struct gn_exchange_handler task_handler = {.on_body = on_body, .on_close = on_close};
+static const struct gn_exchange_handler task_handler = {
+    .on_body = on_body, .on_data = on_chunk, .on_end = on_last_chunk, .on_close = on_close};
 
 /* ---- Dispatch ---- */
 

@@ -29,6 +29,7 @@ void gn_rpc_task_release(struct gn_rpc_task *t)
     gn_rpc_budget_hold(&t->server->budget, &t->holder, 0);
     gn_list_remove(&t->node);
     json_decref(t->parts);
+    gn_buffer_fini(&t->chunks, NULL);
     gn_alloc_free(t->server->config.alloc, t);
 }
 
@@ -84,7 +85,8 @@ static void refresh_task(struct gn_rpc_holder *h)
 
 static void read_task_body(struct gn_rpc_task *t)
 {
-    if (gn_exchange_collect(t->x, t->body_max))
+    const bool is_chunked = t->x->request.has_body && t->x->request.body_len == GN_EXCHANGE_UNKNOWN;
+    if (is_chunked ? gn_exchange_stream(t->x, t->body_max) : gn_exchange_collect(t->x, t->body_max))
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
 }
 
@@ -93,10 +95,10 @@ static void resume_task(struct gn_rpc_holder *h, bool is_granted)
 {
     struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
     gn_exchange_pause(t->x, false);
-    if (is_granted)
-        read_task_body(t);
-    else
+    if (!is_granted)
         gn_rpc_task_fail_as(t, 503, GN_E_FULL, GN_RPC_BUDGET_TIMED_OUT);
+    else if (t->chunks.len == 0)
+        read_task_body(t);
 }
 
 void gn_rpc_task_init_holder(struct gn_rpc_task *t)
@@ -356,15 +358,27 @@ bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want)
     return gn_http_slice_like(gn_http_trim(gn_slice_of(h->value.data, len)), want);
 }
 
-void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
+static void reserve_body(struct gn_rpc_task *t, uint64_t len)
 {
-    /* A body of unknown length is charged its limit until it has arrived. An excessive body gets the status 413. */
-    const uint64_t len = t->x->request.has_body ? t->x->request.body_len : 0;
-    const size_t bytes = (size_t)(len == GN_EXCHANGE_UNKNOWN ? max : len <= max ? len : 0);
-    t->body_max = max;
-    t->has_waited = !gn_rpc_budget_reserve(&t->server->budget, &t->holder, bytes);
+    t->has_waited = !gn_rpc_budget_reserve(&t->server->budget, &t->holder, (size_t)len);
     if (t->has_waited)
         gn_exchange_pause(t->x, true);
-    else
+}
+
+void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
+{
+    t->body_max = max;
+    if (t->x->request.has_body && t->x->request.body_len <= max) /* An excessive body gets the status 413. */
+        reserve_body(t, t->x->request.body_len);
+    if (!t->has_waited)
         read_task_body(t);
+}
+
+void gn_rpc_task_add_chunk(struct gn_rpc_task *t, struct gn_slice data)
+{
+    const bool was_small = t->chunks.len <= GN_RPC_BUDGET_SMALL;
+    if (!gn_buffer_append(&t->chunks, NULL, data.data, data.len))
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    else if (was_small && t->chunks.len > GN_RPC_BUDGET_SMALL)
+        reserve_body(t, t->body_max);
 }

@@ -32,7 +32,8 @@ struct gn_unread {
     struct gn_list_node node;
     struct gn_unread_entry *first, *last;
     size_t bytes;
-    size_t offset; /* The bytes of the first message that the owner has sent. */
+    size_t offset;      /* The bytes of the first message that the owner has sent. */
+    bool is_loss_fatal; /* The owner sets this flag if a loss ends its connection. */
 };
 
 /* Appends a message. Copies `head`, and shares `data` with a recent message that has the same bytes and `number`.

@@ -4,12 +4,13 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "rpc/api/space_topics.h"
 #include "rpc/server/server.h"
 
 /* Time is counted in ticks, so that a blocked event loop does not count against a client. */
 #define TICK_MS 100U
 #define WAIT_TICKS 600U
-#define PROGRESS_TICKS 30U /* A client that transfers less than PROGRESS_BYTES in this time is stalled. */
+#define PROGRESS_TICKS 30U /* A client that blocks a request must transfer PROGRESS_BYTES in this time. */
 #define PROGRESS_BYTES 65536U
 
 static void on_budget_timer(uv_timer_t *timer);
@@ -132,7 +133,12 @@ bool gn_rpc_budget_reserve(struct gn_rpc_budget *b, struct gn_rpc_holder *h, siz
 void gn_rpc_budget_trim(struct gn_rpc_budget *b)
 {
     const size_t limit = budget_limit(b), taken = (size_t)gn_time_min(b->held + b->unread.sending, limit / 4U * 3U);
-    gn_unread_trim(&b->unread, (size_t)gn_time_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
+    struct gn_list_node *n = gn_list_first(&b->unread.queues);
+    const struct gn_unread *only =
+        n && n == gn_list_last(&b->unread.queues) ? GN_CONTAINER_OF(n, struct gn_unread, node) : NULL;
+    /* A single client may exceed the budget if the alternative is a disconnection. */
+    if (!only || !only->is_loss_fatal || only->bytes > GN_API_TOPIC_UNREAD_MAX)
+        gn_unread_trim(&b->unread, (size_t)gn_time_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
 }
 
 bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor)
@@ -168,6 +174,15 @@ static bool disconnect_largest_stalled(struct gn_rpc_budget *b)
     return true;
 }
 
+/* A client on a slow link does no harm while no request is blocked, so any progress is then sufficient. */
+static void accept_slow_progress(struct gn_rpc_budget *b)
+{
+    GN_LIST_FOR (n, &b->holders) {
+        struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
+        gn_rpc_budget_progress(h, h->moved > 0 ? SIZE_MAX : 0);
+    }
+}
+
 static void tick_budget(struct gn_rpc_budget *b)
 {
     struct gn_list due;
@@ -197,6 +212,8 @@ static void on_budget_timer(uv_timer_t *timer)
 {
     struct gn_rpc_budget *b = timer->data;
     const bool is_tick = uv_now(timer->loop) >= b->tick_ms;
+    if (gn_list_is_empty(&b->waiters) || next_waiter(b))
+        accept_slow_progress(b);
     if (is_tick) {
         b->tick_ms = uv_now(timer->loop) + TICK_MS;
         tick_budget(b);

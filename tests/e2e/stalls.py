@@ -7,6 +7,7 @@ import os
 import pathlib
 import select
 import socket
+import time
 
 from libdays import preloaded
 from libredis import Client, encode, token_of
@@ -102,6 +103,34 @@ def large_writes_wait_for_the_disk_until_their_clients_leave():
         check(node.ask("PUT", "/v1/kv/app/last", b"v")[0] < 300 and node.ask("GET", "/v1/kv/app/departed")[0] == 404, "the write has started")
 
 
+@extended
+def a_queued_redis_write_is_cancelled_only_by_a_hangup_during_its_wait():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        loader, departed, other = (redis(node) for _ in range(3))
+        other.expect("SET first 1", ("+", "OK"))
+        flag.touch()
+        writes = [send(node, f"PUT /v1/kv/app/large{i}", bytes(1000000)) for i in range(12)]
+        loader.socket.sendall(encode("SET loaded 1"), socket.MSG_MORE)
+        loader.socket.shutdown(socket.SHUT_WR)
+        departed.socket.sendall(encode("SET departed 1"))
+        time.sleep(3)  # This is the client's timeout.
+        departed.socket.sendall(encode("INCR n"))
+        for _ in range(2):
+            other.call("PING")
+        departed.socket.shutdown(socket.SHUT_WR)
+        for _ in range(2):
+            other.call("PING")
+        flag.unlink()
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in writes) and loader.read() == ("+", "OK"), "a write has failed")
+        check(all("was not run" in str(departed.read()) for _ in range(2)), "a command has no error")
+        other.expect("EXISTS departed n", 0)
+
+
 def overlapping_pushes_send_each_write_once():
     with Swarm() as swarm:
         flag = pathlib.Path(swarm.dir, "stalled")
@@ -170,6 +199,62 @@ def large_requests_wait_until_trickling_uploads_are_disconnected():
         check(not select.select([*waiting, client.socket], [], [], 0.2)[0] or disconnections(node), "a request did not wait")
         wait_for("a disconnection", has_disconnected, 30)
         check(all(s.recv(10) == b"HTTP/1.1 2" for s in waiting) and client.read() == value, "a request has failed")
+
+
+def only_a_large_chunked_body_waits():
+    def put(key, chunks):
+        s = socket.socket(socket.AF_UNIX)
+        s.settimeout(30)
+        s.connect(f"{node.dir}/api.sock")
+        s.sendall(f"PUT /v1/kv/app/{key} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
+                  + b"".join(b"%x\r\n%s\r\n" % (len(chunk), chunk) for chunk in [*chunks, b""]))
+        return s
+
+    with limited_node() as node:
+        uploads = fill_budget(node) + [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(120)]
+        chunks = [os.urandom(20000) for _ in range(5)]
+        large = put("large", chunks)
+        check(put("short", [b"a", b"b"]).recv(10) == b"HTTP/1.1 2" and not select.select([large], [], [], 0)[0], "the wrong body has waited")
+        for s in uploads:
+            s.close()
+        check(large.recv(10) == b"HTTP/1.1 2", "the large body has failed")
+        redis(node).expect("MGET short large", [b"ab", b"".join(chunks)])
+
+
+@extended
+def slow_uploads_continue_while_no_request_is_blocked():
+    with limited_node() as node:
+        uploads = [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(9)]
+        for size in [1000] * 20 + [980000]:
+            time.sleep(0.2)
+            for s in uploads:
+                s.sendall(bytes(size))
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in uploads), "an upload has failed")
+
+
+@extended
+def large_writes_succeed_with_little_memory_and_survive_a_crash():
+    def write(i):
+        if i % 2:
+            return redis(node).call(["SET", i, bytes(1000000)]) == ("+", "OK")
+        return send(node, f"PUT /v1/kv/app/{i}", bytes(1000000)).recv(10) == b"HTTP/1.1 2"
+
+    with limited_node() as node, concurrent.futures.ThreadPoolExecutor(40) as pool:
+        check(all(pool.map(write, range(40))), "a write has failed")
+        node.process.kill()
+        node.process.wait()
+        node.start().wait_ready()
+        redis(node).expect(["EXISTS", *range(40)], 40)
+
+
+@extended
+def a_single_redis_subscriber_may_exceed_a_small_budget():
+    with limited_node() as node:
+        client, publisher = redis(node), redis(node)
+        client.call("SUBSCRIBE feed")
+        for _ in range(1400):
+            publisher.call(["PUBLISH", "feed", bytes(15000)])
+        check(all(client.read()[2] == bytes(15000) for _ in range(1400)), "a message is wrong")
 
 
 def a_request_that_waits_for_the_budget_ends_with_its_client():
@@ -332,7 +417,9 @@ def large_redis_commands_take_turns():
 
 if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
-         large_writes_wait_for_the_disk_until_their_clients_leave,
+         large_writes_wait_for_the_disk_until_their_clients_leave, a_queued_redis_write_is_cancelled_only_by_a_hangup_during_its_wait,
+         only_a_large_chunked_body_waits, slow_uploads_continue_while_no_request_is_blocked,
+         large_writes_succeed_with_little_memory_and_survive_a_crash, a_single_redis_subscriber_may_exceed_a_small_budget,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
          a_new_neighbour_does_not_count_as_a_lost_message,
