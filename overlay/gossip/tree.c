@@ -20,8 +20,7 @@
 /* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at
  * most this many seconds old. */
 #define UNSENT_S 10U
-#define AWAIT_S 30U               /* The last neighbour receives all of them if it returns within this many seconds. */
-#define AWAIT_BYTES_PER_S 100000U /* The rate at which a long backlog for that neighbour may grow meanwhile. */
+#define AWAIT_S 30U /* The last neighbour receives all of them if it returns within this many seconds. */
 #define DUPLICATES_MAX \
     3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
         */
@@ -69,8 +68,6 @@ struct gn_gossip_tree {
     uint64_t unsent;
     struct gn_id awaited;   /* The last neighbour that was removed. */
     gn_time_us await_until; /* End of the wait for `awaited`, or 0 if that peer has left the topic. */
-    gn_time_us alone_since; /* The time at which `awaited` was removed. */
-    uint64_t slow_from;     /* The offset in the log from which AWAIT_BYTES_PER_S applies. */
     gn_time_us ihave_at;    /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
     /* The offset at which the log ended when the previous IHAVE batch was sent. */
     uint64_t announced_until;
@@ -148,15 +145,7 @@ void gn_gossip_tree_begin(struct gn_gossip_tree *t, unsigned link)
 
 /* ---- Publishing ---- */
 
-/* The publisher is slowed instead of stopped, so that its requests do not fail if the neighbour never returns. */
-static bool outruns_awaited_neighbour(const struct gn_gossip_tree *t)
-{
-    const gn_time_us now = t->core->now;
-    return now < t->await_until && gn_gossip_history_end(t->history) >
-                                       t->slow_from + (now - t->alone_since) * AWAIT_BYTES_PER_S / GN_SECONDS(1);
-}
-
-bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t, bool is_post)
+bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t)
 {
     unsigned up = 0, behind = 0, holding = 0;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
@@ -167,7 +156,7 @@ bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t, bool is_post)
         behind += gn_gossip_sender_is_behind(s);
         holding += gn_gossip_sender_holds_back(s);
     }
-    return up > 0 ? holding > 0 || behind == up : is_post && outruns_awaited_neighbour(t);
+    return holding > 0 || (up > 0 && behind == up);
 }
 
 /* Signs and delivers a frame with `count` messages. */
@@ -560,8 +549,6 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
         return;
     if (count_branches(t) == 1U) {
         t->unsent = s->is_blocked ? s->blocked_at : gn_gossip_history_end(t->history);
-        t->slow_from = gn_time_max(t->unsent + t->core->budget / 8U, gn_gossip_history_end(t->history));
-        t->alone_since = t->core->now;
         t->awaited = gn_gossip_peer_contact(s->peer)->id;
         t->await_until = gn_time_add(t->core->now, AWAIT_S * t->core->second);
     }

@@ -33,9 +33,8 @@ void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);
 /* Records whether the neighbour reads batches. */
 void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool reads_batches);
 
-/* Returns true if publishing should wait for a neighbour that is behind. A post also waits for the last neighbour to
- * return. */
-bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t, bool is_post);
+/* Returns true if publishing should wait for a neighbour that is behind. */
+bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t);
 /* Publishes a message of a valid length, or adds the message to the open batch. Can return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool is_post,
                                                  bool may_batch);

@@ -868,7 +868,7 @@ enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gos
     const bool may_batch = is_post && v->audience && gn_gossip_audience_allows_batches(v->audience);
     if (in->data.len > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
-    if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree, is_post))
+    if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree))
         return GN_E_AGAIN;
     return gn_gossip_tree_publish(v->tree, in->data, is_post, may_batch);
 }

@@ -201,15 +201,11 @@ static void a_publisher_does_not_wait_for_a_subscriber_that_has_left(void **stat
     gossip_bus_fini(&bus);
 }
 
-static void a_publisher_slows_down_while_its_last_neighbour_may_return(void **state)
+static void a_publisher_does_not_wait_for_a_subscriber_that_has_crashed(void **state)
 {
     (void)state;
     join_two_members();
     pause_subscriber_until_it_is_lost();
-    assert_in_range(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 4096, 4110);
-    gossip_bus_run(&bus, GN_SECONDS(1));
-    assert_in_range(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 97, 98);
-    gossip_bus_run(&bus, GN_SECONDS(29));
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 5000), 5000);
     gossip_bus_fini(&bus);
 }
@@ -263,7 +259,7 @@ int main(void)
         cmocka_unit_test(the_topic_that_holds_the_most_loses_first),
         cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
-        cmocka_unit_test(a_publisher_slows_down_while_its_last_neighbour_may_return),
+        cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
         cmocka_unit_test(only_own_posts_count_as_unsent),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
     };
