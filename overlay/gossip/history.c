@@ -21,6 +21,7 @@ struct minute_sum {
 /* A floor replaces the ids of one session that the full history has dropped. */
 struct floor {
     uint32_t number;   /* The highest number among those frames. */
+    uint32_t at;       /* Their latest date. A later frame is new, even if its publisher has reused a number. */
     uint64_t position; /* The position in `seen` of the frame that was dropped last. */
 };
 
@@ -157,7 +158,7 @@ bool gn_gossip_history_has_forgotten(const struct gn_gossip_history *h, const st
 {
     const struct gn_gossip_origin origin = origin_of(f);
     const struct floor *floor = gn_map_get(&h->floors, &origin);
-    return floor && f->number <= floor->number;
+    return floor && f->number <= floor->number && f->at <= floor->at;
 }
 
 static void remove_oldest_floor(struct gn_gossip_history *h)
@@ -179,7 +180,9 @@ static bool raise_floor(struct gn_gossip_history *h)
 {
     const struct gn_gossip_seen *s = seen_at(h, h->seen_first);
     const struct floor *old = gn_map_get(&h->floors, &s->origin);
-    const struct floor raised = {old && old->number > s->number ? old->number : s->number, h->seen_first};
+    const struct floor raised = {.number = old && old->number > s->number ? old->number : s->number,
+                                 .at = old && old->at > s->at ? old->at : s->at,
+                                 .position = h->seen_first};
     if (gn_map_len(&h->floors) == 0)
         gn_gossip_core_key_map(h->core, &h->floors);
     if (!old && gn_map_len(&h->floors) == FLOORS_MAX)

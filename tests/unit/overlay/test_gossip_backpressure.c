@@ -3,6 +3,7 @@
 #include "tests/support/gn_cmocka.h"
 
 #include "overlay/gossip/core.h"
+#include "overlay/gossip/history.h"
 #include "tests/support/gossip_bus.h"
 
 static struct gossip_bus bus;
@@ -248,6 +249,34 @@ static void a_returning_member_delivers_only_its_unseen_messages(void **state)
     gossip_bus_fini(&bus);
 }
 
+static struct gn_gossip_frame frame_in_session(uint32_t session, uint32_t number, uint32_t at)
+{
+    return (struct gn_gossip_frame){.type = GN_GOSSIP_MESSAGE, .session = session, .number = number, .at = at};
+}
+
+/* A machine reuses numbers if it resumes from a snapshot, or if its clock shows the same time at each start. */
+static void a_floor_admits_a_later_frame_that_reuses_a_number(void **state)
+{
+    struct gn_gossip_history *history = NULL;
+    (void)state;
+    gossip_bus_init(&bus, 1, gn_alloc_default());
+    struct gn_gossip_core core = {.env = &bus.members[0].env, .wall = 1000};
+    assert_int_equal(gn_gossip_history_new(&history, &core), GN_OK);
+    for (uint32_t number = 1; number <= GN_GOSSIP_SEEN_MAX + 2U; number++) {
+        const struct gn_gossip_frame f = frame_in_session(1, number, number == 1U ? 1000 : 990);
+        struct gn_id id = {0};
+        gn_store_u64(id.b, number);
+        gn_gossip_history_append(history, gn_gossip_history_keep(history, &f, &id, gn_slice_str("x"))->kept);
+    }
+    const struct gn_gossip_frame repeated = frame_in_session(1, 1, 1000), reused = frame_in_session(1, 1, 1001),
+                                 restarted = frame_in_session(2, 1, 1000);
+    assert_true(gn_gossip_history_has_forgotten(history, &repeated));
+    assert_false(gn_gossip_history_has_forgotten(history, &reused));
+    assert_false(gn_gossip_history_has_forgotten(history, &restarted));
+    gn_gossip_history_free(history);
+    gossip_bus_fini(&bus);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -262,6 +291,7 @@ int main(void)
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
         cmocka_unit_test(only_own_posts_count_as_unsent),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
+        cmocka_unit_test(a_floor_admits_a_later_frame_that_reuses_a_number),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
