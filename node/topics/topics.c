@@ -881,7 +881,8 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
     const uint64_t frames = gn_gossip_own_frames(t->gossip);
     const gn_time_us deadline = gn_gossip_deadline(t->gossip);
-    gn_gossip_set_budget(t->gossip, message_budget(t));
+    const size_t budget = message_budget(t); /* Reservations leave half of it for the frames that neighbours need. */
+    gn_gossip_set_budget(t->gossip, t->reserved < budget / 2U ? budget - t->reserved : budget / 2U);
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
     if (gn_gossip_own_frames(t->gossip) > frames)
         (void)gn_ratelimit_take(&t->published, 1, in->now);

@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import statistics
 import threading
 from typing import Any
 
@@ -16,6 +17,10 @@ def limit(node: Any, *settings: str) -> None:
     for setting in settings:
         result = node.cli("limits", setting)
         check(result.returncode == 0, result.stderr)
+
+
+def used_memory(node: Any) -> int:
+    return next(item["used"] for item in node.json("GET", "/v1/limits")["limits"] if item["name"] == "memory")
 
 
 def await_subscriber(node: Any) -> None:
@@ -94,7 +99,27 @@ def simultaneous_long_messages_arrive_if_the_budget_holds_them() -> None:
             check(all(len(messages.next(60).data) == 10**6 for _ in spaces), "a message has changed")
 
 
+def an_incomplete_long_message_displaces_cached_messages() -> None:
+    with Swarm() as swarm:
+        owner, member = serve(swarm, large_values=True), swarm.start(1)[0]
+        space = join(member, owner)
+        with ghostnet.Client(owner.dir).space("app").subscribe("n*") as messages:
+            wait_for("the subscriber", lambda: space.publish("other", ""), 60)
+            limit(owner, "memory=24MiB")
+            check(owner.cli("publish", "filler", "--lines", stdin=(b"x" * 16000 + b"\n") * 520).returncode == 0, "publish has failed")
+            limit(member, "up=500kB")
+            used = [used_memory(owner)]
+            space.publish("news", bytes(2**20))
+            reader = threading.Thread(target=messages.next, args=(60,), daemon=True)
+            reader.start()
+            while reader.is_alive():
+                used.append(used_memory(owner))
+                reader.join(0.1)
+            check(statistics.median_low(used) < used[0] + 700_000, used)
+
+
 if __name__ == "__main__":
     os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
     main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
-         a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them)
+         a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
+         an_incomplete_long_message_displaces_cached_messages)
