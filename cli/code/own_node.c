@@ -15,7 +15,7 @@
 #include "storage/store/store.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
-#define RESTART_TIMEOUT GN_SECONDS(20)
+#define RESTART_TIMEOUT GN_SECONDS(40) /* The node may first hand over messages and values for 20 s. */
 
 static int read_running_identity(struct gn_sodium_identity *out, const struct gn_cli *cli)
 {
