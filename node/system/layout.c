@@ -33,6 +33,7 @@ static const struct gn_layout_entry layout[] = {
     {"api.sock", GN_LAYOUT_FILE, .is_disposable = true},
     {"lock", GN_LAYOUT_FILE, .is_disposable = true},
     {"mainline.nodes", GN_LAYOUT_FILE, .is_disposable = true},
+    {"topics.unsent", GN_LAYOUT_FILE, .is_disposable = true},
     {"moved", GN_LAYOUT_FILE, .is_disposable = true},
     /* A backup contains the file that config.path names, as config.ini. */
     {"config.path", GN_LAYOUT_FILE, .is_disposable = true},

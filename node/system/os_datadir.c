@@ -27,6 +27,7 @@
 #define SECRET_HEX 64U
 #define EPOCH_AHEAD_S 60U
 #define SETTINGS_NOTE "config.path"
+#define UNSENT_NOTE "topics.unsent"
 
 enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *name)
 {
@@ -123,13 +124,6 @@ static gn_wall_s next_epoch(const struct stat *lock)
     return last >= wall && last - wall < EPOCH_AHEAD_S ? last + 1U : wall;
 }
 
-static void store_epoch(const struct gn_datadir *d)
-{
-    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
-    (void)futimens(d->lock_fd, times);
-}
-
-/* A node follows all links, because the folder's owner controls the node through its settings and its token anyway. */
 static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], bool is_node)
 {
     char path[PATH_MAX], pid[32];
@@ -158,7 +152,10 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX],
     d->has_lock = true;
     d->locked_at = st.st_mtime; /* The file system's clock also dates the other files. */
     const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at) || is_node;
-    store_epoch(d);
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
+    (void)futimens(d->lock_fd, times);
+    if (gn_datadir_join(path, d->path, UNSENT_NOTE) == GN_OK)
+        (void)unlink(path);
     return is_safe ? GN_OK
                    : fail_datadir(why, GN_E_REFUSED, "root cannot use the data folder", d->path,
                                   "a symbolic link leads a database to a path that the folder's owner cannot write. "
@@ -200,21 +197,21 @@ bool gn_datadir_is_locked(const char *path)
 
 void gn_datadir_note_unsent(const struct gn_datadir *d, uint64_t messages)
 {
-    char text[64];
-    const int len = snprintf(text, sizeof text, "%ld\n%llu\n", (long)getpid(), (unsigned long long)messages);
-    (void)!pwrite(d->lock_fd, text, (size_t)len, 0);
-    store_epoch(d);
+    char path[PATH_MAX], text[32];
+    const int len = snprintf(text, sizeof text, "%llu\n", (unsigned long long)messages);
+    if (gn_datadir_join(path, d->path, UNSENT_NOTE) == GN_OK)
+        (void)!gn_os_owned_write(path, text, (size_t)len, GN_OWNED_SECRET);
 }
 
 uint64_t gn_datadir_unsent(const char *path)
 {
-    char name[PATH_MAX], text[64] = "";
-    const int fd = gn_datadir_join(name, path, "lock") ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    char name[PATH_MAX], text[32] = "";
+    const int fd = gn_datadir_join(name, path, UNSENT_NOTE) ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return 0;
     (void)!read(fd, text, sizeof text - 1U);
     (void)close(fd);
-    return strtoull(text + strcspn(text, "\n"), NULL, 10);
+    return strtoull(text, NULL, 10);
 }
 
 static enum gn_err check_not_moved(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])

@@ -70,7 +70,7 @@ GN_MUST_CHECK enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d);
 const char *gn_datadir_system(void);
 /* Returns true if a process holds the lock of the data folder `path`. */
 bool gn_datadir_is_locked(const char *path);
-/* Appends to the lock file the number of topic messages that the shutdown had no time to send. */
+/* Records until the next start the number of topic messages that the shutdown had no time to send. */
 void gn_datadir_note_unsent(const struct gn_datadir *d, uint64_t messages);
 /* Returns that number for the last run in the data folder `path`, or 0 if the run has noted none. */
 uint64_t gn_datadir_unsent(const char *path);

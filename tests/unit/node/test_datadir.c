@@ -129,6 +129,23 @@ static void runs_that_begin_within_a_second_have_different_epochs(void **state)
     gn_datadir_close(&d);
 }
 
+/* Scripts pass the contents of the lock file to kill(1), so that file must contain no other number. */
+static void the_unsent_count_lasts_until_the_next_start_and_leaves_the_lock_unchanged(void **state)
+{
+    struct gn_datadir d;
+    struct stat lock;
+    char why[GN_DATADIR_WHY_MAX];
+    assert_int_equal(gn_datadir_open(&d, why, *state), GN_OK);
+    gn_datadir_note_unsent(&d, 1400);
+    assert_int_equal(fstat(d.lock_fd, &lock), 0);
+    assert_int_equal(lock.st_size, snprintf(NULL, 0, "%ld\n", (long)getpid()));
+    gn_datadir_close(&d);
+    assert_int_equal(gn_datadir_unsent(*state), 1400);
+    assert_int_equal(gn_datadir_open(&d, why, *state), GN_OK);
+    assert_int_equal(gn_datadir_unsent(*state), 0);
+    gn_datadir_close(&d);
+}
+
 static void another_process_is_refused_and_told_our_pid(void **state)
 {
     struct gn_datadir d;
@@ -308,6 +325,7 @@ int main(void)
         TEST(the_second_start_finds_the_same_identity),
         TEST(runs_that_begin_within_a_second_have_different_epochs),
         TEST(another_process_is_refused_and_told_our_pid),
+        TEST(the_unsent_count_lasts_until_the_next_start_and_leaves_the_lock_unchanged),
         TEST(group_may_enter_and_use_the_socket_alone),
         TEST(what_is_not_ours_is_refused_and_kept),
         TEST(hidden_files_and_lost_and_found_are_nobodys),
