@@ -224,7 +224,44 @@ TEST(git_add_wins_against_git_status_on_either_member)
     }
 }
 
+TEST(a_downloaded_database_stays_pending_while_its_old_log_cannot_be_removed)
+{
+    share_database();
+    put(a, "x.db-wal", "1rows");
+    settle();
+    const uint64_t fetched = b->fetched;
+    b->disk.open_inode = inode_at(b, "x.db-wal").stat.inode;
+    put(a, "x.db", DB "2");
+    rm(a, "x.db-wal");
+    run(GN_SECONDS(70));
+    EXPECT_STATE(b, "blocked");
+    b->disk.open_inode = 0;
+    run(GN_SECONDS(70));
+    EXPECT_EVERYWHERE("x.db=" DB "2");
+    assert_int_equal(b->fetched, fetched + 1U);
+}
+
+TEST(a_takeover_gives_up_a_log_together_with_its_database)
+{
+    share_database();
+    put(c, "x.db-wal", "1rows");
+    settle();
+    a->holds_fetches = true;
+    gn_fmember_stop(b);
+    put(c, "x.db", DB "2");
+    put(c, "x.db-wal", "2rows");
+    settle();
+    gn_fmember_stop(c);
+    a->holds_fetches = false;
+    gn_fmember_replace_folder(a, 1);
+    settle();
+    EXPECT_STATE(a, "synced");
+    EXPECT_TREE(a, "x.db=" DB "1 x.db-wal=1rows");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_downloaded_database_stays_pending_while_its_old_log_cannot_be_removed),
+    CASE(a_takeover_gives_up_a_log_together_with_its_database),
     CASE(git_add_wins_against_git_status_on_either_member),
     CASE(a_log_stays_until_the_next_version_of_its_database_has_arrived),
     CASE(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member),

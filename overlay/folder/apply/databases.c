@@ -73,8 +73,7 @@ static void set_aside(struct gn_folder_intents *in, const struct gn_folder_row *
 
 static bool awaits_download(struct gn_folder_intents *in, const struct gn_folder_plan *plan)
 {
-    return gn_folder_plan_needs_content(plan) && !gn_folder_wants_staged(in->wants, &plan->goal.root) &&
-           !gn_folder_index_has_content(in->local.index, &plan->goal.root);
+    return gn_folder_index_lacks_goal(in->local.index, plan) && !gn_folder_wants_staged(in->wants, &plan->goal.root);
 }
 
 static bool admit_log(struct gn_folder_intents *in, const struct gn_folder_row *log, struct gn_folder_plan *plan,
@@ -87,8 +86,11 @@ static bool admit_log(struct gn_folder_intents *in, const struct gn_folder_row *
     gn_folder_index_load(in->local.index, &database, path);
     const struct gn_folder_plan next = gn_folder_plan_path(&in->local.index->actors, &database);
     const struct gn_folder_content goal = next.goal;
-    if (is_database && awaits_download(in, &next))
+    if (is_database && awaits_download(in, &next)) {
+        if (!gn_folder_index_is_pending(in->local.index, path)) /* The database may have waited for this log. */
+            gn_folder_index_review(in->local.index, &database);
         return false;
+    }
     if (plan->goal.kind != GN_FOLDER_FILE || (!is_database && !gn_folder_companion_is_bound(plan->winner->rank)))
         return true;
     const bool is_current = gn_folder_content_eq(&goal, &database.base.content);
@@ -124,12 +126,16 @@ static bool admit_database(struct gn_folder_intents *in, const struct gn_folder_
         return true;
     if (log.base.unpublished || gn_folder_plan_find(&log, &log.base.content)) {
         set_aside(in, database, log);
-    } else if (!awaits_download(in, plan)) {
+        return false;
+    }
+    if (!awaits_download(in, plan)) {
         gn_folder_problems_clear(in->local.store, GN_FOLDER_T_LEAVING, path);
         gn_folder_index_review(in->local.index, &log);
-    } else if (!gn_folder_wants_request(in->wants, database, plan->winner)) {
-        gn_folder_index_enqueue(in->local.index, database->path, GN_FOLDER_PRIORITY_NORMAL);
     }
+    /* The request also keeps a finished download until the log has left. */
+    if (gn_folder_index_lacks_goal(in->local.index, plan) &&
+        !gn_folder_wants_request(in->wants, database, plan->winner))
+        gn_folder_index_enqueue(in->local.index, database->path, GN_FOLDER_PRIORITY_NORMAL);
     return false;
 }
 

@@ -548,10 +548,11 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
     return true;
 }
 
-bool gn_folder_index_has_content(struct gn_folder_index *x, const struct gn_folder_root *root)
+bool gn_folder_index_lacks_goal(struct gn_folder_index *x, const struct gn_folder_plan *plan)
 {
-    struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, root));
-    return gn_folder_store_next(x->store, &c);
+    struct gn_folder_cursor c =
+        gn_folder_store_cursor(x->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, &plan->goal.root));
+    return gn_folder_plan_needs_content(plan) && !gn_folder_store_next(x->store, &c);
 }
 
 static void walk(struct gn_folder_index *x, const char *path, bool enters_missing,

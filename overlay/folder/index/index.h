@@ -28,6 +28,8 @@ enum gn_folder_priority {
 /* The byte after the root in a key of GN_FOLDER_T_ROOTS. */
 enum gn_folder_place { GN_FOLDER_IN_TRASH, GN_FOLDER_IN_TREE };
 
+struct gn_folder_plan;
+
 struct gn_folder_index {
     struct gn_folder_store *store;
     struct gn_folder_actors actors;
@@ -64,8 +66,8 @@ bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path);
 const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c);
 /* Loads the row whose base most recently had the inode number. Returns false if there is none. */
 bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode);
-/* Returns true if the tree or the trash is believed to have a file with this root. */
-bool gn_folder_index_has_content(struct gn_folder_index *x, const struct gn_folder_root *root);
+/* Returns true if the plan needs content that neither the tree nor the trash is believed to have. */
+bool gn_folder_index_lacks_goal(struct gn_folder_index *x, const struct gn_folder_plan *plan);
 /* Calls `fn` for `path` and every path below it that has a base, parents first, until `fn` returns false. */
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
                           bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data);

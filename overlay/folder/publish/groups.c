@@ -399,12 +399,14 @@ static bool is_given_up(struct gn_folder_groups *g, const struct gn_folder_batch
 {
     struct gn_folder_index *x = g->index;
     struct gn_folder_row row;
+    struct gn_folder_relative anchor; /* A log is not pending while it waits for its database. */
     if (!g->follows_takeover || b->has_actor || b->record.content.kind != GN_FOLDER_FILE ||
-        !gn_folder_index_is_pending(x, b->path))
+        !(gn_folder_index_is_pending(x, b->path) ||
+          (gn_folder_companion_anchor(&anchor, b->path) && gn_folder_index_is_pending(x, anchor.path))))
         return false;
     gn_folder_index_load(x, &row, b->path);
     const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
-    return gn_folder_plan_needs_content(&plan) && !gn_folder_index_has_content(x, &plan.goal.root) &&
+    return gn_folder_index_lacks_goal(x, &plan) &&
            !gn_folder_vector_covers(&x->actors, row.base.vector, b->record.stamp);
 }
 
