@@ -1,4 +1,5 @@
 /* tests/sim/test_folder_removals.c - synced folders on model disks: removals wait for earlier downloads. */
+#include "overlay/folder/scan/deletions.h"
 #include "tests/support/folder/situation.h"
 
 /* Member b learns that "pack" replaces "loose", but cannot finish the download. */
@@ -125,7 +126,120 @@ TEST(a_removal_goes_first_only_if_that_makes_enough_room)
     EXPECT_TREE(b, "");
 }
 
+TEST(a_lost_version_does_not_hold_back_the_member_that_publishes_it_again)
+{
+    put(a, "x", "x");
+    settle();
+    a->holds_fetches = b->holds_fetches = true;
+    put(c, "video", "video");
+    settle();
+    gn_fmember_stop(c);
+    gn_fmember_stop(b);
+    a->holds_fetches = b->holds_fetches = false;
+    gn_fmember_replace_folder(a, 1);
+    settle();
+    b->space.len = 0; /* Without `is_successor`, the member gives up no version, as in 0.5.0. */
+    b->takeovers = 1;
+    gn_fmember_start(b);
+    settle();
+    rm(b, "x");
+    settle();
+    assert_string_equal(problems(a), "video:unavailable@c");
+    EXPECT_TREE(a, "");
+}
+
+TEST(deleting_the_waiting_files_is_not_a_mass_deletion)
+{
+    put_many(a, "d", GN_FOLDER_HOLD_FILES + 1U);
+    start_packing();
+    uint64_t count = 0;
+    rm(a, "d");
+    settle();
+    assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
+    settle();
+    assert_true(has(b, "d"));
+    rm(b, "d");
+    settle();
+    assert_int_equal(status(b).held, 0);
+    assert_string_equal(problems(b), "loose:leaving");
+}
+
+TEST(a_directory_that_moves_during_a_wait_brings_no_file_back)
+{
+    put(b, GN_FOLDER_LOCAL_IGNORE, "env");
+    put(a, "d/kept", "k");
+    put(a, "d/old", "o");
+    start_packing();
+    put(b, "d/env", "e");
+    rm(a, "d/old");
+    settle();
+    mv(a, "d", "e");
+    settle();
+    b->holds_fetches = false;
+    settle();
+    EXPECT_TREE(b, "d/ d/env=e e/ e/kept=k pack=12");
+    assert_true(trash_has(b, "o"));
+}
+
+TEST(a_repair_of_either_table_ends_the_wait_and_brings_no_file_back)
+{
+    struct gn_slice key, value;
+    start_packing();
+    for (struct gn_fmember *m = b; m <= c; m++) {
+        const uint8_t table = m == b ? GN_FOLDER_T_ARRIVALS : GN_FOLDER_T_LEAVING;
+        struct gn_folder_key lost = {0};
+        gn_fmember_stop(m);
+        assert_true(gn_fdb_seek(&m->db, gn_slice_of(&table, 1), &key, &value) && key.data[0] == table);
+        gn_folder_key_add(&lost, key.data, key.len);
+        gn_fdb_del(&m->db, gn_slice_of(lost.b, lost.len));
+        gn_fdb_lose(&m->db, 100000, 1); /* This call only reports the loss. */
+        m->holds_fetches = false;
+        gn_fmember_start(m);
+    }
+    settle();
+    EXPECT_EVERYWHERE("pack=12");
+    assert_int_equal(status(b).problems + status(c).problems, 0);
+}
+
+TEST(a_waiting_file_becomes_a_conflict_copy_if_the_whole_database_is_lost)
+{
+    start_packing();
+    gn_fmember_stop(b);
+    gn_fdb_lose(&b->db, 0, 1);
+    b->holds_fetches = c->holds_fetches = false;
+    gn_fmember_start(b);
+    settle();
+    EXPECT_EVERYWHERE("loose~=1 pack=12");
+}
+
+TEST(the_waits_are_stored_in_the_tables_37_and_38_of_format_3)
+{
+    struct gn_slice key, value, leaving;
+    uint8_t next[18] = {37};
+    start_packing();
+    assert_true(gn_fdb_get(&b->db, gn_slice_of("", 1), &value));
+    assert_int_equal(gn_load_u64(value.data), 3);
+    assert_true(gn_fdb_seek(&b->db, gn_slice_of(next, 1), &key, &value));
+    assert_true(key.len == 26 && key.data[0] == 37 && key.data[17] == 0 && value.len == sizeof "pack" + 8U);
+    assert_string_equal(value.data, "pack");
+    memcpy(next, key.data, 17);
+    next[17] = 1;
+    assert_true(gn_fdb_seek(&b->db, gn_slice_of(next, sizeof next), &key, &value));
+    assert_true(key.len == 26 && key.data[17] == 1 && value.len == sizeof "loose" + 8U);
+    assert_memory_equal(key.data, next, 9);
+    assert_string_equal(value.data, "loose");
+    assert_memory_equal(value.data + sizeof "loose", key.data + 18, 8);
+    assert_true(gn_fdb_seek(&b->db, gn_slice_of(&(uint8_t){38}, 1), &key, &leaving));
+    assert_true(key.data[0] == 38 && gn_slice_eq(leaving, value));
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_lost_version_does_not_hold_back_the_member_that_publishes_it_again),
+    CASE(deleting_the_waiting_files_is_not_a_mass_deletion),
+    CASE(a_directory_that_moves_during_a_wait_brings_no_file_back),
+    CASE(a_repair_of_either_table_ends_the_wait_and_brings_no_file_back),
+    CASE(a_waiting_file_becomes_a_conflict_copy_if_the_whole_database_is_lost),
+    CASE(the_waits_are_stored_in_the_tables_37_and_38_of_format_3),
     CASE(a_removal_goes_first_only_if_that_makes_enough_room),
     CASE(a_removal_waits_through_a_restart_while_its_author_is_off),
     CASE(the_removal_of_another_writer_does_not_wait),

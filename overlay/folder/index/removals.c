@@ -18,7 +18,9 @@ void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_
     const bool removes = record->content.kind == GN_FOLDER_ABSENT && gn_folder_plan_is_removed(&plan, row) &&
                          !gn_folder_path_is_rules(row->path) &&
                          !gn_folder_problems_has(s, GN_FOLDER_T_LEAVING, row->path);
-    if (!removes && !(gn_folder_plan_needs_content(&plan) && gn_folder_content_eq(&plan.goal, &record->content)))
+    /* A writer gives rank 0 to the versions that it rescues for other authors, and may never have their content. */
+    if (!removes && !(record->rank > 0 && gn_folder_plan_needs_content(&plan) &&
+                      gn_folder_content_eq(&plan.goal, &record->content)))
         return;
     struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_ARRIVALS, writer);
     struct gn_writer w = gn_folder_store_writer(s, strlen(row->path) + 1U + TAG_LEN);

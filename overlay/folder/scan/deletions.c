@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/scan/changes.h"
 
@@ -96,7 +97,7 @@ static uint64_t publish_moves(struct gn_folder_deletions *d, uint64_t *packed)
     for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {
         if (row.base.content.kind == GN_FOLDER_DIR)
             continue;
-        if (was_moved(d, &row)) {
+        if (was_moved(d, &row) || !gn_folder_plan_find(&row, NULL)) { /* Another member may have removed the file. */
             publish(d, &row);
             continue;
         }
