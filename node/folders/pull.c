@@ -510,7 +510,9 @@ static void leave_slow_lane(struct lane *lane, gn_time_us now)
     lane->compared_at = now;
     const struct choice other = choose_member(w, now);
     const gn_time_us waited = gn_time_sub(now, m->awaited_from), avoid_until = m->avoid_until;
-    if (other.rank > RANK_NORMAL || m->pull->members[other.index]->assigned > 0 ||
+    const struct member *next = other.rank <= RANK_NORMAL ? m->pull->members[other.index] : NULL;
+    /* A member that was left before its first reply only seems to be fast, and each switch discards a partial reply. */
+    if (!next || next->assigned > 0 || (next->recent_bytes == 0 && next->recent_time > 0) ||
         other.cost >= gn_time_max(cost_of(w, m, 0), waited) / 2U)
         return;
     lane->relieves = true;
