@@ -1298,7 +1298,7 @@ static bool awaits_neighbour(const struct gn_topics *t, const struct gn_topics_t
 }
 
 /* Returns the largest number of this node's messages that a neighbour lacks although it makes progress. */
-static uint64_t count_unsent(struct gn_topics *t, const struct gn_topics_topic *topic, gn_time_us now)
+static uint64_t count_unsent(struct gn_topics *t, const struct gn_topics_topic *topic)
 {
     struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
     const size_t len = gn_gossip_neighbours(t->gossip, &topic->target, neighbours, GN_ARRAY_LEN(neighbours));
@@ -1307,7 +1307,7 @@ static uint64_t count_unsent(struct gn_topics *t, const struct gn_topics_topic *
         const struct gn_id *peer = &neighbours[i].contact.id;
         const struct gn_topic_streams_progress p = gn_topic_streams_progress(&t->streams, peer);
         if (p.is_advancing)
-            most = gn_time_max(most, gn_gossip_count_unsent(t->gossip, &topic->target, peer, p.own_bytes, now));
+            most = gn_time_max(most, gn_gossip_count_unsent(t->gossip, &topic->target, peer, p.own_bytes));
     }
     return most;
 }
@@ -1321,7 +1321,7 @@ static void check_flush(void *data)
     bool waits = false, is_sending = false;
     t->unsent = 0;
     GN_LIST_FOR (n, &t->topics) {
-        t->unsent += count_unsent(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
+        t->unsent += count_unsent(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node));
         waits = waits || awaits_neighbour(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
         is_sending = is_sending || has_backlog(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node));
     }

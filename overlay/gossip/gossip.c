@@ -311,11 +311,10 @@ bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic)
 }
 
 uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
-                                uint64_t unacked, gn_time_us now)
+                                uint64_t unacked)
 {
     const struct topic *t = find_topic(g, topic);
-    return t ? gn_gossip_tree_count_unsent(gn_gossip_view_tree(t->view), gn_gossip_peer_find(g->peers, peer), unacked,
-                                           now)
+    return t ? gn_gossip_tree_count_unsent(gn_gossip_view_tree(t->view), gn_gossip_peer_find(g->peers, peer), unacked)
              : 0;
 }
 

@@ -191,7 +191,7 @@ bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic);
 /* Returns an upper bound on the number of this node's posts that the neighbour `peer` has yet to receive. The last
  * `unacked` bytes of this node's own frames count as not received. */
 uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
-                                uint64_t unacked, gn_time_us now);
+                                uint64_t unacked);
 /* Returns the number of frames that this node has started for its own messages. */
 uint64_t gn_gossip_own_frames(const struct gn_gossip *g);
 

@@ -21,6 +21,7 @@ struct gn_gossip_kept {
     uint16_t knows;   /* Bit mask of the links whose peer has the frame, or has been sent the frame. */
     uint16_t offered; /* Bit mask of the links on which an IHAVE old has announced the frame. */
     uint16_t posts;   /* The number of messages in this frame that a user of this node has published. */
+    bool was_sent;    /* This node has sent the frame to a neighbour. */
     bool is_latest;   /* No later frame of the publisher has been delivered. */
     uint8_t frame[];
 };

@@ -37,6 +37,7 @@ static bool send_if_needed(struct gn_gossip_sender *s, struct gn_gossip_kept *m)
     const struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(s->peer)};
     gn_gossip_emit(s->core, &fx, gn_slice_of(m->frame, m->len));
     m->knows |= s->bit;
+    m->was_sent = true;
     return true;
 }
 
@@ -47,12 +48,8 @@ void gn_gossip_sender_flush(struct gn_gossip_sender *s)
     for (; s->requested.len > 0; gn_buffer_consume(&s->requested, 8)) {
         struct gn_gossip_kept *m =
             gn_gossip_history_cached(s->history, gn_load_u64(gn_buffer_slice(&s->requested).data));
-        if (!m)
-            continue;
-        if (!send_if_needed(s, m))
+        if (m && !send_if_needed(s, m))
             return;
-        s->served = m->offset;
-        s->serving_until = gn_time_add(s->core->now, s->core->second);
     }
     gn_buffer_fini(&s->requested, s->core->env->alloc);
     while (s->is_eager && s->push.next && send_if_needed(s, s->push.next))
@@ -116,14 +113,20 @@ void gn_gossip_sender_offer(struct gn_gossip_sender *s, bool (*select)(void *dat
 
 /* ---- Slowing the publisher ---- */
 
-uint64_t gn_gossip_sender_count_unsent(const struct gn_gossip_sender *s, uint64_t unacked, gn_time_us now)
+/* A neighbour does not report the announced frames that it receives from other nodes. It is therefore expected to
+ * request only those frames that have never left this node. */
+static bool is_pending(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
 {
-    const uint64_t from = s->is_blocked ? s->blocked_at : now < s->serving_until ? s->served : UINT64_MAX;
+    return (s->is_blocked && m->offset >= s->blocked_at) ||
+           (!m->was_sent && (m->offset >= s->start || (m->offered & s->bit)));
+}
+
+uint64_t gn_gossip_sender_count_unsent(const struct gn_gossip_sender *s, uint64_t unacked)
+{
     uint64_t posts = 0;
-    for (const struct gn_gossip_kept *m = NULL;
-         (m = gn_gossip_history_previous(s->history, m)) && (m->offset >= from || unacked > 0);) {
+    for (const struct gn_gossip_kept *m = NULL; (m = gn_gossip_history_previous(s->history, m));) {
         if (needs_frame(s, m)) {
-            posts += m->posts;
+            posts += is_pending(s, m) ? m->posts : 0U;
         } else if (unacked > 0 && memcmp(m->frame + GN_GOSSIP_PUBLISHER_AT, s->core->config.self.b, GN_ID_BYTES) == 0) {
             posts += m->posts;
             unacked -= unacked < m->len ? unacked : m->len;
@@ -169,11 +172,14 @@ void gn_gossip_sender_set_format(struct gn_gossip_sender *s, bool reads_batches)
 void gn_gossip_sender_rewind(struct gn_gossip_sender *s, struct gn_gossip_kept *first)
 {
     s->push.next = s->announce.next = first;
+    if (first)
+        s->start = first->offset;
 }
 
 void gn_gossip_sender_open(struct gn_gossip_sender *s)
 {
     s->is_eager = true;
+    s->start = gn_gossip_history_end(s->history);
     s->due = GN_TIME_NEVER;
     s->format_due = gn_time_add(s->core->now, FORMAT_SECONDS * s->core->second);
     gn_gossip_history_follow(s->history, &s->push);

@@ -27,8 +27,7 @@ struct gn_gossip_sender {
     struct gn_gossip_cursor push, announce;
     struct gn_buffer requested; /* The ids of the frames that are sent before the pushed frames. */
     uint64_t blocked_at;        /* The offset of the frame that waits. */
-    uint64_t served;            /* The offset of the frame that was last sent on request. */
-    gn_time_us serving_until;   /* Until this time, the neighbour is expected to request the following frames. */
+    uint64_t start;             /* The offset at which the cursors started. */
     gn_time_us hold_until;      /* The end of the publisher's wait, or 0 if the neighbour has caught up since. */
     uint64_t next_hold;         /* The offset in the log before which the publisher does not wait again. */
 };
@@ -52,7 +51,7 @@ void gn_gossip_sender_offer(struct gn_gossip_sender *s, bool (*select)(void *dat
                             void *data);
 
 /* Implements gn_gossip_count_unsent. */
-uint64_t gn_gossip_sender_count_unsent(const struct gn_gossip_sender *s, uint64_t unacked, gn_time_us now);
+uint64_t gn_gossip_sender_count_unsent(const struct gn_gossip_sender *s, uint64_t unacked);
 /* Returns true if the neighbour is behind by more than an eighth of the budget. */
 bool gn_gossip_sender_is_behind(const struct gn_gossip_sender *s);
 /* Returns true if the publisher should wait for this neighbour. A wait ends after 10 s. The next wait requires that the

@@ -613,11 +613,11 @@ bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t)
 }
 
 uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
-                                     uint64_t unacked, gn_time_us now)
+                                     uint64_t unacked)
 {
     for (size_t i = 0; peer && i < GN_GOSSIP_LINKS; i++)
         if (t->branches[i].sender.peer == peer)
-            return gn_gossip_sender_count_unsent(&t->branches[i].sender, unacked, now);
+            return gn_gossip_sender_count_unsent(&t->branches[i].sender, unacked);
     return 0;
 }
 

@@ -62,7 +62,7 @@ size_t gn_gossip_tree_cost(const struct gn_gossip_tree *t);
 bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t);
 /* Implements gn_gossip_count_unsent. `peer` may be NULL. */
 uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
-                                     uint64_t unacked, gn_time_us now);
+                                     uint64_t unacked);
 
 /* Fills `out` with one checksum per minute of the message ids seen, which a neighbour compares with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);

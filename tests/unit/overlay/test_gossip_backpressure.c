@@ -222,10 +222,10 @@ static void only_own_posts_count_as_unsent(void **state)
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 10), 10);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 5), 5);
     assert_int_equal(publish_kilobytes(1, GN_GOSSIP_IN_POST, 5), 5);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0, bus.now), 10);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 1, bus.now), 11);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0), 10);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 1), 11);
     set_stream(0, 2, GN_GOSSIP_IN_ROOM);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0, bus.now), 0);
+    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0), 0);
     gossip_bus_fini(&bus);
 }
 
