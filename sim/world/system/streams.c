@@ -196,3 +196,10 @@ int uv_tcp_connect(uv_connect_t *req, uv_tcp_t *handle, const struct sockaddr *a
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
+
+/* The queue is always empty, because no node calls uv_write. */
+size_t uv_stream_get_write_queue_size(const uv_stream_t *stream)
+{
+    (void)stream;
+    return 0;
+}
