@@ -17,7 +17,7 @@ def relays(node: HomeNode) -> set[str]:
 
 def start_download(swarm: NatSwarm, source: HomeNode, sink: HomeNode, size: int) -> str:
     """Returns the route of the transfer."""
-    path = os.path.join(swarm.dir, f"file-{source.host}")
+    path = os.path.join(swarm.dir, f"file-{source.host}-{size}")
     with open(path, "wb") as file:
         file.write(os.urandom(size))
     link = source.json("POST", "/v1/files", {"path": path})["link"]
@@ -72,12 +72,20 @@ def a_neighbour_introduces_a_direct_path() -> None:
 
 def a_member_takes_over_when_the_allowance_is_used_up() -> None:
     with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
-        swarm.start_recipe("pub1", options=["--relay-month", "20MB"])
+        public = swarm.start_recipe("pub1", options=["--relay-month", "20MB"])
         swarm.start_in("pub2", options=["--mode", "server"])
         a, b = swarm.start_in("a", "b")
         wait_for("both relays", lambda: len(relays(a)) == len(relays(b)) == 2, 60)
         transfer = start_download(swarm, a, b, 21000000)
         wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 90)
+        b.stop()
+        lab.run("impair", "pub1", "delay=30")  # The member's circuit is now ready before the bootstrap node responds.
+        late = swarm.start_in("b")[0]
+        wait_for("both relays", lambda: len(relays(late)) == 2, 60)
+        before = public.json("GET", "/v1/nat")["relaying"]["bytes"]
+        transfer = start_download(swarm, a, late, 300000)
+        wait_for("the next download", lambda: late.json("GET", transfer)["state"] == "done", 60)
+        check(public.json("GET", "/v1/nat")["relaying"]["bytes"] - before < 50000, "the next download has used the reserve")
 
 
 def a_used_up_allowance_still_introduces_two_homes() -> None:

@@ -62,8 +62,7 @@ struct call {
     gn_time_us used_at;
     uint64_t search;   /* The cookie of the search that requested the circuit. */
     bool is_listed;    /* The peer's record names the relay. Only such a call counts in search.calls. */
-    bool is_preferred; /* The relay is a bootstrap node of a network with a key. */
-    bool is_rationed;  /* The relay has used up its monthly allowance, and only introduces the peers. */
+    bool is_preferred; /* The relay is a bootstrap node of a network with a key, and has reported no limit. */
 };
 
 struct target {
@@ -140,10 +139,20 @@ static bool must_yield(const struct call *c)
 {
     GN_LIST_FOR (n, &c->dial->calls) {
         const struct call *other = GN_CONTAINER_OF(n, struct call, node);
-        if (other->search == c->search && other->is_preferred && !other->is_rationed && !c->is_preferred)
+        if (other->search == c->search && other->is_preferred && !c->is_preferred)
             return true;
     }
-    return c->is_rationed;
+    return false;
+}
+
+/* Ends the wait of the other circuits for `c`. */
+static void end_preference(struct call *c)
+{
+    struct search *s = search_of(c->dial, &c->peer);
+
+    if (s && c->is_preferred)
+        s->offer_at = 0;
+    c->is_preferred = false;
 }
 
 /* Handles the relay's CONNECTED frame. Returns false if the circuit cannot be used. */
@@ -183,7 +192,8 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
 
     while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
-        c->is_rationed = c->is_rationed || (frame.type == GN_RELAY_LIMITED && frame.reason == GN_RELAY_MONTH);
+        if (frame.type == GN_RELAY_LIMITED)
+            end_preference(c);
         if (frame.type == GN_RELAY_LIMIT)
             gn_circuits_set_limit(c->dial->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
         else if (frame.type == GN_RELAY_LIMITED)
@@ -209,8 +219,7 @@ static void on_call_closed(void *user, enum gn_err err)
 
     if (c->name.family == GN_ADDR_NONE)
         note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
-    if (s && c->is_preferred)
-        s->offer_at = 0;
+    end_preference(c);
     if (s && c->is_listed && s->calls > 0)
         s->calls--;
     /* The peer's address record may have been out of date, so look it up in the DHT again. */

@@ -35,9 +35,8 @@
 /* The first slot is used only if no other slot has a relay with both IPv4 and IPv6. Without such a relay, peers of one
  * address family may be unable to reach this node. The slot is first because peers try a record's relays in order. */
 #define DUAL_STACK_SLOT 0U
-#define SLOTS \
-    (2U + GN_TRAVERSAL_RELAYS) /* One further slot holds a better relay until the worst relay is released. \
-                                */
+/* One further slot holds a better relay until the worst relay is released. */
+#define SLOTS (2U + GN_TRAVERSAL_RELAYS)
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
 

@@ -11,6 +11,8 @@
 /* A node that has stopped relaying ends its reservations after this time, because its clients would otherwise publish a
  * relay that peers cannot reach. A server with a new address needs a few seconds to prove that it is reachable. */
 #define UNWILLING_FOR GN_SECONDS(10)
+/* A circuit from the monthly reserve is granted this late, because a caller uses the first circuit that it gets. */
+#define RATIONED_AFTER GN_SECONDS(1)
 
 /* A client's stream to this relay, for one reservation or one circuit. */
 struct client {
@@ -18,10 +20,12 @@ struct client {
     struct gn_traversal_relay_server *server;
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
-    gn_time_us until;     /* Expiry time of the reservation, or 0 if there is none. */
-    struct gn_addr addr;  /* The client's address in the last RESERVED. */
-    uint64_t token;       /* The token of the initiator's end of the circuit. */
-    gn_time_us notice_at; /* The earliest time at which this client learns of another refused circuit. */
+    gn_time_us until;      /* Expiry time of the reservation, or 0 if there is none. */
+    struct gn_addr addr;   /* The client's address in the last RESERVED. */
+    uint64_t token;        /* The token of the initiator's end of the circuit. */
+    gn_time_us notice_at;  /* The earliest time at which this client learns of another refused circuit. */
+    gn_time_us connect_at; /* The time at which a delayed request for a circuit to `target` is handled, or 0. */
+    struct gn_id target;
     bool has_circuit;
     bool is_spare;     /* The client seems reachable without its reservation. */
     bool write_failed; /* True if a write failed, usually because the client is not reading. */
@@ -138,13 +142,14 @@ static void announce_limit(const struct gn_traversal_relay_server *s, const stru
                                                               .burst = (uint32_t)c->circuit_burst});
 }
 
-static void on_connect(struct client *v, const struct gn_id *target)
+static void open_circuit(struct client *v, const struct gn_id *target)
 {
     struct gn_traversal_relay_server *s = v->server;
     const struct gn_contact initiator = {.id = *gn_traversal_stream_peer(v->stream),
                                          .addr = gn_traversal_stream_addr(v->stream)};
     struct gn_relay_end ends[2];
 
+    v->connect_at = 0;
     if (v->has_circuit || gn_addr_is_relayed(&initiator.addr)) {
         refuse_client(v, GN_RELAY_BUSY);
         return;
@@ -160,8 +165,6 @@ static void on_connect(struct client *v, const struct gn_id *target)
         refuse_circuit(v, target, err == GN_E_LIMIT ? GN_RELAY_MONTH : GN_RELAY_BUSY);
         return;
     }
-    if (gn_relay_is_month_used_up(s->relay)) /* The initiator then prefers another relay. */
-        notify_limit(v, target, GN_RELAY_MONTH);
     v->has_circuit = true;
     v->token = ends[0].token;
     ends[1].peer.addr =
@@ -177,6 +180,19 @@ static void on_connect(struct client *v, const struct gn_id *target)
         v, &(struct gn_relay_frame){.type = GN_RELAY_CONNECTED, .token = ends[0].token, .addr = ends[1].peer.addr});
     announce_limit(s, &ends[0]);
     announce_limit(s, &ends[1]);
+}
+
+static void on_connect(struct client *v, const struct gn_id *target)
+{
+    const struct gn_traversal_relay_server *s = v->server;
+
+    if (gn_relay_is_month_used_up(s->relay) && gn_relay_user_of(s->relay, target)) {
+        notify_limit(v, target, GN_RELAY_MONTH);
+        v->target = *target;
+        v->connect_at = gn_time_add(gn_traversal_io_now(s->config.env->io), RATIONED_AFTER);
+    } else {
+        open_circuit(v, target);
+    }
 }
 
 static void on_data(void *user, struct gn_slice data, bool fin)
@@ -311,6 +327,8 @@ void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s)
         struct client *v = GN_CONTAINER_OF(n, struct client, node);
         if (v->write_failed || (v->until > 0 && (v->until < now || has_retired)))
             gn_traversal_stream_abort(v->stream, GN_LINK_DONE);
+        else if (v->connect_at > 0 && now >= v->connect_at)
+            open_circuit(v, &v->target);
         else if (v->until > 0 && s->willing_at == now)
             follow_client(v);
     }
