@@ -1,4 +1,4 @@
-"""A port search tries each role once, and a hopeless search is not repeated."""
+"""A port search tries each role once, and is repeated only after a pause."""
 import re
 
 from libnat import Lab, NatSwarm, enter
@@ -18,6 +18,7 @@ def two_carrier_nats_search_once_in_each_role() -> None:
         wait_for("four attempts", lambda: count_attempts() >= 4, 180)
         roles = re.findall(r"reach\.direct\.search .*holds=(\w+)", log_of(caller))
         check(roles == ["true", "false"], f"expected one search in each role, got {roles}")
+        wait_for("a search after the pause", lambda: count_attempts() >= 5 and log_of(caller).count("reach.direct.search") > 2, 120)
 
 
 enter()

@@ -27,7 +27,7 @@
 #define ROUTER_PAIRS_MAX 32U /* A further pair replaces the oldest pair. */
 /* After both roles of a port search have failed, the pause grows fourfold within these bounds. The search is repeated
  * at all because the peer may have been busy with another search. */
-#define SEARCH_PAUSE_FIRST GN_MINUTES(5)
+#define SEARCH_PAUSE_FIRST GN_SECONDS(90)
 #define SEARCH_PAUSE_LAST GN_HOURS(24)
 
 /* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
@@ -498,7 +498,9 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 
 static void end_probing(struct attempt *a)
 {
-    if (a->initiator && a->takes_turns && a->has_searched)
+    const bool was_turn = a->initiator && a->takes_turns && a->has_searched;
+
+    if (was_turn)
         count_search(a, a->schedule.punch.found.family != GN_ADDR_NONE);
     if (a->schedule.punch.found.family == GN_ADDR_NONE) {
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
@@ -508,6 +510,8 @@ static void end_probing(struct attempt *a)
                               : "none of the peer's probes arrived");
     }
     rest_attempt(a);
+    if (was_turn && a->turn == 1 && a->schedule.punch.found.family == GN_ADDR_NONE) /* The other role follows soon. */
+        a->next_at = gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io), pauses[0]);
 }
 
 /* Handles a change of the peer's address during an attempt. A relay reports a new address with a delay, so the
