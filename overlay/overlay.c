@@ -886,7 +886,7 @@ static enum gn_err on_store(struct gn_overlay *o, const struct gn_input *in)
         gn_op_stored(k, answer);
         return GN_OK;
     case GN_REQ_PROVIDERS:
-        gn_providers_check(k, answer, GN_PROVIDERS_AFTER_FAILURE);
+        gn_providers_check(k, answer, answer->req & GN_REQ_NUMBER_MAX);
         return GN_OK;
     case GN_REQ_KEY_TRANSFER:
         gn_key_transfer_stored(k, &o->key_transfer, answer);

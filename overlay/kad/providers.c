@@ -11,6 +11,9 @@
 
 #define PINGS_MAX 128U /* Maximum number of pings in flight, and the burst of the rate limit. */
 #define PINGS_PER_S 32U
+#define AFTER_FAILURE 16U /* Number of further providers that are pinged after a failed ping. */
+#define AFTER_EXPECTED_FAILURE 2U
+#define RESULTS_MAX 16384U /* A table with this many results is emptied. */
 #define LIVE_FOR_S 3U      /* A provider is not pinged for this long after its announcement or its last ping. */
 #define SILENT_FOR_S 3600U /* The same pause for a silent provider. */
 
@@ -29,6 +32,7 @@ struct gn_providers {
     struct {
         uint32_t call; /* 0 if the slot is free. */
         struct listing listing;
+        bool expects_failure; /* The provider renewed its record after a failed ping, so it may be behind a NAT. */
     } pings[PINGS_MAX];
 };
 
@@ -58,9 +62,10 @@ void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const
     }
     for (size_t at = 0; at < count; at++) {
         size_t best = at % 2U == 0 ? at : at + (size_t)gn_rng_below(rng, len - at);
+        const uint64_t mask = at % 8U == 2U ? UINT64_MAX >> 1U : UINT64_MAX; /* Such a position ignores the pings. */
 
         for (size_t i = at + 1U; at % 2U == 0 && i < len; i++) {
-            best = ranks[i] > ranks[best] ? i : best;
+            best = (ranks[i] & mask) > (ranks[best] & mask) ? i : best;
         }
         const struct gn_store_entry *chosen = list[best];
         list[best] = list[at];
@@ -106,6 +111,8 @@ static bool ping_provider(struct gn_kad *k, struct gn_providers *p, const struct
         return false;
     }
     p->pings[purpose.slot].listing = (struct listing){e->target, e->sub};
+    const struct ping_result *earlier = gn_map_get(&p->results, &p->pings[purpose.slot].listing);
+    p->pings[purpose.slot].expects_failure = earlier && earlier->has_failed && !result.has_failed;
     enum gn_err err = gn_map_set(&p->results, &p->pings[purpose.slot].listing, &result);
     if (err != GN_OK) {
         gn_map_fini(&p->results);
@@ -132,8 +139,7 @@ static bool allocate_providers(struct gn_kad *k)
 
     if (p) {
         gn_rng_bytes(k->env->rng, hash_key, sizeof hash_key);
-        gn_map_init(&p->results, k->env->alloc, sizeof(struct listing), sizeof(struct ping_result),
-                    GN_PROVIDERS_RESULTS_MAX);
+        gn_map_init(&p->results, k->env->alloc, sizeof(struct listing), sizeof(struct ping_result), RESULTS_MAX);
         gn_map_set_hash_key(&p->results, hash_key);
         gn_ratelimit_init(&p->rate, PINGS_PER_S, PINGS_MAX, k->now);
     }
@@ -175,8 +181,9 @@ void gn_providers_replied(struct gn_kad *k, const struct gn_call *call)
 void gn_providers_stalled(struct gn_kad *k, const struct gn_call *call, uint32_t req)
 {
     struct gn_providers *p = k->providers;
+    const uint32_t count = p->pings[call->purpose.slot].expects_failure ? AFTER_EXPECTED_FAILURE : AFTER_FAILURE;
     struct gn_effect read = {.type = GN_FX_STORE,
-                             .u.store = {.req = req, .op = GN_STORE_LIST, .limit = GN_CROWDING_MAX}};
+                             .u.store = {.req = req + count, .op = GN_STORE_LIST, .limit = GN_CROWDING_MAX}};
 
     if (call->stage != GN_CALL_DEAD) { /* A lost packet must not make a running provider silent. */
         (void)gn_rpc_resend(k, p->pings[call->purpose.slot].call, &(struct gn_msg_query){.method = GN_MSG_PING});

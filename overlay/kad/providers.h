@@ -12,9 +12,6 @@
 #include "base/rng.h"
 #include "overlay/io.h"
 
-#define GN_PROVIDERS_AFTER_FAILURE 16U  /* Number of further providers that are pinged after a failed ping. */
-#define GN_PROVIDERS_RESULTS_MAX 16384U /* A table with this many results is emptied. */
-
 struct gn_call;
 struct gn_kad;
 struct gn_providers;
@@ -22,14 +19,15 @@ struct gn_providers;
 /* Pings up to `count` providers of one key, if `list` is too long for a reply and the rate limit permits the pings. */
 void gn_providers_check(struct gn_kad *k, const struct gn_store_answer *list, unsigned count);
 void gn_providers_replied(struct gn_kad *k, const struct gn_call *call);
-/* Handles a ping that is overdue or has failed. After a failure, the list is read with the store request `req`. The
- * caller passes the response to gn_providers_check. */
+/* Handles a ping that is overdue or has failed. After a failure, the list is read with the store request `req` plus
+ * a count. The caller passes the response and that count to gn_providers_check. */
 void gn_providers_stalled(struct gn_kad *k, const struct gn_call *call, uint32_t req);
 void gn_providers_fini(struct gn_kad *k);
 
 bool gn_providers_is_silent(const struct gn_providers *p, const struct gn_store_entry *e); /* `p` may be NULL. */
-/* Moves the `count` records that a search should get to the front of `list`. They are alternately the newest record,
- * if possible of a provider that is not silent, and a random record, which spreads the load. `p` may be NULL. */
+/* Moves the `count` records that a search should get to the front of `list`. They are alternately the newest record
+ * and a random record, which spreads the load. Three of four newest records prefer providers that are not silent. `p`
+ * may be NULL. */
 void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const struct gn_store_entry **list,
                          size_t len, size_t count);
 

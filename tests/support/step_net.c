@@ -211,8 +211,8 @@ static void take_op_event(struct step_net *n, const struct gn_op_event *e)
         struct gn_record r;
 
         step_net_crypto(n, op->node, &crypto);
-        if (op->records == 0 && gn_record_decode(&r, e->record, &crypto) == GN_OK) {
-            op->first_owner = r.owner;
+        if (op->records < STEP_NET_OWNERS_MAX && gn_record_decode(&r, e->record, &crypto) == GN_OK) {
+            op->owners[op->records] = r.owner;
         }
         free(op->record);
         op->record = copy_bytes(e->record);

@@ -14,6 +14,7 @@
 
 #define STEP_NET_NODES_MAX 512
 #define STEP_NET_OPS_MAX 8192
+#define STEP_NET_OWNERS_MAX 4
 
 struct step_net_config {
     uint64_t seed;
@@ -55,7 +56,7 @@ struct step_net_op {
     unsigned records;
     uint8_t *record; /* the last one, owned by the net */
     size_t record_len;
-    struct gn_id first_owner; /* The owner of the first record. */
+    struct gn_id owners[STEP_NET_OWNERS_MAX]; /* The owners of the first records. */
     unsigned stored, conflicts, stored_events;
     unsigned queries, answers, timeouts, hops_max;
     gn_time_us started, elapsed_us, rtt_us, deadline;

@@ -8,9 +8,8 @@
 #include "overlay/msg/record.h"
 
 #define LOCAL_WAIT_US GN_MS(50)
-/* Only this many records are taken from a local list that would fill the result, so that other nodes are queried too.
- */
-#define LOCAL_PROVIDERS 48U
+/* Silent providers in a long local list do not fill the result beyond this position, so other nodes are queried too. */
+#define LOCAL_SILENT_MAX 48U
 
 /* ---- GET ----
  *
@@ -277,13 +276,15 @@ static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_
     for (; answer && answer->err == GN_OK && len < answer->entries_len && len < GN_CROWDING_MAX; len++) {
         list[len] = &answer->entries[len];
     }
-    const size_t count = len < GN_OP_PROVIDERS_MAX ? len : LOCAL_PROVIDERS;
+    const size_t count = len < GN_OP_PROVIDERS_MAX ? len : GN_OP_PROVIDERS_MAX;
     if (len > GN_MSG_VALUES_MAX) {
         gn_providers_check(k, answer, 1);
         gn_providers_choose(k->providers, k->env->rng, list, len, count);
     }
     for (size_t i = 0; i < count; i++) {
-        (void)accept_provider(k, op, list[i]->record); /* A corrupt local copy is ignored. */
+        if (i < LOCAL_SILENT_MAX || count == len || !gn_providers_is_silent(k->providers, list[i])) {
+            (void)accept_provider(k, op, list[i]->record); /* A corrupt local copy is ignored. */
+        }
     }
     op_note_local(op, answer);
     gn_op_lookup_begin(k, op, GN_MSG_GET_PROVIDERS, false);

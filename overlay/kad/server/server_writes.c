@@ -421,24 +421,38 @@ static enum gn_err on_held_record(struct gn_server_writes *s, struct gn_outbox *
     return compare_with_held(s, box, w, &answer->entries[0], wall, gn_unsynced_needs_barrier(answer));
 }
 
-/* Returns the newest record of a silent provider that is in the subnet `group`, or in a subnet with more than `limit`
- * records. Returns NULL if there is none. An old record is more likely to belong to a lasting provider behind a NAT. */
-static const struct gn_store_entry *find_silent_provider(const struct gn_providers *pings,
-                                                         const struct gn_store_answer *answer,
-                                                         const struct gn_crowding *crowding, uint64_t group,
-                                                         size_t limit)
+/* Returns the record that the new provider record `added` evicts, or NULL. That is a silent provider of the most
+ * crowded subnet. A silent provider may be running behind a NAT, so each holder breaks ties at random. A subnet that
+ * outnumbers all silent providers loses a record first, so that a flood cannot displace those providers. */
+static const struct gn_store_entry *choose_victim(struct gn_server_writes *s, const struct gn_providers *pings,
+                                                  const struct gn_store_answer *answer,
+                                                  const struct gn_crowding *crowding,
+                                                  const struct gn_store_entry *added, bool is_share_full)
 {
+    const uint64_t group = added->group;
+    const gn_wall_s wall = added->stored_at;
+    const size_t used = gn_crowding_of(crowding, group);
     const struct gn_store_entry *found = NULL;
+    size_t silent = 0, most = 0, ties = 0;
 
     for (size_t i = 0; i < answer->entries_len; i++) {
         const struct gn_store_entry *e = &answer->entries[i];
 
-        if ((!found || e->stored_at > found->stored_at) && gn_providers_is_silent(pings, e) &&
-            (e->group == group || gn_crowding_of(crowding, e->group) > limit)) {
-            found = e;
+        if (e->expires_at <= wall || !gn_providers_is_silent(pings, e)) {
+            continue;
+        }
+        const size_t count = gn_crowding_of(crowding, e->group);
+        silent++;
+        if (count >= most && (e->group == group || (!is_share_full && count > used))) {
+            ties = count > most ? 1U : ties + 1U;
+            most = count;
+            found = gn_rng_below(s->context->env->rng, ties) == 0 ? e : found;
         }
     }
-    return found;
+    const struct gn_store_entry *crowded =
+        is_share_full ? NULL : gn_crowding_victim(crowding, answer->entries, answer->entries_len, group, wall);
+    const size_t largest = crowded ? gn_crowding_of(crowding, crowded->group) : 0;
+    return !found || (largest > most && largest > silent) ? crowded : found;
 }
 
 static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
@@ -462,17 +476,10 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
     const struct gn_server_view *view = &s->context->view;
     const struct gn_providers *pings =
         view->calls->check_providers ? view->calls->check_providers(view->ctx, answer) : NULL;
-    const size_t used = gn_crowding_of(&crowding, w->entry.group);
-    const bool is_share_full = !w->exempt && used >= share;
-    /* A provider of another subnet is evicted only if that subnet has more providers. A flood therefore cannot displace
-     * the existing providers, and a few networks cannot lock out all others. */
+    const bool is_share_full = !w->exempt && gn_crowding_of(&crowding, w->entry.group) >= share;
     if (is_share_full || crowding.len >= s->providers_max) {
-        const struct gn_store_entry *victim =
-            find_silent_provider(pings, answer, &crowding, w->entry.group, is_share_full ? SIZE_MAX : used);
+        const struct gn_store_entry *victim = choose_victim(s, pings, answer, &crowding, &w->entry, is_share_full);
 
-        if (!victim && !is_share_full) {
-            victim = gn_crowding_victim(&crowding, answer->entries, len, w->entry.group, wall);
-        }
         if (!victim) {
             return gn_server_writes_end(s, box, w, GN_MSG_QUOTA);
         }
