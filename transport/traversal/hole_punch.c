@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/delay.h"
 #include "base/list.h"
 #include "base/ratelimit.h"
 #include "transport/nat/candidates.h"
@@ -24,11 +23,6 @@
  * such address in this number of seconds. */
 #define UNCONFIRMED_EVERY_S 4U
 #define UNCONFIRMED_BURST 16U
-#define ROUTER_PAIRS_MAX 32U /* A further pair replaces the oldest pair. */
-/* After both roles of a port search have failed, the pause grows fourfold within these bounds. The search is repeated
- * at all because the peer may have been busy with another search. */
-#define SEARCH_PAUSE_FIRST GN_SECONDS(90)
-#define SEARCH_PAUSE_LAST GN_HOURS(24)
 
 /* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
@@ -66,20 +60,11 @@ struct attempt {
     struct gn_punch_attempt schedule;
 };
 
-/* The failed port searches with alternating roles between two IP addresses. The entry outlasts the connection. */
-struct router_pair {
-    struct gn_addr own, peer;
-    unsigned failures;
-    gn_time_us search_at;
-};
-
 struct gn_traversal_hole_punch {
     struct gn_traversal_hole_punch_config config;
     struct gn_list attempts;
     size_t attempts_len;
     struct gn_ratelimit unconfirmed;
-    struct router_pair pairs[ROUTER_PAIRS_MAX];
-    size_t pairs_next;
 };
 
 static void remove_attempt(struct attempt *a)
@@ -131,30 +116,6 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
 
     gn_traversal_trace_tell(a->hole_punch->config.env->trace, gn_traversal_io_now(a->hole_punch->config.env->io), what,
                             &a->peer, &via, why);
-}
-
-static struct router_pair *find_router_pair(const struct attempt *a)
-{
-    for (struct router_pair *p = a->hole_punch->pairs; p < a->hole_punch->pairs + ROUTER_PAIRS_MAX; p++)
-        if (gn_addr_same_ip(&p->own, &a->own) && gn_addr_same_ip(&p->peer, &a->seen))
-            return p;
-    return NULL;
-}
-
-static void count_search(const struct attempt *a, bool has_succeeded)
-{
-    struct gn_traversal_hole_punch *d = a->hole_punch;
-    struct router_pair *p = find_router_pair(a);
-
-    if (!p) {
-        p = &d->pairs[d->pairs_next++ % ROUTER_PAIRS_MAX];
-        *p = (struct router_pair){.own = a->own, .peer = a->seen};
-    }
-    if (has_succeeded)
-        p->failures %= 2U; /* The next search starts with the same roles. */
-    else if (++p->failures % 2U == 0)
-        p->search_at = gn_time_add(gn_traversal_io_now(d->config.env->io),
-                                   gn_delay_doubled(SEARCH_PAUSE_FIRST, p->failures - 2U, SEARCH_PAUSE_LAST));
 }
 
 /* ---- Callbacks of the schedule ---- */
@@ -462,14 +423,11 @@ static void propose_attempt(struct attempt *a)
 {
     struct gn_traversal_hole_punch *d = a->hole_punch;
     const struct gn_contact peer = {.id = a->peer, .addr = a->name};
-    const struct router_pair *pair = find_router_pair(a);
     const gn_time_us now = gn_traversal_io_now(d->config.env->io);
 
     a->message_len = 0;
     a->takes_turns = a->has_searched = false;
-    a->turn = pair && pair->failures % 2U == 1 ? 2 : 1;
-    a->search =
-        (!pair || now >= pair->search_at) && may_search(a, a->turn == 2 ? GN_PUNCH_GUESS : GN_PUNCH_NO_FALLBACK);
+    a->search = may_search(a, a->turn == 2 ? GN_PUNCH_GUESS : GN_PUNCH_NO_FALLBACK);
     gn_rng_bytes(d->config.env->rng, a->secret, sizeof a->secret);
     if (gn_traversal_io_open(d->config.env->io, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
         rest_attempt(a);
@@ -498,11 +456,13 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 
 static void end_probing(struct attempt *a)
 {
-    const bool was_turn = a->initiator && a->takes_turns && a->has_searched;
+    /* The second attempt tries the other role early. That role keeps its turn, because one brief outage can cause both
+     * searches to fail. */
+    const bool was_early = a->tries == 1 && a->turn == 2;
 
-    if (was_turn)
-        count_search(a, a->schedule.punch.found.family != GN_ADDR_NONE);
     if (a->schedule.punch.found.family == GN_ADDR_NONE) {
+        if (a->initiator && a->takes_turns && a->has_searched && !was_early)
+            a->turn = a->turn == 1 ? 2 : 1;
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->schedule.has_heard
@@ -510,8 +470,6 @@ static void end_probing(struct attempt *a)
                               : "none of the peer's probes arrived");
     }
     rest_attempt(a);
-    if (was_turn && a->turn == 1 && a->schedule.punch.found.family == GN_ADDR_NONE) /* The other role follows soon. */
-        a->next_at = gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io), pauses[0]);
 }
 
 /* Handles a change of the peer's address during an attempt. A relay reports a new address with a delay, so the
