@@ -1,6 +1,7 @@
 """Nodes prefer their bootstrap node as a relay, and any relay can introduce two nodes that then open a direct path."""
 import os
 import sys
+import time
 
 from libnat import HERE, PORT, HomeNode, Lab, NatSwarm, enter
 from libdays import movable_clock
@@ -49,6 +50,21 @@ def a_distant_bootstrap_node_relays_before_a_nearby_member() -> None:
         wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 60)
         check(public.json("GET", "/v1/nat")["relaying"]["bytes"] > 500000, "the member has relayed the download")
         check(b"forward the UDP port" not in a.cli("doctor").stdout, "doctor advises a healthy node")
+
+
+def a_slow_bootstrap_node_is_not_preferred() -> None:
+    with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
+        public = swarm.start_recipe("pub1", options=["--relay-rate", "100kB"])
+        member = swarm.start_in("pub2", options=["--mode", "server"])[0]
+        a = swarm.start_in("a")[0]
+        wait_for("the source's relays", lambda: relays(a) == {public.id, member.id}, 60)
+        time.sleep(3)  # The source publishes a record with both relays.
+        b = swarm.start_in("b")[0]
+        wait_for("the caller's relays", lambda: relays(b) == {public.id, member.id}, 60)
+        lab.run("impair", "pub1", "delay=100")
+        transfer = start_download(swarm, a, b, 500000)
+        wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 60)
+        check(member.json("GET", "/v1/nat")["relaying"]["bytes"] > 500000, "the bootstrap node has relayed the download")
 
 
 def a_peer_without_a_record_is_called_at_the_bootstrap_node() -> str | None:
@@ -113,4 +129,4 @@ enter()
 main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node, a_distant_bootstrap_node_relays_before_a_nearby_member,
      a_neighbour_introduces_a_direct_path, a_member_takes_over_when_the_allowance_is_used_up,
      a_used_up_allowance_still_introduces_two_homes, a_peer_without_a_record_is_called_at_the_bootstrap_node,
-     a_tunnel_passes_a_narrow_path_without_icmp)
+     a_tunnel_passes_a_narrow_path_without_icmp, a_slow_bootstrap_node_is_not_preferred)

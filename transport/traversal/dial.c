@@ -277,7 +277,8 @@ static void call_relay(struct search *s, const struct gn_contact *relay, bool is
     c->peer = s->peer;
     c->search = s->cookie;
     c->is_listed = is_listed;
-    c->is_preferred = f->env->has_network_key && gn_traversal_io_is_bootstrap(f->env->io, &relay->id);
+    c->is_preferred = f->env->has_network_key && gn_traversal_io_is_bootstrap(f->env->io, &relay->id) &&
+                      !gn_traversal_relay_client_is_slow(f->client, &relay->id);
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_CONNECT, .id = s->peer});
     enum gn_err err = gn_traversal_io_open(f->env->io, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
 
@@ -293,7 +294,8 @@ static void call_relay(struct search *s, const struct gn_contact *relay, bool is
         gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
 }
 
-/* The peer probably has a reservation at the same bootstrap node as this node, even if its record is missing. */
+/* The peer probably has a reservation at the same bootstrap node as this node, even if its record is missing. A slow
+ * relay must not get this head start over another relay. */
 static void call_own_relays(struct search *s)
 {
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
@@ -301,7 +303,8 @@ static void call_own_relays(struct search *s)
 
     s->own_relays_at = 0;
     for (size_t i = 0; i < len; i++)
-        if (!gn_id_eq(&relays[i].id, &s->peer) && gn_traversal_io_is_bootstrap(s->dial->env->io, &relays[i].id))
+        if (!gn_id_eq(&relays[i].id, &s->peer) && gn_traversal_io_is_bootstrap(s->dial->env->io, &relays[i].id) &&
+            (len == 1 || !gn_traversal_relay_client_is_slow(s->dial->client, &relays[i].id)))
             call_relay(s, &relays[i], false);
 }
 
