@@ -13,9 +13,8 @@
 #define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
 #define GROUP_MAX 512U             /* A group is complete when it has this many writes or commands. */
 #define GROUP_BYTES ((size_t)1 << 20)
-#define WAIT_MEMBERS_MAX 32     /* A node tracks the writes of this many other members. */
-#define TURN_TIME GN_MS(5)      /* After this time, the session lets the event loop do other work. */
-#define SLOW_CALL GN_SECONDS(1) /* A commit or a message that takes this long counts as a wait. */
+#define WAIT_MEMBERS_MAX 32 /* A node tracks the writes of this many other members. */
+#define TURN_TIME GN_MS(5)  /* After this time, the session lets the event loop do other work. */
 #define ABANDONED "the command was not run, because the client closed its side of the connection during a wait"
 
 struct transaction {
@@ -37,7 +36,6 @@ struct gn_redis_session {
     bool awaits_start;   /* `call` waits until the replica has caught up. */
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
-    gn_time_us turn_at; /* The start of the last turn that could run commands. */
     struct gn_buffer input;
     struct gn_buffer messages; /* The queue of publisher.h, which is sent after the group's commit. */
     struct gn_resp_writer output;
@@ -67,7 +65,7 @@ static void on_call_finished(struct gn_api_call *call, enum gn_err err, const ch
 {
     struct gn_redis_session *s = call->asker;
     GN_CHECK(s->state == GN_REDIS_COMMITTING || s->state == GN_REDIS_WAITING);
-    if (err == GN_E_CANCELLED && s->is_abandoned)
+    if (err && s->is_abandoned && s->state == GN_REDIS_WAITING)
         gn_redis_batch_fail(&s->context.batch, GN_E_CLOSED, ABANDONED);
     else if (err)
         gn_redis_batch_fail(&s->context.batch, err, detail);
@@ -494,15 +492,6 @@ static bool has_output_space(const struct gn_redis_session *s)
            (s->context.login.is_authenticated ? GN_RESP_REPLY_MAX - GROUP_BYTES : ANONYMOUS_BYTES_MAX);
 }
 
-/* Cancels a write in the disk's queue, or a waiting PUBLISH. A transaction that has started sends all its messages. */
-static void cancel_unstarted_work(struct gn_redis_session *s)
-{
-    struct gn_api_call *message = &s->context.publisher.call;
-    s->call.gone = s->context.batch.len > 0;
-    if (message->cancel && s->context.publisher.reply_at == 0) /* In a transaction, the reply follows a header. */
-        message->cancel(message);
-}
-
 enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
 {
     const struct gn_redis_context *c = &s->context;
@@ -511,11 +500,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
         s->call.gone = true;
         s->call.cancel(&s->call);
     }
-    if (s->state == GN_REDIS_COMMITTING && s->is_abandoned)
-        cancel_unstarted_work(s);
-    if (s->state == GN_REDIS_READY)
-        s->turn_at = gn_os_clock_now();
-    const gn_time_us turn_end = s->turn_at + TURN_TIME;
+    const gn_time_us turn_end = gn_os_clock_now() + TURN_TIME;
     while (s->state == GN_REDIS_READY) {
         if (c->listing) {
             if (s->is_ending)
@@ -619,14 +604,12 @@ void gn_redis_session_discard_output(struct gn_redis_session *s)
 
 bool gn_redis_session_has_waited(const struct gn_redis_session *s)
 {
-    return s->has_waited || (s->state == GN_REDIS_COMMITTING && gn_os_clock_now() - s->turn_at >= SLOW_CALL);
+    return s->has_waited;
 }
 
-/* A bulk loader closes its side before a call becomes slow, and expects all its commands to run. */
-void gn_redis_session_check_client(struct gn_redis_session *s, bool has_hung_up)
+void gn_redis_session_abandon(struct gn_redis_session *s)
 {
-    s->is_abandoned |= s->has_waited && has_hung_up;
-    s->has_waited |= !has_hung_up;
+    s->is_abandoned = true;
 }
 
 void gn_redis_session_end(struct gn_redis_session *s)

@@ -44,9 +44,8 @@ void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled);
 void gn_redis_session_discard_output(struct gn_redis_session *s);
 /* Returns true if the current command or transaction has had to wait, so that its client may have given up. */
 bool gn_redis_session_has_waited(const struct gn_redis_session *s);
-/* Call this while the previous function returns true. After a hangup during the wait, gn_redis_session_run cancels the
- * wait, and replies to each remaining command with an error. */
-void gn_redis_session_check_client(struct gn_redis_session *s, bool has_hung_up);
+/* Makes gn_redis_session_run cancel the wait, and reply to each remaining command with an error. */
+void gn_redis_session_abandon(struct gn_redis_session *s);
 /* Makes gn_redis_session_run end the session, as soon as no commit is pending. */
 void gn_redis_session_end(struct gn_redis_session *s);
 /* Call this if the client has stopped reading. If the input and the output are both full, the client may be blocked in

@@ -216,8 +216,8 @@ static void serve_connection(struct connection *c)
 {
     gn_list_remove(&c->woken_node);
     /* A client that has timed out cannot be distinguished from a half-closed client, and may repeat its commands. */
-    if (gn_redis_session_has_waited(c->session))
-        gn_redis_session_check_client(c->session, c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd));
+    if (gn_redis_session_has_waited(c->session) && (c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd)))
+        gn_redis_session_abandon(c->session);
     charge_connection(c);
     const enum gn_redis_state state = gn_redis_session_run(c->session);
     for (unsigned i = 0; i < SENDS_MAX && send_output(c); i++)

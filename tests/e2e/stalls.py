@@ -104,31 +104,24 @@ def large_writes_wait_for_the_disk_until_their_clients_leave():
 
 
 @extended
-def a_queued_redis_write_is_cancelled_only_by_a_hangup_during_its_wait():
+def a_redis_loader_may_close_its_side_while_the_disk_stalls():
     with Swarm() as swarm:
         flag = pathlib.Path(swarm.dir, "stalled")
         env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
         if not env:
             return f"SKIPPED: {why}"
         node = start(swarm, env)
-        loader, departed, other = (redis(node) for _ in range(3))
+        loader, other = redis(node), redis(node)
         other.expect("SET first 1", ("+", "OK"))
         flag.touch()
-        writes = [send(node, f"PUT /v1/kv/app/large{i}", bytes(1000000)) for i in range(12)]
-        loader.socket.sendall(encode("SET loaded 1"), socket.MSG_MORE)
+        for _ in range(15):
+            loader.socket.sendall(encode("INCR n"))
+            time.sleep(0.1)
         loader.socket.shutdown(socket.SHUT_WR)
-        departed.socket.sendall(encode("SET departed 1"))
-        time.sleep(3)  # This is the client's timeout.
-        departed.socket.sendall(encode("INCR n"))
-        for _ in range(2):
-            other.call("PING")
-        departed.socket.shutdown(socket.SHUT_WR)
         for _ in range(2):
             other.call("PING")
         flag.unlink()
-        check(all(s.recv(10) == b"HTTP/1.1 2" for s in writes) and loader.read() == ("+", "OK"), "a write has failed")
-        check(all("was not run" in str(departed.read()) for _ in range(2)), "a command has no error")
-        other.expect("EXISTS departed n", 0)
+        check([loader.read() for _ in range(15)] == list(range(1, 16)), "a command has not run")
 
 
 def overlapping_pushes_send_each_write_once():
@@ -417,7 +410,7 @@ def large_redis_commands_take_turns():
 
 if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
-         large_writes_wait_for_the_disk_until_their_clients_leave, a_queued_redis_write_is_cancelled_only_by_a_hangup_during_its_wait,
+         large_writes_wait_for_the_disk_until_their_clients_leave, a_redis_loader_may_close_its_side_while_the_disk_stalls,
          only_a_large_chunked_body_waits, slow_uploads_continue_while_no_request_is_blocked,
          large_writes_succeed_with_little_memory_and_survive_a_crash, a_single_redis_subscriber_may_exceed_a_small_budget,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
