@@ -19,6 +19,7 @@ struct gn_peer_subscription {
     gn_peer_message_fn fn;
     void *data;
     uint64_t dropped; /* Messages that were dropped and have not been added to `missed` yet. */
+    size_t waiting;   /* The size of the queued messages, without the first message of the queue. */
     enum gn_err err;  /* The error, if the node refused the subscription. */
     char detail[GN_API_DETAIL_MAX];
     struct gn_id space; /* The space of the topic, or zero for a public topic. */
@@ -29,6 +30,7 @@ struct gn_peer_subscription {
 struct message {
     struct gn_peer_subscription *to; /* NULL if the subscription has ended. */
     uint64_t missed;
+    size_t size; /* The share of this message in to->waiting. */
     char publisher[GN_ID_TEXT_LEN + 1U];
     char topic[GN_API_TOPIC_MAX + 1U]; /* The queue stores this field only up to its NUL. */
 };
@@ -39,17 +41,40 @@ static void count_lost_message(struct gn_unread *q, const void *head)
 {
     const struct message *m = head;
     (void)q;
-    if (m->to)
+    if (m->to) {
         m->to->dropped += m->missed + 1U;
+        m->to->waiting -= m->size;
+    }
 }
 
 /* Call this for each new first message. Later losses follow that message, so they belong to its successor. */
-static void attach_losses(struct gn_peer *p)
+static void prepare_first_message(struct gn_peer *p)
 {
     struct message *m = p->messages.first ? (void *)p->messages.first->head : NULL;
     if (m && m->to) {
         m->missed += m->to->dropped;
         m->to->dropped = 0;
+        m->to->waiting -= m->size;
+    }
+}
+
+/* The messages of an ended subscription are discarded first. */
+static size_t backlog_of(const struct gn_unread_entry *e)
+{
+    const struct message *m = (const void *)e->head;
+    return m->to ? m->to->waiting : SIZE_MAX;
+}
+
+/* Applies the rule of gn_unread_trim to the subscriptions, which share one queue to keep the order of arrival. */
+static void trim_messages(struct gn_peer *p)
+{
+    while (p->unread.waiting > GN_API_TOPIC_UNREAD_MAX) {
+        size_t longest = 0;
+        for (const struct gn_unread_entry *e = p->messages.first->next; e; e = e->next)
+            longest = (size_t)gn_time_max(longest, backlog_of(e));
+        for (struct gn_unread_entry *e = p->messages.first; e; e = e->next)
+            while (e->next && backlog_of(e->next) > longest / 16U * 15U)
+                gn_unread_drop_next(&p->messages, e);
     }
 }
 
@@ -60,19 +85,20 @@ static void on_event(struct gn_api_call *call, const void *part)
     struct gn_peer *p = s->peer;
     if (!from)
         return;
-    struct message m = {.to = s, .missed = from->missed};
+    struct message m = {.to = s, .missed = from->missed, .size = offsetof(struct message, topic) + from->data.len};
     const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : gn_api_space_topic_of(from);
     gn_id_print(m.publisher, &from->publisher);
     memcpy(m.topic, topic.data, topic.len);
     gn_peer_lock(p);
+    s->waiting += m.size;
     p->messages.pool = &p->unread;
     p->messages.on_lost = count_lost_message;
     if (!gn_unread_push(&p->messages, gn_slice_of(&m, offsetof(struct message, topic) + topic.len + 1U), from->data,
                         from->number))
         count_lost_message(&p->messages, &m);
     else if (p->messages.first == p->messages.last)
-        attach_losses(p);
-    gn_unread_trim(&p->unread, GN_API_TOPIC_UNREAD_MAX);
+        prepare_first_message(p);
+    trim_messages(p);
     GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     gn_peer_unlock(p);
 }
@@ -105,7 +131,7 @@ void *gn_peer_deliver_messages(void *peer)
         if (m->to)
             deliver_first_message(p, m);
         gn_unread_pop(&p->messages);
-        attach_losses(p);
+        prepare_first_message(p);
     }
     gn_peer_unlock(p);
     return NULL;

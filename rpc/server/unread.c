@@ -107,16 +107,20 @@ static size_t waiting_bytes(const struct gn_unread *q)
     return q->first ? q->bytes - size_of_entry(q->first) : 0;
 }
 
+void gn_unread_drop_next(struct gn_unread *q, struct gn_unread_entry *previous)
+{
+    struct gn_unread_entry *e = previous->next;
+    previous->next = e->next;
+    q->last = e->next ? q->last : previous;
+    q->bytes -= size_of_entry(e);
+    q->on_lost(q, e->head);
+    free_unread_entry(q->pool, e);
+}
+
 static void shorten_queue(struct gn_unread *q, size_t bytes)
 {
-    while (waiting_bytes(q) > bytes) {
-        struct gn_unread_entry *e = q->first->next;
-        q->first->next = e->next;
-        q->last = e->next ? q->last : q->first;
-        q->bytes -= size_of_entry(e);
-        q->on_lost(q, e->head);
-        free_unread_entry(q->pool, e);
-    }
+    while (waiting_bytes(q) > bytes)
+        gn_unread_drop_next(q, q->first);
 }
 
 void gn_unread_trim(struct gn_unread_pool *pool, size_t limit)

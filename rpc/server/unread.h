@@ -43,6 +43,8 @@ bool gn_unread_push(struct gn_unread *q, struct gn_slice head, struct gn_slice d
 struct gn_slice gn_unread_peek(const struct gn_unread *q);
 void gn_unread_pop(struct gn_unread *q);
 void gn_unread_clear(struct gn_unread *q);
+/* Discards the message after `previous`, which must exist, and calls `on_lost`. */
+void gn_unread_drop_next(struct gn_unread *q, struct gn_unread_entry *previous);
 /* Discards messages until `waiting` is at most `limit`, and calls `on_lost` for each of them. */
 void gn_unread_trim(struct gn_unread_pool *pool, size_t limit);
 

@@ -219,19 +219,23 @@ static void a_paused_callback_loses_the_oldest_messages_and_learns_their_number(
     enum { BURST = 2200 };
     static const char payload[16000];
     struct rig r;
-    struct heard h = {0};
+    struct heard h = {0}, quiet = {0};
     (void)state;
     begin(&r);
     join_second(&r);
     assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", count_when_released, &h), GN_OK);
     assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "1", 1), GN_OK);
+    assert_int_equal(gn_peer_subscribe(r.one, r.why, "quiet", count_when_released, &quiet), GN_OK);
+    for (unsigned i = 0; i < 3U; i++)
+        assert_int_equal(gn_peer_publish(r.one, r.why, "quiet", "1", 1), GN_OK);
     for (unsigned i = 1; i < BURST; i++)
         assert_int_equal(gn_peer_publish(r.one, r.why, "tea", payload, sizeof payload), GN_OK);
-    h.got = true;
-    for (unsigned waited_ms = 0; h.times + h.missed < BURST && waited_ms < 60000U; waited_ms++)
+    h.got = quiet.got = true;
+    for (unsigned waited_ms = 0; h.times + h.missed + quiet.times < BURST + 3U && waited_ms < 60000U; waited_ms++)
         (void)usleep(1000);
     assert_int_equal(h.times + h.missed, BURST);
     assert_in_range(h.missed, 1, 300);
+    assert_int_equal(quiet.times, 3); /* Only the flooded subscription loses messages. */
     end(&r);
 }
 
