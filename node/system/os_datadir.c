@@ -124,6 +124,7 @@ static gn_wall_s next_epoch(const struct stat *lock)
     return last >= wall && last - wall < EPOCH_AHEAD_S ? last + 1U : wall;
 }
 
+/* A node follows all links, because the folder's owner controls the node through its settings and its token anyway. */
 static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], bool is_node)
 {
     char path[PATH_MAX], pid[32];
