@@ -436,6 +436,11 @@ static void start_group(struct gn_redis_session *s)
         gn_redis_batch_submit(&c->batch, begin_call(s, GN_REDIS_COMMITTING));
     else if (c->batch.awaits_disk && !c->batch.error[0])
         c->backend->api->config.peek->await_disk(c->backend->node, begin_call(s, GN_REDIS_COMMITTING));
+    /* The store has copied the values, and a single command is never repeated. */
+    if (c->batch.bytes > GN_RPC_BUDGET_SMALL && s->group_len == 1U && s->group_size == s->input.len) {
+        gn_buffer_clear(&s->input, NULL);
+        s->group_size = 0;
+    }
 }
 
 static void invalidate_cached_reply(struct gn_redis_session *s)
@@ -587,7 +592,7 @@ void gn_redis_session_end_wait(struct gn_redis_session *s, bool is_granted)
 size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s)
 {
     const struct gn_unread_entry *first = s->subscriber.unread.first; /* The pool cannot discard this entry. */
-    const size_t commands = (size_t)gn_time_max(s->input.len, s->context.batch.bytes); /* EXEC has a short input. */
+    const size_t commands = s->input.len + s->context.batch.bytes;    /* The store has a copy of the batch. */
     return (first ? first->head_len : 0) + commands + s->output.bytes.len + s->context.reply.bytes.len +
            s->transaction.requests.len + s->transaction.watched.records.len + s->messages.len + s->subscriber.wire.len;
 }

@@ -57,7 +57,11 @@ static void on_chunk(struct gn_exchange *x, struct gn_slice data)
 
 static void on_last_chunk(struct gn_exchange *x)
 {
-    on_body(x, gn_buffer_slice(&((struct gn_rpc_task *)x->app)->chunks));
+    struct gn_rpc_task *t = x->app;
+    struct gn_buffer body = t->chunks;
+    t->chunks = (struct gn_buffer){0};
+    on_body(x, gn_buffer_slice(&body));
+    gn_buffer_fini(&body, NULL);
 }
 
 static void on_close(struct gn_exchange *x, bool complete)

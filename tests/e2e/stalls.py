@@ -11,7 +11,7 @@ import time
 
 from libdays import preloaded
 from libredis import Client, encode, token_of
-from libswarm import Swarm, check, extended, main, wait_for
+from libswarm import SANITIZED, Swarm, check, extended, extended_in_both_builds, main, wait_for
 from tokens import new_token, open_websocket
 
 STALLING_DISK = """
@@ -122,6 +122,29 @@ def a_redis_loader_may_close_its_side_while_the_disk_stalls():
             other.call("PING")
         flag.unlink()
         check([loader.read() for _ in range(15)] == list(range(1, 16)), "a command has not run")
+
+
+@extended_in_both_builds
+def a_queued_value_is_held_once():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        other, *clients = (redis(node) for _ in range(41))
+        other.expect("SET first 1", ("+", "OK"))
+        flag.touch()
+        before, writes = node.rss_kb(), []
+        for i, client in enumerate(clients):
+            client.socket.sendall(encode(["SET", i, bytes(1000000)]))
+            writes.append(send(node, f"PUT /v1/kv/app/large{i}", bytes(1000000)))
+        for _ in range(20):
+            other.call("PING")
+        growth = node.rss_kb() - before
+        flag.unlink()
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in writes) and all(c.read() == ("+", "OK") for c in clients), "a write has failed")
+        check(SANITIZED or growth < 120000, f"80 MB of values use {growth} KiB")
 
 
 def overlapping_pushes_send_each_write_once():
@@ -411,7 +434,7 @@ def large_redis_commands_take_turns():
 if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
          large_writes_wait_for_the_disk_until_their_clients_leave, a_redis_loader_may_close_its_side_while_the_disk_stalls,
-         only_a_large_chunked_body_waits, slow_uploads_continue_while_no_request_is_blocked,
+         a_queued_value_is_held_once, only_a_large_chunked_body_waits, slow_uploads_continue_while_no_request_is_blocked,
          large_writes_succeed_with_little_memory_and_survive_a_crash, a_single_redis_subscriber_may_exceed_a_small_budget,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,

@@ -9,6 +9,9 @@
 #define CHECKPOINT_DELAY GN_SECONDS(5)
 #define CHECKPOINT_QUIET GN_SECONDS(1) /* A pause of this length after a write starts the checkpoint earlier. */
 #define CHECKPOINT_RETRY GN_SECONDS(60)
+/* The log's limit is the memory limit divided by this number. A background checkpoint needs about six times the log's
+ * limit, because two transactions each hold the pages of the frozen records and of the later records. */
+#define LOG_SHARE 16U
 
 static enum gn_err log_checkpoint_error(struct gn_space_store *db, const struct gn_spaces_env *env, enum gn_err err)
 {
@@ -36,7 +39,7 @@ enum gn_err gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_
     const gn_time_us now = gn_os_clock_now();
     enum gn_err err = GN_OK;
     if (db)
-        gn_space_log_restrict(&gn_lmdb_space_tables(db)->log, gn_memory_limit_of(env->alloc) / 8U);
+        gn_space_log_restrict(&gn_lmdb_space_tables(db)->log, gn_memory_limit_of(env->alloc) / LOG_SHARE);
     if (!db || c->working)
         return GN_OK;
     const enum gn_space_backlog backlog = gn_lmdb_space_backlog(db);
