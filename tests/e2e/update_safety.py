@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from libswarm import PATIENCE, PROGRAM, Node, check, extended, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Unix, check, extended, main, wait_for
 from releases import VERSIONS, differences, expect, make, nodes, share
 from updates import KIB, noise, outcome, start, transfer
 
@@ -103,6 +103,22 @@ def an_accepted_deletion_takes_over_the_running_download() -> None:
         wait_for("the first file", (live / "early").exists)
         done = json.loads(expect(node.cli("fetch", link, "-o", live, "--force", "--delete", "--reuse", older, "--json")))
         check(done["id"] == number and not running(node) and not differences(older, live), done)
+
+
+def concurrent_deletions_take_over_the_running_download() -> None:
+    with nodes(2) as (top, publisher, node):
+        link, live = share(publisher, top / "new", {"early": b"e", "late": b"l"}), make(top / "live", {"unlisted": b"u"})
+        older = shutil.copytree(top / "new", top / "older")
+        (top / "new/late").unlink()
+        number = start(node, link, live)
+        wait_for("the first file", (live / "early").exists)
+        body = json.dumps({"link": link, "path": str(live), "overwrite": True, "delete": True, "reuse": str(older)})
+        connections = [Unix(f"{node.dir}/api.sock", 30) for _ in range(2)]
+        node.process.send_signal(signal.SIGSTOP)  # The node then reads both requests before it has checked the target.
+        for connection in connections:
+            connection.request("POST", "/v1/transfers?attached=1", body, {"Content-Type": "application/json", "Accept": "application/x-ndjson"})
+        node.process.send_signal(signal.SIGCONT)
+        check(outcome(node, number) == "done" and not differences(older, live), transfer(node, number))
 
 
 def files_under_an_entry_that_changes_its_type_are_reused() -> None:
@@ -223,7 +239,8 @@ def standalone_fetches_to_one_path_take_turns() -> None:
 
 if __name__ == "__main__":
     os.umask(0o022)
-    main(no_entry_changes_its_type_before_the_download_is_complete, the_deletion_ends_with_its_command,
+    main(concurrent_deletions_take_over_the_running_download,
+         no_entry_changes_its_type_before_the_download_is_complete, the_deletion_ends_with_its_command,
          a_refused_request_cancels_no_download, exactly_the_private_files_arrive_private,
          an_accepted_deletion_takes_over_the_running_download, files_under_an_entry_that_changes_its_type_are_reused,
          a_backup_without_content_has_the_bitmap, a_mirror_without_the_bitmap_does_not_outrun_a_slow_publisher,

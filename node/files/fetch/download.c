@@ -182,9 +182,10 @@ void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *ca
 static void take_over_entry(struct entry *e, struct entry *old)
 {
     struct gn_files_saved saved;
-    e->defers_takeover = gn_files_transfer_needs_check(e->transfer, old->transfer);
-    if (e->defers_takeover)
+    if (gn_files_transfer_needs_check(e->transfer, old->transfer)) {
+        e->defers_takeover = true;
         return;
+    }
     e->id = old->id;
     old->id = 0;
     gn_files_transfer_save(e->transfer, &saved);
