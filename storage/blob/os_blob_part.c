@@ -623,6 +623,8 @@ static enum gn_err place_part(struct gn_blob_part *p, enum gn_place_policy polic
                              .defers_sync = p->quick};
     if (p->placed) /* An earlier attempt renamed the file, but the sync of the folder may have failed. */
         return p->quick ? GN_OK : gn_blob_folder_sync(p->folder);
+    if (p->quick)
+        gn_blob_sync_written(p->dir, p->fd);
     enum gn_err e = p->quick ? GN_OK : gn_blob_tree_sync(&p->tree);
     if (e == GN_OK)
         e = gn_place_commit(&place);
@@ -630,7 +632,7 @@ static enum gn_err place_part(struct gn_blob_part *p, enum gn_place_policy polic
         discard_unsynced(p, e);
     p->placed = place.stage == GN_PLACE_RENAMED;
     if (p->placed && p->quick)
-        gn_blob_sync_written(p->dir, p->fd, p->folder);
+        gn_blob_sync_written(p->dir, p->folder);
     return e;
 }
 
@@ -651,7 +653,7 @@ static enum gn_err place_tree(struct gn_blob_part *p)
         return gn_err_from_errno(errno);
     p->tree_placed = true;
     if (p->quick)
-        gn_blob_sync_written(p->dir, p->tree.fd, p->dir->fd);
+        gn_blob_sync_written(p->dir, p->tree.fd);
     return GN_OK;
 }
 

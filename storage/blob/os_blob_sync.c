@@ -53,9 +53,9 @@ static void record_loss(struct gn_blob_dir *d, int error)
     (void)pthread_mutex_unlock(&d->disks_lock);
 }
 
-void gn_blob_sync_written(struct gn_blob_dir *d, int fd, int folder)
+void gn_blob_sync_written(struct gn_blob_dir *d, int fd)
 {
-    if (gn_os_sync_written(fd) != 0 || (folder != d->fd && gn_os_sync_written(folder) != 0))
+    if (fd != d->fd && gn_os_sync_written(fd) != 0)
         record_loss(d, errno);
 }
 

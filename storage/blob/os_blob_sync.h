@@ -19,9 +19,9 @@ uint32_t gn_blob_sync_begin(struct gn_blob_dir *d);
 /* Registers the file system of the open folder `fd` before files are written to it. Returns GN_E_FULL if
  * GN_BLOB_SYNC_DISKS file systems are already registered. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_note(struct gn_blob_dir *d, int fd);
-/* Adds the complete file `fd` and its name in `folder` to the batch (base/os_sync.h). gn_blob_sync_all reports errors.
- */
-void gn_blob_sync_written(struct gn_blob_dir *d, int fd, int folder);
+/* Adds a complete file or a changed folder to the batch (base/os_sync.h). Add a file before it replaces another file,
+ * so that a power cut leaves one of them intact. gn_blob_sync_all syncs the blob folder, and reports errors. */
+void gn_blob_sync_written(struct gn_blob_dir *d, int fd);
 /* Syncs all registered file systems and that of the blob folder, and updates `*seen`. An error means that data
  * written since the last call with this `*seen` may be lost, even if it can still be read. This function is slow, so
  * call it on a worker thread. */

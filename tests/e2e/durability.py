@@ -10,11 +10,12 @@ from typing import Any, Optional
 from libdays import preloaded
 from libredis import OK, QUEUED, encode
 from libswarm import Swarm, Unix, check, extended, main, run, wait_for
+from releases import expect, make, share
 from stalls import redis, start
 
 FUSE, EXT4 = 0x65735546, 0xEF53
 FILES = 100
-# Every file system has the type TYPE. fsync only appends the inode's number to the file LOG.
+# Every file system has the type TYPE. fsync only appends the inode's number to the file LOG. renameat appends the negated number.
 RECORDING_DISK = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -38,6 +39,15 @@ int fsync(int fd)
     fstat64(fd, &st);
     dprintf(log, "%llu\n", (unsigned long long)st.st_ino);
     return close(log);
+}
+int renameat(int from, const char *old, int to, const char *name)
+{
+    struct stat64 st;
+    int log = open(LOG, O_WRONLY | O_CREAT | O_APPEND, 0600);
+    if (fstatat64(from, old, &st, AT_SYMLINK_NOFOLLOW) == 0)
+        dprintf(log, "-%llu\n", (unsigned long long)st.st_ino);
+    close(log);
+    return ((int (*)(int, const char *, int, const char *))dlsym(RTLD_NEXT, "renameat"))(from, old, to, name);
 }
 """
 # A sync waits while the file FLAG exists, and then returns RESULT.
@@ -103,6 +113,27 @@ def each_written_file_is_synced_on_a_fuse_disk() -> Optional[str]:
     if counts is None:
         return "SKIPPED: no library can be preloaded"
     check(not any(counts.values()), f"paths without a sync: {counts}")
+    return None
+
+
+def a_replacement_is_synced_before_its_rename_on_a_fuse_disk() -> Optional[str]:
+    with Swarm() as swarm:
+        top = pathlib.Path(swarm.dir)
+        env, why = preloaded(swarm.dir, f'#define TYPE {FUSE}\n#define LOG "{top}/syncs"{RECORDING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        sender, receiver = swarm.start(2, env=env)
+        link = share(sender, top / "new", {"small": b"s", "medium": os.urandom(200_000), "staged/file": b"f"})
+        for name in "download", "reuse":
+            live = make(top / name, {"small": b"old", "medium": b"old", "staged": b"old"})
+            (top / "syncs").write_text("")
+            expect(receiver.cli("fetch", link, "-o", live, "--force", "--delete"))
+            calls = list(map(int, (top / "syncs").read_text().split()))
+            for path in live.iterdir():
+                inode = path.stat().st_ino
+                renamed = len(calls) - calls[::-1].index(-inode)
+                check(inode in calls[:renamed], f"{path} was renamed before its sync")
+                check(live.stat().st_ino in calls[renamed:], f"the rename of {path} was not synced")
     return None
 
 
@@ -191,5 +222,6 @@ def a_node_stops_while_a_listing_waits_for_the_disk() -> Optional[str]:
 
 
 if __name__ == "__main__":
-    main(each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4, a_node_stops_while_a_listing_waits_for_the_disk,
+    main(a_replacement_is_synced_before_its_rename_on_a_fuse_disk,
+         each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4, a_node_stops_while_a_listing_waits_for_the_disk,
          responses_about_a_pending_deletion_wait_for_its_sync, responses_about_a_pending_deletion_fail_with_its_sync)

@@ -335,11 +335,13 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder, int in)
     err = gn_blob_folder_copy(place.fd, in, g->what.length);
     if (!err && !gn_place_has_content(folder, part, place.id))
         err = GN_E_CHANGED; /* The local copy is damaged, or was modified meanwhile. */
+    if (!err && place.defers_sync)
+        gn_blob_sync_written(g->dir, place.fd);
     place.policy = choose_policy(g, folder);
     if (!err)
         err = gn_place_commit(&place);
     if (!err && place.defers_sync)
-        gn_blob_sync_written(g->dir, place.fd, folder);
+        gn_blob_sync_written(g->dir, folder);
     if (close(place.fd) != 0 && !err)
         err = gn_err_from_errno(errno);
     if (err)
