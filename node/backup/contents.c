@@ -85,6 +85,20 @@ static bool find_database(struct gn_lmdb_store_options *out, char path[PATH_MAX]
     return true;
 }
 
+static bool skip_record(void *data, const struct gn_store_record *record)
+{
+    (void)data, (void)record;
+    return true;
+}
+
+/* The scan verifies the checksum of each record. */
+static bool has_damaged_record(struct gn_store *store)
+{
+    struct gn_store_scan scan;
+    gn_store_scan_start(&scan);
+    return gn_store_scan(store, &scan, SIZE_MAX, skip_record, NULL) == GN_E_CORRUPT;
+}
+
 /* Only a copy is repaired. */
 static enum gn_err open_databases(struct gn_contents *c, char why[GN_BACKUP_WHY_MAX], const char *folder, bool is_copy)
 {
@@ -104,6 +118,7 @@ static enum gn_err open_databases(struct gn_contents *c, char why[GN_BACKUP_WHY_
         err = list_spaces(c, names);
     if (err)
         (void)snprintf(why, GN_BACKUP_WHY_MAX, "cannot read the databases: %s", *detail ? detail : gn_err_text(err));
+    c->has_damaged_record = is_copy && store && has_damaged_record(store);
     if (names)
         gn_names_free(names);
     if (store)

@@ -258,6 +258,7 @@ def root_restores_as_the_owner_and_the_advised_options_isolate_the_node():
             os.chown(restored.dir, 4747, 4747)
             say(restored, "restore", f"{swarm.dir}/backup", *passphrase(swarm))
             check({path.stat().st_uid for path in pathlib.Path(restored.dir).rglob("*")} == {4747}, restored.said)
+            check("chown" not in restored.said, restored.said)
         restored.options += re.search(r"^ +(--network .*)", restored.said, re.M)[1].split()
         restored.start().wait_ready()
         check("127.0.0.2" not in f"{restored.api} {restored.api_tls} {restored.redis}", "a listener keeps its address")
@@ -280,6 +281,23 @@ def the_check_fails_for_a_backup_of_a_damaged_database():
         check(done.returncode == 1 and b"damaged database" in done.stderr and json.loads(done.stdout)["spaces"][0]["keys"] == 19, f"{done}")
 
 
+def the_check_fails_for_a_damaged_own_key() -> None:
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        say(node, "kv", "space", "new", "--name", "data")
+        say(node, "kv", "put", "--space", "data", "key", "intact")
+        say(node, "kv", "put", "key", "an own value")
+        node.stop()
+        database = pathlib.Path(node.dir, "store/data.mdb")
+        for code in 0, 1:
+            backup = f"{swarm.dir}/backup{code}", *passphrase(swarm)
+            say(node, "backup", *backup)
+            done = run("restore", "--check", "--json", *backup)
+            check(done.returncode == code and json.loads(done.stdout)["complete"] == (code == 0), f"{done}")
+            database.write_bytes(database.read_bytes().replace(b"an own value", bytes(12)))
+        check("intact" in say(node, "kv", "export", "--space", "data", "--backup", *backup), "the space was not exported")
+
+
 def an_lmdb_with_another_format_is_named_and_creates_no_store():
     with Swarm() as swarm:
         env, why = preloaded(swarm.dir, 'char *mdb_version(int *a, int *b, int *c) { *a = 0; *b = 9; *c = 90; return ""; }')
@@ -295,4 +313,5 @@ if __name__ == "__main__":
          a_paused_backup_fails_instead_of_the_writes, a_backup_omits_free_pages_and_a_killed_command_leaves_no_file,
          a_replica_that_is_cut_off_or_rekeyed_out_is_named, a_stalled_pipe_overflows_the_buffer_and_fails_no_write,
          the_check_fails_for_a_backup_of_a_damaged_database, an_lmdb_with_another_format_is_named_and_creates_no_store,
+         the_check_fails_for_a_damaged_own_key,
          an_incomplete_replica_is_named_by_every_command, root_restores_as_the_owner_and_the_advised_options_isolate_the_node)

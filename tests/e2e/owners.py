@@ -136,6 +136,15 @@ def root_with_few_capabilities_locks_nobody_out() -> Optional[str]:
         tokens.chmod(0o640)
         say(node, "token", "revoke", "app")
         check(permissions(tokens)[2] == 0o600, "another group can read the tokens")
+
+        backup, restored = (f"{swarm.dir}/backup", "--passphrase-file", f"{node.dir}/api.token"), f"{swarm.dir}/restored"
+        say(node, "backup", *backup)
+        os.mkdir(restored, 0o700)
+        os.chown(restored, SERVICE, SERVICE)
+        os.chmod(swarm.dir, 0o700)  # The owner cannot reach its folder, so the command continues as root.
+        command = no_chown(PROGRAM, "--data-dir", restored, "restore", *backup, stderr=subprocess.PIPE)
+        warnings = command.communicate()[1]
+        check(command.returncode == 0 and b"chown -R" in warnings, f"{warnings!r}")
     return None
 
 

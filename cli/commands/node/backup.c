@@ -494,8 +494,13 @@ static int check_backup(struct gn_cli *cli)
         if (c.spaces[i].is_folder)
             (void)json_array_append_new(json_object_get(report, "folders"), json_string(id));
     }
+    const bool has_damaged_record = c.has_damaged_record;
+    if (has_damaged_record)
+        report_gap(report, "an own key or another DHT record is damaged");
     gn_contents_close(&c);
     (cli->json ? gn_cli_print_json : print_contents)(report);
+    if (has_damaged_record && !has_damage) /* A restart does not repair a record. */
+        return gn_cli_fail(GN_EXIT_FAILED, "the backup contains a damaged database. Keep your earlier backups");
     return has_damage ? gn_cli_fail(GN_EXIT_FAILED,
                                     "the backup contains a damaged database. Keep your earlier backups, restart the "
                                     "node so that it repairs the database, and run 'ghostnet doctor'")
@@ -521,6 +526,18 @@ static int become_folder_owner(const char *folder)
     return GN_EXIT_DONE;
 }
 
+/* Root may lack the privilege to change an owner, as in some containers. */
+static void warn_about_files_of_root(const char *folder)
+{
+    char path[PATH_MAX];
+    struct stat st, identity;
+    if (stat(folder, &st) == 0 && st.st_uid != 0 && !gn_datadir_join(path, folder, "identity.key") &&
+        lstat(path, &identity) == 0 && identity.st_uid == 0)
+        gn_cli_warn("the restored files belong to root, because this command cannot give them to the owner of %s. Run "
+                    "'chown -R %u:%u' on that folder before you start the node",
+                    folder, (unsigned)st.st_uid, (unsigned)st.st_gid);
+}
+
 static int cmd_restore(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
@@ -541,6 +558,7 @@ static int cmd_restore(struct gn_cli *cli)
     end_reading(&job, passphrase);
     if (code)
         return code;
+    warn_about_files_of_root(cli->data_dir);
     explain_revoking_again(cli);
     if (job.new_identity)
         gn_cli_say(cli, "the node has a new id, so its own keys and its links to the old id no longer work. Pair it "
