@@ -83,10 +83,11 @@ static void refresh_task(struct gn_rpc_holder *h)
     }
 }
 
+/* The task collects a body that may be large by itself, and frees that body as soon as the route has started. */
 static void read_task_body(struct gn_rpc_task *t)
 {
-    const bool is_chunked = t->x->request.has_body && t->x->request.body_len == GN_EXCHANGE_UNKNOWN;
-    if (is_chunked ? gn_exchange_stream(t->x, t->body_max) : gn_exchange_collect(t->x, t->body_max))
+    const bool may_be_large = t->x->request.has_body && t->x->request.body_len > GN_RPC_BUDGET_SMALL;
+    if (may_be_large ? gn_exchange_stream(t->x, t->body_max) : gn_exchange_collect(t->x, t->body_max))
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
 }
 
@@ -376,9 +377,9 @@ void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
 
 void gn_rpc_task_add_chunk(struct gn_rpc_task *t, struct gn_slice data)
 {
-    const bool was_small = t->chunks.len <= GN_RPC_BUDGET_SMALL;
+    const bool is_reserved = t->x->request.body_len != GN_EXCHANGE_UNKNOWN || t->chunks.len > GN_RPC_BUDGET_SMALL;
     if (!gn_buffer_append(&t->chunks, NULL, data.data, data.len))
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
-    else if (was_small && t->chunks.len > GN_RPC_BUDGET_SMALL)
+    else if (!is_reserved && t->chunks.len > GN_RPC_BUDGET_SMALL)
         reserve_body(t, t->body_max);
 }

@@ -70,7 +70,7 @@ struct gn_rpc_task {
     struct gn_rpc_holder holder;
     bool has_waited;           /* The request has had to wait for the budget. */
     uint64_t body_max;         /* The limit from gn_rpc_task_collect. */
-    struct gn_buffer chunks;   /* The received part of a body of unknown length. */
+    struct gn_buffer chunks;   /* The received part of a body that may be large. */
     uint64_t received, unsent; /* The state of the transfer when the budget last checked it. */
     struct gn_rpc_heartbeat heartbeat;
     struct gn_router_match match;
@@ -131,7 +131,7 @@ bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want);
 #define GN_RPC_JSON_MAX UINT64_C(65536)
 /* Waits for the budget, buffers a request body of at most `max` bytes, and then serves the route. */
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max);
-/* Appends to `chunks`. The request reserves its limit as soon as its body is no longer small. */
+/* Appends to `chunks`. A request of unknown length reserves its limit as soon as its body is no longer small. */
 void gn_rpc_task_add_chunk(struct gn_rpc_task *t, struct gn_slice data);
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name);
 /* Responds with an error if the client has hung up while its request waited, because it may repeat the request. */

@@ -285,16 +285,6 @@ static void deliver_piece(struct gn_http_stream *s, struct gn_slice data)
     consume_body(s, data.len < s->unconsumed ? data.len : s->unconsumed); /* on_data may have called collect. */
 }
 
-/* Frees the body immediately, because a handler that responds later has made its own copy. */
-static void deliver_collected_body(struct gn_http_stream *s)
-{
-    const struct gn_alloc *alloc = s->all->config.alloc;
-    struct gn_buffer body = s->in;
-    s->in = (struct gn_buffer){0};
-    s->x.handler->on_body(&s->x, gn_buffer_slice(&body));
-    gn_buffer_fini(&body, alloc);
-}
-
 /* Delivers buffered body bytes to the handler until it pauses. */
 static void deliver_body(struct gn_http_stream *s)
 {
@@ -336,7 +326,7 @@ static void deliver_body_end(struct gn_http_stream *s)
     else if (s->use == STREAM && s->x.handler->on_end)
         s->x.handler->on_end(&s->x);
     else if (s->use == COLLECT && s->x.handler->on_body)
-        deliver_collected_body(s);
+        s->x.handler->on_body(&s->x, gn_buffer_slice(&s->in));
 }
 
 void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *why)
@@ -714,8 +704,9 @@ static void carrier_end(struct gn_exchange *x)
 {
     struct gn_http_stream *s = stream_of(x);
     advance_response(s, GN_RESPONSE_ENDED);
-    s->paused = false; /* The rest of the request body is discarded. */
-    gn_buffer_clear(&s->in, s->all->config.alloc);
+    s->paused = false;     /* The rest of the request body is discarded. */
+    if (s->use != COLLECT) /* The handler may still be using a collected body. */
+        gn_buffer_clear(&s->in, s->all->config.alloc);
     if (!s->all->wire->end(s))
         carrier_abort(x);
     kick_wire(s->all);
