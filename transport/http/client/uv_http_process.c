@@ -4,7 +4,6 @@
  * handle would remove the socket from the parent's epoll set, a daemon may have reused the descriptor numbers, and a
  * thread of the parent may have held the resolver's lock.
  */
-#include <pthread.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -13,17 +12,8 @@
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/uv_http_socket.h"
 
-/* Once a loop has existed, libuv creates a pipe in every forked child. If that pipe gets the number of a standard
- * stream, libuv aborts at the child's exit or next fork. */
-static void reserve_streams_before_forks(void)
-{
-    (void)pthread_atfork(gn_os_io_reserve_standard_streams, NULL, NULL);
-}
-
 enum gn_err gn_http_process_new_loop(uv_loop_t **out, const struct gn_alloc *alloc)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    (void)pthread_once(&once, reserve_streams_before_forks);
     gn_os_io_reserve_standard_streams();
     uv_loop_t *loop = gn_alloc_zeroed(alloc, 1, sizeof *loop);
     const enum gn_err err = loop ? gn_uv_http_socket_err(uv_loop_init(loop)) : GN_E_NO_MEMORY;

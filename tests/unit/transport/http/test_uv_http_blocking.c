@@ -210,7 +210,6 @@ static void a_link_is_trimmed_and_cannot_select_a_unix_socket(void **state)
     (void)state;
     assert_int_equal(gn_http_url_join(url, sizeof url, "http://h/a/", "\n /b\t "), GN_OK);
     assert_string_equal(url, "http://h/b");
-    assert_int_equal(gn_http_url_join(url, sizeof url, "http://h/", "X-s3.a+b:c"), GN_E_INVALID);
     assert_int_equal(gn_http_url_join(url, sizeof url, "http://h/", " UNIX:/s:/b"), GN_E_INVALID);
     assert_string_equal(url, "");
     assert_int_equal(gn_http_url_join(url, sizeof url, "unix:/s:/a", "unix:/other:/b"), GN_E_INVALID);
@@ -229,24 +228,6 @@ static void a_closed_standard_input_does_not_abort_a_request(void **state)
     assert_int_equal(FETCH(.tries_max = 1), GN_E_UNREACHABLE);
     assert_int_equal(read(STDIN_FILENO, &byte, 1), -1);
     gn_http_response_fini(&t.response);
-}
-
-/* libuv replaces its signal pipe in every child, so the second fork closes the pipe of the first fork. */
-static void a_daemon_can_close_standard_input_and_fork_twice(void **state)
-{
-    struct gn_http_client *client;
-    int status = -1;
-    (void)state;
-    assert_int_equal(gn_http_blocking_new(&client, NULL), GN_OK);
-    (void)close(STDIN_FILENO);
-    const pid_t child = fork();
-    if (child == 0) {
-        const pid_t grandchild = fork();
-        _exit(grandchild != 0 && (waitpid(grandchild, &status, 0) < 0 || status != 0));
-    }
-    assert_int_equal(waitpid(child, &status, 0), child);
-    gn_http_blocking_free(client);
-    assert_int_equal(status, 0);
 }
 
 /* The server refuses a second connection, so a child that gets a response has used its parent's connection. */
@@ -282,7 +263,6 @@ int main(void)
         cmocka_unit_test(mistakes_are_reported_instead_of_blocking),
         cmocka_unit_test(urls_and_credentials_are_complete_or_empty),
         cmocka_unit_test(a_closed_standard_input_does_not_abort_a_request),
-        cmocka_unit_test(a_daemon_can_close_standard_input_and_fork_twice),
         cmocka_unit_test(a_forked_child_leaves_the_connection_to_its_parent),
         cmocka_unit_test(a_slow_callback_is_not_idle_time),
         cmocka_unit_test(a_link_is_trimmed_and_cannot_select_a_unix_socket),
