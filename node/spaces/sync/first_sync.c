@@ -12,6 +12,9 @@
 #define NOTE_REFUSED "refused"
 #define SILENCE GN_SECONDS(4)
 #define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
+/* Requests wait slightly less. A client that reconnects at the start, and retries every 1, 2, 5 or 10 s, would
+ * otherwise give up just while its command is being committed, and would repeat that command. */
+#define REQUEST_DELAY_MAX (SEARCH - GN_MS(500))
 #define STARTING_TICK GN_MS(50)
 #define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
@@ -190,7 +193,7 @@ void gn_first_sync_resume(struct gn_first_sync *f)
 
 static bool is_replica_starting(const struct gn_first_sync *f)
 {
-    return f->is_resumed && gn_os_clock_now() - f->opened_at < SEARCH && gn_first_sync_is_catching_up(f);
+    return f->is_resumed && gn_os_clock_now() - f->opened_at < REQUEST_DELAY_MAX && gn_first_sync_is_catching_up(f);
 }
 
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
