@@ -221,13 +221,13 @@ TEST(the_waits_are_stored_in_the_tables_37_and_38_of_format_3)
     assert_int_equal(gn_load_u64(value.data), 3);
     assert_true(gn_fdb_seek(&b->db, gn_slice_of(next, 1), &key, &value));
     assert_true(key.len == 26 && key.data[0] == 37 && key.data[17] == 0 && value.len == sizeof "pack" + 8U);
-    assert_string_equal(value.data, "pack");
+    assert_string_equal((const char *)value.data, "pack");
     memcpy(next, key.data, 17);
     next[17] = 1;
     assert_true(gn_fdb_seek(&b->db, gn_slice_of(next, sizeof next), &key, &value));
     assert_true(key.len == 26 && key.data[17] == 1 && value.len == sizeof "loose" + 8U);
     assert_memory_equal(key.data, next, 9);
-    assert_string_equal(value.data, "loose");
+    assert_string_equal((const char *)value.data, "loose");
     assert_memory_equal(value.data + sizeof "loose", key.data + 18, 8);
     assert_true(gn_fdb_seek(&b->db, gn_slice_of(&(uint8_t){38}, 1), &key, &leaving));
     assert_true(key.data[0] == 38 && gn_slice_eq(leaving, value));
