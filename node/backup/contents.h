@@ -27,7 +27,7 @@ struct gn_contents {
     bool has_lost_space; /* Damage has destroyed the ticket of a space that `spaces` lacks. */
     /* The next fields are set only for a backup. The counts describe its files after a restore. */
     bool was_repaired;
-    bool has_damaged_record; /* An own key or another DHT record has a wrong checksum. */
+    bool has_damaged_record; /* A DHT record has a wrong checksum. */
     struct gn_id node;
     uint64_t files, bytes;
     struct gn_space_store *db;
