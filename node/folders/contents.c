@@ -53,7 +53,7 @@ size_t gn_folders_contents_sources(struct gn_attachment *space, struct gn_contac
     size_t len = 0;
     for (size_t i = 0; i < gn_members_len(members) && len < max; i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (!m->candidate && m->failures == 0 && !gn_attachment_refuses(space, &m->id))
+        if (!m->candidate && m->schedule.failures == 0 && !gn_attachment_refuses(space, &m->id))
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;

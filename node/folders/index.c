@@ -132,7 +132,7 @@ static void report_sync(struct gn_folders_index *x)
     gn_time_us latest = x->met_at;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (m->equal_at == m->synced_at && m->last.began_at >= x->wrote_at)
+        if (m->equal_at == m->schedule.synced_at && m->last.began_at >= x->wrote_at)
             latest = gn_time_max(latest, m->equal_at);
     }
     if (latest > x->met_at && send_signal(x, GN_FOLDERS_MET)) {
@@ -153,7 +153,7 @@ static void request_sync(struct gn_folders_index *x)
         return;
     x->wanted_at = gn_os_clock_now();
     for (size_t i = 0; i < gn_members_len(members); i++)
-        if (!gn_members_at(members, i)->candidate && gn_members_at(members, i)->failures == 0)
+        if (!gn_members_at(members, i)->candidate && gn_members_at(members, i)->schedule.failures == 0)
             gn_members_want(members, &gn_members_at(members, i)->id, false);
 }
 

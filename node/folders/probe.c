@@ -98,14 +98,15 @@ static void free_probe(struct gn_probe *m)
 /* Returns true if the last probe did not fail, or if the space has heard from the member since. */
 static bool seems_reachable(const struct gn_probe *m, const struct gn_member *entry)
 {
-    return m ? !m->failed_at || entry->heard_at > m->failed_at : entry->failures == 0;
+    return m ? !m->failed_at || entry->heard_at > m->failed_at : entry->schedule.failures == 0;
 }
 
 /* Returns true if the member is running, but refuses this node because its release cannot follow the last rekey. */
 static bool is_cut_off(const struct gn_probes *p, const struct gn_probe *m, const struct gn_member *entry)
 {
     bool needs_upgrade = false;
-    const bool refuses = m && (m->failed_at || m->reported_at) ? m->has_refused : entry->reach == GN_MEMBER_REFUSING;
+    const bool refuses =
+        m && (m->failed_at || m->reported_at) ? m->has_refused : entry->schedule.reach == GN_MEMBER_REFUSING;
     return refuses && p->owner.lacks_rekey(p->owner.data, &entry->id, &needs_upgrade) && needs_upgrade;
 }
 
@@ -291,7 +292,8 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
             expire_probe(m, entry, now, RESPONSE_WAIT);
         if (m->request || !seems_reachable(m, entry))
             continue;
-        const bool unknown = !m->reported_at || m->failed_at || (entry->failures > 0 && entry->lost_at > m->asked_at);
+        const bool unknown =
+            !m->reported_at || m->failed_at || (entry->schedule.failures > 0 && entry->schedule.lost_at > m->asked_at);
         const bool differs = !has_work(own) && (has_work(&m->report) || m->report.mark != own->mark);
         if (unknown || m->ask_again || ((differs || is_news(m, own)) && now - m->asked_at >= m->interval))
             ask_member(m, entry, own);
@@ -333,7 +335,7 @@ bool gn_probes_may_reach_member(const struct gn_probes *p)
 {
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        if (!entry->candidate && (entry->failures == 0 || is_fresh(entry->probe, 0)))
+        if (!entry->candidate && (entry->schedule.failures == 0 || is_fresh(entry->probe, 0)))
             return true;
     }
     return false;

@@ -538,8 +538,8 @@ static struct gn_api_space describe_space(struct space *sp)
     out.entries = gn_replica_count(sp->replica, &out.mark);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        out.reached += m->reach == GN_MEMBER_REACHED;
-        if (m->equal_at && !m->failures)
+        out.reached += m->schedule.reach == GN_MEMBER_REACHED;
+        if (m->equal_at && !m->schedule.failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
     if (gn_first_sync_state(sp->first_sync).is_full || gn_revocations_has_uncollected(sp->revocations) ||

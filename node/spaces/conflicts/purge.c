@@ -238,11 +238,12 @@ static uint64_t collect_dates(struct gn_purge *p, struct gn_members *members, en
         earliest = gn_time_min(earliest, date);
         if (date > p->dates.purged)
             continue;
-        awaited = awaited && awaited->failures >= m->failures ? awaited : m;
+        awaited = awaited && awaited->schedule.failures >= m->schedule.failures ? awaited : m;
         p->awaited = awaited->id;
-        p->is_blocked |= m->failures > 0 || now >= p->changed_at + BLOCKED_AFTER;
-        const gn_time_us pause = gn_time_min(gn_time_sub(m->synced_at, p->changed_at), RETRY_MAX); /* It doubles. */
-        if (!m->must_sync && now >= m->synced_at + pause)
+        p->is_blocked |= m->schedule.failures > 0 || now >= p->changed_at + BLOCKED_AFTER;
+        const gn_time_us pause =
+            gn_time_min(gn_time_sub(m->schedule.synced_at, p->changed_at), RETRY_MAX); /* It doubles. */
+        if (!m->schedule.must_sync && now >= m->schedule.synced_at + pause)
             gn_members_require_sync(members, m);
     }
     return earliest;

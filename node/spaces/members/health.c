@@ -34,9 +34,9 @@ static struct gn_api_member describe_member(const struct gn_member *m, const str
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_api_member out = {.id = m->id,
-                                .state = member_states[m->reach],
+                                .state = member_states[m->schedule.reach],
                                 .address = gn_addr_is_usable(&m->addr) ? m->addr : m->profile_addr,
-                                .lag_us = m->differs_at ? now - m->differs_at : 0,
+                                .lag_us = m->schedule.differs_at ? now - m->schedule.differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
     _Static_assert(sizeof out.host == sizeof m->profile.host && sizeof out.version == sizeof m->profile.version,
                    "the profile must fit");
@@ -59,10 +59,12 @@ void gn_health_describe_members(struct gn_api_replica *out, const struct gn_memb
 /* A member that was unreachable before the poll is also pinged, so its wait does not depend on a dial. */
 static bool is_poll_late(const struct gn_member *m)
 {
-    if (m->failures > 0 && m->is_active && m->silent)
-        return gn_os_clock_now() - m->polled_at >= RETURN_WAIT;
-    return m->meeting &&
-           gn_os_clock_now() - (m->failures > 0 ? m->polled_at : gn_time_max(m->begun_at, m->polled_at)) >= POLL_WAIT;
+    if (m->schedule.failures > 0 && m->is_active && m->schedule.silent)
+        return gn_os_clock_now() - m->schedule.polled_at >= RETURN_WAIT;
+    return m->schedule.meeting &&
+           gn_os_clock_now() - (m->schedule.failures > 0 ? m->schedule.polled_at
+                                                         : gn_time_max(m->schedule.begun_at, m->schedule.polled_at)) >=
+               POLL_WAIT;
 }
 
 /* A lag is a problem only if a later contact has not ended it. */
@@ -92,8 +94,8 @@ void gn_health_list_members(struct gn_api_members *out, const struct gn_members 
         struct gn_api_member *item = &out->items[out->len++];
         const bool is_late = is_poll_late(m);
         *item = describe_member(m, writers);
-        out->pending += m->polled_at && !is_late;
-        if (m->heard_at < m->polled_at)
+        out->pending += m->schedule.polled_at && !is_late;
+        if (m->heard_at < m->schedule.polled_at)
             item->state = is_late ? GN_API_MEMBER_UNREACHABLE : GN_API_MEMBER_CONNECTING;
     }
     qsort(out->items, out->len, sizeof *out->items, compare_members);

@@ -168,9 +168,9 @@ static bool is_failure(enum gn_member_reach reach)
 static void check_member(const struct gn_members *ms, const struct gn_member *m)
 {
     GN_CHECK(m->index < ms->records_len && ms->records[m->index] == m && m->candidate == (m->index >= ms->known_len));
-    GN_CHECK(!m->candidate || (m->flags == 0 && m->reach != GN_MEMBER_REACHED));
-    GN_CHECK((m->failures > 0) == is_failure(m->reach));
-    GN_CHECK(!m->is_active || m->reach != GN_MEMBER_DORMANT);
+    GN_CHECK(!m->candidate || (m->flags == 0 && m->schedule.reach != GN_MEMBER_REACHED));
+    GN_CHECK((m->schedule.failures > 0) == is_failure(m->schedule.reach));
+    GN_CHECK(!m->is_active || m->schedule.reach != GN_MEMBER_DORMANT);
     GN_CHECK(!m->probe || (m->is_active && !m->candidate));
 }
 
@@ -183,13 +183,13 @@ static struct gn_member *edit_member(struct gn_members *ms, const struct gn_memb
 
 static void set_reach(struct gn_member *m, enum gn_member_reach reach)
 {
-    m->reach = reach;
-    m->failures = is_failure(reach) ? m->failures + (m->failures < FAILURES_MAX) : 0;
+    m->schedule.reach = reach;
+    m->schedule.failures = is_failure(reach) ? m->schedule.failures + (m->schedule.failures < FAILURES_MAX) : 0;
 }
 
 static bool seems_live(const struct gn_member *m)
 {
-    return !m->candidate && (m->reach == GN_MEMBER_REPORTED || m->reach == GN_MEMBER_REACHED);
+    return !m->candidate && (m->schedule.reach == GN_MEMBER_REPORTED || m->schedule.reach == GN_MEMBER_REACHED);
 }
 
 /* Exchanges the record with the one at `index`. */
@@ -274,7 +274,7 @@ void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *con
     (void)enrol_peer(ms, &contact->id, true); /* The peer has the key, even if this node cannot sync with it. */
     /* The report may be older than this node's failure to reach the member. */
     if (m->is_active || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
-        (m->failures > 0 && now - m->lost_at < GN_MEMBERS_REPORT_AGE_MAX))
+        (m->schedule.failures > 0 && now - m->schedule.lost_at < GN_MEMBERS_REPORT_AGE_MAX))
         return;
     m->addr = contact->addr;
     set_reach(m, GN_MEMBER_REPORTED);
@@ -302,9 +302,10 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
     size_t len = 0;
     for (size_t i = ms->known_len; i-- > 0 && len < GN_MEMBERS_MAX;) {
         const struct gn_member *m = ms->records[i];
-        const bool is_recent = m->reach == GN_MEMBER_REACHED && now - m->synced_at < GN_MEMBERS_REPORT_AGE_MAX;
+        const bool is_recent =
+            m->schedule.reach == GN_MEMBER_REACHED && now - m->schedule.synced_at < GN_MEMBERS_REPORT_AGE_MAX;
         const bool is_news =
-            is_owner && (peer->synced_at == 0 || m->synced_at > peer->synced_at) &&
+            is_owner && (peer->schedule.synced_at == 0 || m->schedule.synced_at > peer->schedule.synced_at) &&
             (m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_SYNCED;
         if ((is_recent || is_news) && gn_addr_is_usable(&m->addr) && m != peer)
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
@@ -384,7 +385,7 @@ bool gn_members_update_dates(struct gn_members *ms, const struct gn_member *memb
         m->last_ms =
             gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
     }
-    return is_first || m->last_ms > m->saved_ms + (m->failures > 0 ? SAVE_AFTER_MS : SAVE_ANY_AFTER_MS);
+    return is_first || m->last_ms > m->saved_ms + (m->schedule.failures > 0 ? SAVE_AFTER_MS : SAVE_ANY_AFTER_MS);
 }
 
 void gn_members_note_saved(struct gn_members *ms, const struct gn_member *member)
@@ -462,7 +463,7 @@ static size_t count_active(const struct gn_members *ms, enum gn_member_reach rea
 {
     size_t count = 0;
     for (size_t i = 0; i < ms->len; i++)
-        count += !ms->active[i]->candidate && ms->active[i]->reach == reach;
+        count += !ms->active[i]->candidate && ms->active[i]->schedule.reach == reach;
     return count;
 }
 
@@ -479,32 +480,34 @@ static void deactivate(struct gn_members *ms, struct gn_member *m)
 /* Returns true if the last sync with the member has failed, or if its response to the current sync is overdue. */
 static bool is_unresponsive(const struct gn_member *m)
 {
-    return m->failures > 0 ||
-           (m->meeting && m->heard_at < m->begun_at && gn_os_clock_now() - m->begun_at >= GN_MEMBERS_OVERDUE);
+    return m->schedule.failures > 0 || (m->schedule.meeting && m->heard_at < m->schedule.begun_at &&
+                                        gn_os_clock_now() - m->schedule.begun_at >= GN_MEMBERS_OVERDUE);
 }
 
 /* Returns true if one attempt to sync is pending. An owner syncs once with every reported member, which then reports
  * its own new members to that owner. */
 static bool is_unmet(const struct gn_members *ms, const struct gn_member *m)
 {
-    return !m->meeting && (m->polled_at || (ms->is_owner && ms->is_large && !m->candidate &&
-                                            m->reach == GN_MEMBER_REPORTED && !(m->flags & GN_ROSTER_SYNCED)));
+    return !m->schedule.meeting &&
+           (m->schedule.polled_at || (ms->is_owner && ms->is_large && !m->candidate &&
+                                      m->schedule.reach == GN_MEMBER_REPORTED && !(m->flags & GN_ROSTER_SYNCED)));
 }
 
 /* Returns true if the member may become inactive. */
 static bool is_spare(const struct gn_members *ms, const struct gn_member *m)
 {
-    if (m->is_neighbour || m->must_sync || is_unmet(ms, m))
+    if (m->is_neighbour || m->schedule.must_sync || is_unmet(ms, m))
         return false;
     if (is_unresponsive(m))
         return !m->is_awaited; /* The probe of an awaited member must time out first. */
-    return !m->meeting && m->pushes == 0 && !m->wants_query &&
-           (m->reach == GN_MEMBER_REPORTED || (!m->behind && gn_os_clock_now() - m->listed_at >= LINGER));
+    return !m->schedule.meeting && m->pushes == 0 && !m->wants_query &&
+           (m->schedule.reach == GN_MEMBER_REPORTED ||
+            (!m->schedule.behind && gn_os_clock_now() - m->listed_at >= LINGER));
 }
 
 static unsigned count_misses(const struct gn_member *m)
 {
-    return m->failures + is_unresponsive(m);
+    return m->schedule.failures + is_unresponsive(m);
 }
 
 /* Activates the member if a slot is free or spare. The spare member with the most misses loses its slot. */
@@ -513,7 +516,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     struct gn_member *worst = NULL;
     if (m->is_active)
         return;
-    if (m->reach == GN_MEMBER_DORMANT)
+    if (m->schedule.reach == GN_MEMBER_DORMANT)
         set_reach(m, GN_MEMBER_REPORTED);
     for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
         if (is_spare(ms, ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
@@ -524,9 +527,9 @@ static void activate(struct gn_members *ms, struct gn_member *m)
         return;
     GN_CHECK(index_in(ms->active, ms->len, &m->id) == ms->len);
     ms->active[ms->len++] = m;
-    m->is_active = m->behind = true;
+    m->is_active = m->schedule.behind = true;
     m->listed_at = gn_os_clock_now();
-    m->after = 0;
+    m->schedule.after = 0;
     ms->unsaved |= !m->candidate;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -536,14 +539,14 @@ bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *memb
     struct gn_member *m = edit_member(ms, member);
     for (size_t i = 0; !m->is_active && ms->len == GN_MEMBERS_MAX && i < ms->len; i++) {
         struct gn_member *other = ms->active[i];
-        const bool is_idle = !other->behind && !other->meeting && other->pushes == 0;
-        if (!other->is_neighbour && !other->must_sync && !(other->is_awaited && m->is_awaited) &&
+        const bool is_idle = !other->schedule.behind && !other->schedule.meeting && other->pushes == 0;
+        if (!other->is_neighbour && !other->schedule.must_sync && !(other->is_awaited && m->is_awaited) &&
             (is_idle || is_unresponsive(other)))
             deactivate(ms, other);
     }
     if (m->is_active || ms->len == GN_MEMBERS_MAX)
         return m->is_active;
-    if (m->failures > 0) /* Earlier failures would cost the member its slot before it is dialled. */
+    if (m->schedule.failures > 0) /* Earlier failures would cost the member its slot before it is dialled. */
         set_reach(m, GN_MEMBER_REPORTED);
     activate(ms, m);
     return true;
@@ -552,7 +555,7 @@ bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *memb
 void gn_members_require_sync(struct gn_members *ms, const struct gn_member *member)
 {
     struct gn_member *m = edit_member(ms, member);
-    m->must_sync = true;
+    m->schedule.must_sync = true;
     (void)gn_members_activate_now(ms, m); /* Otherwise a later tick activates the member. */
     gn_members_want(ms, &m->id, false);
 }
@@ -582,7 +585,7 @@ void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *cont
 {
     struct gn_member *m = add_member(ms, contact, false);
     if (m)
-        m->must_sync |= !m->synced_at;
+        m->schedule.must_sync |= !m->schedule.synced_at;
 }
 
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour)
@@ -596,7 +599,7 @@ void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *pe
         return;
     m->is_neighbour = is_neighbour;
     if (!is_neighbour)
-        m->listed_at = m->active_at = gn_os_clock_now();
+        m->listed_at = m->schedule.active_at = gn_os_clock_now();
     if (is_neighbour || !m->candidate) /* The sync with a lost neighbour shows whether that member has died. */
         gn_members_want(ms, &peer->id, is_neighbour);
 }
@@ -622,8 +625,8 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
     }
     set_reach(m, GN_MEMBER_DORMANT);
     m->listed_at = gn_os_clock_now();
-    m->polled_at = 0;
-    m->is_neighbour = m->must_sync = m->is_awaited = false;
+    m->schedule.polled_at = 0;
+    m->is_neighbour = m->schedule.must_sync = m->is_awaited = false;
     return was_active;
 }
 
@@ -652,7 +655,8 @@ static bool recruit_member(struct gn_members *ms)
     for (size_t i = 0; has_slot && i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
         if (!m->is_active && is_available(ms, m) &&
-            (!best || gn_time_max(m->listed_at, m->synced_at) >= gn_time_max(best->listed_at, best->synced_at)))
+            (!best || gn_time_max(m->listed_at, m->schedule.synced_at) >=
+                          gn_time_max(best->listed_at, best->schedule.synced_at)))
             best = m;
     }
     if (!best)
@@ -672,7 +676,7 @@ static void balance_active(struct gn_members *ms, size_t target)
         live++;
     for (size_t i = ms->len; i-- > 0;) {
         struct gn_member *m = ms->active[i];
-        if ((m->candidate ? m->failures > 0 : is_available(ms, m) && live > target) && is_spare(ms, m)) {
+        if ((m->candidate ? m->schedule.failures > 0 : is_available(ms, m) && live > target) && is_spare(ms, m)) {
             live -= is_available(ms, m);
             deactivate(ms, m);
         }
@@ -709,19 +713,19 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
     ms->is_owner = is_owner;
     ms->neighbours = 0;
     for (size_t i = 0; i < ms->len; i++)
-        ms->neighbours += ms->active[i]->is_neighbour && ms->active[i]->reach == GN_MEMBER_REACHED;
+        ms->neighbours += ms->active[i]->is_neighbour && ms->active[i]->schedule.reach == GN_MEMBER_REACHED;
     if (ms->scan_left == 0 || ms->scan_left > ms->records_len)
         ms->scan_left = ms->records_len;
     for (unsigned i = 0; i < GN_MEMBERS_SCAN_MAX && ms->scan_left > 0; i++) {
         struct gn_member *m = ms->records[--ms->scan_left];
         check_member(ms, m);
         ms->hurried_left -= ms->hurried_left > 0;
-        if (m->polled_at && !m->meeting) {
-            m->behind = true;
-            m->after = 0;
+        if (m->schedule.polled_at && !m->schedule.meeting) {
+            m->schedule.behind = true;
+            m->schedule.after = 0;
             ms->hurried_left = ms->records_len;
         }
-        if (m->is_neighbour || m->must_sync)
+        if (m->is_neighbour || m->schedule.must_sync)
             activate(ms, m);
         else if (is_unmet(ms, m))
             (void)gn_members_activate_now(ms, m); /* Otherwise the next pass tries again. */
@@ -742,7 +746,7 @@ bool gn_members_needs(const struct gn_members *ms, const struct gn_id *id)
 {
     const struct gn_member *m = find_record(ms, id);
     const bool needs_all = !ms->is_large || ms->is_owner || gn_os_clock_now() < ms->wide_until;
-    return m && (needs_all || m->must_sync || m->polled_at || m->is_awaited);
+    return m && (needs_all || m->schedule.must_sync || m->schedule.polled_at || m->is_awaited);
 }
 
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
@@ -813,7 +817,8 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
 
 bool gn_members_is_partner(const struct gn_members *ms, const struct gn_member *m)
 {
-    const bool has_problem = m->reach != GN_MEMBER_REACHED || m->equal_at != m->synced_at || m->last.is_incomplete;
+    const bool has_problem =
+        m->schedule.reach != GN_MEMBER_REACHED || m->equal_at != m->schedule.synced_at || m->last.is_incomplete;
     return m->is_neighbour || has_problem || ms->neighbours < GN_MEMBERS_MIN;
 }
 
@@ -822,17 +827,17 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
-        m->active_at = now;
+        m->schedule.active_at = now;
         if (by && (gn_id_eq(&m->id, by) || !gn_members_is_partner(ms, m)))
             continue;
-        if (!by || !m->behind) {
-            m->forward_by = by ? now + FORWARD_DELAY_MAX : 0;
-            m->forward_since = now;
+        if (!by || !m->schedule.behind) {
+            m->schedule.forward_by = by ? now + FORWARD_DELAY_MAX : 0;
+            m->schedule.forward_since = now;
         }
-        if (by && (!m->behind || now < m->forward_by))
-            m->after =
-                gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, gn_time_max(FORWARD_DELAY, 2U * m->rtt), 50));
-        m->behind = true;
+        if (by && (!m->schedule.behind || now < m->schedule.forward_by))
+            m->schedule.after = gn_time_max(
+                m->schedule.after, now + gn_rng_jitter(ms->env->rng, gn_time_max(FORWARD_DELAY, 2U * m->rtt), 50));
+        m->schedule.behind = true;
     }
     if (!by)
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
@@ -841,8 +846,8 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by)
 {
     for (size_t i = 0; i < ms->len; i++)
-        if (ms->active[i]->forward_by != 0)
-            ms->active[i]->forward_by = ms->active[i]->forward_since + FORWARD_DELAY_BULK_MAX;
+        if (ms->active[i]->schedule.forward_by != 0)
+            ms->active[i]->schedule.forward_by = ms->active[i]->schedule.forward_since + FORWARD_DELAY_BULK_MAX;
     gn_members_changed(ms, by);
 }
 
@@ -851,9 +856,10 @@ void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        if (m->differs_at || (m->equal_at ? m->mark == mark : !m->is_active))
+        if (m->schedule.differs_at || (m->equal_at ? m->mark == mark : !m->is_active))
             continue;
-        m->differs_at = m->active_at = now; /* A partner is then synced within the shortest interval. */
+        m->schedule.differs_at = m->schedule.active_at =
+            now; /* A partner is then synced within the shortest interval. */
     }
 }
 
@@ -861,7 +867,7 @@ void gn_members_check_lagging(struct gn_members *ms)
 {
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
-        if (m->differs_at && gn_os_clock_now() - m->differs_at >= LAG_MAX && !m->meeting &&
+        if (m->schedule.differs_at && gn_os_clock_now() - m->schedule.differs_at >= LAG_MAX && !m->schedule.meeting &&
             !gn_members_is_partner(ms, m))
             gn_members_want(ms, &m->id, false);
     }
@@ -871,7 +877,7 @@ void gn_members_note_activity(struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++)
-        ms->active[i]->active_at = now;
+        ms->active[i]->schedule.active_at = now;
 }
 
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once)
@@ -879,10 +885,10 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
     struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
-    m->behind = true;
-    m->forward_by = 0;
+    m->schedule.behind = true;
+    m->schedule.forward_by = 0;
     if (at_once)
-        m->after = 0;
+        m->schedule.after = 0;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
@@ -890,10 +896,10 @@ void gn_members_retry(struct gn_members *ms)
 {
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
-        m->behind = true;
-        m->after = m->ping_at = m->forward_by = 0;
-        m->failures = m->failures > 0;
-        m->lost_at = gn_os_clock_now();
+        m->schedule.behind = true;
+        m->schedule.after = m->ping_at = m->schedule.forward_by = 0;
+        m->schedule.failures = m->schedule.failures > 0;
+        m->schedule.lost_at = gn_os_clock_now();
     }
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -903,10 +909,10 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
     struct gn_member *m = find_record(ms, id);
     if (!m || m->has >= change)
         return;
-    m->behind = true;
-    m->forward_by = 0;
-    if (m->failures == 0)
-        m->after = 0;
+    m->schedule.behind = true;
+    m->schedule.forward_by = 0;
+    if (m->schedule.failures == 0)
+        m->schedule.after = 0;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
@@ -945,14 +951,17 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change)
 {
     size_t have = 0;
     for (size_t i = 0; i < ms->len; i++)
-        have += ms->active[i]->has >= change && ms->active[i]->reach != GN_MEMBER_REFUSING; /* It may have left. */
+        have +=
+            ms->active[i]->has >= change && ms->active[i]->schedule.reach != GN_MEMBER_REFUSING; /* It may have left. */
     return have;
 }
 
 gn_time_us gn_members_sync_interval(const struct gn_member *m)
 {
     /* The interval is the time for which the space had been idle at the last sync, so it doubles with each sync. */
-    const gn_time_us idle = m->failures == 0 && m->synced_at > m->active_at ? m->synced_at - m->active_at : 0;
+    const gn_time_us idle = m->schedule.failures == 0 && m->schedule.synced_at > m->schedule.active_at
+                                ? m->schedule.synced_at - m->schedule.active_at
+                                : 0;
     return gn_time_min(gn_time_max(idle, SYNC_INTERVAL), IDLE_SYNC_INTERVAL);
 }
 
@@ -961,7 +970,7 @@ bool gn_members_were_offline(const struct gn_members *ms)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
-        if (m->synced_at && now - m->synced_at <= gn_members_sync_interval(m) + OFFLINE_AFTER)
+        if (m->schedule.synced_at && now - m->schedule.synced_at <= gn_members_sync_interval(m) + OFFLINE_AFTER)
             return false;
     }
     return true;
@@ -980,26 +989,30 @@ static bool is_isolated(const struct gn_members *ms)
 static bool is_sync_wanted(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
 {
     /* A node that reaches enough members relies on pings, and on a returning member to make contact. */
-    if (m->reach == GN_MEMBER_UNREACHABLE && m->after != 0 && !m->must_sync && now - m->begun_at < IDLE_SYNC_INTERVAL &&
-        m->silent && !is_isolated(ms))
+    if (m->schedule.reach == GN_MEMBER_UNREACHABLE && m->schedule.after != 0 && !m->schedule.must_sync &&
+        now - m->schedule.begun_at < IDLE_SYNC_INTERVAL && m->schedule.silent && !is_isolated(ms))
         return false;
-    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
+    return now >= m->schedule.after &&
+           (m->schedule.behind || now - m->schedule.synced_at >= gn_members_sync_interval(m));
 }
 
 /* Returns true if the next sync with the member is a spot check, or is not urgent and needs a new connection. */
 static bool needs_turn(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
 {
     if (!gn_members_is_partner(ms, m))
-        return !m->behind;
-    const bool is_urgent = m->failures == 0 ? m->behind || m->differs_at || !m->synced_at
-                                            : m->after == 0 || (now - m->lost_at < FRESH_OUTAGE && is_isolated(ms));
+        return !m->schedule.behind;
+    const bool is_urgent =
+        m->schedule.failures == 0
+            ? m->schedule.behind || m->schedule.differs_at || !m->schedule.synced_at
+            : m->schedule.after == 0 || (now - m->schedule.lost_at < FRESH_OUTAGE && is_isolated(ms));
     return !is_urgent && !gn_links_connected(gn_host_links(ms->env->host), &m->id);
 }
 
 /* The claim to the next turn grows with the wait. A member that has failed less often is more likely to respond. */
 static gn_time_us claim_to_turn(const struct gn_member *m, gn_time_us now)
 {
-    return (now - gn_time_max(m->begun_at, m->synced_at)) / (m->must_sync ? 1U : m->failures + 1U);
+    return (now - gn_time_max(m->schedule.begun_at, m->schedule.synced_at)) /
+           (m->schedule.must_sync ? 1U : m->schedule.failures + 1U);
 }
 
 bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
@@ -1013,8 +1026,8 @@ bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
         return false;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *other = ms->active[i];
-        if (!other->meeting && claim_to_turn(other, now) > claim_to_turn(m, now) && is_sync_wanted(ms, other, now) &&
-            needs_turn(ms, other, now))
+        if (!other->schedule.meeting && claim_to_turn(other, now) > claim_to_turn(m, now) &&
+            is_sync_wanted(ms, other, now) && needs_turn(ms, other, now))
             return false;
     }
     return true;
@@ -1026,17 +1039,17 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
     GN_CHECK(m && m->is_active);
     if (needs_turn(ms, m, gn_os_clock_now()))
         ms->turn_at = gn_os_clock_now();
-    m->behind = false;
-    m->forward_by = 0;
-    m->meeting = true;
-    m->begun_at = gn_os_clock_now();
+    m->schedule.behind = false;
+    m->schedule.forward_by = 0;
+    m->schedule.meeting = true;
+    m->schedule.begun_at = gn_os_clock_now();
 }
 
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting)
 {
     struct gn_member *m = find_record(ms, id);
     if (m)
-        m->meeting = meeting;
+        m->schedule.meeting = meeting;
 }
 
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt)
@@ -1060,31 +1073,31 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (!m)
         return;
     /* A ticket need not lead to an owner. Unless an owner learns of the new member, a rekey would lock it out. */
-    if (sync->is_incomplete && !m->synced_at)
+    if (sync->is_incomplete && !m->schedule.synced_at)
         ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + JOIN_REPORT_DELAY);
-    const bool was_settled = m->reach == GN_MEMBER_REACHED;
-    m->returned_at = m->failures > 0 ? now : m->returned_at;
+    const bool was_settled = m->schedule.reach == GN_MEMBER_REACHED;
+    m->returned_at = m->schedule.failures > 0 ? now : m->returned_at;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
-    m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
+    m->schedule.behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
     set_reach(m, GN_MEMBER_REACHED);
-    m->silent = m->must_sync = false;
-    m->polled_at = 0;
+    m->schedule.silent = m->schedule.must_sync = false;
+    m->schedule.polled_at = 0;
     if (sync->refused_here != m->last.refused_here)
         gn_alarm_soon(ms->env->tick); /* The tick saves the refusal, which a crash would otherwise erase. */
     m->last = *sync;
-    m->synced_at = now;
+    m->schedule.synced_at = now;
     if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS) {
         m->equal_at = now;
         m->mark = sync->mark;
-        m->differs_at = 0;
-    } else if (sync->refused_there && !m->differs_at) {
-        m->differs_at = now; /* The refused entry may have been written while the previous sync was ending. */
+        m->schedule.differs_at = 0;
+    } else if (sync->refused_there && !m->schedule.differs_at) {
+        m->schedule.differs_at = now; /* The refused entry may have been written while the previous sync was ending. */
     }
     if (m->equal_at != now || !was_settled)
-        m->active_at = now;
-    m->after = now + PAUSE;
+        m->schedule.active_at = now;
+    m->schedule.after = now + PAUSE;
     notify_observer(ms, m, &m->writer);
-    if (m->behind)
+    if (m->schedule.behind)
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
@@ -1095,20 +1108,22 @@ void gn_members_postponed(struct gn_members *ms, const struct gn_id *id)
         gn_members_failed(ms, id, GN_E_REFUSED);
         return;
     }
-    if (is_failure(m->reach))
+    if (is_failure(m->schedule.reach))
         set_reach(m, GN_MEMBER_REPORTED);
-    m->behind = true;
-    m->silent = false;
-    m->polled_at = 0;
-    m->after = gn_os_clock_now() + gn_rng_jitter(ms->env->rng, gn_time_max(GN_SECONDS(1), m->rtt), 25);
+    m->schedule.behind = true;
+    m->schedule.silent = false;
+    m->schedule.polled_at = 0;
+    m->schedule.after = gn_os_clock_now() + gn_rng_jitter(ms->env->rng, gn_time_max(GN_SECONDS(1), m->rtt), 25);
 }
 
 static void schedule_retry(const struct gn_members *ms, struct gn_member *m, gn_time_us now)
 {
-    const bool is_recent = m->reach == GN_MEMBER_UNREACHABLE && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
+    const bool is_recent =
+        m->schedule.reach == GN_MEMBER_UNREACHABLE && !m->candidate && now - m->schedule.lost_at < RECENT_OUTAGE;
     const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
-    const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
-    m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
+    const gn_time_us pause =
+        gn_delay_doubled(first, m->schedule.failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
+    m->schedule.after = now + gn_rng_jitter(ms->env->rng, pause, 25);
 }
 
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
@@ -1117,13 +1132,14 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
-    m->behind = true;
-    if (m->begun_at >= m->polled_at) /* The member may have returned since an earlier attempt began. */
-        m->polled_at = 0;
-    m->refusing_since = m->reach == GN_MEMBER_REFUSING ? m->refusing_since : now;
+    m->schedule.behind = true;
+    if (m->schedule.begun_at >=
+        m->schedule.polled_at) /* The member may have returned since an earlier attempt began. */
+        m->schedule.polled_at = 0;
+    m->refusing_since = m->schedule.reach == GN_MEMBER_REFUSING ? m->refusing_since : now;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
-    if (m->failures == 0) {
-        m->lost_at = now;
+    if (m->schedule.failures == 0) {
+        m->schedule.lost_at = now;
         /* Allow writes to be pushed to this member again, because it may come back with a newer release that
          * supports that. */
         m->push_after = 0;
@@ -1136,13 +1152,14 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
 void gn_members_share_attempt(struct gn_members *ms, const struct gn_member *other)
 {
     struct gn_member *m = find_record(ms, &other->id);
-    if (!m || m == other || m->reach != GN_MEMBER_UNREACHABLE || m->meeting)
+    if (!m || m == other || m->schedule.reach != GN_MEMBER_UNREACHABLE || m->schedule.meeting)
         return;
-    if (other->failures == 0) {
+    if (other->schedule.failures == 0) {
         gn_members_want(ms, &m->id, true);
-    } else if (m->after != 0 && !m->must_sync) {
-        m->begun_at = gn_time_max(m->begun_at, other->begun_at);
-        m->failures = m->failures > other->failures ? m->failures : other->failures;
+    } else if (m->schedule.after != 0 && !m->schedule.must_sync) {
+        m->schedule.begun_at = gn_time_max(m->schedule.begun_at, other->schedule.begun_at);
+        m->schedule.failures =
+            m->schedule.failures > other->schedule.failures ? m->schedule.failures : other->schedule.failures;
         schedule_retry(ms, m, gn_os_clock_now());
     }
 }
@@ -1157,7 +1174,7 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
         /* Ignore an unreachable member's last sync if a later sync with a complete member found the replicas equal. */
-        if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
+        if (m->last.refused_here != GN_KV_REFUSALS && (m->schedule.failures == 0 || m->schedule.synced_at > equal_at))
             why = why == GN_KV_REFUSALS || why == GN_KV_REFUSED_WRITER ? m->last.refused_here : why;
     }
     return why;
@@ -1198,7 +1215,7 @@ size_t gn_members_mark_founders(struct gn_members *ms)
 {
     size_t count = 0;
     for (size_t i = 0; i < ms->known_len; i++) {
-        ms->records[i]->is_founder = ms->records[i]->reach == GN_MEMBER_REACHED;
+        ms->records[i]->is_founder = ms->records[i]->schedule.reach == GN_MEMBER_REACHED;
         count += ms->records[i]->is_founder;
     }
     return count;
@@ -1222,16 +1239,17 @@ size_t gn_members_count_listed(const struct gn_members *ms)
 bool gn_members_has_left(const struct gn_member *m)
 {
     return (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN | GN_ROSTER_LEFT)) ||
-           (m->reach == GN_MEMBER_REFUSING &&
+           (m->schedule.reach == GN_MEMBER_REFUSING &&
             m->refused_at >= gn_time_max(m->refusing_since, m->heard_at) + LEFT_AFTER);
 }
 
 bool gn_members_is_sought(const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    if (m->reach == GN_MEMBER_UNREACHABLE)
-        return now - m->lost_at < LONG_OUTAGE;
-    return m->failures > 0 || m->silent || (m->returned_at && !m->is_neighbour && now - m->returned_at < LINGER);
+    if (m->schedule.reach == GN_MEMBER_UNREACHABLE)
+        return now - m->schedule.lost_at < LONG_OUTAGE;
+    return m->schedule.failures > 0 || m->schedule.silent ||
+           (m->returned_at && !m->is_neighbour && now - m->returned_at < LINGER);
 }
 
 void gn_members_poll(struct gn_members *ms)
@@ -1240,7 +1258,7 @@ void gn_members_poll(struct gn_members *ms)
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
         if (gn_members_is_listed(m))
-            m->polled_at = m->ping_at = now;
+            m->schedule.polled_at = m->ping_at = now;
     }
     ms->hurried_left = ms->known_len > 0 ? ms->records_len : 0;
     gn_alarm_soon(ms->env->tick);
@@ -1251,7 +1269,7 @@ const struct gn_member *gn_members_take_suspect(struct gn_members *ms)
 {
     for (size_t i = 0; !ms->is_large && i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
-        if (m->silent && m->suspected_at < m->synced_at) {
+        if (m->schedule.silent && m->suspected_at < m->schedule.synced_at) {
             m->suspected_at = gn_os_clock_now();
             return m;
         }
@@ -1271,7 +1289,7 @@ void gn_members_suspect(struct gn_members *ms, const struct gn_id *id)
 
 bool gn_members_is_lost(const struct gn_member *m, bool silent)
 {
-    return gn_os_clock_now() >= m->ping_at && (m->failures > 0 || silent);
+    return gn_os_clock_now() >= m->ping_at && (m->schedule.failures > 0 || silent);
 }
 
 void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
@@ -1279,7 +1297,7 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = find_record(ms, id);
     GN_CHECK(m != NULL);
-    const gn_time_us lost_for = m->failures > 0 ? now - m->lost_at : 0;
+    const gn_time_us lost_for = m->schedule.failures > 0 ? now - m->schedule.lost_at : 0;
     const size_t lost = count_active(ms, GN_MEMBER_UNREACHABLE) + count_active(ms, GN_MEMBER_REFUSING);
     const gn_time_us least = lost > 1 ? (lost - 1U) * PING_SPACING : PING_MIN;
     const gn_time_us every = gn_time_max(gn_time_min(lost_for / PING_DIVISOR, PING_MAX), least);
@@ -1293,11 +1311,11 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
     struct gn_member *m = find_record(ms, &member->id);
     if (!m || !m->is_active)
         return;
-    if (answered && (was_cut || m->silent)) {
+    if (answered && (was_cut || m->schedule.silent)) {
         (void)add_member(ms, member, m->candidate); /* Remember the address that responded. */
         gn_members_want(ms, &member->id, true);
     }
-    m->silent = !answered;
+    m->schedule.silent = !answered;
 }
 
 /* ---- Clock comparison ---- */
@@ -1329,9 +1347,10 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
  * writes. */
 static bool counts_for_clock(const struct gn_members *ms, const struct gn_member *m)
 {
-    return m->clock_known && (gn_kv_clock_agrees(ahead_ms(m)) ||
-                              (m->failures == 0 && !gn_kv_writers_check(ms->writers, &m->clock_by,
-                                                                        gn_kv_version_at(gn_os_clock_wall_ms()))));
+    return m->clock_known &&
+           (gn_kv_clock_agrees(ahead_ms(m)) ||
+            (m->schedule.failures == 0 &&
+             !gn_kv_writers_check(ms->writers, &m->clock_by, gn_kv_version_at(gn_os_clock_wall_ms()))));
 }
 
 int64_t gn_members_clock_off(const struct gn_members *ms)
@@ -1367,7 +1386,7 @@ int gn_members_vote_ahead(const struct gn_members *ms, int64_t ms_ahead)
     int votes = 0;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
-        if (m->clock_known && m->failures == 0 && gn_kv_writers_check(ms->writers, &m->clock_by, now) == GN_OK)
+        if (m->clock_known && m->schedule.failures == 0 && gn_kv_writers_check(ms->writers, &m->clock_by, now) == GN_OK)
             votes += m->clock_ms > limit ? 1 : -1;
     }
     return votes;

@@ -19,6 +19,7 @@
 #include "base/contact.h"
 #include "base/time.h"
 #include "node/spaces/env.h"
+#include "node/spaces/members/schedule.h"
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/writers.h"
@@ -54,15 +55,6 @@ struct gn_member_sync {
     enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
     uint64_t mark;                   /* The fingerprint of the local replica at the end of the session. */
     uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
-};
-
-/* The member's reachability, as observed since this node started. */
-enum gn_member_reach {
-    GN_MEMBER_DORMANT,     /* Nothing indicates that the member is running. */
-    GN_MEMBER_REPORTED,    /* The member is probably running, but no sync has ended yet. */
-    GN_MEMBER_REACHED,     /* The last sync succeeded. */
-    GN_MEMBER_UNREACHABLE, /* The last sync failed. */
-    GN_MEMBER_REFUSING,    /* The member has refused the last sync. */
 };
 
 enum gn_roster_flag {
@@ -124,38 +116,20 @@ struct gn_member {
 
     /* The remaining fields describe the syncs with the member. */
     struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
-    enum gn_member_reach reach;
+    struct gn_schedule schedule;
     gn_time_us listed_at; /* When the member was first reported, became active, or stopped being a neighbour. */
     bool is_active;
-    bool is_neighbour; /* True while the member is a neighbour in the space's gossip topic. */
-    bool must_sync;    /* True if the member stays active until a sync with it has succeeded. */
-    bool behind;       /* True if the replicas may have diverged since the last sync, so a sync is due. */
-    bool meeting;      /* True while a sync session is running. */
-    /* Earliest time for the next sync, which follows from the minimum interval between syncs or from the back-off
-     * after a failure. */
-    gn_time_us after;
-    /* Until this time, each further change from another member postpones the sync that forwards those changes. It is
-     * 0 if the sync has another reason. */
-    gn_time_us forward_by;
-    gn_time_us forward_since;  /* When the first of those changes arrived. */
-    unsigned failures;         /* Number of consecutive failed syncs. */
+    bool is_neighbour;         /* True while the member is a neighbour in the space's gossip topic. */
     gn_time_us refused_at;     /* When the member last refused a session, or 0 if it never has. */
     gn_time_us refusing_since; /* When the current series of refusals began. */
-    gn_time_us begun_at;       /* When this node last started a session with the member, or 0 if it never has. */
-    gn_time_us polled_at;      /* When gn_members_poll requested a sync, or 0 if that sync has ended. */
     gn_time_us suspected_at;   /* When this node last sent or accepted a notice that the member is silent, or 0. */
-    gn_time_us lost_at;        /* When the current series of failed syncs began. */
     gn_time_us returned_at;    /* When a sync last ended such a series, or 0. */
     gn_time_us ping_at;        /* Earliest time for the next ping that checks whether the member is back. */
-    bool silent;               /* True if the member did not respond to the last ping. */
     /* True if the peer is not known to be a member. Anyone can join the topic, for example. */
     bool candidate;
     gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
-    gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
     gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
     uint64_t mark;              /* The fingerprint of the local replica at that time. */
-    gn_time_us differs_at;      /* When the local replica first differed from `mark`, or 0 while it does not. */
-    gn_time_us active_at;       /* When the replica last changed, or the member last had a problem. */
     struct gn_member_sync last; /* Outcome of the last completed session. */
     struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
     /* The member has stored all of this node's writes up to this change number, or newer versions of them. */

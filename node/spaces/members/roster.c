@@ -174,7 +174,7 @@ void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const s
 void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
 {
     const struct gn_member *before = gn_members_find(r->members, &peer->id);
-    const bool was_refusing = before && before->reach == GN_MEMBER_REFUSING;
+    const bool was_refusing = before && before->schedule.reach == GN_MEMBER_REFUSING;
     const struct gn_member *m = gn_members_enrol(r->members, &peer->id, true);
     const bool is_news = m && !(m->flags & GN_ROSTER_INFORMED);
     if (m) {
@@ -209,7 +209,7 @@ static void on_member_news(void *data, const struct gn_member *m, const struct g
     if (!gn_id_eq(old_writer, &m->writer))
         note_new_writer(r, m, old_writer);
     r->unsaved |= gn_members_update_dates(r->members, m);
-    if (m->synced_at)
+    if (m->schedule.synced_at)
         change_flags(r, m, GN_ROSTER_SYNCED, 0);
     if (m->heard_at > r->rekeyed_at && m->heard_at > m->answered_at)
         note_current_key(r, m);

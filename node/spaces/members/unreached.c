@@ -27,7 +27,7 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
     size_t len = 0, refused = 0, silent = 0;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (m->reach == GN_MEMBER_REACHED)
+        if (m->schedule.reach == GN_MEMBER_REACHED)
             return m->last.is_incomplete && gn_members_is_incomplete(members)
                        ? "only members that are also waiting for their first sync were reached"
                        : "";
@@ -36,7 +36,8 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
         len++;
         const bool answers = m->refused_at && now - m->refused_at < RECENT_REFUSAL;
         refused += answers;
-        silent += !answers && (m->failures > 0 || (m->begun_at && now - m->begun_at > RESPONSE_WAIT));
+        silent += !answers &&
+                  (m->schedule.failures > 0 || (m->schedule.begun_at && now - m->schedule.begun_at > RESPONSE_WAIT));
     }
     if (len == 0)
         return !gn_replica_ticket(replica)->is_owner && now - opened_at > RESPONSE_WAIT ? why_no_member_found(env) : "";

@@ -319,7 +319,8 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
 /* In a large space, a rekey spreads between reachable active members, and each member then reports to the owners. */
 static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
-    return (m->is_active && !m->silent) || ((m->flags & GN_ROSTER_OWNER) && gn_os_clock_now() >= x->report_at) ||
+    return (m->is_active && !m->schedule.silent) ||
+           ((m->flags & GN_ROSTER_OWNER) && gn_os_clock_now() >= x->report_at) ||
            gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
 }
 
@@ -343,7 +344,8 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
     if (m->heard_at > m->asked_at && !m->answered_at && (lacks_records || gn_replica_ticket(x->replica)->is_owner))
         return true;
     const bool is_pending = records_of(x)->len > 0 && !(m->flags & (GN_ROSTER_INFORMED | GN_ROSTER_FORGOTTEN));
-    return (is_pending || lacks_records) && ((m->failures == 0 && is_partner(x, m)) || is_followed_by_owner(x, m)) &&
+    return (is_pending || lacks_records) &&
+           ((m->schedule.failures == 0 && is_partner(x, m)) || is_followed_by_owner(x, m)) &&
            (!m->asked_at || gn_os_clock_now() - m->asked_at >= gn_delay_doubled(PAUSE_MIN, m->attempts, PAUSE_MAX));
 }
 

@@ -176,7 +176,7 @@ enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *
 {
     /* The syncs from before this node was left out must not make the join look complete. */
     for (size_t i = 0; gn_epochs_is_removed(r->epochs) && i < gn_members_len(r->members); i++)
-        if (gn_members_at(r->members, i)->reach == GN_MEMBER_REACHED)
+        if (gn_members_at(r->members, i)->schedule.reach == GN_MEMBER_REACHED)
             gn_members_failed(r->members, &gn_members_at(r->members, i)->id, GN_E_REFUSED);
     const enum gn_err err = gn_epochs_offer(r->epochs, ticket);
     if (!err && gn_epochs_offered_key(r->epochs))
@@ -241,7 +241,7 @@ bool gn_rekeying_exposes_member(const struct gn_rekeying *r, const struct gn_id 
         if (is_member && gn_id_eq(&m->id, peer))
             return false;
         /* In a large space, only an owner knows the state of the inactive members. */
-        const bool is_absent = is_member && !is_lost && m->reach != GN_MEMBER_REACHED &&
+        const bool is_absent = is_member && !is_lost && m->schedule.reach != GN_MEMBER_REACHED &&
                                (m->is_active || gn_replica_ticket(r->replica)->is_owner);
         has_lost |= is_lost;
         needs_rekey |= is_lost && is_member;
@@ -372,7 +372,7 @@ static gn_time_us member_deadline(const struct request *q, const struct gn_membe
     const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
     if (contact_at >= q->began_at)
         return q->done ? q->step_at + STEP_MAX : gn_time_min(contact_at + STEP_MAX, q->step_at + SURVEY_MAX);
-    if (m->reach == GN_MEMBER_UNREACHABLE || (m->flags & GN_ROSTER_FORGOTTEN))
+    if (m->schedule.reach == GN_MEMBER_UNREACHABLE || (m->flags & GN_ROSTER_FORGOTTEN))
         return gn_addr_is_usable(&m->addr) ? q->step_at + GN_MEMBERS_OVERDUE : 0;
     return q->step_at + STEP_MAX;
 }
@@ -382,7 +382,7 @@ static bool is_surveyed(const struct gn_rekeying *r, const struct gn_member *m)
 {
     const gn_time_us began_at = r->request->began_at;
     return m->answered_at >= began_at && !gn_epoch_exchange_is_seeking(r->exchange, &m->id) &&
-           (!m->is_active || m->reach == GN_MEMBER_REFUSING || (m->last.began_at >= began_at && !m->last.cut));
+           (!m->is_active || m->schedule.reach == GN_MEMBER_REFUSING || (m->last.began_at >= began_at && !m->last.cut));
 }
 
 /* Returns true if a reachable member has not been surveyed yet, or has not followed the rekey. */

@@ -367,8 +367,8 @@ static bool removes_unknown_admission(const struct gn_rekey_plan *p)
  * member that still uses the space has lost that flag by responding. */
 static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member *m)
 {
-    const bool had_no_time =
-        m->reach != GN_MEMBER_UNREACHABLE && (m->wants_query || gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE);
+    const bool had_no_time = m->schedule.reach != GN_MEMBER_UNREACHABLE &&
+                             (m->wants_query || gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE);
     return !(m->flags & GN_ROSTER_FORGOTTEN) &&
            (gn_time_max(m->heard_at, m->answered_at) >= p->began_at || had_no_time);
 }

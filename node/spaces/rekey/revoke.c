@@ -305,7 +305,7 @@ static struct survey survey_members(struct revocation *r)
     struct survey s = {0};
     for (size_t i = 0; i < gn_members_known_len(r->all->members); i++) {
         const struct gn_member *m = gn_members_record_at(r->all->members, i);
-        if (!m->is_active && !m->meeting && m->last.began_at < r->started_at)
+        if (!m->is_active && !m->schedule.meeting && m->last.began_at < r->started_at)
             continue;
         const bool synced = m->last.began_at >= r->started_at && !m->last.cut;
         const bool is_writer = gn_id_eq(&m->writer, &r->writer);
@@ -313,11 +313,11 @@ static struct survey survey_members(struct revocation *r)
         s.synced += synced;
         s.knows_writers_node |= is_writer;
         s.has_writers_entries |= is_writer && synced && m->last.refused_here == GN_KV_REFUSALS;
-        s.writer_is_sending |= is_writer && !synced && m->meeting && m->heard_at >= r->started_at;
+        s.writer_is_sending |= is_writer && !synced && m->schedule.meeting && m->heard_at >= r->started_at;
         if (!synced)
             await_member(r, m);
         /* The requested sync may have given way to one that began before the revocation. */
-        if (!synced && !m->meeting && !m->behind)
+        if (!synced && !m->schedule.meeting && !m->schedule.behind)
             gn_members_want(r->all->members, &m->id, false);
     }
     return s;
@@ -395,7 +395,7 @@ bool gn_revocations_has_uncollected(const struct gn_revocations *all)
 {
     for (size_t i = 0; i < gn_members_len(all->members); i++) {
         const struct gn_member *m = gn_members_at(all->members, i);
-        if (m->reach == GN_MEMBER_REACHED && m->last.refused_revoked)
+        if (m->schedule.reach == GN_MEMBER_REACHED && m->last.refused_revoked)
             return has_frozen_writer(gn_replica_writers(all->replica));
     }
     return false;
@@ -408,7 +408,7 @@ static bool offer_to_owners(struct gn_members *members, gn_time_us since)
     bool has_offered = false;
     for (size_t i = 0; i < gn_members_known_len(members); i++) {
         const struct gn_member *m = gn_members_record_at(members, i);
-        const bool may_collect = ((m->flags & GN_ROSTER_OWNER) || m->must_sync) && !has_departed(m);
+        const bool may_collect = ((m->flags & GN_ROSTER_OWNER) || m->schedule.must_sync) && !has_departed(m);
         if (!may_collect || (m->last.refused_revoked && !m->last.cut && m->last.began_at >= since))
             continue;
         gn_members_require_sync(members, m);
@@ -472,7 +472,8 @@ static bool activate_pending(const struct revocation *r)
 {
     for (size_t i = gn_members_known_len(r->all->members); i-- > 0;) {
         const struct gn_member *m = gn_members_record_at(r->all->members, i);
-        const bool is_due = m->begun_at < r->started_at || (m->behind && !m->meeting && m->failures == 0);
+        const bool is_due = m->schedule.begun_at < r->started_at ||
+                            (m->schedule.behind && !m->schedule.meeting && m->schedule.failures == 0);
         if (!m->is_active && is_due && !has_departed(m) && is_pending(r, &m->id) &&
             !gn_members_activate_now(r->all->members, m))
             return true;
@@ -522,7 +523,7 @@ static bool have_all_left(struct revocation *r)
     const struct gn_member *earliest = NULL;
     for (size_t i = 0; i < r->pending_len; i++) {
         const struct gn_member *m = gn_members_record(r->all->members, &r->pending[i]);
-        if (!m || m->reach != GN_MEMBER_REFUSING) {
+        if (!m || m->schedule.reach != GN_MEMBER_REFUSING) {
             r->refused_since = 0;
             return false;
         }

@@ -109,8 +109,8 @@ static bool holds_replica(const struct gn_replica *replica, const struct gn_memb
 {
     if (gn_replica_ticket(replica)->seal != GN_KV_SEAL_NONE && gn_id_is_zero(&m->writer))
         return false;
-    return !m->candidate && m->reach == GN_MEMBER_REACHED && m->last.began_at >= since && !m->last.is_incomplete &&
-           !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
+    return !m->candidate && m->schedule.reach == GN_MEMBER_REACHED && m->last.began_at >= since &&
+           !m->last.is_incomplete && !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
 }
 
 bool gn_unsent_is_confirmed(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since)
@@ -129,7 +129,7 @@ bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_mem
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
         is_pending |= !m->candidate && (m->last.began_at < since || m->last.cut) && m->refused_at < since &&
-                      (m->failures == 0 || gn_os_clock_now() - since < GN_UNSENT_WAIT);
+                      (m->schedule.failures == 0 || gn_os_clock_now() - since < GN_UNSENT_WAIT);
     }
     return is_pending && !gn_unsent_is_confirmed(replica, members, since);
 }

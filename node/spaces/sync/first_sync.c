@@ -122,10 +122,10 @@ static void track_refusal(struct gn_first_sync *f)
         const struct gn_member *m = gn_members_at(f->members, i);
         const bool is_source = !m->last.is_incomplete || gn_id_eq(&m->id, &f->refused);
         const bool is_decisive =
-            is_refusing ? m->last.refused_here != GN_KV_REFUSALS : is_source && m->equal_at >= m->synced_at;
-        if (!is_decisive || m->synced_at <= f->tracked_at)
+            is_refusing ? m->last.refused_here != GN_KV_REFUSALS : is_source && m->equal_at >= m->schedule.synced_at;
+        if (!is_decisive || m->schedule.synced_at <= f->tracked_at)
             continue;
-        f->tracked_at = m->synced_at;
+        f->tracked_at = m->schedule.synced_at;
         if (is_refusing != is_saved || lacks_room(f) != f->was_full)
             (void)!save_refusal(f, is_refusing ? &m->id : NULL);
         return;
@@ -212,8 +212,8 @@ bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
     const gn_time_us response_wait = gn_members_have_completed(f->members) ? 2U * GN_MEMBERS_OVERDUE : SEARCH;
     for (size_t i = 0; f->was_complete && i < gn_members_len(f->members); i++) {
         const struct gn_member *m = gn_members_at(f->members, i);
-        const bool is_sending = m->heard_at && m->failures == 0 && now - m->heard_at < SILENCE;
-        if (!m->candidate && !gn_members_has_left(m) && (!m->synced_at || m->last.cut) &&
+        const bool is_sending = m->heard_at && m->schedule.failures == 0 && now - m->heard_at < SILENCE;
+        if (!m->candidate && !gn_members_has_left(m) && (!m->schedule.synced_at || m->last.cut) &&
             (is_sending || now - f->opened_at < response_wait))
             return true;
     }
@@ -239,7 +239,7 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
         return gn_kv_session_is_peer_incomplete(session);
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (!m->candidate && m->reach == GN_MEMBER_REPORTED && m->release != GN_KV_RELEASE_OLDER) {
+        if (!m->candidate && m->schedule.reach == GN_MEMBER_REPORTED && m->release != GN_KV_RELEASE_OLDER) {
             gn_members_want(members, peer, false);
             return true;
         }
@@ -287,7 +287,7 @@ static bool has_majority(struct gn_first_sync *f)
     gn_members_widen(f->members);
     for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
         const struct gn_member *m = gn_members_record_at(f->members, i);
-        if (m->reach != GN_MEMBER_REACHED || m->last.cut || m->last.refused_here != GN_KV_REFUSALS)
+        if (m->schedule.reach != GN_MEMBER_REACHED || m->last.cut || m->last.refused_here != GN_KV_REFUSALS)
             continue;
         synced++;
         has_source |= !m->last.is_incomplete;
@@ -317,12 +317,12 @@ static bool have_founders_met(struct gn_first_sync *f)
     gn_members_widen(f->members);
     for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
         const struct gn_member *m = gn_members_record_at(f->members, i);
-        if (m->synced_at && !m->last.is_incomplete)
+        if (m->schedule.synced_at && !m->last.is_incomplete)
             return false;
-        if (!m->is_active && (m->must_sync || m->reach == GN_MEMBER_REPORTED))
+        if (!m->is_active && (m->schedule.must_sync || m->schedule.reach == GN_MEMBER_REPORTED))
             gn_members_require_sync(f->members, m); /* The members of a large fleet take turns. */
-        has_untried |= !m->synced_at && m->reach == GN_MEMBER_REPORTED;
-        met += m->is_founder && m->synced_at > f->counted_at;
+        has_untried |= !m->schedule.synced_at && m->schedule.reach == GN_MEMBER_REPORTED;
+        met += m->is_founder && m->schedule.synced_at > f->counted_at;
     }
     if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > recount))
         count_founders(f);
@@ -364,7 +364,7 @@ static bool are_members_silent(const struct gn_first_sync *f)
     gn_time_us heard_at = f->opened_at;
     for (size_t i = 0; i < gn_members_len(f->members); i++) {
         const struct gn_member *m = gn_members_at(f->members, i);
-        heard_at = m->meeting ? gn_time_max(heard_at, m->heard_at) : heard_at;
+        heard_at = m->schedule.meeting ? gn_time_max(heard_at, m->heard_at) : heard_at;
     }
     return gn_os_clock_now() - heard_at > SILENCE;
 }

@@ -384,8 +384,8 @@ static void note_completed(struct exchange *m)
 static void share_attempt(const struct exchange *m)
 {
     const struct gn_member *member = gn_members_record(m->space->members, &m->peer.id);
-    if (!member || (member->failures > 0 ? gn_links_connected(gn_host_links(m->sync->env->host), &member->id)
-                                         : member->returned_at != member->synced_at))
+    if (!member || (member->schedule.failures > 0 ? gn_links_connected(gn_host_links(m->sync->env->host), &member->id)
+                                                  : member->returned_at != member->schedule.synced_at))
         return;
     GN_LIST_FOR (n, &m->sync->spaces)
         gn_members_share_attempt(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, member);
@@ -1177,8 +1177,8 @@ static void ping_lost(struct gn_sync_space *sp)
  * includes the overdue sessions. */
 static bool has_slot_for(const struct gn_sync *s, const struct gn_member *m)
 {
-    return m->failures > 0 && m->silent ? s->exchanges_len < EXCHANGES_MAX * 3U / 8U
-                                        : count_used_slots(s) < EXCHANGES_MAX / 2U;
+    return m->schedule.failures > 0 && m->schedule.silent ? s->exchanges_len < EXCHANGES_MAX * 3U / 8U
+                                                          : count_used_slots(s) < EXCHANGES_MAX / 2U;
 }
 
 static void sync_due_members(struct gn_sync_space *sp)
@@ -1187,7 +1187,7 @@ static void sync_due_members(struct gn_sync_space *sp)
     gn_members_tick(sp->members, gn_replica_ticket(sp->replica)->is_owner);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (m->polled_at && m->meeting)
+        if (m->schedule.polled_at && m->schedule.meeting)
             gn_links_search_fully(gn_host_links(s->env->host), &m->id);
         if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||
             is_catching_up(sp, &m->id))

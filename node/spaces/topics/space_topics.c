@@ -112,7 +112,7 @@ static void link_members(struct gn_space_topics *t)
     size_t links = now < t->link_at ? NEIGHBOURS_MIN : count_neighbours(t);
     for (size_t i = 0; i < gn_members_len(t->members) && links < NEIGHBOURS_MIN; i++) {
         const struct gn_member *m = gn_members_at(t->members, i);
-        if (m->is_neighbour || m->reach != GN_MEMBER_REACHED || m->synced_at < t->joined_at)
+        if (m->is_neighbour || m->schedule.reach != GN_MEMBER_REACHED || m->schedule.synced_at < t->joined_at)
             continue;
         gn_topics_suggest(t->gossip, &(struct gn_contact){.id = m->id, .addr = m->addr});
         t->link_at = now + LINK_PAUSE;

@@ -338,7 +338,7 @@ static enum gn_topics_role choose_role(const struct gn_announce_space *sp)
             continue;
         if (gn_members_is_sought(m))
             return GN_TOPICS_SEEKER;
-        if (m->is_neighbour && m->reach == GN_MEMBER_REACHED) {
+        if (m->is_neighbour && m->schedule.reach == GN_MEMBER_REACHED) {
             has_neighbour = true;
             is_closest &= gn_id_closer(&sp->topic, self, &m->id) < 0;
         }
@@ -357,7 +357,7 @@ static void guide_topic(struct gn_announce_space *sp)
     gn_topics_set_role(sp->subscription, choose_role(sp));
     for (size_t i = 0; is_large && i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (!m->is_neighbour && m->synced_at > sp->suggested_at)
+        if (!m->is_neighbour && m->schedule.synced_at > sp->suggested_at)
             gn_topics_suggest(sp->subscription, &(struct gn_contact){.id = m->id, .addr = m->addr});
     }
     sp->suggested_at = gn_os_clock_now();

@@ -321,7 +321,7 @@ void gn_pushes_committed(struct gn_pushes *all)
  * refused entries gets a full sync instead, because only a sync shows that the problem is resolved. */
 static bool may_push(const struct gn_member *m)
 {
-    return m->reach == GN_MEMBER_REACHED && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
+    return m->schedule.reach == GN_MEMBER_REACHED && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
 }
 
 bool gn_pushes_reach_all(const struct gn_pushes *all)
@@ -472,7 +472,7 @@ bool gn_pushes_announce_departure(struct gn_pushes *all)
     const struct collection handover = {.out = all->handover};
     for (size_t i = 0; i < gn_members_known_len(all->members) && pending < NOTICES_MAX; i++) {
         const struct gn_member *m = gn_members_record_at(all->members, i);
-        if (m->knows_departure || m->reach == GN_MEMBER_DORMANT || m->silent)
+        if (m->knows_departure || m->schedule.reach == GN_MEMBER_DORMANT || m->schedule.silent)
             continue;
         pending++;
         if (m->pushes == 0 && (!is_retry || gn_os_clock_now() >= m->push_after))

@@ -674,7 +674,7 @@ static bool has_unconfirmed_write(const struct gn_writes_space *sp)
     const bool is_only_copy = gn_members_have(sp->members, sp->last_written) == 0;
     for (size_t i = 0; i < gn_members_len(sp->members) && !sp->leaving; i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (m->has < sp->last_written && !m->candidate && m->failures == 0 && !m->last.refused_there &&
+        if (m->has < sp->last_written && !m->candidate && m->schedule.failures == 0 && !m->last.refused_there &&
             (is_only_copy || gn_links_connected(gn_host_links(sp->writes->env->host), &m->id)))
             return true;
     }

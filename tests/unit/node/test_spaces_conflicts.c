@@ -222,7 +222,7 @@ static void conflicts_can_be_listed_on_a_full_disk(void **state)
 static bool has_met_owner(void *data)
 {
     const struct gn_member *owner = gn_members_find(data, gn_host_id(sw.w.nodes[0].host));
-    return owner && owner->synced_at;
+    return owner && owner->schedule.synced_at;
 }
 
 static bool has_saved_refusal(void *r)

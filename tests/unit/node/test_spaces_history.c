@@ -360,7 +360,7 @@ static bool is_idle(void *data)
     const struct gn_members *members = spaces_parts(&sw, OWNER, &h.space).members;
     (void)data;
     for (size_t i = 0; i < gn_members_len(members); i++)
-        if (gn_members_at(members, i)->meeting || gn_members_at(members, i)->behind)
+        if (gn_members_at(members, i)->schedule.meeting || gn_members_at(members, i)->schedule.behind)
             return false;
     return true;
 }

@@ -61,7 +61,7 @@ static void *on_visit(void *owner, struct gn_link_stream *stream, const struct g
 
 static bool is_silent(void *data)
 {
-    return ((const struct gn_member *)data)->silent;
+    return ((const struct gn_member *)data)->schedule.silent;
 }
 
 static bool was_visited(void *data)
@@ -92,7 +92,7 @@ static void a_member_that_was_offline_is_met_when_it_answers_again(void **state)
 
 static bool is_being_dialled(void *data)
 {
-    return ((const struct gn_member *)data)->meeting;
+    return ((const struct gn_member *)data)->schedule.meeting;
 }
 
 static bool is_checked(void *data)
@@ -231,7 +231,7 @@ static void a_meeting_refused_because_the_others_goes_on_has_not_failed(void **s
     assert_true(world_run_until(&sw.w, was_greeted, &ours));
     gn_link_abort(theirs.stream, GN_LINK_DONE);
     assert_true(world_run_until(&sw.w, one_has_ended, &sw.members[1]));
-    assert_int_equal(m->failures, 0);
+    assert_int_equal(m->schedule.failures, 0);
     finish();
 }
 
@@ -245,7 +245,7 @@ static void a_member_that_refuses_an_entry_lags_until_a_sync_succeeds(void **sta
     for (unsigned round = 0; round < 3; round++) {
         const struct gn_member_sync sync = {.refused_here = GN_KV_REFUSALS, .refused_there = round == 1};
         gn_members_synced(members, &peer.id, &sync);
-        assert_int_equal(gn_members_find(members, &peer.id)->differs_at != 0, sync.refused_there);
+        assert_int_equal(gn_members_find(members, &peer.id)->schedule.differs_at != 0, sync.refused_there);
     }
 }
 

@@ -111,7 +111,7 @@ static void an_owner_syncs_once_with_every_reported_member(void **state)
         gn_members_tick(members, true);
         for (unsigned i = 0; i < count; i++) {
             const struct gn_member *m = gn_members_find(members, &peer(i)->id);
-            if (!m || m->reach != GN_MEMBER_REPORTED)
+            if (!m || m->schedule.reach != GN_MEMBER_REPORTED)
                 continue;
             syncs++;
             gn_members_begin(members, &m->id);
@@ -148,7 +148,7 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
         sync_with(i);
     for (unsigned i = 0; i < 8U; i++) {
         gn_members_failed(members, &peer(i)->id, GN_E_TIMEOUT);
-        editable_member(members, &peer(i)->id)->after = 1; /* The back-off has ended. */
+        editable_member(members, &peer(i)->id)->schedule.after = 1; /* The back-off has ended. */
     }
     for (unsigned i = 0; i < 8U; i++) {
         if (!gn_members_is_due(members, gn_members_find(members, &peer(i)->id)))
@@ -164,16 +164,16 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
 
 static void a_dial_of_another_space_postpones_or_hastens_the_retry_of_an_absent_member(void **state)
 {
-    struct gn_member other = {.id = peer(0)->id, .failures = 8, .begun_at = gn_os_clock_now()};
+    struct gn_member other = {.id = peer(0)->id, .schedule = {.failures = 8, .begun_at = gn_os_clock_now()}};
     (void)state;
     sync_with(0);
     struct gn_member *m = editable_member(members, &other.id);
     gn_members_share_attempt(members, &other);
-    assert_int_equal(m->reach, GN_MEMBER_REACHED);
+    assert_int_equal(m->schedule.reach, GN_MEMBER_REACHED);
     gn_members_failed(members, &m->id, GN_E_TIMEOUT);
-    m->after = 1; /* The back-off has ended. */
+    m->schedule.after = 1; /* The back-off has ended. */
     gn_members_share_attempt(members, &other);
-    assert_true(m->after >= other.begun_at + GN_SECONDS(8));
+    assert_true(m->schedule.after >= other.schedule.begun_at + GN_SECONDS(8));
     gn_members_share_attempt(members, &(struct gn_member){.id = m->id});
     assert_true(gn_members_is_due(members, m));
     gn_members_share_attempt(members, &other); /* An urgent retry is not postponed. */
@@ -188,7 +188,7 @@ static void an_absent_member_is_sought_for_half_an_hour_and_after_its_return(voi
     assert_false(gn_members_is_sought(m));
     gn_members_failed(members, &m->id, GN_E_TIMEOUT);
     assert_true(gn_members_is_sought(m));
-    m->lost_at -= GN_MINUTES(30);
+    m->schedule.lost_at -= GN_MINUTES(30);
     assert_false(gn_members_is_sought(m));
     sync_with(0);
     assert_true(gn_members_is_sought(m));
@@ -213,7 +213,7 @@ static void a_member_whose_response_is_overdue_gives_way(void **state)
     gn_members_begin(members, &peer(5)->id);
     report(100, 1);
     assert_false(is_active(100));
-    editable_member(members, &peer(5)->id)->begun_at -= GN_MEMBERS_OVERDUE;
+    editable_member(members, &peer(5)->id)->schedule.begun_at -= GN_MEMBERS_OVERDUE;
     gn_members_tick(members, false);
     assert_true(is_active(100) && !is_active(5));
 }
@@ -234,9 +234,9 @@ static void syncs_and_queries_do_not_wait_for_dials_to_departed_members(void **s
         last = editable_member(members, &peer(i)->id);
         last->wants_query = true;
     }
-    assert_true(world_run_until(&sw.w, is_set, &last->begun_at));
+    assert_true(world_run_until(&sw.w, is_set, &last->schedule.begun_at));
     assert_true(world_run_until(&sw.w, is_set, &last->asked_at));
-    assert_int_equal(editable_member(members, &peer(0)->id)->failures, 0);
+    assert_int_equal(editable_member(members, &peer(0)->id)->schedule.failures, 0);
     (void)close(port);
 }
 
@@ -245,7 +245,7 @@ static void successive_ticks_visit_every_record_of_a_large_table(void **state)
     (void)state;
     report(0, 4U * GN_MEMBERS_SCAN_MAX);
     struct gn_member *queried = editable_member(members, &peer(3U * GN_MEMBERS_SCAN_MAX)->id);
-    queried->wants_query = editable_member(members, &peer(0)->id)->must_sync = true;
+    queried->wants_query = editable_member(members, &peer(0)->id)->schedule.must_sync = true;
     for (unsigned i = 0; i < 4U; i++) {
         gn_members_tick(members, false);
         gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
@@ -300,7 +300,7 @@ static void a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once
     for (unsigned round = 0; round < 2; round++) {
         gn_members_begin(members, &peer(0)->id);
         gn_members_synced(members, &peer(0)->id, &sync);
-        assert_int_equal(gn_members_find(members, &peer(0)->id)->behind, round == 0);
+        assert_int_equal(gn_members_find(members, &peer(0)->id)->schedule.behind, round == 0);
         sync.began_at = gn_os_clock_now();
     }
 }
@@ -337,7 +337,7 @@ static void a_needed_member_replaces_an_idle_member_but_no_busy_one(void **state
         sync_with(i);
     struct gn_member *needed = editable_member(members, &peer(GN_MEMBERS_MAX)->id);
     assert_false(gn_members_activate_now(members, needed));
-    editable_member(members, &peer(7)->id)->behind = false;
+    editable_member(members, &peer(7)->id)->schedule.behind = false;
     assert_true(gn_members_activate_now(members, needed) && !is_active(7));
 }
 
@@ -347,7 +347,7 @@ static unsigned run_due_syncs(unsigned count)
     unsigned syncs = 0;
     for (unsigned i = 0; i < count; i++) {
         struct gn_member *m = editable_member(members, &peer(i)->id);
-        m->after = 0;
+        m->schedule.after = 0;
         if (!m->is_active || !gn_members_is_due(members, m))
             continue;
         gn_members_begin(members, &m->id);
@@ -373,7 +373,7 @@ static void changes_cause_syncs_only_with_neighbours_unless_there_are_too_few(vo
     gn_members_note_mark(members, 1);
     for (unsigned i = 0; i < count; i++) {
         struct gn_member *m = editable_member(members, &peer(i)->id);
-        m->equal_at = m->synced_at -= GN_SECONDS(60);
+        m->equal_at = m->schedule.synced_at -= GN_SECONDS(60);
     }
     assert_int_equal(run_due_syncs(count), neighbours + 1U); /* One member gets a spot check. */
     gn_health_describe_members(&replica, members, gn_replica_writers(spaces_parts(&sw, 0, &space).replica));
@@ -381,8 +381,8 @@ static void changes_cause_syncs_only_with_neighbours_unless_there_are_too_few(vo
     for (unsigned i = 0; i < count; i++) {
         struct gn_member *m = editable_member(members, &replica.members[i].id);
         assert_int_equal(replica.members[i].state, GN_API_MEMBER_REACHED);
-        assert_int_equal(replica.members[i].lag_us > 0, m->differs_at > 0);
-        m->differs_at -= m->differs_at ? GN_MINUTES(3) : 0;
+        assert_int_equal(replica.members[i].lag_us > 0, m->schedule.differs_at > 0);
+        m->schedule.differs_at -= m->schedule.differs_at ? GN_MINUTES(3) : 0;
     }
     assert_int_equal(run_due_syncs(count), 0);
     gn_members_check_lagging(members);

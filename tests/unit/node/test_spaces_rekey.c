@@ -537,13 +537,13 @@ static void a_running_member_is_left_out_only_with_consent_and_then_drops_its_ke
     assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
     gn_rekeying_tick(gn_spaces_rekeying(sw.members[1].spaces, &space), false);
     const gn_time_us now = gn_os_clock_now();
-    const struct gn_member departed = {.reach = GN_MEMBER_UNREACHABLE,
-                                       .failures = 1,
-                                       .silent = true,
-                                       .behind = true,
-                                       .after = now,
-                                       .begun_at = now,
-                                       .lost_at = now};
+    const struct gn_member departed = {.schedule = {.reach = GN_MEMBER_UNREACHABLE,
+                                                    .failures = 1,
+                                                    .silent = true,
+                                                    .behind = true,
+                                                    .after = now,
+                                                    .begun_at = now,
+                                                    .lost_at = now}};
     assert_true(gn_members_is_due(parts(0).members, &departed));
     assert_false(gn_members_is_due(parts(1).members, &departed));
     spaces_member_stop(&sw, 1);

@@ -202,7 +202,7 @@ static bool third_has_synced(void *data)
     const struct gn_members *members = spaces_parts(&sw, 2, &space).members;
     for (unsigned i = 0; i < 2; i++) {
         const struct gn_member *m = gn_members_find(members, gn_host_id(sw.w.nodes[i].host));
-        if (!m || !m->synced_at)
+        if (!m || !m->schedule.synced_at)
             return false;
     }
     return true;

@@ -543,13 +543,13 @@ static void a_node_put_back_to_a_snapshot_seals_with_other_nonces(void **state)
 static void syncs_become_rarer_while_a_space_is_idle(void **state)
 {
     const gn_time_us minutes[] = {1, 1, 2, 4, 8, 16, 30, 30};
-    struct gn_member m = {.synced_at = GN_HOURS(1), .active_at = GN_HOURS(1)};
+    struct gn_member m = {.schedule = {.synced_at = GN_HOURS(1), .active_at = GN_HOURS(1)}};
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(minutes); i++) {
         assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(minutes[i]));
-        m.synced_at += gn_members_sync_interval(&m);
+        m.schedule.synced_at += gn_members_sync_interval(&m);
     }
-    m.active_at = m.synced_at + 1U;
+    m.schedule.active_at = m.schedule.synced_at + 1U;
     assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(1));
 }
 
