@@ -7,20 +7,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/backoff.h"
 #include "base/check.h"
-#include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/rng.h"
 #include "node/host/addrs.h"
+#include "node/host/commands.h"
 #include "node/host/identity.h"
 #include "node/host/journal.h"
 #include "node/host/observer.h"
+#include "node/host/ports.h"
 #include "node/host/replies.h"
 #include "node/host/responders.h"
 #include "node/host/store.h"
-#include "node/host/upkeep.h"
 #include "node/loop/loop.h"
 #include "overlay/health.h"
 #include "overlay/kad/recent_sends.h"
@@ -38,16 +37,6 @@
  * hold. */
 #define BUCKET_CONTACTS_MAX 256U
 
-struct gn_host_command_entry {
-    struct gn_command command;
-    uint8_t *record; /* An owned copy of the record. `command.record` points to this copy. */
-    gn_time_us queued_at;
-    bool offered; /* The command has been passed to the watcher and the overlay at least once. */
-    bool cancelled;
-    enum gn_err err; /* The result of the latest attempt to start the command. */
-    struct gn_host_command_entry *next;
-};
-
 struct gn_host {
     struct gn_host_config config;
     struct gn_group group;
@@ -59,12 +48,8 @@ struct gn_host {
     struct gn_seal *seal;
     struct gn_overlay *overlay;
     struct gn_outbox *outbox;
-    struct gn_uv_udp *udp;
-    /* The configured addresses with their actual ports, even while a socket is closed. */
-    struct gn_addr listen_addrs[2];
-    size_t listen_addrs_len;
-    struct gn_alarm reopen; /* Timer that tries again to open a listening socket after that has failed. */
-    struct gn_backoff reopen_wait;
+    struct gn_host_ports *ports;
+    struct gn_uv_udp *udp; /* The main port, which `ports` owns. */
     uint64_t network_changes;
     struct gn_stun_server stun;
     /* Receives STUN responses. NULL if no STUN client is registered. */
@@ -99,22 +84,13 @@ struct gn_host {
     gn_time_us duplicate_warn_at; /* The earliest time of the next warning about a duplicate identity. */
 
     struct gn_replies replies;
-    struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
-    gn_op_id next_op;
-    unsigned upkeep_len;                   /* Number of operations in `ops` that have GN_CMDF_UPKEEP. */
+    struct gn_host_commands *commands;
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
     const struct gn_host_responders *responders;
     void *responder_owner;
     struct gn_list observers;
-    struct gn_host_command_entry *commands, **commands_end;
-    /* If the overlay had no capacity for the first queued command, the time of the next attempt. Otherwise 0. */
-    gn_time_us commands_retry_at;
 
     struct gn_addrs_self addrs;
-    /* A second UDP socket, for testing whether peers are reachable (dial-backs) and for some probes. NULL until it
-     * is first needed. */
-    struct gn_uv_udp *second_port;
-    struct gn_uv_udp *sample_port; /* The socket of the latest gn_host_sample, or NULL. */
     /* Addresses that recently exchanged packets other than DHT queries with this host. */
     struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
@@ -123,40 +99,16 @@ struct gn_host {
     struct gn_host_store *store;
 };
 
-struct gn_host_op {
-    gn_host_op_fn fn;
-    void *data;
-    enum gn_command_type type;
-    bool hops; /* True if the caller wants an event for each hop of the lookup. */
-    bool is_upkeep;
-};
-
 static void update_self(struct gn_host *h);
 static enum gn_err host_step(struct gn_host *h, struct gn_input *in);
 static enum gn_err host_input(struct gn_host *h, struct gn_input *in);
-static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet);
 static void host_run(struct gn_host *h);
 
 /* ---- Listening sockets ---- */
 
-#define FIRST_WAIT GN_SECONDS(1)
-#define LONGEST_WAIT GN_SECONDS(60)
-
 size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2])
 {
-    size_t len = 0;
-    if (gn_uv_udp_bound(h->udp, &out[len], GN_ADDR_V4) == GN_OK)
-        len++;
-    if (gn_uv_udp_bound(h->udp, &out[len], GN_ADDR_V6) == GN_OK)
-        len++;
-    return len;
-}
-
-/* Records the bound addresses, so that the same ports are reopened after a network change. */
-static void remember_listen_addrs(struct gn_host *h)
-{
-    h->listen_addrs_len = gn_host_listen(h, h->listen_addrs);
-    gn_backoff_init(&h->reopen_wait, FIRST_WAIT, LONGEST_WAIT);
+    return gn_host_ports_bound(h->ports, out);
 }
 
 uint64_t gn_host_network_changes(const struct gn_host *h)
@@ -164,8 +116,9 @@ uint64_t gn_host_network_changes(const struct gn_host *h)
     return h->network_changes;
 }
 
-static void announce_network_change(struct gn_host *h)
+static void announce_network_change(void *owner)
 {
+    struct gn_host *h = owner;
     h->network_changes++;
     gn_seal_network_changed(h->seal, gn_os_clock_now());
     update_self(h);
@@ -174,50 +127,14 @@ static void announce_network_change(struct gn_host *h)
     host_run(h);
 }
 
-/* Schedules another attempt to open the missing sockets. Polling is needed because there is no notification when
- * another program releases a port. */
-static void schedule_reopen(struct gn_host *h)
-{
-    gn_alarm_after(&h->reopen, GN_MS(gn_backoff_next(&h->reopen_wait, &h->rng) / 1000 + 100));
-}
-
-static void on_reopen(void *data)
-{
-    struct gn_host *h = data;
-    struct gn_addr bound;
-    size_t missing = 0, opened = 0;
-    for (size_t i = 0; i < h->listen_addrs_len; i++) {
-        if (gn_uv_udp_bound(h->udp, &bound, h->listen_addrs[i].family) == GN_OK)
-            continue;
-        if (gn_uv_udp_open(h->udp, &h->listen_addrs[i]) == GN_OK)
-            opened++;
-        else
-            missing++;
-    }
-    if (missing > 0)
-        schedule_reopen(h);
-    if (opened > 0)
-        announce_network_change(h);
-}
-
 void gn_host_network_changed(struct gn_host *h)
 {
-    size_t missing = 0;
     gn_nat_type_reset(&h->nat_type);
-    for (size_t i = 0; i < h->listen_addrs_len; i++)
-        missing += gn_uv_udp_open(h->udp, &h->listen_addrs[i]) != GN_OK; /* gn_uv_udp_open logs any error. */
-    gn_backoff_reset(&h->reopen_wait);
-    if (missing > 0)
-        schedule_reopen(h);
-    else
-        gn_alarm_stop(&h->reopen);
+    gn_host_ports_reopen(h->ports);
     announce_network_change(h);
 }
 
 /* ---- DHT operations ---- */
-
-#define COMMAND_RETRY GN_MS(20)
-#define COMMAND_WAIT_MAX GN_SECONDS(20) /* Longest wait for capacity of a command that has no timeout of its own. */
 
 static void on_idle(uv_idle_t *idle)
 {
@@ -232,102 +149,37 @@ static void host_run_soon(struct gn_host *h)
         (void)uv_idle_start(&h->idle, on_idle);
 }
 
-static void host_free_command(struct gn_host *h, struct gn_host_command_entry *e)
-{
-    gn_alloc_free(h->config.alloc, e->record);
-    gn_alloc_free(h->config.alloc, e);
-}
-
-/* Passes an event to the watcher and to the operation's callback. The operation is removed at GN_OPEV_DONE. */
-static void notify_op(struct gn_host *h, const struct gn_op_event *event)
-{
-    struct gn_host_op *op = gn_map_get(&h->ops, &event->op);
-    if (!op)
-        return;
-    struct gn_host_op copy = *op;
-    if (event->type == GN_OPEV_DONE) {
-        (void)gn_map_remove(&h->ops, &event->op);
-        h->upkeep_len -= copy.is_upkeep;
-        h->commands_retry_at = 0; /* The overlay may now have capacity for a queued command. */
-    }
-    if (h->watcher)
-        h->watcher->on_event(h->watcher->data, copy.type, event);
-    if (copy.fn && (copy.hops || event->type != GN_OPEV_HOP))
-        copy.fn(copy.data, event);
-}
-
 void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher)
 {
     h->watcher = watcher;
 }
 
-static bool has_due_commands(const struct gn_host *h)
+static bool watch_command(void *owner, const struct gn_command *command)
 {
-    return h->commands && (h->commands_retry_at == 0 || h->commands_retry_at <= gn_os_clock_now());
+    const struct gn_host *h = owner;
+    return h->watcher && h->watcher->on_command(h->watcher->data, command);
 }
 
-/* Passes a command to the overlay. The time that the command has waited for capacity counts towards its timeout. */
-static enum gn_err offer_command(struct gn_host *h, struct gn_host_command_entry *e, gn_time_us waited)
+static void watch_event(void *owner, enum gn_command_type type, const struct gn_op_event *event)
 {
-    if (!e->offered && h->watcher && h->watcher->on_command(h->watcher->data, &e->command))
-        e->command.flags |= GN_CMDF_EXPLAIN;
-    struct gn_input in = {.type = GN_IN_COMMAND, .u.command = e->command};
-    if (waited < e->command.timeout_us)
-        in.u.command.timeout_us -= waited;
-    e->offered = true;
-    return host_step(h, &in);
+    const struct gn_host *h = owner;
+    if (h->watcher)
+        h->watcher->on_event(h->watcher->data, type, event);
 }
 
-/* Passes the queued commands to the overlay, in order. If the overlay runs too many operations, the remaining commands
- * stay in the queue until they are cancelled or time out. */
-static void host_run_commands(struct gn_host *h)
+static enum gn_err step_command(void *owner, struct gn_input *in)
 {
-    const gn_time_us now = gn_os_clock_now();
-    struct gn_host_command_entry *ended = NULL, **ended_end = &ended, **at = &h->commands;
-    bool full = false;
-    while (*at) {
-        struct gn_host_command_entry *e = *at;
-        const gn_time_us waited = gn_time_sub(now, e->queued_at);
-        e->err = e->cancelled ? GN_E_CANCELLED : full ? GN_E_FULL : offer_command(h, e, waited);
-        full = full || e->err == GN_E_FULL;
-        if (e->err == GN_E_FULL && waited < (e->command.timeout_us ? e->command.timeout_us : COMMAND_WAIT_MAX)) {
-            at = &e->next;
-            continue;
-        }
-        *at = e->next;
-        e->next = NULL;
-        *ended_end = e;
-        ended_end = &e->next;
-    }
-    h->commands_end = at;
-    h->commands_retry_at = h->commands ? gn_time_add(now, COMMAND_RETRY) : 0;
-    /* The callbacks run last, because they may queue and cancel commands. */
-    for (struct gn_host_command_entry *e = ended, *next; e; e = next) {
-        next = e->next;
-        if (e->err)
-            notify_op(h, &(struct gn_op_event){.op = e->command.op, .type = GN_OPEV_DONE, .err = e->err});
-        host_free_command(h, e);
-    }
+    return host_step(owner, in);
 }
 
-/* Returns a copy of the command and of its record, or NULL if memory ran out. */
-static struct gn_host_command_entry *command_new(struct gn_host *h, const struct gn_command *command)
+static enum gn_err make_commands(struct gn_host *h)
 {
-    struct gn_host_command_entry *e = gn_alloc_zeroed(h->config.alloc, 1, sizeof *e);
-    if (!e)
-        return NULL;
-    e->command = *command;
-    e->queued_at = gn_os_clock_now();
-    if (command->record.len == 0)
-        return e;
-    e->record = gn_alloc_zeroed(h->config.alloc, 1, command->record.len);
-    if (!e->record) {
-        gn_alloc_free(h->config.alloc, e);
-        return NULL;
-    }
-    memcpy(e->record, command->record.data, command->record.len);
-    e->command.record.data = e->record;
-    return e;
+    const struct gn_host_commands_config config = {.alloc = h->config.alloc,
+                                                   .step = step_command,
+                                                   .on_command = watch_command,
+                                                   .on_event = watch_event,
+                                                   .owner = h};
+    return gn_host_commands_new(&h->commands, &config);
 }
 
 enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_command *command, gn_host_op_fn fn,
@@ -336,32 +188,10 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
     *op = 0;
     if (gn_group_is_closing(&h->group))
         return GN_E_CLOSED;
-    const bool is_upkeep = (command->flags & GN_CMDF_UPKEEP) != 0;
-    if (is_upkeep && h->upkeep_len == GN_UPKEEP_MAX)
-        return GN_E_FULL;
-    struct gn_host_command_entry *e = command_new(h, command);
-    if (!e)
-        return GN_E_NO_MEMORY;
-    if (++h->next_op == 0)
-        h->next_op = 1;
-    e->command.op = h->next_op;
-    e->command.flags |= GN_CMDF_STRETCH;
-    const struct gn_host_op caller = {.fn = fn,
-                                      .data = data,
-                                      .type = command->type,
-                                      .hops = (command->flags & GN_CMDF_EXPLAIN) != 0,
-                                      .is_upkeep = is_upkeep};
-    enum gn_err err = gn_map_set(&h->ops, &e->command.op, &caller);
-    if (err) {
-        host_free_command(h, e);
-        return err;
-    }
-    h->upkeep_len += is_upkeep;
-    *op = e->command.op;
-    *h->commands_end = e;
-    h->commands_end = &e->next;
-    host_run_soon(h);
-    return GN_OK;
+    const enum gn_err err = gn_host_commands_add(h->commands, op, command, fn, data);
+    if (!err)
+        host_run_soon(h);
+    return err;
 }
 
 void gn_host_cancel(struct gn_host *h, gn_op_id op)
@@ -369,26 +199,9 @@ void gn_host_cancel(struct gn_host *h, gn_op_id op)
     struct gn_input in = {.type = GN_IN_CANCEL, .u.cancel = op};
     if (gn_group_is_closing(&h->group))
         return;
-    for (struct gn_host_command_entry *e = h->commands; e; e = e->next) {
-        if (e->command.op == op) {
-            e->cancelled = true;
-            h->commands_retry_at = 0;
-        }
-    }
+    gn_host_commands_cancel(h->commands, op);
     host_input(h, &in);
     host_run_soon(h);
-}
-
-/* Ends all operations with GN_E_CANCELLED, so that no caller waits forever. */
-static void host_cancel_ops(struct gn_host *h)
-{
-    const void *key = NULL;
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&h->ops, &cursor, &key, &value);) {
-        gn_op_id op = 0;
-        memcpy(&op, key, sizeof op);
-        notify_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = GN_E_CANCELLED});
-    }
 }
 
 /* ---- DHT queries and replies on QUIC streams ---- */
@@ -615,52 +428,9 @@ void gn_host_clock_changed(struct gn_host *h)
     host_run(h);
 }
 
-/* ---- The second port ----
- *
- * A firewall usually admits packets from an address and port to which it has recently sent packets. A dial-back
- * therefore proves that a peer is reachable only if it is sent from a port that the peer has not contacted.
- */
+/* ---- Support for node/traversal ---- */
 
-static void on_second_port_packet(void *owner, const struct gn_udp_packet *packet)
-{
-    struct gn_host *h = owner;
-    host_receive(h, h->second_port, packet);
-}
-
-/* Opens a free port on each listen address. Returns NULL if memory runs out. `log` may be NULL. */
-static struct gn_uv_udp *open_extra_port(struct gn_host *h, const struct gn_log *log,
-                                         void (*receive)(void *owner, const struct gn_udp_packet *))
-{
-    const struct gn_uv_udp_config config = {
-        .pool = h->config.pool, .alloc = h->config.alloc, .log = log, .receive = receive, .owner = h};
-    struct gn_uv_udp *udp = NULL;
-    if (gn_uv_udp_new(&udp, &config) != GN_OK)
-        return NULL;
-    for (size_t i = 0; i < h->listen_addrs_len; i++) {
-        struct gn_addr any = h->listen_addrs[i];
-        any.port = 0;
-        (void)!gn_uv_udp_open(udp, &any); /* After an error, the other family remains usable. */
-    }
-    return udp;
-}
-
-static void close_extra_port(struct gn_host *h, struct gn_uv_udp *udp)
-{
-    if (!udp)
-        return;
-    gn_group_hold(&h->group);
-    gn_uv_udp_close(udp, gn_group_release, &h->group);
-}
-
-/* Returns the socket from which to test whether a peer of this address family is reachable. This is the second port,
- * or the main socket if the second port is unavailable. */
-static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
-{
-    struct gn_addr bound;
-    if (!h->second_port)
-        h->second_port = open_extra_port(h, h->config.log, on_second_port_packet);
-    return h->second_port && gn_uv_udp_bound(h->second_port, &bound, family) == GN_OK ? h->second_port : h->udp;
-}
+#define PROBE_TIMEOUT GN_SECONDS(8)
 
 void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
 {
@@ -669,10 +439,6 @@ void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
     h->contacted_last = *addr;
     gn_recent_sends_note(&h->contacted, addr, gn_os_clock_now());
 }
-
-/* ---- Support for node/traversal ---- */
-
-#define PROBE_TIMEOUT GN_SECONDS(8)
 
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
 {
@@ -754,7 +520,7 @@ void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_con
 {
     const struct gn_msg_query ping = {.txid = cookie, .method = GN_MSG_PING};
     if (!gn_group_is_closing(&h->group))
-        send_probe(h, dial_back_socket(h, to->addr.family), &ping, to);
+        send_probe(h, gn_host_ports_dial_back(h->ports, to->addr.family), &ping, to);
 }
 
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)
@@ -950,8 +716,9 @@ static bool serve_lobby(struct gn_host *h, const struct gn_udp_packet *datagram)
 }
 
 /* Dispatches a datagram that arrived on the socket `by`. */
-static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
+static void on_packet(void *owner, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
+    struct gn_host *h = owner;
     if (gn_group_is_closing(&h->group))
         return;
     if (h->mainline && by == h->udp && h->mainline->receive(h->mainline_owner, packet))
@@ -975,12 +742,6 @@ static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct g
     } else if (kind != GN_DEMUX_DROP && kind != GN_DEMUX_QUIC && h->paths && by == h->udp) {
         h->paths->receive(h->paths->data, kind, packet);
     }
-}
-
-static void on_packet(void *owner, const struct gn_udp_packet *packet)
-{
-    struct gn_host *h = owner;
-    host_receive(h, h->udp, packet);
 }
 
 static void on_received(void *owner)
@@ -1009,7 +770,7 @@ void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders
 }
 
 /* The port answers no query, so that no routing table takes it for this host's address. */
-static void on_sample_port_packet(void *owner, const struct gn_udp_packet *packet)
+static void on_sample_packet(void *owner, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     struct gn_host *h = owner;
     const gn_time_us now = gn_os_clock_now();
@@ -1019,7 +780,7 @@ static void on_sample_port_packet(void *owner, const struct gn_udp_packet *packe
         return;
     gn_seal_receive(h->seal, &ev, &packet->remote, gn_slice_of(packet->data, packet->len), now, host_clock(h, now));
     if (ev.type == GN_SEAL_SEND)
-        (void)gn_uv_udp_send_one(h->sample_port, &ev.addr, NULL, ev.packet.data, ev.packet.len);
+        (void)gn_uv_udp_send_one(by, &ev.addr, NULL, ev.packet.data, ev.packet.len);
     else if (ev.type == GN_SEAL_REPLY && gn_msg_reply_decode(&reply, ev.body) == GN_OK)
         h->responders->on_sample(h->responder_owner, &ev.from, &reply);
 }
@@ -1028,11 +789,9 @@ void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr
 {
     const struct gn_msg_query query = {
         .txid = txid, .method = GN_MSG_FIND_NODE, .flags = GN_MSG_WANT_SELF, .target = *gn_host_id(h)};
-    GN_CHECK(!gn_group_is_closing(&h->group));
-    close_extra_port(h, h->sample_port);
-    h->sample_port = open_extra_port(h, NULL, on_sample_port_packet);
-    if (h->sample_port)
-        send_probe(h, h->sample_port, &query, &(struct gn_contact){.addr = *addr});
+    struct gn_uv_udp *port = gn_host_ports_renew_sample(h->ports);
+    if (port)
+        send_probe(h, port, &query, &(struct gn_contact){.addr = *addr});
 }
 
 void gn_host_set_newcomer(struct gn_host *h, bool is_newcomer)
@@ -1083,8 +842,8 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     const struct gn_addr *to = &fx->u.query.to.addr;
     notify_query_sent(h, to);
     if (!err && is_query_admitted(h, &fx->u.query.to, len))
-        err = gn_uv_udp_send_one(fx->u.query.is_dial_back ? dial_back_socket(h, to->family) : h->udp, to, NULL, packet,
-                                 len);
+        err = gn_uv_udp_send_one(fx->u.query.is_dial_back ? gn_host_ports_dial_back(h->ports, to->family) : h->udp, to,
+                                 NULL, packet, len);
     if (err) {
         struct gn_input in = {.type = GN_IN_QUERY_FAILED, .u.failed = {.txid = txid, .err = err}};
         host_input(h, &in);
@@ -1152,7 +911,7 @@ static void run_effect(struct gn_host *h, const struct gn_effect *fx)
         gn_host_store_request(h->store, &fx->u.store);
         return;
     case GN_FX_OP:
-        notify_op(h, &fx->u.op);
+        gn_host_commands_notify(h->commands, &fx->u.op);
         return;
     }
 }
@@ -1178,11 +937,11 @@ static void host_run(struct gn_host *h)
         return;
     h->stepping = true;
     for (unsigned round = 0; round < 64; round++) {
-        if (has_due_commands(h))
-            host_run_commands(h);
+        if (gn_host_commands_is_due(h->commands))
+            gn_host_commands_run(h->commands);
         if (gn_outbox_len(h->outbox) > 0)
             run_effects(h);
-        else if (!has_due_commands(h) && !gn_host_store_submit(h->store))
+        else if (!gn_host_commands_is_due(h->commands) && !gn_host_store_submit(h->store))
             break;
     }
     if (gn_host_store_submit(h->store)) /* The last round may have written. */
@@ -1211,8 +970,7 @@ static void on_timer(void *data)
 static void set_timer(struct gn_host *h)
 {
     gn_time_us due = gn_time_min(gn_overlay_deadline(h->overlay), gn_seal_deadline(h->seal));
-    if (h->commands)
-        due = gn_time_min(due, h->commands_retry_at);
+    due = gn_time_min(due, gn_host_commands_deadline(h->commands));
     if (due == h->timer_due)
         return;
     h->timer_due = due;
@@ -1289,22 +1047,23 @@ const struct gn_seal_counters *gn_host_seal_counters(const struct gn_host *h)
 
 static enum gn_err open_port(struct gn_host *h, struct gn_addr *failed)
 {
-    struct gn_uv_udp_config config = {.pool = h->config.pool,
-                                      .alloc = h->config.alloc,
-                                      .log = h->config.log,
-                                      .receive = on_packet,
-                                      .received = on_received,
-                                      .writable = on_writable,
-                                      .owner = h};
-    enum gn_err err = gn_uv_udp_new(&h->udp, &config);
-    for (size_t i = 0; !err && i < h->config.listen_len; i++) {
-        err = gn_uv_udp_open(h->udp, &h->config.listen[i]);
-        if (err && failed)
-            *failed = h->config.listen[i];
-    }
+    const struct gn_host_ports_config config = {.group = &h->group,
+                                                .pool = h->config.pool,
+                                                .alloc = h->config.alloc,
+                                                .log = h->config.log,
+                                                .rng = &h->rng,
+                                                .on_packet = on_packet,
+                                                .on_sample_packet = on_sample_packet,
+                                                .on_received = on_received,
+                                                .on_writable = on_writable,
+                                                .on_reopened = announce_network_change,
+                                                .owner = h};
+    enum gn_err err = gn_host_ports_new(&h->ports, &config);
+    if (err)
+        return err;
+    h->udp = gn_host_ports_main(h->ports);
+    err = gn_host_ports_open(h->ports, failed, h->config.listen, h->config.listen_len);
     h->config.listen = NULL; /* The caller's array is valid only during gn_host_new. */
-    if (!err)
-        remember_listen_addrs(h);
     return err;
 }
 
@@ -1476,11 +1235,8 @@ static void free_host_parts(void *data)
     gn_sodium_crypto_wipe(&h->identity);
     gn_rng_wipe(&h->rng);
     gn_rng_wipe(&h->overlay_rng);
-    for (struct gn_host_command_entry *e = h->commands, *next; e; e = next) {
-        next = e->next;
-        host_free_command(h, e);
-    }
-    gn_map_fini(&h->ops);
+    gn_host_commands_free(h->commands);
+    gn_host_ports_free(h->ports);
     gn_stun_server_fini(&h->stun);
     gn_alloc_free(h->config.alloc, h->lobbies);
     gn_replies_fini(&h->replies);
@@ -1494,7 +1250,7 @@ static void on_links_closed(void *data)
 {
     struct gn_host *h = data;
     /* Close the socket only now, after QUIC has queued its last packets. */
-    gn_uv_udp_close(h->udp, gn_group_release, &h->group);
+    gn_host_ports_close_main(h->ports);
 }
 
 static void end_journal(struct gn_host *h)
@@ -1518,12 +1274,11 @@ void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
         gn_outbox_clear(h->outbox);
     gn_group_hold(&h->group); /* on_links_closed passes this hold to the socket. */
     gn_group_close(&h->group, closed, data);
-    host_cancel_ops(h);
+    gn_host_commands_cancel_all(h->commands);
     gn_host_store_report(h->store);
     end_journal(h);
     gn_group_close_handle(&h->group, &h->idle);
-    close_extra_port(h, h->second_port);
-    close_extra_port(h, h->sample_port);
+    gn_host_ports_close_extra(h->ports);
     if (h->links)
         gn_uv_links_close(h->uv_links, on_links_closed, h);
     else
@@ -1543,17 +1298,16 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     h->addrs.announced_len = h->addrs.outer_len;
     h->config.announce = NULL; /* The caller's array is valid only during this call. */
     h->replies.alloc = config->alloc;
-    h->commands_end = &h->commands;
     gn_list_init(&h->observers);
     h->timer_due = GN_TIME_NEVER;
-    gn_map_init(&h->ops, config->alloc, sizeof(gn_op_id), sizeof(struct gn_host_op), 4096);
     gn_group_init(&h->group, config->loop, NULL, free_host_parts, h);
     gn_alarm_init(&h->timer, &h->group, on_timer, h);
-    gn_alarm_init(&h->reopen, &h->group, on_reopen, h);
     (void)uv_idle_init(config->loop, &h->idle); /* uv_idle_init cannot fail. */
     h->idle.data = h;
     enum gn_err err = gn_os_random_seed(&h->rng);
     gn_stun_server_init(&h->stun, config->alloc, err ? 0 : gn_rng_u64(&h->rng));
+    if (!err)
+        err = make_commands(h);
     if (!err)
         err = make_seal(h);
     if (!err)
@@ -1568,9 +1322,9 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     if (err) {
         gn_group_close_handle(&h->group, &h->idle);
         gn_group_close(&h->group, NULL, NULL);
-        if (h->udp) {
+        if (h->ports) {
             gn_group_hold(&h->group);
-            gn_uv_udp_close(h->udp, gn_group_release, &h->group);
+            gn_host_ports_close_main(h->ports);
         }
         return err;
     }
