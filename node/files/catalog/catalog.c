@@ -1,4 +1,4 @@
-/* node/files/catalog/catalog.c - the index of files in memory and in the store, and the deletion of unused files. */
+/* node/files/catalog/catalog.c - the index of files in memory and in the store. */
 #include "node/files/catalog/catalog.h"
 
 #include <stdio.h>
@@ -13,16 +13,7 @@
 #include "node/names/names.h"
 #include "overlay/files/discovery.h"
 
-#define META_VERSION 1U
-/* Starts the reference to a bitmap of private files. Earlier releases ignore this value as an invalid number of peers.
- */
-#define META_BITMAP 0xffU
-#define OTHERS_MAX (GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U))
-#define META_MAX \
-    (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U + 1U + \
-     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref))
 #define ACCESS_FLAGS ((uint32_t)(GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED))
-#define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
 #define PAGE 256U      /* Number of entries that are read from the store in one call. */
 #define FLUSH_MAX 256U /* Maximum number of entries in one transaction. Each entry needs two writes. */
 #define PENDING_MAX 1024U
@@ -37,8 +28,7 @@ struct gn_files_catalog {
     uint64_t manifests;     /* Number of times that a manifest was put into the index since the node started. */
     struct gn_list pending; /* Entries that wait to be written to the store. */
     size_t pending_len;
-    struct gn_list discards; /* Removed content whose files wait to be deleted from the disk. */
-    struct gn_list claims;
+    struct gn_files_discards *discards;
     struct gn_list audiences; /* The audiences of all restricted shares. */
     bool has_restricted;      /* An item is or was restricted. */
     bool index_broken;        /* The stored index has entries that cannot be decoded. */
@@ -228,76 +218,36 @@ struct pending_write {
     uint8_t bytes[]; /* The encoded entry, followed by the encoded metadata. */
 };
 
-static void meta_name(char out[META_NAME_MAX], const struct gn_id *id)
+static size_t meta_encode(uint8_t out[GN_FILES_LISTING_MAX], const struct gn_files_item *item)
 {
-    memcpy(out, "file.", 5);
-    gn_id_print(out + 5, id);
-}
-
-static void write_listing(struct gn_writer *w, const struct gn_files_item *item)
-{
-    const char *path = item->path ? item->path : "";
-    const char *others = item->path ? path + strlen(path) + 1U : item->copy ? item->copy : "";
-    gn_writer_u8(w, META_VERSION);
-    gn_writer_u64(w, item->total);
-    gn_writer_u16(w, (uint16_t)strlen(item->name));
-    gn_writer_bytes(w, item->name, strlen(item->name));
-    gn_writer_u16(w, (uint16_t)strlen(path));
-    gn_writer_bytes(w, path, strlen(path));
-    /* Earlier releases ignore this field and all following fields. */
-    gn_writer_u16(w, (uint16_t)gn_files_paths_len(others));
-    gn_writer_bytes(w, others, gn_files_paths_len(others));
-    const char *private_files = item->private_files ? item->private_files : "";
-    gn_writer_u16(w, (uint16_t)strlen(private_files));
-    gn_writer_bytes(w, private_files, strlen(private_files));
-    gn_writer_u8(w, item->pinned ? 1U : 0U);
-    gn_writer_u64(w, item->used_at);
+    const char *others = item->path ? item->path + strlen(item->path) + 1U : item->copy;
+    struct gn_files_listing listing = {.name = item->name,
+                                       .path = item->path,
+                                       .private_files = item->private_files,
+                                       .total = item->total,
+                                       .pinned = item->pinned,
+                                       .used_at = item->used_at};
+    if (others)
+        listing.other_paths = gn_slice_of(others, gn_files_paths_len(others));
     if (item->audience) {
-        gn_writer_u8(w, (uint8_t)item->audience->peers_len);
-        gn_writer_bytes(w, item->audience->peers, item->audience->peers_len * sizeof(struct gn_id));
+        listing.peers = item->audience->peers;
+        listing.peers_len = item->audience->peers_len;
     }
+    if (item->bitmap)
+        listing.bitmap = *item->bitmap;
+    return gn_files_listing_encode(out, &listing);
 }
 
-static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *item)
-{
-    struct gn_writer w;
-    gn_writer_init(&w, out, META_MAX);
-    if (item->name)
-        write_listing(&w, item);
-    if (item->bitmap) {
-        gn_writer_u8(&w, META_BITMAP);
-        gn_writer_u32(&w, item->bitmap->length);
-        gn_writer_bytes(&w, item->bitmap->root.b, GN_ID_BYTES);
-    }
-    return w.overflow ? 0 : w.len;
-}
-
-static bool read_meta_text(struct gn_reader *r, char *out, size_t cap)
-{
-    size_t len = gn_reader_u16(r);
-    struct gn_slice s = gn_reader_take(r, len);
-    if (r->failed || len >= cap || (len > 0 && memchr(s.data, '\0', len)))
-        return false;
-    if (len > 0)
-        memcpy(out, s.data, len);
-    out[len] = '\0';
-    return true;
-}
-
-/* Reads the item's other paths, or item->copy if the item has no path. Errors are ignored because these paths are
+/* Sets the item's other paths, or item->copy if the item has no path. Errors are ignored because these paths are
  * only hints. */
-static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_reader *r)
+static void restore_other_paths(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_slice s)
 {
-    char *all = NULL;
-    const struct gn_slice s = gn_reader_take(r, gn_reader_u16(r));
     const size_t len = item->path ? strlen(item->path) + 1U : 0;
-    if (r->failed || s.len == 0 || s.data[s.len - 1U] != '\0')
-        return;
     if (len == 0) {
         item->copy = join_paths(c, (const char *)s.data, NULL);
         return;
     }
-    all = gn_alloc_zeroed(c->env->alloc, 1, len + s.len + 1U);
+    char *all = gn_alloc_zeroed(c->env->alloc, 1, len + s.len + 1U);
     if (!all)
         return;
     memcpy(all, item->path, len);
@@ -306,68 +256,25 @@ static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *i
     item->path = all;
 }
 
-/* Reads the optional peers of a restricted share, and the optional bitmap. If the list of peers is damaged, the share
- * is not served. */
-static enum gn_err read_meta_tail(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_reader *r)
-{
-    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    enum gn_err err = GN_OK;
-    size_t next = gn_reader_u8(r);
-    if (item->name && next <= GN_API_SHARE_PEERS_MAX) {
-        gn_reader_copy(r, peers, next * sizeof *peers);
-        if (!r->failed && (item->flags & GN_BLOB_UNANNOUNCED))
-            err = gn_files_item_admit(c, &item->id, peers, next);
-        next = gn_reader_u8(r);
-    }
-    struct gn_private_ref bitmap = {.length = gn_reader_u32(r)};
-    gn_reader_copy(r, bitmap.root.b, GN_ID_BYTES);
-    return err || r->failed || next != META_BITMAP ? err : set_bitmap(c, item, &bitmap);
-}
-
-static bool read_meta_head(struct gn_reader *r, uint64_t *total, char name[GN_NAME_COMPONENT_MAX + 1U],
-                           char path[GN_BLOB_PATH_MAX + 1U])
-{
-    const uint8_t version = gn_reader_u8(r);
-    *total = gn_reader_u64(r);
-    return version == META_VERSION && read_meta_text(r, name, GN_NAME_COMPONENT_MAX + 1U) &&
-           read_meta_text(r, path, GN_BLOB_PATH_MAX + 1U);
-}
-
-void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
-                           char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry)
-{
-    char key[META_NAME_MAX];
-    struct gn_slice bytes;
-    struct gn_reader r;
-    uint64_t total = 0;
-    name[0] = path[0] = '\0';
-    meta_name(key, &entry->id);
-    if (gn_store_meta_get(store, &bytes, key))
-        return;
-    gn_reader_init(&r, bytes);
-    (void)read_meta_head(&r, &total, name, path);
-}
-
 static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_slice bytes)
 {
-    struct gn_reader r;
-    char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U], private_files[GN_PRIVATE_MAX + 1U];
-    uint64_t total = 0;
-    gn_reader_init(&r, bytes);
-    if (item->flags & GN_BLOB_MEMBER)
-        return read_meta_tail(c, item, &r);
-    if (!read_meta_head(&r, &total, name, path))
-        return GN_E_CORRUPT;
-    enum gn_err err = item_list(c, item, name, path[0] ? path : NULL, total);
-    if (!err)
-        read_other_paths(c, item, &r);
-    if (!err && read_meta_text(&r, private_files, sizeof private_files) && private_files[0])
-        item->private_files = gn_files_text(c->env, private_files);
-    if (!err && gn_reader_left(&r) >= 9U) {
-        item->pinned = gn_reader_u8(&r) != 0;
-        item->used_at = gn_reader_u64(&r);
-    }
-    return err ? err : read_meta_tail(c, item, &r);
+    struct gn_files_listing listing;
+    struct gn_files_listing_buffer buffer;
+    enum gn_err err = gn_files_listing_decode(&listing, &buffer, bytes, !(item->flags & GN_BLOB_MEMBER));
+    if (!err && listing.name)
+        err = item_list(c, item, listing.name, listing.path, listing.total);
+    if (err)
+        return err;
+    if (listing.other_paths.len > 0)
+        restore_other_paths(c, item, listing.other_paths);
+    if (listing.private_files)
+        item->private_files = gn_files_text(c->env, listing.private_files);
+    item->pinned = listing.pinned;
+    item->used_at = listing.used_at;
+    /* If the list of peers is damaged, a restricted share is not served. */
+    if (listing.peers && (item->flags & GN_BLOB_UNANNOUNCED))
+        err = gn_files_item_admit(c, &item->id, listing.peers, listing.peers_len);
+    return err ? err : set_bitmap(c, item, &listing.bitmap);
 }
 
 static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
@@ -397,7 +304,7 @@ static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_
 static enum gn_err queue_with_meta(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                    const struct gn_files_item *item)
 {
-    uint8_t meta[META_MAX];
+    uint8_t meta[GN_FILES_LISTING_MAX];
     return queue_bytes(c, entry, item, gn_slice_of(meta, meta_encode(meta, item)));
 }
 
@@ -416,9 +323,9 @@ static enum gn_err allow_missing(enum gn_err err)
 
 static enum gn_err write_pending(struct gn_files_catalog *c, const struct pending_write *p)
 {
-    char name[META_NAME_MAX];
+    char name[GN_FILES_LISTING_KEY_MAX];
     struct gn_store *s = c->env->store;
-    meta_name(name, &p->id);
+    gn_files_listing_key(name, &p->id);
     if (p->remove) {
         enum gn_err err = allow_missing(gn_store_file_del(s, &p->id));
         return err ? err : allow_missing(gn_store_meta_del(s, name));
@@ -961,170 +868,30 @@ void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item
         GN_LOG(c->env->log, GN_LOG_WARN, "files.unlist.failed", GN_F_ID("content", &item->id));
 }
 
-/* ---- deleting files from the disk ----
- *
- * The Merkle trees and cached copies of removed content are deleted later. A running share, upload or fetch may have
- * created the same tree again without having indexed it yet, so deletion waits for their claims. Each tick deletes
- * only some files, because a folder can have a million. discard_orphans finds the trees that remain when the node
- * stops.
- */
+/* ---- deleting files from the disk ---- */
 
-#define DELETE_SLICE GN_MS(10) /* Time that each tick may spend on deleting files. */
-#define DELETE_LAST_SLICE GN_MS(300)
-
-struct discard {
-    struct gn_list_node node;
-    struct gn_id id;
-    uint32_t flags;
-};
-
-static void delete_content(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
+static enum gn_files_need find_need(void *data, const struct gn_id *id)
 {
-    const struct gn_files_item *item = gn_files_item_edit(c, id);
-    struct gn_blob_entry entry = {.id = *id, .flags = flags};
+    const struct gn_files_item *item = gn_files_item_get(data, id);
     if (!item)
-        gn_blob_forget(c->env->dir, &entry);
-    /* The content has been shared again from a different path, so delete only its copy in the data folder. */
-    else if (!(item->flags & GN_BLOB_OWN_FILE))
-        gn_blob_forget_copy(c->env->dir, &entry);
+        return GN_FILES_NEED_NOTHING;
+    return item->flags & GN_BLOB_OWN_FILE ? GN_FILES_NEED_TREE_AND_COPY : GN_FILES_NEED_TREE;
 }
 
 void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, enum gn_files_claim_type type,
                     const struct gn_id *id)
 {
-    gn_list_remove(&claim->node);
-    claim->type = type;
-    claim->id = id ? *id : (struct gn_id){{0}};
-    gn_list_push_back(&c->claims, &claim->node);
-}
-
-void gn_files_claim_drop(struct gn_files_claim *claim)
-{
-    gn_list_remove(&claim->node);
-}
-
-/* Returns true while a share or an upload is running. Its content ids are not known yet, so nothing may be deleted. */
-static bool is_hashing(const struct gn_files_catalog *c)
-{
-    GN_LIST_FOR (n, &c->claims) {
-        if (GN_CONTAINER_OF(n, struct gn_files_claim, node)->type != GN_FILES_CLAIM_FETCH)
-            return true;
-    }
-    return false;
+    gn_files_discards_claim(c->discards, claim, type, id);
 }
 
 bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id)
 {
-    GN_LIST_FOR (n, &c->claims) {
-        const struct gn_files_claim *claim = GN_CONTAINER_OF(n, struct gn_files_claim, node);
-        if (claim->type == type && gn_id_eq(&claim->id, id))
-            return true;
-    }
-    return false;
+    return gn_files_discards_is_claimed(c->discards, type, id);
 }
 
 void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
 {
-    struct discard *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
-    if (!d) {
-        /* Memory ran out, so delete the files immediately instead of queuing them. A running job may then have to be
-         * repeated. */
-        delete_content(c, id, flags);
-        return;
-    }
-    d->id = *id;
-    d->flags = flags;
-    gn_list_push_back(&c->discards, &d->node);
-    gn_files_tick_start(c->env);
-}
-
-static void delete_discards(struct gn_files_catalog *c, gn_time_us slice)
-{
-    const gn_time_us until = gn_os_clock_now() + slice;
-    if (is_hashing(c))
-        return;
-    GN_LIST_FOR_SAFE (n, after, &c->discards) {
-        if (gn_os_clock_now() >= until)
-            return;
-        struct discard *d = GN_CONTAINER_OF(n, struct discard, node);
-        if (gn_files_is_claimed(c, GN_FILES_CLAIM_FETCH, &d->id))
-            continue;
-        gn_list_remove(n);
-        delete_content(c, &d->id, d->flags);
-        gn_alloc_free(c->env->alloc, d);
-    }
-}
-
-static void delete_remaining(struct gn_files_catalog *c)
-{
-    delete_discards(c, DELETE_LAST_SLICE);
-    while (!gn_list_is_empty(&c->discards))
-        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->discards), struct discard, node));
-}
-
-struct orphans {
-    struct gn_job work;
-    struct gn_files_catalog *catalog;
-    struct gn_map found, loading;
-    enum gn_err err;
-};
-
-static bool note_orphan(void *data, const struct gn_id *id)
-{
-    struct orphans *s = data;
-    s->err = gn_map_set(&s->found, id, NULL);
-    return !s->err;
-}
-
-static bool note_loading(void *data, const struct gn_id *id)
-{
-    struct orphans *s = data;
-    s->err = gn_map_set(&s->loading, id, NULL);
-    return !s->err;
-}
-
-static void run_list_orphans(struct gn_job *w)
-{
-    static const char *const kinds[] = {".tree", ".state"};
-    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
-    for (size_t i = 0; !s->err && i < GN_ARRAY_LEN(kinds); i++) {
-        enum gn_err err = gn_blob_dir_list(s->catalog->env->dir, kinds[i], i == 0 ? note_orphan : note_loading, s);
-        s->err = err ? err : s->err;
-    }
-}
-
-static void on_orphans_listed(struct gn_job *w)
-{
-    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
-    struct gn_files_catalog *c = s->catalog;
-    const void *id = NULL;
-    uint64_t orphans = 0;
-    for (uint32_t cursor = 0; !s->err && !c->closing && gn_map_next(&s->found, &cursor, &id, NULL);) {
-        if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
-            continue;
-        orphans++;
-        /* Delete only the Merkle tree, which can be rebuilt. Keep the data file, which may be the only copy. */
-        gn_files_discard(c, id, 0);
-    }
-    if (orphans > 0)
-        GN_LOG(c->env->log, GN_LOG_INFO, "files.strays", GN_F_U64("contents", orphans));
-    gn_map_fini(&s->found);
-    gn_map_fini(&s->loading);
-    gn_alloc_free(c->env->alloc, s);
-}
-
-static void discard_orphans(struct gn_files_catalog *c)
-{
-    /* Do not delete any Merkle trees if the index is empty or damaged, because the index may be restored from a
-     * backup and would then need them. */
-    struct orphans *s =
-        c->index_broken || gn_map_len(&c->items) == 0 ? NULL : gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
-    if (!s)
-        return; /* The search for unused Merkle trees is repeated at the next start. */
-    s->catalog = c;
-    gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
-    gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);
-    gn_job_start(&s->work, c->env->group, GN_JOB_HEAVY, run_list_orphans, on_orphans_listed);
+    gn_files_discards_add(c->discards, id, flags);
 }
 
 /* ---- opening files, and reporting changed files ---- */
@@ -1188,7 +955,7 @@ static bool collect_entry(void *data, const struct gn_blob_entry *e)
 
 static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_entry *e)
 {
-    char name[META_NAME_MAX];
+    char name[GN_FILES_LISTING_KEY_MAX];
     struct gn_files_item *item = NULL;
     struct gn_slice meta;
     enum gn_err err = item_new(c, &item, &e->id);
@@ -1201,7 +968,7 @@ static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_en
     c->has_restricted |= (e->flags & GN_BLOB_RESTRICTED) != 0;
     if ((e->flags & GN_BLOB_MEMBER) && !(e->flags & GN_BLOB_MANIFEST))
         return GN_OK;
-    meta_name(name, &e->id);
+    gn_files_listing_key(name, &e->id);
     err = gn_store_meta_get(c->env->store, &meta, name);
     if (!err)
         err = meta_decode(c, item, meta);
@@ -1249,10 +1016,10 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
     c->suspect_data = data;
     gn_map_init(&c->items, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_item *), GN_FILES_ITEMS_MAX);
     gn_list_init(&c->pending);
-    gn_list_init(&c->discards);
-    gn_list_init(&c->claims);
     gn_list_init(&c->audiences);
     enum gn_err err = gn_files_announcer_new(&c->announcer, env);
+    if (!err)
+        err = gn_files_discards_new(&c->discards, env, find_need, c);
     if (!err)
         err = load_index(c);
     if (err)
@@ -1269,20 +1036,24 @@ void gn_files_catalog_start(struct gn_files_catalog *c)
         if (item->name)
             gn_files_provide_restore(c, &item->id);
     }
-    discard_orphans(c);
+    /* Do not delete any Merkle trees if the index is empty or damaged, because the index may be restored from a
+     * backup and would then need them. */
+    if (!c->index_broken && gn_map_len(&c->items) > 0)
+        gn_files_discards_find_orphans(c->discards);
 }
 
 void gn_files_catalog_close(struct gn_files_catalog *c)
 {
     (void)!gn_files_items_flush(c);
     c->closing = true;
+    gn_files_discards_close(c->discards);
 }
 
 void gn_files_catalog_finish(struct gn_files_catalog *c)
 {
-    GN_CHECK(c->closing && gn_list_is_empty(&c->claims));
+    GN_CHECK(c->closing);
     (void)!gn_files_items_flush(c);
-    delete_remaining(c);
+    gn_files_discards_finish(c->discards);
 }
 
 void gn_files_catalog_free(struct gn_files_catalog *c)
@@ -1291,13 +1062,14 @@ void gn_files_catalog_free(struct gn_files_catalog *c)
         return;
     gn_files_announcer_free(c->announcer);
     free_items(c);
+    gn_files_discards_free(c->discards);
     gn_alloc_free(c->env->alloc, c);
 }
 
 bool gn_files_catalog_tick(struct gn_files_catalog *c)
 {
     (void)!gn_files_items_flush(c); /* An error is logged, and the next tick tries again. */
-    delete_discards(c, DELETE_SLICE);
+    gn_files_discards_tick(c->discards);
     const bool announcing = !c->closing && gn_files_announcer_tick(c->announcer);
-    return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->discards);
+    return announcing || !gn_list_is_empty(&c->pending) || !gn_files_discards_is_empty(c->discards);
 }

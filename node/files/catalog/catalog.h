@@ -7,13 +7,14 @@
 #define GN_NODE_FILES_CATALOG_CATALOG_H
 
 #include "node/files/catalog/audience.h"
+#include "node/files/catalog/discards.h"
+#include "node/files/catalog/listing.h"
 #include "node/files/catalog/opens.h"
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
 #include "rpc/api/api.h"
 
 #define GN_FILES_ITEMS_MAX (1U << 20U) /* Maximum number of items, including the files inside shared folders. */
-#define GN_FILES_OTHER_PATHS 4U
 /* The modification time that marks the entry of a damaged file. No real file has this time. */
 #define GN_FILES_DAMAGED_MTIME INT64_MIN
 
@@ -83,10 +84,6 @@ void gn_files_catalog_finish(struct gn_files_catalog *c);
 void gn_files_catalog_free(struct gn_files_catalog *c);
 /* Writes pending entries, deletes some unused files and starts announcements. Returns true if work remains. */
 bool gn_files_catalog_tick(struct gn_files_catalog *c);
-
-/* Reads the name and the path of a listed entry from a store that no catalog is using. Either may be empty. */
-void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
-                           char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry);
 
 /* ---- reading items ---- */
 
@@ -218,23 +215,12 @@ void gn_files_member_id(struct gn_id *out, const struct gn_manifest_entry *e);
 /* Returns the length of a path list (see gn_files_item.path) without its final empty string, or 0 for NULL. */
 size_t gn_files_paths_len(const char *paths);
 
-/* ---- deleting files from the disk ---- */
+/* ---- deleting files from the disk (discards.h) ---- */
 
-enum gn_files_claim_type {
-    GN_FILES_CLAIM_FETCH, /* The content `id` is being fetched. */
-    GN_FILES_CLAIM_HASH,  /* Content with an unknown id is being hashed, so nothing is deleted. */
-    GN_FILES_CLAIM_INDEX, /* The files of the manifest `id` are being indexed, so nothing is deleted. */
-};
-/* A claim protects content that is being written to the disk, but is not in the index yet, from deletion. */
-struct gn_files_claim {
-    struct gn_list_node node;
-    enum gn_files_claim_type type;
-    struct gn_id id;
-};
+/* Sets or replaces a claim, which gn_files_claim_drop releases. `id` is NULL for GN_FILES_CLAIM_HASH. */
 void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, enum gn_files_claim_type type,
                     const struct gn_id *id);
 bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id);
-void gn_files_claim_drop(struct gn_files_claim *claim); /* Releases the claim. A zeroed claim is ignored. */
 /* Deletes the files of content that has no index entry, as soon as no claim protects the content. */
 void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags);
 
