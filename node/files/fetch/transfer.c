@@ -7,18 +7,15 @@
 #include "base/check.h"
 #include "base/name.h"
 #include "base/os_clock.h"
-#include "base/os_file.h"
 #include "node/files/catalog/eviction.h"
 #include "node/files/fetch/active.h"
 #include "node/files/fetch/availability.h"
+#include "node/files/fetch/folder_job.h"
 #include "node/files/fetch/os_part.h"
-#include "node/files/fetch/os_update.h"
 #include "node/files/fetch/status.h"
 #include "node/files/fetch/target.h"
 #include "node/files/selection.h"
 #include "node/limits/limits.h"
-#include "overlay/files/manifest_path.h"
-#include "storage/blob/os_blob_sync.h"
 
 enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
 
@@ -38,10 +35,6 @@ enum transfer_phase {
 /* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
-/* A replaced download or another program can change the target after gn_os_update_begin has found its obstacles. An
- * exact copy then searches for them again, and goes through the manifest a second time. */
-enum transfer_attempt { ATTEMPT_FIRST, ATTEMPT_OBSTRUCTED, ATTEMPT_LAST };
-
 struct gn_files_transfer {
     struct gn_files_transfer_shared *shared;
     void *owner;
@@ -50,7 +43,6 @@ struct gn_files_transfer {
     enum transfer_state state;
     enum transfer_phase phase;
     enum transfer_pump pump;
-    enum transfer_attempt attempt;
     enum gn_err err;
     struct gn_files_status status;
 
@@ -66,6 +58,7 @@ struct gn_files_transfer {
     bool list;         /* Only the folder's manifest is fetched. */
     bool link_is_file; /* The link of a partial transfer describes a single file. */
     bool overwrite;    /* The user allows different files at the target to be replaced. */
+    bool prunes;       /* Entries at the target that the folder does not list are deleted. */
     bool is_attached;
     bool may_be_refused; /* Existing files may still make the transfer fail, so it does not cancel other transfers. */
     /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
@@ -82,19 +75,10 @@ struct gn_files_transfer {
     uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
     gn_time_us help_at, help_search_at;
 
-    bool is_bitmap_new; /* The catalog did not have the link's bitmap before this transfer. */
-    uint8_t *manifest_bytes;
-    struct gn_manifest manifest;
-    struct gn_files_selection
-        selection;               /* The entries of the manifest that are fetched, and those that were started. */
-    uint32_t entry;              /* The index of the entry that was started last. */
-    struct gn_files_claim claim; /* Marks the folder as being fetched, so that its finished files are kept. */
-    uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
-    unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
-    struct gn_job work;
-    enum gn_err work_err;
-    struct gn_update update; /* Its root is NULL unless a folder is fetched to a path. */
-    enum gn_err update_err;
+    bool is_bitmap_new;              /* The catalog did not have the link's bitmap before this transfer. */
+    struct gn_files_folder_job *job; /* The job stays idle if the content is a single file. */
+    uint32_t entry;                  /* The index of the entry that was started last. */
+    struct gn_files_claim claim;     /* Marks the folder as being fetched, so that its finished files are kept. */
 
     struct gn_files_progress progress;
     struct gn_files_active active;
@@ -110,11 +94,6 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
 static void pump_transfer(struct gn_files_transfer *t);
 
 /* ---- open files and progress ---- */
-
-static bool is_worker_busy(const struct gn_files_transfer *t)
-{
-    return t->phase == PHASE_READING || t->phase == PHASE_SYNCING;
-}
 
 static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32_t number)
 {
@@ -199,10 +178,6 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 
 #define DISK_RETRY GN_SECONDS(2) /* Interval between attempts to open a file whose disk is not mounted. */
 #define BITMAP_TIMEOUT GN_SECONDS(30)
-#define ROUNDS_MAX 2U
-#define QUICK_MAX \
-    GN_FETCH_RANGE_BYTES /* Files of a folder up to this size have no state file, so they are fetched again after a \
-                            crash. */
 
 static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const char *detail)
 {
@@ -215,7 +190,7 @@ static enum gn_os_part_kind part_kind_of(const struct gn_files_transfer *t, cons
         return t->phase == PHASE_MANIFEST && !t->kind_known ? GN_PART_MAYBE_MANIFEST : GN_PART_FILE;
     if (!t->link.folder)
         return GN_PART_SINGLE;
-    return what->length <= QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
+    return what->length <= GN_FILES_QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
 }
 
 /* Returns true if this node is becoming a provider of an unrestricted folder. */
@@ -355,20 +330,6 @@ static void start_bitmap(struct gn_files_transfer *t)
         gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
-static enum gn_err read_bitmap(struct gn_files_transfer *t)
-{
-    struct gn_blob_state what;
-    uint8_t *bytes = NULL;
-    size_t len = 0;
-    enum gn_err err = describe_bitmap(t, &what);
-    if (!err)
-        err = gn_os_file_read(t->shared->env->alloc, &bytes, &len, what.target, t->link.bitmap.length);
-    if (!err)
-        err = gn_os_update_set_bitmap(&t->update, &t->manifest, gn_slice_of(bytes, len));
-    gn_alloc_free(t->shared->env->alloc, bytes);
-    return err;
-}
-
 /* A fetched link does not change which files of the user's own share are private. */
 static bool is_own_share(const struct gn_files_transfer *t)
 {
@@ -377,11 +338,11 @@ static bool is_own_share(const struct gn_files_transfer *t)
 }
 
 /* Gives a valid bitmap to the folder's item, and forgets any other bitmap. */
-static void keep_bitmap(struct gn_files_transfer *t)
+static void keep_bitmap(struct gn_files_transfer *t, bool is_valid)
 {
     struct gn_files_catalog *catalog = t->shared->catalog;
     const struct gn_id id = gn_files_bitmap_id(&t->link.bitmap);
-    if (t->update.bitmap && !is_own_share(t) &&
+    if (is_valid && !is_own_share(t) &&
         !gn_files_item_private(catalog, &t->link.root, t->link.private_files, &t->link.bitmap) &&
         !gn_files_item_rewrite(catalog, gn_files_item_get(catalog, &t->link.root)))
         return;
@@ -390,42 +351,9 @@ static void keep_bitmap(struct gn_files_transfer *t)
     t->link.bitmap.length = 0;
 }
 
-/* Frees the manifest, which can take 64 MiB, and ends the tracking of the folder's unsynced files. */
-static void drop_manifest(struct gn_files_transfer *t)
-{
-    if (is_worker_busy(t))
-        return; /* The job's completion callback calls this function again. */
-    if (t->manifest_bytes && t->phase >= PHASE_FILES)
-        gn_blob_sync_end(t->shared->env->dir);
-    gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
-    t->manifest_bytes = NULL;
-    t->manifest = (struct gn_manifest){0};
-    gn_os_update_fini(&t->update);
-    gn_files_selection_fini(&t->selection);
-}
-
-static void run_read_manifest(struct gn_job *w)
-{
-    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
-    struct gn_blob_state what = {.id = t->link.root};
-    size_t len = 0;
-    t->work_err = set_own_target(t, &what);
-    if (!t->work_err)
-        t->work_err =
-            gn_os_file_read(t->shared->env->alloc, &t->manifest_bytes, &len, what.target, GN_MANIFEST_BYTES_MAX);
-    if (!t->work_err)
-        t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
-    if (!t->work_err && t->link.bitmap.length > 0)
-        t->work_err = read_bitmap(t);
-    if (!t->work_err && !t->list)
-        t->work_err = gn_files_selection_init(&t->selection, t->shared->env->alloc, &t->manifest, t->only);
-    if (!t->work_err && t->update.root)
-        t->update_err = gn_os_update_begin(&t->update);
-}
-
 static void begin_folder_files(struct gn_files_transfer *t)
 {
-    t->progress.len = t->manifest.entries / 4U + 1U;
+    t->progress.len = gn_files_folder_job_manifest(t->job)->entries / 4U + 1U;
     t->progress.map = gn_alloc_zeroed(t->shared->env->alloc, t->progress.len, 1);
     if (!t->progress.map) {
         fail_transfer(t, GN_E_NO_MEMORY, NULL);
@@ -437,7 +365,7 @@ static void begin_folder_files(struct gn_files_transfer *t)
     t->shared->planned(t->owner, false); /* The claim keeps the files that a replaced transfer has indexed. */
     if (!t->fetch)
         return;
-    t->lost_seen = gn_blob_sync_begin(t->shared->env->dir);
+    gn_files_folder_job_begin_files(t->job);
     t->phase = PHASE_FILES;
     fill_files(t);
     pump_transfer(t);
@@ -447,35 +375,35 @@ static void begin_folder_files(struct gn_files_transfer *t)
 static void complete_partial(struct gn_files_transfer *t)
 {
     const enum gn_err err = gn_files_items_flush(t->shared->catalog);
+    const char *summary = gn_files_folder_job_summary(t->job);
     if (t->list)
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
     else
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.190s",
-                       t->selection.count, t->manifest.entries, t->update.message[0] ? "; " : "", t->update.message);
+                       gn_files_folder_job_selection(t->job)->count, gn_files_folder_job_manifest(t->job)->entries,
+                       summary[0] ? "; " : "", summary);
     end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
-static void on_manifest_read(struct gn_job *w)
+static void on_manifest_read(void *owner, const struct gn_files_folder_read *result)
 {
-    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    struct gn_files_transfer *t = owner;
     t->phase = PHASE_ADMISSION;
-    t->update.overwrite = t->overwrite;
+    gn_files_folder_job_set_overwrite(t->job, t->overwrite); /* Another transfer may have changed the permission. */
     if (t->link.bitmap.length > 0)
-        keep_bitmap(t);
+        keep_bitmap(t, result->has_bitmap);
     if (!t->fetch) {
-        drop_manifest(t);
+        gn_files_folder_job_release(t->job);
         return;
     }
-    if (t->work_err) {
-        const char *detail =
-            gn_err_class(t->work_err) == GN_ERR_CLASS_PEER ? "the folder's list of files is malformed" : NULL;
-        fail_transfer(t, t->work_err, t->selection.problem[0] ? t->selection.problem : detail);
+    if (result->manifest_err) {
+        fail_transfer(t, result->manifest_err, result->detail);
         return;
     }
-    t->total = t->selection.total;
-    t->may_be_refused = t->update.may_differ;
-    if (t->update_err)
-        fail_transfer(t, t->update_err, t->update.message);
+    t->total = gn_files_folder_job_selection(t->job)->total;
+    t->may_be_refused = result->may_differ;
+    if (result->target_err)
+        fail_transfer(t, result->target_err, result->detail);
     else if (t->list)
         complete_partial(t);
     else if (request_admission(t))
@@ -486,9 +414,8 @@ static void start_reading_manifest(struct gn_files_transfer *t)
 {
     GN_CHECK(t->fetch && (t->phase == PHASE_MANIFEST || t->phase == PHASE_BITMAP) && t->active.len == 0);
     t->phase = PHASE_READING;
-    t->update.overwrite = t->overwrite;
-    t->update.root = t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target;
-    gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
+    gn_files_folder_job_set_overwrite(t->job, t->overwrite);
+    gn_files_folder_job_read(t->job, t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target);
 }
 
 /* Continues with the link's own list if no provider has the bitmap, which earlier releases do not pass on. */
@@ -512,20 +439,14 @@ static bool lists_each_file(const struct gn_files_transfer *t)
     return t->only && !t->target && t->phase >= PHASE_FILES;
 }
 
-/* Starts the download of an entry, which ends at the offset `end` of the manifest. */
-static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
+static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_files_folder_entry *entry)
 {
-    struct gn_blob_state what = {.length = e->length, .started_at = gn_os_clock_wall()};
+    const struct gn_manifest_entry *e = &entry->listed;
+    struct gn_blob_state what = {.started_at = gn_os_clock_wall()};
     bool folder = e->type == GN_MANIFEST_FOLDER;
     if (e->type == GN_MANIFEST_SYMLINK)
         return GN_OK; /* gn_os_update_finish creates the links. */
-    memcpy(what.root.b, e->root, sizeof what.root.b);
-    if (!folder)
-        gn_merkle_content_id(&what.id, e->length, &what.root);
-    if (e->type == GN_MANIFEST_PROGRAM)
-        what.flags |= GN_BLOB_EXECUTABLE;
-    if (!folder && gn_os_update_is_private(&t->update, t->entry, end))
-        what.flags |= GN_BLOB_PRIVATE;
+    gn_files_folder_job_describe(t->job, &what, entry);
     const struct gn_files_item *item = lists_each_file(t) ? gn_files_item_get(t->shared->catalog, &what.id) : NULL;
     if (!folder && item && item->state == GN_FILES_SHARED) {
         t->have += e->length; /* The node can already read this file, so a copy in the data folder would be useless. */
@@ -535,14 +456,9 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
         const enum gn_err err = folder ? GN_OK : set_own_target(t, &what);
         return err || folder ? err : add_wanted_file(t, &what, e->path, false);
     }
-    char path[GN_NAME_PATH_MAX + 1U];
-    gn_manifest_path_decode(path, e->path);
-    if (!gn_os_update_path(&t->update, what.target, t->target, path))
-        return GN_E_LIMIT;
-    what.root_len = (uint16_t)strlen(t->target);
     what.folder_ino = t->folder_ino;
-    what.again = t->rounds > 0 && e->length <= QUICK_MAX;
-    return add_wanted_file(t, &what, e->path, folder);
+    const enum gn_err err = gn_files_folder_job_locate(t->job, &what, entry, t->target);
+    return err ? err : add_wanted_file(t, &what, e->path, folder);
 }
 
 /* ---- completing the transfer ---- */
@@ -555,7 +471,7 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     enum gn_err err = gn_files_item_entry(shared->catalog, &entry, &t->link.root);
     if (!err && t->link.restricted)
         entry.flags |= GN_BLOB_RESTRICTED;
-    if (!err && t->manifest.symlinks > 0)
+    if (!err && gn_files_folder_job_manifest(t->job)->symlinks > 0)
         entry.flags |= GN_BLOB_SYMLINKS;
     if (!err && t->link.folder && !is_own_share(t))
         err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files, &t->link.bitmap);
@@ -564,77 +480,28 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     return err ? err : gn_files_items_flush(shared->catalog);
 }
 
-/* Returns true if a second attempt will follow, so that a conflict at the target need not end the transfer. */
-static bool request_second_attempt(struct gn_files_transfer *t)
+static void on_small_files_synced(void *owner, const struct gn_files_folder_synced *result)
 {
-    if (t->update.prunes && t->update.root && t->attempt == ATTEMPT_FIRST)
-        t->attempt = ATTEMPT_OBSTRUCTED;
-    return t->attempt == ATTEMPT_OBSTRUCTED;
-}
-
-static void run_sync_small_files(struct gn_job *w)
-{
-    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
-    t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
-    if (t->work_err || !t->update.root)
-        return;
-    t->update_err = t->attempt == ATTEMPT_OBSTRUCTED ? GN_E_REFUSED : gn_os_update_finish(&t->update);
-    if (t->update_err == GN_E_REFUSED && request_second_attempt(t))
-        t->update_err = gn_os_update_begin(&t->update);
-}
-
-static void rewind_files(struct gn_files_transfer *t)
-{
-    gn_files_selection_rewind(&t->selection);
-    t->phase = PHASE_FILES;
-    t->have = 0;
-}
-
-static void start_second_attempt(struct gn_files_transfer *t)
-{
-    t->attempt = ATTEMPT_LAST;
-    rewind_files(t);
-    fill_files(t);
-}
-
-/* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns
- * false after ROUNDS_MAX tries. */
-static bool write_small_files_again(struct gn_files_transfer *t)
-{
-    if (t->rounds == ROUNDS_MAX)
-        return false;
-    GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &t->link.root),
-           GN_F_ERR("err", t->work_err));
-    t->rounds++;
-    rewind_files(t);
-    return true;
-}
-
-static void on_small_files_synced(struct gn_job *w)
-{
-    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    struct gn_files_transfer *t = owner;
     t->phase = PHASE_SYNCED;
     if (!t->fetch) {
-        drop_manifest(t);
-        return;
-    }
-    if (t->work_err && write_small_files_again(t))
+        gn_files_folder_job_release(t->job);
+    } else if (result->err) {
+        fail_transfer(t, result->err, result->detail);
+    } else if (result->repeats) {
+        t->phase = PHASE_FILES;
+        t->have = 0;
         fill_files(t);
-    else if (t->work_err)
-        fail_transfer(t, t->work_err, NULL);
-    else if (t->update_err)
-        fail_transfer(t, t->update_err, t->update.message);
-    else if (t->attempt == ATTEMPT_OBSTRUCTED)
-        start_second_attempt(t);
-    else
+    } else {
         complete_transfer(t);
+    }
 }
 
 static void complete_transfer(struct gn_files_transfer *t)
 {
     if (t->link.folder && t->phase != PHASE_SYNCED) {
         t->phase = PHASE_SYNCING;
-        gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_sync_small_files, on_small_files_synced);
+        gn_files_folder_job_sync(t->job);
         return;
     }
     t->may_be_refused = false;
@@ -645,7 +512,7 @@ static void complete_transfer(struct gn_files_transfer *t)
     }
     enum gn_err err = t->target ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->target) : GN_OK;
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
-    if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
+    if (!err && t->link.folder && gn_files_folder_job_manifest(t->job)->entries == 0 && t->target)
         err = gn_os_part_mkdirs(t->shared->env->dir, t->target);
     if (!err && item && (!item->name || (t->target && item->path && strcmp(t->target, item->path) != 0)))
         /* The catalog had the content without a name or at another path, so this copy is recorded too. */
@@ -658,25 +525,25 @@ static void complete_transfer(struct gn_files_transfer *t)
         fail_transfer(t, err, NULL);
         return;
     }
-    if (t->update.prunes)
+    if (t->prunes)
         gn_files_unshare_replaced(t->shared->unsharer, &t->link.root, t->target);
     struct gn_files_relocator *relocator = t->shared->unsharer->relocator;
-    if (t->update.obstacles_len > 0) /* The index still has the paths at which the replacements were staged. */
+    if (gn_files_folder_job_has_staged(t->job)) /* The index still has the temporary paths of the replacements. */
         gn_files_recheck_start(relocator);
     if (t->link.folder && item && (item->changed > 0 || gn_files_relocator_is_busy(relocator)))
         gn_files_relocate_recount(relocator);
     t->have = t->total;
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
-    (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", t->update.message);
+    (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", gn_files_folder_job_summary(t->job));
     gn_files_provide(t->shared->catalog, &t->link.root, true);
     end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
 }
 
 /* Starts the download of an entry. Returns false if the transfer has failed. */
-static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end, uint32_t index)
+static bool start_entry(struct gn_files_transfer *t, const struct gn_files_folder_entry *entry)
 {
-    t->entry = index;
-    const enum gn_err err = add_manifest_entry(t, e, end);
+    t->entry = entry->index;
+    const enum gn_err err = add_manifest_entry(t, entry);
     if (err)
         fail_transfer(t, err,
                       err == GN_E_LIMIT ? "a path in the folder would exceed 4095 bytes. Download to a shorter path"
@@ -686,16 +553,15 @@ static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_en
 
 static void fill_files(struct gn_files_transfer *t)
 {
-    struct gn_manifest_entry e;
-    size_t end = 0;
+    struct gn_files_folder_entry entry;
     if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
         return;
     const gn_time_us rtt = gn_files_providers_rtt(t->providers);
     const bool add = gn_files_active_may_start_batch(&t->active, rtt);
     while (t->phase == PHASE_FILES && add && gn_files_active_may_open(&t->active, t->shared->parts, rtt)) {
-        if (!gn_files_selection_next(&t->selection, &e, &end))
+        if (!gn_files_folder_job_next(t->job, &entry))
             t->phase = PHASE_LAST_FILES;
-        else if (!start_entry(t, &e, end, t->selection.next.index - 1U))
+        else if (!start_entry(t, &entry))
             return;
     }
     if (t->phase == PHASE_LAST_FILES && t->active.len == 0)
@@ -813,7 +679,7 @@ static void fail_part(struct gn_files_transfer *t, struct gn_files_part *g, enum
     char detail[GN_FILES_DETAIL];
     if (err == GN_E_EXISTS && gn_os_part_is_special(gn_files_part_target(g)->target))
         err = GN_E_REFUSED; /* Overwriting would not help. */
-    if (err == GN_E_EXISTS && request_second_attempt(t)) {
+    if (err == GN_E_EXISTS && gn_files_folder_job_defer_conflict(t->job)) {
         gn_files_active_remove(&t->active, g);
         gn_files_part_end(g, true);
         fill_files(t);
@@ -945,7 +811,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     if (!fetch)
         return;
     t->have = count_have(t);
-    atomic_store(&t->update.stop, true);
+    gn_files_folder_job_cancel(t->job);
     t->state = state;
     t->err = err;
     t->status.rate = 0;
@@ -961,7 +827,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     t->progress.map = NULL;
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
     gn_files_active_end(&t->active, discard);
-    drop_manifest(t);
+    gn_files_folder_job_release(t->job);
     gn_files_claim_drop(&t->claim);
     const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
     const bool listed = item && item->name;
@@ -1194,8 +1060,7 @@ void gn_files_transfer_settle(struct gn_files_transfer *t)
 /* Reports whether the transfer will deliver the demanded file. A file of a folder is started ahead of its turn. */
 static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *demand)
 {
-    struct gn_manifest_entry e;
-    size_t end = 0;
+    struct gn_files_folder_entry entry;
     if (!demand->entry) {
         demand->coming = true;
         if (!t->link.folder && t->phase >= PHASE_FILES) {
@@ -1204,12 +1069,13 @@ static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *de
         }
         return;
     }
-    if (t->list || (t->phase >= PHASE_FILES && !gn_files_selection_has(&t->selection, demand->entry)))
+    const struct gn_files_selection *selection = gn_files_folder_job_selection(t->job);
+    if (t->list || (t->phase >= PHASE_FILES && !gn_files_selection_has(selection, demand->entry)))
         return;
     demand->coming = true;
     if (t->phase == PHASE_FILES && demand->waits && t->active.len < GN_FETCH_FILES_MAX &&
-        gn_files_selection_take(&t->selection, &e, &end, demand->entry))
-        (void)start_entry(t, &e, end, demand->entry->index);
+        gn_files_folder_job_take(t->job, &entry, demand->entry))
+        (void)start_entry(t, &entry);
 }
 
 static void focus_file(struct gn_files_transfer *t, const struct gn_files_active_file *file,
@@ -1262,6 +1128,22 @@ static enum gn_err create_scheduler(struct gn_files_transfer *t)
     return err ? err : gn_files_providers_new(&t->providers, &config, t->fetch);
 }
 
+static enum gn_err create_folder_job(struct gn_files_transfer *t)
+{
+    const struct gn_files_folder_job_config config = {
+        .env = t->shared->env,
+        .link = &t->link,
+        .only = t->only,
+        .list = t->list,
+        .prunes = t->prunes,
+        .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && t->folder_ino != 0,
+        .read = on_manifest_read,
+        .synced = on_small_files_synced,
+        .owner = t,
+    };
+    return gn_files_folder_job_new(&t->job, &config);
+}
+
 static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_files_saved *params)
 {
     const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
@@ -1282,13 +1164,7 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
     t->overwrite = params->overwrite;
     t->is_attached = params->is_attached;
-    t->update = (struct gn_update){.alloc = t->shared->env->alloc,
-                                   .link = &t->link,
-                                   .selection = &t->selection,
-                                   .guard = t->shared->env->guard,
-                                   .dir = t->shared->env->dir,
-                                   .prunes = params->prunes,
-                                   .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && params->folder_ino != 0};
+    t->prunes = params->prunes;
     t->folder_ino = params->folder_ino;
     t->anchor = params->anchor;
     if (params->reuse && may_reuse(t, params->reuse) && !(t->reuse = gn_files_text(t->shared->env, params->reuse)))
@@ -1317,6 +1193,8 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
     t->active.files = gn_alloc_zeroed(shared->env->alloc, GN_FETCH_FILES_MAX, sizeof *t->active.files);
     enum gn_err err = t->active.files ? parse_params(t, params) : GN_E_NO_MEMORY;
     if (!err)
+        err = create_folder_job(t);
+    if (!err)
         err = create_scheduler(t);
     if (err) {
         gn_files_transfer_free(t);
@@ -1337,17 +1215,17 @@ bool gn_files_transfer_trim(struct gn_files_transfer *t)
     gn_alloc_free(t->shared->env->alloc, t->active.files);
     t->providers = NULL;
     t->active.files = NULL;
-    return !is_worker_busy(t);
+    return !gn_files_folder_job_is_busy(t->job);
 }
 
 void gn_files_transfer_free(struct gn_files_transfer *t)
 {
     const struct gn_alloc *alloc = t->shared->env->alloc;
-    GN_CHECK(t->active.len == 0 && !is_worker_busy(t));
+    GN_CHECK(t->active.len == 0);
     gn_files_providers_free(t->providers);
     gn_fetch_free(t->fetch);
     gn_alloc_free(alloc, t->active.files);
-    gn_alloc_free(alloc, t->manifest_bytes);
+    gn_files_folder_job_free(t->job);
     gn_alloc_free(alloc, t->only);
     gn_alloc_free(alloc, t->resolved);
     gn_alloc_free(alloc, t->reuse);
@@ -1419,11 +1297,11 @@ bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_t
 {
     const bool is_stuck = other->status.wait == GN_FILES_WAIT_DISK || other->dropped > 0;
     const bool has_new_options = (t->overwrite && !other->overwrite) ||
-                                 (t->update.prunes != other->update.prunes && !other->is_attached) ||
+                                 (t->prunes != other->prunes && !other->is_attached) ||
                                  (t->reuse && !is_same_text(t->reuse, other->reuse));
     if (t->origin == GN_FILES_TRANSFER_FETCH && (is_stuck || has_new_options || has_lost_folder(t, other)))
         return false;
-    if (t->update.prunes && !t->is_attached)
+    if (t->prunes && !t->is_attached)
         other->is_attached = false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
@@ -1434,7 +1312,7 @@ bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_t
 bool gn_files_transfer_needs_check(const struct gn_files_transfer *t, const struct gn_files_transfer *old)
 {
     /* Before PHASE_READING, `old` may be stuck with the manifest, which the check needs. */
-    return t->is_attached && t->phase < PHASE_ADMISSION && !old->update.prunes && old->link.folder &&
+    return t->is_attached && t->phase < PHASE_ADMISSION && !old->prunes && old->link.folder &&
            old->phase >= PHASE_READING;
 }
 
@@ -1453,21 +1331,24 @@ void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_tr
 /* Returns false if the transfer does not know its entries yet. */
 static bool get_plan(const struct gn_files_transfer *t, struct gn_files_plan *out)
 {
-    *out = (struct gn_files_plan){
-        .path = t->resolved, .id = &t->link.root, .selection = t->link.folder ? &t->selection : NULL};
+    *out = (struct gn_files_plan){.path = t->resolved,
+                                  .id = &t->link.root,
+                                  .selection = t->link.folder ? gn_files_folder_job_selection(t->job) : NULL};
     return !t->link.folder || t->phase >= PHASE_ADMISSION;
 }
 
 /* Closes the part files of `t` that the folder of `newer` has too, so that they can be resumed. */
 static void hand_over_parts(struct gn_files_transfer *t, const struct gn_files_transfer *newer)
 {
+    const struct gn_manifest *manifest = gn_files_folder_job_manifest(newer->job);
+    const struct gn_files_selection *selection = gn_files_folder_job_selection(newer->job);
     struct gn_manifest_entry e;
     struct gn_files_position at;
     for (size_t i = t->active.len; i-- > 0;) {
         struct gn_files_part *g = t->active.files[i].part;
         const struct gn_files_part_config *config = gn_files_part_config(g);
-        if (config->kind != GN_PART_FILE || !gn_files_entry_find(&e, &at, &newer->manifest, t->active.files[i].path) ||
-            !gn_files_selection_has(&newer->selection, &at) || memcmp(e.root, config->what.root.b, sizeof e.root) != 0)
+        if (config->kind != GN_PART_FILE || !gn_files_entry_find(&e, &at, manifest, t->active.files[i].path) ||
+            !gn_files_selection_has(selection, &at) || memcmp(e.root, config->what.root.b, sizeof e.root) != 0)
             continue;
         gn_files_active_remove(&t->active, g);
         gn_files_part_end(g, false);
@@ -1482,7 +1363,7 @@ void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_
         (gn_files_transfer_is_sibling(t, newer) && strcmp(t->resolved, newer->resolved) == 0))
         return;
     const bool is_known = get_plan(t, &ours);
-    if (t->update.prunes || newer->update.prunes || (is_known && gn_files_plan_conflicts(&ours, &theirs))) {
+    if (t->prunes || newer->prunes || (is_known && gn_files_plan_conflicts(&ours, &theirs))) {
         if (theirs.selection && strcmp(t->target, newer->target) == 0)
             hand_over_parts(t, newer);
         end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED,
@@ -1561,7 +1442,7 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .link = t->link_text,
                                    .path = t->target,
                                    .overwrite = t->overwrite,
-                                   .prunes = t->update.prunes,
+                                   .prunes = t->prunes,
                                    .is_attached = t->is_attached,
                                    .folder_ino = t->folder_ino,
                                    .anchor = t->anchor,
