@@ -234,8 +234,8 @@ bool gn_attachment_awaits_majority(const struct gn_attachment *a)
 
 static uint64_t last_removal_ms(struct gn_replica *r)
 {
-    const struct gn_id *self = gn_host_id(gn_replica_author(r)->env->host);
-    const struct gn_id *former = gn_replica_recheck(r)->former;
+    const struct gn_id *self = gn_host_id(gn_replica_env(r)->host);
+    const struct gn_id *former = gn_author_former_writers(r);
     uint64_t ms = 0;
     for (size_t i = 0; i < GN_REPLICA_FORMER_MAX && ms == 0 && !gn_id_is_zero(&former[i]); i++) {
         const uint64_t revoked_ms = gn_replica_revoked_at(r, &former[i]) * 1000U;

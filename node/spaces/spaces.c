@@ -18,6 +18,8 @@
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
 #include "node/spaces/conflicts/purge.h"
+#include "node/spaces/conflicts/undo_store.h"
+#include "node/spaces/leaving.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/members/old_releases.h"
@@ -34,7 +36,6 @@
 #include "node/spaces/replica/repair.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/replica/unsent.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
 #include "node/spaces/sync/first_sync.h"
@@ -42,6 +43,7 @@
 #include "node/spaces/tickets.h"
 #include "node/spaces/topics/space_topics.h"
 #include "node/spaces/write/announce.h"
+#include "node/spaces/write/author.h"
 #include "node/spaces/write/push.h"
 #include "node/spaces/write/writes.h"
 #include "overlay/sodium_crypto.h"
@@ -68,13 +70,7 @@ struct space {
     struct gn_space_topics *topics;
     struct gn_repair repair;
     gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
-    struct {
-        struct gn_api_call *call; /* A request to leave that waits for a last sync, or NULL. */
-        gn_time_us since;
-        struct gn_unsent *unsent; /* The unfinished file of that request, or NULL. */
-    } last_sync;
-    struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
-    struct gn_api_space_left left;  /* The result of that request. */
+    struct gn_leaving *leaving;
     uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
     gn_time_us mark_at;
     bool reserved;
@@ -95,12 +91,7 @@ struct gn_spaces {
     struct gn_sync *sync;
     struct gn_announce *announce;
     struct gn_writes *writes;
-    struct {
-        void (*done)(void *data); /* NULL unless gn_spaces_depart is waiting. */
-        void *data;
-        gn_time_us until;
-        gn_time_us announced_at; /* When the last syncs ended, or 0. The spaces then do no other work. */
-    } departure;
+    struct gn_departure *departure;
     struct gn_epoch_server *epoch_server;
     struct gn_list spaces;
     int64_t booted_ms; /* See gn_os_clock_step_ms. */
@@ -113,7 +104,7 @@ static struct space *find_space(const struct gn_spaces *s, const struct gn_id *i
 {
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (gn_id_eq(&gn_replica_ticket(sp->replica)->space, id) && !sp->leave_call)
+        if (gn_id_eq(&gn_replica_ticket(sp->replica)->space, id) && !gn_leaving_is_deleting(sp->leaving))
             return sp;
     }
     return NULL;
@@ -554,7 +545,7 @@ void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call)
     size_t len = 0;
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (!sp->leave_call && !sp->reserved)
+        if (!gn_leaving_is_deleting(sp->leaving) && !sp->reserved)
             items[len++] = describe_space(sp);
     }
     gn_api_done(call, &(struct gn_api_spaces){.items = items, .len = len});
@@ -567,7 +558,7 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
     *len = 0;
     GN_LIST_FOR (n, &s->spaces) {
         const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (!items || sp->leave_call || sp->reserved)
+        if (!items || gn_leaving_is_deleting(sp->leaving) || sp->reserved)
             continue;
         struct gn_api_replica *out = &items[(*len)++];
         out->id = gn_replica_ticket(sp->replica)->space;
@@ -646,18 +637,19 @@ enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, st
     enum gn_err err = sp ? gn_replica_set_urgent_note(sp->replica, GN_SPACES_NOTE_RESERVED, settings) : GN_E_NOT_FOUND;
     if (!err) /* This bypasses the log, whose loss would turn a folder into an ordinary space. */
         err = gn_replica_commit_rights(sp->replica);
-    if (!err)
-        sp->reserved = gn_replica_old_releases(sp->replica)->avoids_groups = true;
-    if (!err)
-        gn_replica_conflicts(sp->replica)->is_reserved = true;
-    return err;
+    if (err)
+        return err;
+    sp->reserved = true;
+    gn_author_avoid_groups(sp->replica);
+    gn_conflict_store_configure(gn_replica_conflicts(sp->replica), sp->reserved, s->lists_equal_writes);
+    return GN_OK;
 }
 
 bool gn_spaces_reserved_at(struct gn_spaces *s, struct gn_id *space, struct gn_slice *settings, size_t index)
 {
     GN_LIST_FOR (n, &s->spaces) {
         const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (!sp->reserved || sp->leave_call || index-- > 0)
+        if (!sp->reserved || gn_leaving_is_deleting(sp->leaving) || index-- > 0)
             continue;
         *space = gn_replica_ticket(sp->replica)->space;
         if (gn_replica_note(sp->replica, settings, GN_SPACES_NOTE_RESERVED))
@@ -673,6 +665,7 @@ bool gn_spaces_reserved_at(struct gn_spaces *s, struct gn_id *space, struct gn_s
 static void free_space(struct space *sp)
 {
     struct gn_spaces *s = sp->spaces;
+    gn_leaving_free(sp->leaving);
     gn_space_topics_free(sp->topics);
     gn_writes_remove(sp->writes);
     if (sp->announce)
@@ -701,6 +694,53 @@ static void on_rekeyed(void *owner)
     gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
 }
 
+static void end_contacts(void *owner)
+{
+    struct space *sp = owner;
+    gn_page_cancel(&sp->spaces->pages, sp->replica);
+    gn_space_topics_close(sp->topics, gn_leaving_is_deleting(sp->leaving));
+    gn_announce_leave(sp->announce);
+    gn_writes_leave(sp->writes);
+    gn_first_sync_close(sp->first_sync);
+    gn_revocations_close(sp->revocations);
+    gn_rekeying_close(sp->rekeying);
+    gn_pushes_close(sp->pushes);
+    gn_sync_leave(sp->sync);
+}
+
+static void on_space_deleted(void *owner)
+{
+    free_space(owner);
+}
+
+static struct gn_leaving *create_leaving(struct space *sp)
+{
+    const struct gn_leaving_space space = {.replica = sp->replica,
+                                           .members = sp->members,
+                                           .first_sync = sp->first_sync,
+                                           .rekeying = sp->rekeying,
+                                           .pushes = sp->pushes,
+                                           .sync = sp->sync,
+                                           .announce = sp->announce,
+                                           .end_contacts = end_contacts,
+                                           .deleted = on_space_deleted,
+                                           .owner = sp};
+    return gn_leaving_new(sp->spaces->departure, &space);
+}
+
+/* Attaches the state of each module in enum gn_replica_module. */
+static enum gn_err open_replica_modules(struct gn_replica *r)
+{
+    enum gn_err err = gn_absence_open(r);
+    err = err ? err : gn_author_open(r);
+    err = err ? err : gn_dates_open(r);
+    err = err ? err : gn_revoked_writers_open(r);
+    err = err ? err : gn_old_releases_open(r);
+    err = err ? err : gn_recheck_open(r);
+    err = err ? err : gn_undo_store_open(r);
+    return err ? err : gn_purge_open(r);
+}
+
 /* Creates the modules for a replica. Takes ownership of `replica`, even on an error. */
 static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_replica *replica)
 {
@@ -715,7 +755,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->replica = replica;
     sp->opened_at = gn_os_clock_now();
     gn_list_push_back(&s->spaces, &sp->node);
-    sp->members = gn_purge_open(replica) ? NULL : gn_members_new(&s->env, gn_replica_writers(replica));
+    sp->members = open_replica_modules(replica) ? NULL : gn_members_new(&s->env, gn_replica_writers(replica));
     sp->first_sync = sp->members ? gn_first_sync_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
@@ -727,14 +767,14 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
     sp->topics = sp->writes ? gn_space_topics_new(&s->env, replica, sp->members) : NULL;
-    if (!sp->topics) {
+    sp->leaving = sp->topics ? create_leaving(sp) : NULL;
+    if (!sp->leaving) {
         free_space(sp);
         return GN_E_NO_MEMORY;
     }
     gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
     sp->reserved = gn_replica_note(replica, &members, GN_SPACES_NOTE_RESERVED) == GN_OK;
-    gn_replica_conflicts(replica)->is_reserved = sp->reserved;
-    gn_replica_conflicts(replica)->lists_equal_writes = s->lists_equal_writes;
+    gn_conflict_store_configure(gn_replica_conflicts(sp->replica), sp->reserved, s->lists_equal_writes);
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
@@ -743,8 +783,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     gn_dates_load(replica);
     gn_absence_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
-    gn_replica_old_releases(replica)->avoids_groups =
-        sp->reserved; /* A folder has few entries, and has its own conflicts. */
+    if (sp->reserved) /* A folder has few entries, and has its own conflicts. */
+        gn_author_avoid_groups(replica);
     gn_repair_load(&sp->repair, replica, sp->members);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
     *out = sp;
@@ -998,8 +1038,10 @@ static void revoke_successors(const struct space *sp)
 void gn_spaces_list_equal_writes(struct gn_spaces *s)
 {
     s->lists_equal_writes = true;
-    GN_LIST_FOR (n, &s->spaces)
-        gn_replica_conflicts(GN_CONTAINER_OF(n, struct space, node)->replica)->lists_equal_writes = true;
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        gn_conflict_store_configure(gn_replica_conflicts(sp->replica), sp->reserved, s->lists_equal_writes);
+    }
 }
 
 /* ---- Rekeying ---- */
@@ -1052,23 +1094,6 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 
 /* ---- Leaving a space ---- */
 
-/* On an error, fails the call and returns false. */
-static bool save_unsent(struct space *sp, struct gn_api_call *call)
-{
-    char why[200];
-    const enum gn_err err = gn_unsent_save(&sp->last_sync.unsent, &sp->left, sp->replica, sp->members,
-                                           sp->last_sync.since, sp->spaces->path);
-    if (*sp->left.file)
-        GN_LOG(sp->spaces->env.log, GN_LOG_INFO, "spaces.unsent.saved", GN_F_STR("path", sp->left.file));
-    if (!err)
-        return true;
-    (void)snprintf(why, sizeof why,
-                   "cannot save the writes that no other member has: %s. To discard them, use 'kv space leave --force'",
-                   gn_err_text(err));
-    gn_api_fail(call, err, why);
-    return false;
-}
-
 /* Finishes the call and returns true if the replica of `space` is locked. */
 static bool discard_locked(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
 {
@@ -1086,70 +1111,6 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_spaces_leave_with(s, call, &(struct gn_api_space_leave){.space = *space});
 }
 
-static void end_contacts(struct space *sp)
-{
-    gn_page_cancel(&sp->spaces->pages, sp->replica);
-    gn_space_topics_close(sp->topics, sp->leave_call != NULL);
-    gn_announce_leave(sp->announce);
-    gn_writes_leave(sp->writes);
-    gn_first_sync_close(sp->first_sync);
-    gn_revocations_close(sp->revocations);
-    gn_rekeying_close(sp->rekeying);
-    gn_pushes_close(sp->pushes);
-    gn_sync_leave(sp->sync);
-}
-
-static void start_leaving(struct space *sp, struct gn_api_call *call)
-{
-    struct gn_spaces *s = sp->spaces;
-    enum gn_err err = gn_rekeying_save_replaced_keys(sp->rekeying);
-    if (!err)
-        err = gn_replica_leave(sp->replica);
-    if (err) {
-        fail_call(s, call, err);
-        return;
-    }
-    sp->leave_call = call;
-    if (!sp->reserved)
-        gn_announce_left(sp->announce);
-    end_contacts(sp);
-    gn_alarm_within(s->env.tick, GN_SPACES_SOON);
-}
-
-static void start_last_sync(struct space *sp)
-{
-    sp->last_sync.since = gn_os_clock_now();
-    gn_first_sync_set_leaving(sp->first_sync, true);
-    gn_members_retry(sp->members);
-}
-
-/* The pause starts after the step, so that the loop polls before the next step. */
-static void pause_leaving(struct gn_spaces *s)
-{
-    gn_alarm_at(s->env.tick, gn_os_clock_now() + GN_SPACES_SOON);
-}
-
-static void leave_after_last_sync(struct space *sp)
-{
-    struct gn_api_call *call = sp->last_sync.call;
-    if (!sp->last_sync.unsent && gn_os_clock_now() - sp->last_sync.since < GN_UNSENT_WAIT &&
-        gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
-        gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
-        return;
-    }
-    sp->last_sync.call = NULL;
-    const bool is_saved = save_unsent(sp, call);
-    if (sp->last_sync.unsent) {
-        sp->last_sync.call = call;
-        pause_leaving(sp->spaces);
-        return;
-    }
-    if (is_saved)
-        start_leaving(sp, call);
-    if (!sp->leave_call)
-        gn_first_sync_set_leaving(sp->first_sync, false);
-}
-
 void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_leave *req)
 {
     if (req->force && discard_locked(s, call, &req->space))
@@ -1157,105 +1118,15 @@ void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const s
     struct space *sp = need_space(s, call, &req->space);
     if (!sp)
         return;
-    if (sp->last_sync.call) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "this node is already leaving the space");
-    } else if (req->force || sp->reserved) {
-        start_leaving(sp, call);
-    } else {
-        sp->last_sync.call = call;
-        start_last_sync(sp);
-        leave_after_last_sync(sp);
-    }
-}
-
-/* Deletes the next part of a space that the node is leaving, and finishes the call after the last part. */
-static void remove_space(struct space *sp)
-{
-    struct gn_spaces *s = sp->spaces;
-    struct gn_api_call *call = sp->leave_call;
-    bool done = false;
-    if (gn_sync_is_busy(sp->sync) || gn_announce_is_busy(sp->announce))
-        return;
-    enum gn_err err = gn_replica_drop(sp->replica, &done);
-    if (!err && !done) {
-        pause_leaving(s);
-        return;
-    }
-    const struct gn_api_space_left left = sp->left;
-    free_space(sp);
-    if (err)
-        fail_call(s, call, err);
-    else
-        gn_api_done(call, &left);
-}
-
-/* ---- Departing from all spaces ---- */
-
-#define NOTICE_TIME GN_SECONDS(3)
-
-/* Returns true if the current stage of the departure has ended for this space. */
-static bool advance_departure(struct space *sp)
-{
-    const gn_time_us announced_at = sp->spaces->departure.announced_at;
-    if (sp->leave_call)
-        return true;
-    if (announced_at)
-        return gn_pushes_announce_departure(sp->pushes) ||
-               (gn_os_clock_now() - announced_at >= NOTICE_TIME && !gn_pushes_are_handing_over(sp->pushes));
-    gn_members_widen(sp->members); /* The few active members of a large space may all be leaving. */
-    return !gn_unsent_delays_departure(sp->replica, sp->members, sp->last_sync.since);
-}
-
-/* Gossip reaches the members that this node does not know, but fails if the node's neighbours stop too. */
-static void start_announcing(struct gn_spaces *s)
-{
-    s->departure.announced_at = gn_os_clock_now();
-    s->departure.until += NOTICE_TIME;
-    GN_LIST_FOR (n, &s->spaces) {
-        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (sp->leave_call)
-            continue;
-        if (!gn_unsent_is_confirmed(sp->replica, sp->members, sp->last_sync.since))
-            GN_LOG(s->env.log, GN_LOG_WARN, "spaces.unsent", GN_F_ID("space", &gn_replica_ticket(sp->replica)->space));
-        gn_announce_departure(sp->announce);
-        end_contacts(sp);
-    }
-}
-
-static void continue_departure(struct gn_spaces *s)
-{
-    void (*done)(void *data) = s->departure.done;
-    bool has_ended = true;
-    GN_LIST_FOR (n, &s->spaces)
-        has_ended &= advance_departure(GN_CONTAINER_OF(n, struct space, node));
-    gn_alarm_within(s->env.tick, GN_SPACES_SOON);
-    if (!has_ended && gn_os_clock_now() < s->departure.until)
-        return;
-    if (!s->departure.announced_at) {
-        start_announcing(s);
-        return;
-    }
-    GN_LIST_FOR (n, &s->spaces) {
-        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        const uint64_t conflicts = gn_pushes_unsent_conflicts(sp->pushes);
-        if (conflicts > 0)
-            GN_LOG(s->env.log, GN_LOG_WARN, "spaces.unsent", GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
-                   GN_F_U64("conflicts", conflicts));
-    }
-    s->departure.done = NULL;
-    done(s->departure.data);
+    const enum gn_leaving_mode mode = req->force ? GN_LEAVING_FORCE : GN_LEAVING_SAVE;
+    gn_leaving_start(sp->leaving, call, sp->reserved ? GN_LEAVING_RESERVED : mode);
 }
 
 void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data)
 {
-    s->departure.until = until - NOTICE_TIME;
-    s->departure.done = done;
-    s->departure.data = data;
     if (!gn_list_is_empty(&s->spaces))
         (void)gn_spaces_store_commit(s->store);
-    GN_LIST_FOR (n, &s->spaces)
-        start_last_sync(GN_CONTAINER_OF(n, struct space, node));
-    continue_departure(s);
+    gn_departure_start(s->departure, until, done, data);
 }
 
 /* ---- Periodic work ---- */
@@ -1316,8 +1187,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     gn_repair_tick(&sp->repair);
     gn_space_topics_tick(sp->topics);
     gn_first_sync_tick(sp->first_sync);
-    if (sp->last_sync.call)
-        leave_after_last_sync(sp);
+    gn_leaving_tick(sp->leaving, sp->reserved);
 }
 
 static void repair_spaces(struct gn_spaces *s)
@@ -1326,7 +1196,7 @@ static void repair_spaces(struct gn_spaces *s)
         return;
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (sp->leave_call)
+        if (gn_leaving_is_deleting(sp->leaving))
             continue;
         (void)!gn_replica_commit_rights(sp->replica); /* The copy in memory is intact. */
         gn_repair_load(&sp->repair, sp->replica, sp->members);
@@ -1338,9 +1208,8 @@ static void on_tick_alarm(void *owner)
 {
     struct gn_spaces *s = owner;
     gn_writes_check_flush(s->writes);
-    if (s->departure.done)
-        continue_departure(s);
-    if (gn_list_is_empty(&s->spaces) || s->departure.announced_at || gn_group_is_closing(s->env.group))
+    gn_departure_tick(s->departure);
+    if (gn_list_is_empty(&s->spaces) || gn_departure_has_ended_syncs(s->departure) || gn_group_is_closing(s->env.group))
         return;
     const bool clock_was_set = llabs(gn_os_clock_step_ms(&s->booted_ms)) >= CLOCK_SET_MS;
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);
@@ -1350,8 +1219,8 @@ static void on_tick_alarm(void *owner)
     repair_spaces(s);
     GN_LIST_FOR_SAFE (n, after, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (sp->leave_call)
-            remove_space(sp);
+        if (gn_leaving_is_deleting(sp->leaving))
+            gn_leaving_delete_next(sp->leaving);
         else
             tick_space(sp, clock_was_set, batch_was_lost);
     }
@@ -1417,6 +1286,7 @@ static void free_spaces(void *data)
     struct gn_spaces *s = data;
     GN_LIST_FOR_SAFE (n, after, &s->spaces)
         free_space(GN_CONTAINER_OF(n, struct space, node));
+    gn_departure_free(s->departure);
     gn_writes_free(s->writes);
     gn_announce_free(s->announce);
     gn_sync_free(s->sync);
@@ -1447,7 +1317,9 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = config->limit_bytes};
     *out = NULL;
     why[0] = '\0';
-    if (!s || !path || gn_os_random_seed(&s->rng)) {
+    struct gn_departure *departure = s ? gn_departure_new(config->alloc, &s->env, path) : NULL;
+    if (!departure || !path || gn_os_random_seed(&s->rng)) {
+        gn_departure_free(departure);
         gn_alloc_free(config->alloc, s);
         free(path);
         return GN_E_NO_MEMORY;
@@ -1462,6 +1334,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .group = &s->group,
                                     .tick = &s->tick};
     gn_page_init(&s->pages, &s->env);
+    s->departure = departure;
     s->path = path;
     gn_list_init(&s->spaces);
     *out = s;
@@ -1497,17 +1370,12 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         gn_writes_close(s->writes);
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        struct gn_api_call *call = sp->leave_call;
-        if (sp->last_sync.call)
-            gn_api_fail(sp->last_sync.call, GN_E_CLOSED, "the node is stopping, and has not left the space");
-        gn_unsent_cancel(&sp->last_sync.unsent);
-        sp->last_sync.call = NULL;
+        gn_leaving_cancel(sp->leaving);
         gn_space_topics_close(sp->topics, false);
         gn_first_sync_close(sp->first_sync);
         gn_revocations_close(sp->revocations);
         gn_rekeying_close(sp->rekeying);
         gn_pushes_close(sp->pushes);
-        if (call)
-            gn_api_fail(call, GN_E_CLOSED, "the node is stopping. It will finish removing the space at its next start");
+        gn_leaving_close(sp->leaving);
     }
 }

@@ -161,7 +161,7 @@ enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica
                                    struct gn_slice name)
 {
     struct gn_api_writer items[GN_KV_WRITERS_MAX];
-    const struct gn_names *names = gn_replica_author(replica)->env->names;
+    const struct gn_names *names = gn_replica_env(replica)->names;
     const size_t len = list_writers(items, replica, rekeying);
     struct gn_id peer, peers_key = {{0}};
     size_t matches = 0;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/replica/dates.h"
 
 /* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
 #define NOTE_ABSENCE "absence"
@@ -20,6 +21,30 @@
 #define DAY_S 86400U
 #define SILENCE_MAX_S (UINT64_C(365) * DAY_S) /* No tombstone is kept for a member that is silent for longer. */
 #define OVERDUE_BYTES_MAX (UINT64_C(32) << 20U)
+
+/* The state of absence.c for one replica. A time of 0 is unknown. */
+struct gn_replica_absence {
+    gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
+    gn_wall_s away_since, back_at; /* The last long absence. */
+    gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s grace_ends;          /* Old tombstones are kept until this time. */
+    gn_wall_s doubt_ends;          /* The end of the first week after this replica has noticed its own absence. */
+    gn_wall_s saved_at, checked_at;
+    gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
+    uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
+    uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
+    unsigned syncs;         /* Number of open syncs. */
+};
+
+static struct gn_replica_absence *absence_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_ABSENCE);
+}
+
+enum gn_err gn_absence_open(struct gn_replica *r)
+{
+    return gn_replica_open_state(r, GN_REPLICA_ABSENCE, sizeof(struct gn_replica_absence));
+}
 
 static gn_wall_s date_of(uint64_t version)
 {
@@ -46,7 +71,7 @@ static bool note_latest_date(void *data, const struct gn_space_entry *row)
  * shows whether those releases have discarded a tombstone, so any old deletion may have been forgotten. */
 static void estimate_history(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     struct latest_dates dates = {.writer = gn_replica_writer(r)};
     if (gn_members_known_len(members) == 0 || gn_members_is_incomplete(members) || gn_replica_conflicts(r)->is_reserved)
         return;
@@ -59,7 +84,7 @@ static void estimate_history(struct gn_replica *r, const struct gn_members *memb
 
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     struct gn_slice note;
     if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == GRACE_BYTES && note.data[0] == GRACE_FORMAT) {
         a->grace_ends = gn_load_u64(note.data + 1);
@@ -95,7 +120,7 @@ static gn_wall_s informed_until(const struct gn_replica_absence *a)
 /* No peer can have forgotten a recent deletion, so a false claim removes nothing from a replica that was not away. */
 static gn_wall_s limit_claim(struct gn_replica *r, gn_wall_s forgotten)
 {
-    return gn_time_min(forgotten, gn_time_sub(gn_host_wall(gn_replica_author(r)->env->host), GN_KV_MARK_S));
+    return gn_time_min(forgotten, gn_time_sub(gn_host_wall(gn_replica_env(r)->host), GN_KV_MARK_S));
 }
 
 /* Returns the earliest date at which the entry's key is known to have existed. */
@@ -112,13 +137,13 @@ enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key)
     uint8_t place[GN_KV_PLACE];
     gn_kv_entry_place(place, &gn_replica_ticket(r)->space, key, gn_replica_crypto(r));
     const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
-    gn_replica_absence(r)->withdrawn += err == GN_OK;
+    absence_of(r)->withdrawn += err == GN_OK;
     return err ? err : GN_E_STALE;
 }
 
 enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wall_s forgotten)
 {
-    const gn_wall_s informed = informed_until(gn_replica_absence(r));
+    const gn_wall_s informed = informed_until(absence_of(r));
     struct gn_kv_entry e;
     if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
         return GN_OK;
@@ -139,22 +164,22 @@ enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wa
 /* A replica that is away itself has not received the entries that were written meanwhile. */
 gn_wall_s gn_absence_claim(struct gn_replica *r)
 {
-    const struct gn_replica_absence *a = gn_replica_absence(r);
+    const struct gn_replica_absence *a = absence_of(r);
     return gn_time_min(a->forgotten, a->synced_at + MARGIN_S);
 }
 
 bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *session)
 {
-    const gn_wall_s informed = informed_until(gn_replica_absence(r));
+    const gn_wall_s informed = informed_until(absence_of(r));
     return informed > 0 && informed <= gn_kv_session_peer_history(session).forgotten + MARGIN_S;
 }
 
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r)
 {
-    const struct gn_replica_absence *a = gn_replica_absence(r);
+    const struct gn_replica_absence *a = absence_of(r);
     if (!gn_replica_conflicts(r)->is_reserved)
         config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
-    config->history.shared = gn_replica_author(r)->shared_date;
+    config->history.shared = gn_dates_shared(r);
     config->history.grace_ends = a->grace_ends;
 }
 
@@ -168,22 +193,22 @@ static bool is_running(gn_wall_s ends)
 static void save_grace(struct gn_replica *r, gn_wall_s ends)
 {
     uint8_t note[GRACE_BYTES] = {GRACE_FORMAT};
-    gn_replica_absence(r)->grace_ends = ends;
+    absence_of(r)->grace_ends = ends;
     gn_store_u64(note + 1, ends);
-    gn_store_u64(note + 9, gn_replica_absence(r)->doubt_ends);
+    gn_store_u64(note + 9, absence_of(r)->doubt_ends);
     (void)!gn_replica_set_urgent_note(r, NOTE_GRACE, gn_slice_of(note, sizeof note)); /* An error loses no write. */
 }
 
 void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends)
 {
-    const gn_wall_s current = gn_replica_absence(r)->grace_ends;
+    const gn_wall_s current = absence_of(r)->grace_ends;
     if (ends != current && is_running(ends) && (ends > current || !is_running(current)))
         save_grace(r, ends);
 }
 
 bool gn_absence_doubts_clock(struct gn_replica *r)
 {
-    const gn_wall_s ends = gn_replica_absence(r)->doubt_ends, now = gn_os_clock_wall();
+    const gn_wall_s ends = absence_of(r)->doubt_ends, now = gn_os_clock_wall();
     return is_running(ends) || (ends > 0 && ends <= now && now - ends < GN_KV_MARK_S - GRACE_S);
 }
 
@@ -202,7 +227,7 @@ static gn_wall_s find_oldest_contact(const struct gn_members *members, gn_wall_s
 /* An absence of this replica gives one week of grace, however long it was. */
 static void update_grace(struct gn_replica *r, const struct gn_members *members, gn_wall_s now)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     const gn_wall_s away_from = a->synced_at + LONG_ABSENCE_S;
     a->checked_at = now;
     if (a->doubt_ends > now && !is_running(a->doubt_ends)) {
@@ -213,16 +238,14 @@ static void update_grace(struct gn_replica *r, const struct gn_members *members,
         a->doubt_ends = now + GRACE_S;
         save_grace(r, a->doubt_ends);
     }
-    if (gn_replica_conflicts(r)->doubts_clock != gn_absence_doubts_clock(r))
-        gn_conflict_store_invalidate(gn_replica_conflicts(r));
-    gn_replica_conflicts(r)->doubts_clock = gn_absence_doubts_clock(r);
+    gn_conflict_store_doubt_clock(gn_replica_conflicts(r), gn_absence_doubts_clock(r));
     if (now > find_oldest_contact(members, now) + LONG_ABSENCE_S)
         gn_absence_extend_grace(r, now - now % DAY_S + GRACE_S);
 }
 
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, const struct gn_members *members)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     const struct gn_kv_history peer = gn_kv_session_peer_history(session);
     const gn_wall_s now = gn_kv_session_time(session), forgotten = limit_claim(r, peer.forgotten);
     uint8_t note[ABSENCE_BYTES];
@@ -255,13 +278,13 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
 
 bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
 {
-    const struct gn_replica_absence *a = gn_replica_absence(r);
+    const struct gn_replica_absence *a = absence_of(r);
     return gn_kv_entry_ends(e) > wall || (is_running(a->grace_ends) && wall > a->warned_at + DAY_S);
 }
 
 bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall, bool needs_room)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     if (gn_kv_entry_ends(e) > wall)
         return true;
     /* A peer that expects this tombstone in an open sync would otherwise keep its older entry, and revive the key. */
@@ -273,7 +296,7 @@ bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall
     if (!needs_room && (a->overdue_bytes <= OVERDUE_BYTES_MAX || is_running(a->doubt_ends)))
         return true;
     if (a->warned_at / DAY_S != wall / DAY_S)
-        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.deletions.limit",
+        GN_LOG(gn_replica_env(r)->log, GN_LOG_WARN, "spaces.deletions.limit",
                GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("limit", OVERDUE_BYTES_MAX),
                GN_F_STR("why", "absent members have missed too many deletions, and may revive some of the keys"));
     a->warned_at = wall;
@@ -282,7 +305,7 @@ bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall
 
 enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     uint8_t note[ABSENCE_BYTES];
     a->forgotten = gn_time_max(a->forgotten, gn_time_max(gn_time_sub(row->ends, GN_KV_MARK_S), date_of(row->version)));
     return gn_lmdb_space_set_info(gn_spaces_store_db(gn_replica_store(r)), gn_replica_groups(r)->number, NOTE_ABSENCE,
@@ -291,16 +314,37 @@ enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry 
 
 void gn_absence_tick(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_replica_absence *a = absence_of(r);
     const gn_wall_s now = gn_os_clock_wall();
     if (now != a->checked_at)
         update_grace(r, members, now);
     if (a->withdrawn > 0) {
         GN_LOG(
-            gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
-            GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", a->withdrawn),
+            gn_replica_env(r)->log, GN_LOG_WARN, "spaces.dropped", GN_F_ID("space", &gn_replica_ticket(r)->space),
+            GN_F_U64("entries", a->withdrawn),
             GN_F_STR("why", "this node was away or was restored, and the other members may have deleted these keys"));
         a->withdrawn = 0;
         gn_replica_request_sync(r); /* A member may have an older entry for one of the keys. */
     }
+}
+
+gn_wall_s gn_absence_synced_at(const struct gn_replica *r)
+{
+    return absence_of(r)->synced_at;
+}
+
+void gn_absence_begin_sync(struct gn_replica *r)
+{
+    absence_of(r)->syncs++;
+}
+
+void gn_absence_end_sync(struct gn_replica *r)
+{
+    GN_CHECK(absence_of(r)->syncs > 0);
+    absence_of(r)->syncs--;
+}
+
+void gn_absence_begin_pass(struct gn_replica *r)
+{
+    absence_of(r)->overdue_bytes = 0;
 }

@@ -14,6 +14,9 @@
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_absence_open(struct gn_replica *r);
+
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members);
 /* Sets the field `history`. */
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
@@ -35,9 +38,18 @@ void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends);
 bool gn_absence_doubts_clock(struct gn_replica *r);
 /* Returns false for an arriving entry that the replica would discard immediately. */
 bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall);
-/* Returns false if the stored entry must be discarded. Adds an entry whose time has passed to `overdue_bytes`. */
+/* Returns false if the stored entry must be discarded. An overdue entry counts towards the limit of the pass. */
 bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall, bool needs_room);
 /* Call this regularly, and before tombstones are discarded. */
 void gn_absence_tick(struct gn_replica *r, const struct gn_members *members);
+
+/* Returns the time of the last complete sync, or 0 if that time is unknown. */
+gn_wall_s gn_absence_synced_at(const struct gn_replica *r);
+/* Records that a sync has opened. Old tombstones are kept during a sync, unless the store needs room. */
+void gn_absence_begin_sync(struct gn_replica *r);
+/* Call this once for each gn_absence_begin_sync, regardless of the result of the sync. */
+void gn_absence_end_sync(struct gn_replica *r);
+/* Starts a pass in which gn_absence_keeps examines every old tombstone. */
+void gn_absence_begin_pass(struct gn_replica *r);
 
 #endif

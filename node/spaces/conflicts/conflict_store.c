@@ -467,3 +467,27 @@ void gn_conflict_store_init(struct gn_conflict_store *l, struct gn_space_store *
     *l = (struct gn_conflict_store){
         .alloc = writers->alloc, .db = db, .number = number, .ticket = ticket, .cipher = cipher, .writers = writers};
 }
+
+void gn_conflict_store_set_node(struct gn_conflict_store *l, uint64_t author, const struct gn_log *log)
+{
+    l->author = author;
+    l->log = log;
+}
+
+void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved, bool lists_equal_writes)
+{
+    l->is_reserved = is_reserved;
+    l->lists_equal_writes = lists_equal_writes;
+}
+
+void gn_conflict_store_restore_clock(struct gn_conflict_store *l, gn_wall_s member_time)
+{
+    l->member_time = member_time;
+}
+
+void gn_conflict_store_doubt_clock(struct gn_conflict_store *l, bool doubts_clock)
+{
+    if (l->doubts_clock != doubts_clock)
+        gn_conflict_store_invalidate(l);
+    l->doubts_clock = doubts_clock;
+}

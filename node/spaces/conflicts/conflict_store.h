@@ -21,7 +21,7 @@
 #define GN_CONFLICT_STORE_PER_KEY 64U
 #define GN_CONFLICT_STORE_COUNT_MAX 10000U
 
-/* The state of conflict_store.c for one replica. The replica sets `log`, `author` and the two flags after them. */
+/* The state of conflict_store.c for one replica. Other files only read the fields. */
 struct gn_conflict_store {
     const struct gn_alloc *alloc;
     struct gn_space_store *db;
@@ -106,5 +106,14 @@ GN_MUST_CHECK enum gn_err gn_conflict_store_list_stored(struct gn_conflict_store
 bool gn_conflict_store_exist(struct gn_conflict_store *l, struct gn_slice name);
 /* Returns the number of visible losers, up to GN_CONFLICT_STORE_COUNT_MAX. */
 uint64_t gn_conflict_store_count(struct gn_conflict_store *l);
+
+/* Completes gn_conflict_store_init with an author of this node's writes. Borrows `log`. */
+void gn_conflict_store_set_node(struct gn_conflict_store *l, uint64_t author, const struct gn_log *log);
+/* Sets the two options that decide which losers are kept. */
+void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved, bool lists_equal_writes);
+/* Restores the latest time that a member has confirmed, after a restart. */
+void gn_conflict_store_restore_clock(struct gn_conflict_store *l, gn_wall_s member_time);
+/* Reports the result of gn_absence_doubts_clock. */
+void gn_conflict_store_doubt_clock(struct gn_conflict_store *l, bool doubts_clock);
 
 #endif

@@ -56,15 +56,18 @@ static enum purge_phase purge_phase_of(const struct gn_purge *p)
 
 /* ---- The dates ---- */
 
+static struct gn_purge *purge_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_PURGE);
+}
+
 enum gn_err gn_purge_open(struct gn_replica *r)
 {
     struct gn_slice note;
     struct gn_reader in;
-    GN_CHECK(!gn_replica_purge(r));
-    struct gn_purge *p = gn_alloc_zeroed(gn_replica_author(r)->env->alloc, 1, sizeof *p);
-    if (!p)
+    if (gn_replica_open_state(r, GN_REPLICA_PURGE, sizeof(struct gn_purge)))
         return GN_E_NO_MEMORY;
-    gn_replica_set_purge(r, p);
+    struct gn_purge *p = purge_of(r);
     if (gn_replica_note(r, &note, NOTE_PURGE))
         return GN_OK;
     gn_reader_init(&in, note);
@@ -76,19 +79,18 @@ enum gn_err gn_purge_open(struct gn_replica *r)
 
 void gn_purge_close(struct gn_replica *r)
 {
-    gn_alloc_free(gn_replica_author(r)->env->alloc, gn_replica_purge(r));
-    gn_replica_set_purge(r, NULL);
+    gn_replica_close_state(r, GN_REPLICA_PURGE);
 }
 
 const struct gn_kv_purge *gn_purge_dates(const struct gn_replica *r)
 {
-    return &gn_replica_purge(r)->dates;
+    return &purge_of(r)->dates;
 }
 
 /* Commits new dates, and sends them to the members. After an error, a later tick or sync tries again. */
 static void save_purge_dates(struct gn_replica *r, struct gn_kv_purge dates)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const bool is_new_purge = dates.purged > p->dates.purged;
     uint8_t note[1U + GN_KV_PURGE_MAX] = {PURGE_FORMAT};
     struct gn_writer out;
@@ -111,14 +113,14 @@ static void save_purge_dates(struct gn_replica *r, struct gn_kv_purge dates)
     p->needs_pass = true;
     gn_replica_see(r, dates.purged); /* A key that is created again must win against its discarded tombstone. */
     GN_CHECK(purge_phase_of(p) == PURGE_IDLE);
-    GN_LOG(gn_replica_author(r)->env->log, GN_LOG_INFO, "spaces.purged", GN_F_ID("space", &gn_replica_ticket(r)->space),
+    GN_LOG(gn_replica_env(r)->log, GN_LOG_INFO, "spaces.purged", GN_F_ID("space", &gn_replica_ticket(r)->space),
            GN_F_U64("date_ms", gn_kv_version_ms(dates.purged)), GN_F_ID("signer", &dates.signer),
            GN_F_BOOL("missed", dates.confirmed < dates.purged));
 }
 
 static void confirm_date(struct gn_replica *r, uint64_t date)
 {
-    struct gn_kv_purge dates = gn_replica_purge(r)->dates;
+    struct gn_kv_purge dates = purge_of(r)->dates;
     if (date <= dates.confirmed || gn_repair_is_marked(r))
         return;
     dates.confirmed = date;
@@ -135,7 +137,7 @@ static bool is_valid_writer(const struct gn_replica *r, const struct gn_id *key)
 /* Returns true if a signature for `date` would replace the stored one. A revocation invalidates a signature. */
 static bool needs_signature(struct gn_replica *r, uint64_t date)
 {
-    const struct gn_kv_purge *own = &gn_replica_purge(r)->dates;
+    const struct gn_kv_purge *own = &purge_of(r)->dates;
     return date > own->purged || (date > 0 && date == own->purged && !is_valid_writer(r, &own->signer));
 }
 
@@ -155,13 +157,13 @@ static bool is_dead_at(const struct gn_kv_entry *e, uint64_t date)
 
 bool gn_purge_needs_pass(const struct gn_replica *r)
 {
-    return gn_replica_purge(r)->needs_pass;
+    return purge_of(r)->needs_pass;
 }
 
 void gn_purge_begin_pass(struct gn_replica *r)
 {
-    gn_replica_purge(r)->gain = 0;
-    gn_replica_purge(r)->needs_pass = false;
+    purge_of(r)->gain = 0;
+    purge_of(r)->needs_pass = false;
 }
 
 /* An entry of format 1 does not state whether it has replaced a value. */
@@ -175,7 +177,7 @@ static bool discards_early(const struct gn_replica *r)
 {
     const struct gn_spaces_store *store = gn_replica_store(r);
     return gn_spaces_store_needs_room(store) &&
-           (purge_phase_of(gn_replica_purge(r)) != PURGE_IDLE || gn_spaces_store_is_full(store));
+           (purge_phase_of(purge_of(r)) != PURGE_IDLE || gn_spaces_store_is_full(store));
 }
 
 static bool can_strip(struct gn_replica *r, const struct gn_kv_entry *e)
@@ -188,7 +190,7 @@ static bool can_strip(struct gn_replica *r, const struct gn_kv_entry *e)
 enum gn_purge_action gn_purge_examine(struct gn_replica *r, const struct gn_kv_entry *e,
                                       const struct gn_space_entry *row, gn_wall_s wall)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const struct gn_spaces_store *store = gn_replica_store(r);
     if (gn_kv_entry_is_live(e, wall))
         return GN_PURGE_KEEP;
@@ -211,13 +213,13 @@ enum gn_purge_action gn_purge_examine(struct gn_replica *r, const struct gn_kv_e
 
 const struct gn_id *gn_purge_awaited(const struct gn_replica *r)
 {
-    const struct gn_id *awaited = &gn_replica_purge(r)->awaited;
+    const struct gn_id *awaited = &purge_of(r)->awaited;
     return gn_id_is_zero(awaited) ? NULL : awaited;
 }
 
 bool gn_purge_is_blocked(const struct gn_replica *r)
 {
-    return gn_replica_purge(r)->is_blocked;
+    return purge_of(r)->is_blocked;
 }
 
 /* Returns the earliest date that this replica and the members have stated for `phase`. Syncs with each member that has
@@ -268,21 +270,21 @@ static bool add_row_to_scope(void *data, const struct gn_space_entry *row)
 /* Reads one step of the new entries. Returns true if the scope includes all stored and purged deletions. */
 static bool update_scope(struct gn_replica *r)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     struct scope_scan scan = {.purge = p};
     const enum gn_err err = gn_replica_changes(r, p->scanned, add_row_to_scope, &scan);
     /* The change numbers of a failed batch are reused. */
     p->scanned = gn_time_min(p->scanned, gn_spaces_store_last_durable(gn_replica_store(r)));
     gn_kv_purge_scope_merge(&p->scope, &p->dates.scope);
     if (scan.cost >= GN_REPLICA_STEP_BYTES)
-        gn_alarm_within(gn_replica_author(r)->env->tick, GN_SPACES_SOON);
+        gn_alarm_within(gn_replica_env(r)->tick, GN_SPACES_SOON);
     return !err && scan.cost < GN_REPLICA_STEP_BYTES;
 }
 
 /* Only this function moves a purge back to an earlier phase. */
 static void drop_invalid_dates(struct gn_replica *r, struct gn_members *members)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     /* The dates of a clock that was set back would make every new write look old. */
     if (gn_kv_version_is_ahead(gn_time_max(p->dates.purged, p->dates.confirmed), gn_os_clock_wall_ms()))
         p->dates = (struct gn_kv_purge){0};
@@ -296,7 +298,7 @@ static void drop_invalid_dates(struct gn_replica *r, struct gn_members *members)
 
 static void propose_date(struct gn_replica *r, const struct gn_members *members, gn_time_us now)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     GN_CHECK(purge_phase_of(p) == PURGE_REQUESTED);
     p->dates.proposed = gn_replica_next_version(r);
     p->lost = gn_spaces_store_lost(gn_replica_store(r));
@@ -307,7 +309,7 @@ static void propose_date(struct gn_replica *r, const struct gn_members *members,
 /* Returns true if all members have proposed a date, and this replica has confirmed a date. */
 static bool confirm_proposals(struct gn_replica *r, struct gn_members *members, gn_time_us now)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const uint64_t date = collect_dates(p, members, PURGE_PROPOSED, now);
     if (date <= p->dates.purged || (gn_members_is_incomplete(members) && gn_members_known_len(members) == 0))
         return false;
@@ -318,7 +320,7 @@ static bool confirm_proposals(struct gn_replica *r, struct gn_members *members, 
 /* Signs a date that all members have confirmed, or signs the last date again. */
 static void sign_date(struct gn_replica *r, uint64_t date)
 {
-    const struct gn_purge *p = gn_replica_purge(r);
+    const struct gn_purge *p = purge_of(r);
     struct gn_kv_purge dates = p->dates;
     if (date != dates.purged) {
         GN_CHECK(purge_phase_of(p) == PURGE_CONFIRMED && date <= dates.confirmed && !gn_purge_awaited(r));
@@ -332,7 +334,7 @@ static void sign_date(struct gn_replica *r, uint64_t date)
 
 void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t published, gn_time_us now)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     p->published = published;
     p->awaited = (struct gn_id){{0}};
     p->is_blocked = false;
@@ -355,13 +357,13 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t pu
 
 void gn_purge_begin_sync(const struct gn_replica *r, struct gn_purge_sync *sync)
 {
-    sync->own = gn_replica_purge(r)->dates;
-    sync->replacing = gn_replica_purge(r)->replacing;
+    sync->own = purge_of(r)->dates;
+    sync->replacing = purge_of(r)->replacing;
 }
 
 void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const struct gn_kv_session *session)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     if (sync->peer.purged > 0 || sync->peer.proposed > 0 || gn_replica_conflicts(r)->is_reserved)
         return;
     struct gn_kv_purge dates = sync->peer = gn_kv_session_peer_purge(session);
@@ -384,7 +386,7 @@ static uint64_t missed_date(const struct gn_purge *p, const struct gn_purge_sync
 
 enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const uint64_t date = missed_date(p, sync);
     uint8_t key[GN_KV_ENTRY_KEY_MAX];
     struct gn_kv_entry e;
@@ -405,14 +407,13 @@ enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, st
 
 enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *sync, const struct gn_kv_entry *e)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const struct gn_spaces_store *store = gn_replica_store(r);
     const uint64_t purged = p->dates.purged;
     if (purged > 0 && is_dead_at(e, purged))
         return GN_E_EXPIRED;
     /* A fast local clock must not make this replica acknowledge a valid value without storing it. */
-    if (!may_hide_value(e) && discards_early(r) &&
-        !gn_kv_entry_is_live(e, gn_host_wall_past(gn_replica_author(r)->env->host)))
+    if (!may_hide_value(e) && discards_early(r) && !gn_kv_entry_is_live(e, gn_host_wall_past(gn_replica_env(r)->host)))
         return GN_E_EXPIRED;
     if (is_dead_at(e, p->dates.proposed)) /* A full store confirms this deletion without storing it. */
         gn_kv_purge_scope_add(&p->scope, e);
@@ -434,7 +435,7 @@ enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *syn
 void gn_purge_note_arrival(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e,
                            enum gn_err result)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     GN_CHECK(slot->found);
     p->replacing += result != GN_E_STALE && is_dead_at(e, p->dates.proposed);
     /* A writer that has purged a tombstone cannot name it when it creates the key again. */
@@ -443,13 +444,13 @@ void gn_purge_note_arrival(struct gn_replica *r, struct gn_replica_slot *slot, c
 
 void gn_purge_note_unexamined(struct gn_replica *r)
 {
-    gn_replica_purge(r)->replacing++;
+    purge_of(r)->replacing++;
 }
 
 bool gn_purge_synced(struct gn_replica *r, struct gn_members *members, const struct gn_member *member,
                      const struct gn_purge_sync *sync, bool has_overlapped)
 {
-    struct gn_purge *p = gn_replica_purge(r);
+    struct gn_purge *p = purge_of(r);
     const uint64_t missed = missed_date(p, sync);
     if (missed > 0 && (sync->has_doubted || has_overlapped))
         return sync->peer.complete >= missed;
@@ -463,6 +464,6 @@ bool gn_purge_synced(struct gn_replica *r, struct gn_members *members, const str
         gn_members_set_purge(members, member,
                              (struct gn_member_purge){sync->peer.purged, sync->peer.proposed, sync->peer.confirmed});
     if (sync->peer.proposed > 0)
-        gn_alarm_within(gn_replica_author(r)->env->tick, GN_SPACES_SOON);
+        gn_alarm_within(gn_replica_env(r)->tick, GN_SPACES_SOON);
     return false;
 }

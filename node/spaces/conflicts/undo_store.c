@@ -9,6 +9,20 @@
 
 #define WARN_INTERVAL GN_HOURS(24)
 
+struct undo_state {
+    gn_time_us warn_after; /* Limits the rate of the warnings about evictions. */
+};
+
+static struct undo_state *undo_state_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_UNDO);
+}
+
+enum gn_err gn_undo_store_open(struct gn_replica *r)
+{
+    return gn_replica_open_state(r, GN_REPLICA_UNDO, sizeof(struct undo_state));
+}
+
 static struct gn_space_aux_id displaced_id(struct gn_replica *r, enum gn_space_aux_kind kind,
                                            const uint8_t place[GN_KV_PLACE])
 {
@@ -26,7 +40,7 @@ static bool looks_like_own(struct gn_replica *r, const struct gn_kv_entry *e)
 {
     bool has_own_key = gn_id_eq(&e->writer, gn_replica_writer(r));
     for (size_t i = 0; i < GN_REPLICA_FORMER_MAX; i++)
-        has_own_key |= gn_id_eq(&e->writer, &gn_replica_recheck(r)->former[i]);
+        has_own_key |= gn_id_eq(&e->writer, &gn_author_former_writers(r)[i]);
     return has_own_key && (!e->is_grouped || gn_kv_conflict_is_same_node(e->author, gn_replica_author_id(r)));
 }
 
@@ -85,12 +99,11 @@ static gn_wall_s listable_until(const struct gn_kv_entry *e)
 
 static void warn_of_eviction(struct gn_replica *r)
 {
-    if (gn_os_clock_now() < gn_replica_author(r)->warn_after)
+    if (gn_os_clock_now() < undo_state_of(r)->warn_after)
         return;
-    gn_replica_author(r)->warn_after = gn_os_clock_now() + WARN_INTERVAL;
+    undo_state_of(r)->warn_after = gn_os_clock_now() + WARN_INTERVAL;
     GN_LOG(
-        gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.copies.evicted",
-        GN_F_ID("space", &gn_replica_ticket(r)->space),
+        gn_replica_env(r)->log, GN_LOG_WARN, "spaces.copies.evicted", GN_F_ID("space", &gn_replica_ticket(r)->space),
         GN_F_STR("why", "a store needs room, so a revocation may not restore the values that its writer has replaced"));
 }
 

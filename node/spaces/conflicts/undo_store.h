@@ -15,6 +15,9 @@
 
 #include "node/spaces/replica/store.h"
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_undo_store_open(struct gn_replica *r);
+
 /* Returns true if this node has written `e`, with its current key or an earlier one. Data that was read from the
  * store stays valid. */
 bool gn_undo_store_is_own(struct gn_replica *r, const struct gn_kv_entry *e);

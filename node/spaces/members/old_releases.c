@@ -5,10 +5,25 @@
 
 #include "base/os_clock.h"
 #include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/recheck.h"
 #include "node/spaces/write/author.h"
 
 #define NOTE_RELEASES "releases"
 #define NAMED_MAX 3U /* Maximum number of members that a message names. */
+
+struct gn_replica_old_releases {
+    bool unsaved; /* True if the releases have changed since they were saved. */
+};
+
+static struct gn_replica_old_releases *old_releases_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_OLD_RELEASES);
+}
+
+enum gn_err gn_old_releases_open(struct gn_replica *r)
+{
+    return gn_replica_open_state(r, GN_REPLICA_OLD_RELEASES, sizeof(struct gn_replica_old_releases));
+}
 
 static struct gn_kv_release_record release_of(const struct gn_member *m)
 {
@@ -40,7 +55,7 @@ static gn_wall_s last_older_expiry(const struct gn_members *members)
 
 void gn_old_releases_load(struct gn_replica *r, struct gn_members *members)
 {
-    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
+    struct gn_replica_old_releases *older = old_releases_of(r);
     struct gn_kv_release_record record = {.at = gn_os_clock_wall(), .release = GN_KV_RELEASE_UNKNOWN};
     struct gn_slice note;
     struct gn_reader in;
@@ -53,7 +68,7 @@ void gn_old_releases_load(struct gn_replica *r, struct gn_members *members)
             gn_members_set_release(members, gn_members_record_at(members, i), record.release, record.at);
         older->unsaved = true;
     }
-    older->until = last_older_expiry(members);
+    (void)gn_author_suspend_groups(r, last_older_expiry(members));
 }
 
 struct gn_slice gn_old_releases_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
@@ -75,7 +90,7 @@ struct gn_slice gn_old_releases_encode(const struct gn_members *members, uint8_t
 
 void gn_old_releases_save(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
+    struct gn_replica_old_releases *older = old_releases_of(r);
     uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
     if (!older->unsaved)
         return;
@@ -89,19 +104,19 @@ static void start_conversion(struct gn_replica *r)
     const bool was_checking = gn_replica_is_checking(r);
     if (gn_id_is_zero(gn_replica_writer(r)))
         return;
-    gn_replica_check_again(r);
-    gn_replica_recheck(r)->converts = true;
+    gn_recheck_convert(r);
     if (!was_checking) /* Save that a check is running, so that the check also runs after a restart. */
         (void)!gn_replica_save(r);
 }
 
 static void note_release_changed(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
-    const bool had_older = older->until >= gn_os_clock_wall();
+    struct gn_replica_old_releases *older = old_releases_of(r);
+    const gn_wall_s until = last_older_expiry(members);
+    const gn_wall_s previous = gn_author_suspend_groups(r, until);
+    const bool had_older = previous >= gn_os_clock_wall();
     older->unsaved = true;
-    older->until = last_older_expiry(members);
-    if (had_older || older->until < gn_os_clock_wall())
+    if (had_older || until < gn_os_clock_wall())
         return;
     start_conversion(r);
     gn_replica_request_sync(r); /* The syncs pass the record on to the other writers. */
@@ -140,7 +155,7 @@ void gn_old_releases_received_group(struct gn_replica *r, const struct gn_id *wr
 
 bool gn_old_releases_is_converting(struct gn_replica *r)
 {
-    return gn_replica_is_checking(r) && gn_replica_recheck(r)->converts;
+    return gn_recheck_is_converting(r);
 }
 
 void gn_old_releases_list(struct gn_api_replica *out, const struct gn_members *members)

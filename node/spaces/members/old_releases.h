@@ -13,6 +13,9 @@
 #include "node/spaces/replica/store.h"
 #include "rpc/api/replicas.h"
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_old_releases_open(struct gn_replica *r);
+
 /* Loads the members' releases. If an older release has stored the replica, every member counts as older at first. */
 void gn_old_releases_load(struct gn_replica *r, struct gn_members *members);
 /* Writes the releases to the open batch if they have changed. */

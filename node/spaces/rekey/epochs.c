@@ -22,6 +22,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/rekey/box.h"
+#include "node/spaces/write/author.h"
 
 #define NOTE_EPOCHS "epochs"
 #define NOTE_REJOIN "rejoin"
@@ -29,6 +30,7 @@
 #define LEFT_SPACES 0U               /* No replica has this number. */
 #define NOTE_FORMAT 1U
 #define NOTE_NAME_MAX 32U
+#define FORMER_BYTES (GN_REPLICA_FORMER_MAX * sizeof(struct gn_id))
 #define PART ((size_t)GN_SPACE_INFO_MAX)
 #define BATCH_BYTES (256U * PART) /* A longer record is written in several batches. */
 
@@ -164,33 +166,31 @@ static enum gn_err load_records(struct gn_epochs *ep)
 
 static enum gn_err save_rejoin(struct gn_epochs *ep)
 {
-    const struct gn_replica_recheck *check = gn_replica_recheck(ep->replica);
     uint8_t note[1U + (2U + GN_REPLICA_FORMER_MAX) * GN_ID_BYTES];
     struct gn_writer w;
     gn_writer_init(&w, note, sizeof note);
     gn_writer_u8(&w, NOTE_FORMAT);
     gn_writer_bytes(&w, ep->withheld.b, GN_ID_BYTES);
     gn_writer_bytes(&w, ep->offered.b, GN_ID_BYTES);
-    gn_writer_bytes(&w, check->former, sizeof check->former);
+    gn_writer_bytes(&w, gn_author_former_writers(ep->replica), FORMER_BYTES);
     const enum gn_err err = gn_replica_set_urgent_note(ep->replica, NOTE_REJOIN, gn_slice_of(note, w.len));
     return err ? err : gn_spaces_store_commit(gn_replica_store(ep->replica));
 }
 
 static void load_rejoin(struct gn_epochs *ep)
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(ep->replica);
     struct gn_slice note;
     struct gn_reader in;
     if (gn_replica_note(ep->replica, &note, NOTE_OFFERED) == GN_OK && note.len == 9U && note.data[0] == NOTE_FORMAT)
         ep->offered_epoch = gn_load_u64(note.data + 1);
-    if (gn_replica_note(ep->replica, &note, NOTE_REJOIN) || note.len != 1U + 2U * GN_ID_BYTES + sizeof check->former)
+    if (gn_replica_note(ep->replica, &note, NOTE_REJOIN) || note.len != 1U + 2U * GN_ID_BYTES + FORMER_BYTES)
         return;
     gn_reader_init(&in, note);
     if (gn_reader_u8(&in) != NOTE_FORMAT)
         return;
     gn_reader_copy(&in, ep->withheld.b, GN_ID_BYTES);
     gn_reader_copy(&in, ep->offered.b, GN_ID_BYTES);
-    gn_reader_copy(&in, check->former, sizeof check->former);
+    gn_author_read_former_writers(ep->replica, &in);
 }
 
 /* ---- This node's writer key ---- */
@@ -198,11 +198,7 @@ static void load_rejoin(struct gn_epochs *ep)
 /* Remembers the writer key before it is replaced, so that recheck.c recognizes this node's unsent writes. */
 static enum gn_err remember_writer(struct gn_epochs *ep)
 {
-    struct gn_id *former = gn_replica_recheck(ep->replica)->former;
-    if (gn_replica_ticket(ep->replica)->can_write && !gn_id_eq(&former[0], gn_replica_writer(ep->replica))) {
-        memmove(former + 1, former, (GN_REPLICA_FORMER_MAX - 1U) * sizeof *former);
-        former[0] = *gn_replica_writer(ep->replica);
-    }
+    gn_author_remember_writer(ep->replica);
     return save_rejoin(ep);
 }
 

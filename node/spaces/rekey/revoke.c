@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/recheck.h"
 #include "rpc/api/spaces.h"
 
 /* A revocation step stops waiting when none of the members that it waits for has sent anything for this long. */
@@ -420,15 +421,15 @@ static bool offer_to_owners(struct gn_members *members, gn_time_us since)
 static void handle_refusal(struct gn_revocations *all, const struct gn_member_sync *sync)
 {
     const struct gn_kv_writers *writers = gn_replica_writers(all->replica);
-    struct gn_replica_recheck *check = gn_replica_recheck(all->replica);
+    const gn_time_us checked_at = gn_recheck_ended_at(all->replica);
     const uint64_t grants = gn_kv_writers_mark(writers);
-    if (!has_frozen_writer(writers) || check->abandoned_grants == grants || sync->refused_here == GN_KV_REFUSED_SPACE)
+    if (!has_frozen_writer(writers) || gn_recheck_has_abandoned(all->replica, grants) ||
+        sync->refused_here == GN_KV_REFUSED_SPACE)
         return;
-    if (check->active || sync->began_at < check->ended) {
+    if (gn_replica_is_checking(all->replica) || sync->began_at < checked_at) {
         all->offers_again = true; /* The refusal may concern only entries that the check removes anyway. */
-    } else if (!offer_to_owners(all->members, check->ended)) {
-        check->abandoned_grants = grants;
-        gn_replica_check_again(all->replica);
+    } else if (!offer_to_owners(all->members, checked_at)) {
+        gn_recheck_abandon(all->replica, grants);
     }
     gn_alarm_within(all->env->tick, GN_SPACES_SOON);
 }

@@ -9,11 +9,30 @@
 #include "base/os_clock.h"
 #include "node/spaces/write/author.h"
 
+/* The state of revoked_writers.c for one replica. */
+struct gn_replica_heirs {
+    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `of`. */
+    struct gn_sodium_identity key;
+    struct gn_id of;
+    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
+    bool unsaved;
+};
+
+static struct gn_replica_heirs *heirs_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_HEIRS);
+}
+
+enum gn_err gn_revoked_writers_open(struct gn_replica *r)
+{
+    return gn_replica_open_state(r, GN_REPLICA_HEIRS, sizeof(struct gn_replica_heirs));
+}
+
 /* Returns the replacement key (heir key) that re-signs the entries of the revoked `writer`. Every owner derives the
  * same key. The result is valid until the next call. */
 static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
 {
-    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    struct gn_replica_heirs *heirs = heirs_of(r);
     const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 x"), gn_slice_of(writer->b, GN_ID_BYTES)};
     const struct gn_kv_ticket *ticket = gn_replica_ticket(r);
     uint8_t seed[32];
@@ -52,7 +71,7 @@ bool gn_replica_inherits_from(struct gn_replica *r, const struct gn_id *writer)
  * GN_E_AGAIN if a batch was committed, which invalidates everything that was read from the store. */
 static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
 {
-    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    struct gn_replica_heirs *heirs = heirs_of(r);
     if (!grant_of_heir(r, writer) && gn_replica_writers(r)->len < GN_KV_WRITERS_MAX) {
         struct gn_kv_grant g = *gn_kv_writers_find(gn_replica_writers(r), writer);
         g.writer = heir_of(r, writer)->id;
@@ -73,7 +92,7 @@ static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer
 
 enum gn_err gn_replica_inherit(struct gn_replica *r, struct gn_kv_entry *e)
 {
-    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    struct gn_replica_heirs *heirs = heirs_of(r);
     enum gn_err err = prepare_heir(r, &e->writer);
     if (err)
         return err;
@@ -86,7 +105,7 @@ const struct gn_sodium_identity *gn_replica_key_of(struct gn_replica *r, const s
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
     const struct gn_kv_grant *g = gn_kv_writers_find(writers, writer);
-    const struct gn_sodium_identity *heir = &gn_replica_heirs(r)->key;
+    const struct gn_sodium_identity *heir = &heirs_of(r)->key;
     if (gn_id_eq(writer, gn_replica_writer(r)))
         return g && gn_kv_grant_is_frozen(g) ? NULL : gn_replica_identity(r);
     if (!gn_replica_ticket(r)->is_owner || !g || g->until != GN_KV_UNTIL_HEIR)

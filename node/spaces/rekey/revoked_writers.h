@@ -9,6 +9,9 @@
 
 #include "node/spaces/replica/store.h"
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_revoked_writers_open(struct gn_replica *r);
+
 /* The search for the highest version of a writer's stored entries. The caller sets `writer`, and the rest to zero. */
 struct gn_writer_scan {
     struct gn_id writer;

@@ -15,6 +15,9 @@
 
 #define GN_DATES_LAG_S 60U /* The shared date lags behind by up to this much, so that it is rarely saved. */
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_dates_open(struct gn_replica *r);
+
 void gn_dates_load(struct gn_replica *r);
 /* Advances the shared date to `date`. Returns true if it has changed, which may commit the open batch. */
 bool gn_dates_share(struct gn_replica *r, gn_wall_s date);
@@ -22,5 +25,10 @@ bool gn_dates_share(struct gn_replica *r, gn_wall_s date);
 void gn_dates_agree(struct gn_replica *r, gn_wall_s wall);
 /* Returns the latest of the local time, the shared date and a member's shared date `claimed`, in milliseconds. */
 uint64_t gn_dates_latest_ms(struct gn_replica *r, uint64_t wall_ms, gn_wall_s claimed);
+
+/* Returns the shared date, or 0 if there is none. */
+gn_wall_s gn_dates_shared(const struct gn_replica *r);
+/* Returns the agreed date, or 0 if there is none. */
+gn_wall_s gn_dates_agreed(const struct gn_replica *r);
 
 #endif

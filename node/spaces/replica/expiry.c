@@ -287,7 +287,7 @@ static bool start_pass(struct gn_spaces_expiry *x)
     x->change = change;
     x->has_freed = x->awaits_clock = false;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));) {
-        gn_replica_absence(r)->overdue_bytes = 0;
+        gn_absence_begin_pass(r);
         gn_purge_begin_pass(r);
     }
     return true;

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/replica/dates.h"
@@ -19,20 +20,53 @@
 #define PURGED_COST 3U         /* Examining a purged entry takes three lookups. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 
+/* The progress of recheck.c through one replica. */
+struct gn_replica_recheck {
+    bool repaired;    /* True if the current check has changed or removed an entry. */
+    bool in_purged;   /* True if the check has passed the rows, and examines the purged entries (undo_store.h). */
+    bool converts;    /* True if old_releases.c has requested the check. */
+    bool redates;     /* True if gn_replica_redate has requested the check. */
+    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
+    /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
+    uint64_t abandoned_grants;
+    gn_time_us ended;
+    uint8_t from[GN_KV_PLACE];
+};
+
+static struct gn_replica_recheck *recheck_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_RECHECK);
+}
+
+static void rewind_check(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = recheck_of(r);
+    check->repaired = check->in_purged = false;
+    memset(check->from, 0, sizeof check->from);
+}
+
+enum gn_err gn_recheck_open(struct gn_replica *r)
+{
+    const enum gn_err err = gn_replica_open_state(r, GN_REPLICA_RECHECK, sizeof(struct gn_replica_recheck));
+    if (!err)
+        gn_replica_on_check(r, rewind_check);
+    return err;
+}
+
 bool gn_replica_can_wait(struct gn_replica *r)
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_replica_recheck *check = recheck_of(r);
     for (size_t i = 0; i < gn_replica_writers(r)->len && gn_replica_ticket(r)->is_owner; i++)
         if (gn_kv_grant_is_frozen(&gn_replica_writers(r)->items[i]))
             return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
-    return !check->converts && gn_os_clock_now() - check->began <= CHECK_DELAY_MAX;
+    return !check->converts && gn_os_clock_now() - gn_replica_check_request(r)->began <= CHECK_DELAY_MAX;
 }
 
 void gn_replica_redate(struct gn_replica *r)
 {
-    if (!gn_replica_recheck(r)->redates)
+    if (!recheck_of(r)->redates)
         gn_replica_check_again(r);
-    gn_replica_recheck(r)->redates = true;
+    recheck_of(r)->redates = true;
 }
 
 static bool is_in_future(struct gn_replica *r, uint64_t version)
@@ -53,7 +87,7 @@ static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     const uint64_t wall_ms = gn_os_clock_wall_ms();
     const uint64_t shared = gn_kv_version_at(gn_dates_latest_ms(r, wall_ms, 0) + GN_DATES_LAG_S * UINT64_C(1000));
-    const uint64_t synced = gn_kv_version_at(gn_replica_absence(r)->synced_at * 1000U);
+    const uint64_t synced = gn_kv_version_at(gn_absence_synced_at(r) * 1000U);
     const bool is_slow = gn_kv_version_is_ahead(shared, wall_ms);
     const bool repeats = !is_slow && synced > 0 && synced < shared && e->is_grouped && e->seen_len < GN_KV_SEEN_MAX;
     /* If the clocks are slow, the write must still win against the entries that it has replaced. */
@@ -72,7 +106,7 @@ static uint64_t removal_before(struct gn_replica *r, const struct gn_kv_entry *e
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
     const uint64_t removed_at =
-        gn_kv_epochs_marked_at(writers->epochs, gn_host_id(gn_replica_author(r)->env->host), &e->writer);
+        gn_kv_epochs_marked_at(writers->epochs, gn_host_id(gn_replica_env(r)->host), &e->writer);
     return removed_at < e->version && gn_kv_writers_refuses(writers, e) ? removed_at : 0;
 }
 
@@ -101,7 +135,7 @@ static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry 
 
 static bool is_abandoned(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    const uint64_t grants = gn_replica_recheck(r)->abandoned_grants;
+    const uint64_t grants = recheck_of(r)->abandoned_grants;
     return grants != 0 && gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
            grants == gn_kv_writers_mark(gn_replica_writers(r));
 }
@@ -119,8 +153,8 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
                          !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
                          !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer);
-    if (gn_replica_recheck(r)->redates && is_in_future(r, e->version)) {
-        const uint64_t network_ms = gn_host_wall(gn_replica_author(r)->env->host) * 1000U;
+    if (recheck_of(r)->redates && is_in_future(r, e->version)) {
+        const uint64_t network_ms = gn_host_wall(gn_replica_env(r)->host) * 1000U;
         return is_ours && gn_kv_version_is_ahead(e->version, network_ms) ? AHEAD : SHARED;
     }
     if (e->is_grouped && !gn_replica_writes_groups(r) && gn_replica_key_of(r, &e->writer) &&
@@ -141,7 +175,7 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
     struct gn_kv_entry own;
-    gn_replica_recheck(r)->dropped += !has_erased_writer(r, e);
+    recheck_of(r)->dropped += !has_erased_writer(r, e);
     if (!gn_spaces_store_needs_room(gn_replica_store(r)) && gn_undo_store_find(r, &own, place) &&
         gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
         return sign_with_current_key(r, &own);
@@ -154,7 +188,7 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
 /* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
 static enum gn_err reindex_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
-    uint8_t *copy = gn_replica_author(r)->scratch->data; /* The write can move the entry in the database. */
+    uint8_t *copy = gn_replica_scratch(r)->data; /* The write can move the entry in the database. */
     struct gn_replica_slot slot;
     memcpy(copy, e->bytes.data, e->bytes.len);
     enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(copy, e->bytes.len));
@@ -172,7 +206,7 @@ static enum gn_err reindex_entry(struct gn_replica *r, struct gn_kv_entry *e)
 static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
                                 const uint8_t place[GN_KV_PLACE])
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_replica_recheck *check = recheck_of(r);
     check->repaired |= fault != INTACT && fault != SHARED;
     switch (fault) {
     case INTACT:
@@ -202,11 +236,11 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
  * all repairs are on disk. */
 static void end_check(struct gn_replica *r)
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_replica_recheck *check = recheck_of(r);
     struct gn_spaces_store *s = gn_replica_store(r);
     if (check->repaired)
         (void)gn_spaces_store_commit(s);
-    if (check->repaired && gn_spaces_store_lost(s) != check->lost) {
+    if (check->repaired && gn_spaces_store_lost(s) != gn_replica_check_request(r)->lost) {
         gn_replica_check_again(r);
         return;
     }
@@ -214,18 +248,18 @@ static void end_check(struct gn_replica *r)
         /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
         gn_replica_request_sync(r);
     if (check->dropped > 0)
-        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
-               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", check->dropped),
-               GN_F_STR("why", "their writer was revoked or removed"));
+        GN_LOG(gn_replica_env(r)->log, GN_LOG_WARN, "spaces.dropped", GN_F_ID("space", &gn_replica_ticket(r)->space),
+               GN_F_U64("entries", check->dropped), GN_F_STR("why", "their writer was revoked or removed"));
     check->dropped = 0;
     check->ended = gn_os_clock_now();
+    check->converts = check->redates = false;
     gn_replica_end_check(r);
 }
 
 /* The last stage of a check undoes the deletions of erased writers that the replica has purged. */
 static enum gn_replica_check check_purged(struct gn_replica *r)
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_replica_recheck *check = recheck_of(r);
     if (!check->in_purged)
         memset(check->from, 0, sizeof check->from);
     check->in_purged = true;
@@ -236,7 +270,7 @@ static enum gn_replica_check check_purged(struct gn_replica *r)
         if (err == GN_E_STALE || (!err && !has_erased_writer(r, &e)))
             continue;
         if (err) {
-            check->active = false;
+            gn_replica_suspend_check(r);
             if (err == GN_E_NOT_FOUND)
                 end_check(r);
             return GN_REPLICA_CHECKED;
@@ -254,8 +288,8 @@ static enum gn_replica_check check_purged(struct gn_replica *r)
 
 enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
 {
-    struct gn_replica_recheck *check = gn_replica_recheck(r);
-    GN_CHECK(check->active);
+    struct gn_replica_recheck *check = recheck_of(r);
+    GN_CHECK(gn_replica_is_checking(r));
     for (unsigned i = 0; i < CHECK_BUDGET;) {
         struct gn_space_entry row;
         struct gn_kv_entry e;
@@ -264,7 +298,7 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
         if (err == GN_E_NOT_FOUND)
             return check_purged(r);
         if (err) {
-            check->active = false; /* If the store is damaged, the check starts again after the repair. */
+            gn_replica_suspend_check(r); /* If the store is damaged, the check starts again after the repair. */
             return GN_REPLICA_CHECKED;
         }
         memcpy(place, row.place, sizeof place);
@@ -288,4 +322,31 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             return check_purged(r);
     }
     return GN_REPLICA_CHECKS;
+}
+
+void gn_recheck_convert(struct gn_replica *r)
+{
+    gn_replica_check_again(r);
+    recheck_of(r)->converts = true;
+}
+
+bool gn_recheck_is_converting(const struct gn_replica *r)
+{
+    return gn_replica_is_checking(r) && recheck_of(r)->converts;
+}
+
+void gn_recheck_abandon(struct gn_replica *r, uint64_t grants)
+{
+    recheck_of(r)->abandoned_grants = grants;
+    gn_replica_check_again(r);
+}
+
+bool gn_recheck_has_abandoned(const struct gn_replica *r, uint64_t grants)
+{
+    return recheck_of(r)->abandoned_grants == grants;
+}
+
+gn_time_us gn_recheck_ended_at(const struct gn_replica *r)
+{
+    return recheck_of(r)->ended;
 }

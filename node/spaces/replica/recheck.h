@@ -4,6 +4,9 @@
 
 #include "node/spaces/replica/store.h"
 
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_recheck_open(struct gn_replica *r);
+
 /* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
  * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(struct gn_replica *r);
@@ -21,5 +24,16 @@ enum gn_replica_check {
 };
 /* Checks the next group of entries, and returns whether the caller should continue. */
 enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove);
+
+/* Starts a check that signs this node's grouped entries again in format 1. That check is never postponed. */
+void gn_recheck_convert(struct gn_replica *r);
+/* Returns true while a check that gn_recheck_convert has requested is running. */
+bool gn_recheck_is_converting(const struct gn_replica *r);
+/* Starts a check that removes the entries of frozen writers, as long as the grants have the fingerprint `grants`. */
+void gn_recheck_abandon(struct gn_replica *r, uint64_t grants);
+/* Returns true if the last call of gn_recheck_abandon had this fingerprint. */
+bool gn_recheck_has_abandoned(const struct gn_replica *r, uint64_t grants);
+/* Returns when the last check finished, or 0. */
+gn_time_us gn_recheck_ended_at(const struct gn_replica *r);
 
 #endif

@@ -91,8 +91,7 @@ static enum gn_err regroup_entries(struct gn_replica *r)
 
 static void log_for_space(const struct gn_repair *r, enum gn_log_level level, const char *event)
 {
-    GN_LOG(gn_replica_author(r->replica)->env->log, level, event,
-           GN_F_ID("space", &gn_replica_ticket(r->replica)->space));
+    GN_LOG(gn_replica_env(r->replica)->log, level, event, GN_F_ID("space", &gn_replica_ticket(r->replica)->space));
 }
 
 static void start_refill(struct gn_repair *r)

@@ -1,6 +1,7 @@
-/* node/spaces/replica/store.c - batching, encryption, signing and permissions for the replicas on disk. */
+/* node/spaces/replica/store.c - encryption, signing and permissions for the replicas on disk. */
 #include "node/spaces/replica/store.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,25 +10,16 @@
 #include "base/os_clock.h"
 #include "node/names/names.h"
 #include "node/spaces/conflicts/renewals.h"
-#include "node/spaces/replica/checkpoint.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/sync/source.h"
 #include "overlay/spaces/epoch.h"
 #include "overlay/spaces/validate.h"
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/lmdb_tables.h"
-#include "storage/store/os_commit_meter.h"
 
-#define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
 /* An estimate of the bytes that a deletion adds. On a full disk, deleting smaller values would use up the reserve, and
  * the node could then no longer leave the space. */
 #define DELETION_COST 256U
-#define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
-#define FULL_LOG_INTERVAL GN_MINUTES(1)
-/* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
-#define BATCH_BYTES_MAX ((size_t)16 << 20U)
-#define CONGESTED_BYTES ((size_t)4 << 20U)
-#define LARGE_BATCH 2048U /* Storing this many entries fills one turn of the event loop. */
 
 /* Names of the metadata values that are stored for each space. */
 #define NOTE_TICKET "ticket" /* This node's ticket. An empty value means that the node is leaving the space. */
@@ -36,9 +28,22 @@
 
 _Static_assert(GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_BYTES_MAX, "an entry must fit into a row");
 
+/* The loaded replicas of one store, and the buffers that they share. */
+struct gn_replica_set {
+    const struct gn_spaces_env *env;
+    struct gn_lmdb_store_options options;
+    struct gn_list replicas;
+    size_t replicas_len;
+    uint8_t name[GN_KV_ENTRY_KEY_MAX]; /* Scratch buffer for the name that is being written. */
+    struct gn_buffer text;             /* Scratch buffer for encrypting or decrypting a value. */
+    struct gn_buffer entry;            /* Scratch buffer for the entry or group that is being encoded or copied. */
+};
+
 struct gn_replica {
     struct gn_list_node node;
+    struct gn_replica_set *set;
     struct gn_spaces_store *store;
+    struct gn_space_store *db;
     uint32_t number; /* The number that identifies this space in the LMDB store. */
     struct gn_kv_ticket ticket;
     enum gn_replica_key_state key_state;
@@ -49,12 +54,14 @@ struct gn_replica {
     struct gn_sodium_identity writer; /* Key pair that signs local writes. It is zero if this node is read-only. */
     struct gn_crypto crypto;
     struct gn_spaces_source source;
-    struct gn_replica_author author;
-    struct gn_replica_heirs heirs;
-    struct gn_replica_recheck check;
-    struct gn_replica_old_releases older;
-    struct gn_replica_absence absence;
-    struct gn_purge *purge;
+    uint64_t seen;   /* The highest entry version seen so far. */
+    uint64_t author; /* The author of this node's entries (entry.h). */
+    struct gn_replica_check_request check;
+    void (*on_check)(struct gn_replica *r);
+    struct {
+        void *data;
+        size_t size;
+    } states[GN_REPLICA_MODULES];
     struct gn_space_groups groups;
     struct gn_conflict_store losers;
     gn_replica_put_fn on_put;
@@ -62,304 +69,29 @@ struct gn_replica {
     bool news;
 };
 
-/* A batch that is not on disk yet. */
-struct pending_batch {
-    struct gn_list waiters; /* The waiters move to `decided` when the batch finishes. */
-    size_t len, bytes;      /* The number of writes, and the total size of their entries. */
-    bool is_atomic;         /* True if entries were reserved as atomic. */
-    bool has_retraction;
-};
-
-struct gn_spaces_store {
-    const struct gn_spaces_env *env;
-    struct gn_lmdb_store_options options;
-    struct gn_spaces_store_listener listener;
-    struct gn_space_store *db; /* The database, or NULL until the store is opened. */
-    struct gn_list replicas;
-    size_t replicas_len;
-    struct gn_alarm commit; /* Timer that commits the open batch. */
-    struct pending_batch open, submitted;
-    struct gn_list decided;
-    bool batch_uses_reserve; /* True if the open batch may use the space that a full store keeps in reserve. */
-    struct gn_job sync;
-    bool is_job_running; /* This stays true if a blocking commit finishes the job's sync. */
-    bool is_commit_due;  /* The timer has fired while the job was running. */
-    gn_time_us submitted_at;
-    bool watched;
-    uint64_t lost;
-    enum gn_err why_lost;
-    gn_time_us full_until, log_full_after;
-    bool is_crowded;
-    uint64_t capacity;
-    const char *advice;
-    char why_failed[GN_LMDB_STORE_WHY_MAX]; /* The details of a failed batch, until its waiters have been notified. */
-    char why_full[GN_LMDB_STORE_WHY_MAX];
-    enum gn_err why_last; /* Result of the last batch. */
-    struct gn_spaces_checkpoint checkpoint;
-    uint8_t name[GN_KV_ENTRY_KEY_MAX]; /* Scratch buffer for the name that is being written. */
-    struct gn_buffer text;             /* Scratch buffer for encrypting or decrypting a value. */
-    struct gn_buffer entry;            /* Scratch buffer for the entry or group that is being encoded or copied. */
-};
-
 /* ---- Batches ---- */
 
-static bool has_open_batch(const struct gn_spaces_store *s)
+/* Signs the open groups, and adds their records to the batch. */
+static enum gn_err close_groups(struct gn_replica_set *set)
 {
-    return s->db && gn_lmdb_space_in_batch(s->db);
+    enum gn_err err = GN_OK;
+    GN_LIST_FOR (n, &set->replicas)
+        err = err ? err : gn_space_groups_close(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
+    return err;
 }
 
-static bool syncs_on_thread(const struct gn_spaces_store *s)
+static void on_batch_rolled_back(struct gn_replica_set *set)
 {
-    return s->why_last == GN_OK && gn_lmdb_space_tables(s->db)->log.is_usable && !gn_spaces_store_needs_room(s);
-}
-
-static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
-{
-    gn_alarm_within(&s->commit, has_waiters ? 0 : GN_MS(REPLICATED_MS));
-}
-
-/* Empties the batch, and moves its waiters to the list `to`. */
-static void reset_batch(struct pending_batch *b, struct gn_list *to)
-{
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&b->waiters));)
-        gn_list_push_back(to, n);
-    *b = (struct pending_batch){0};
-    gn_list_init(&b->waiters);
-}
-
-static void decide_waiters(struct gn_spaces_store *s, struct pending_batch *b, enum gn_err err)
-{
-    GN_LIST_FOR (n, &b->waiters) {
-        struct gn_spaces_waiter *w = GN_CONTAINER_OF(n, struct gn_spaces_waiter, node);
-        GN_CHECK(err || w->change <= gn_lmdb_space_last_durable(s->db)); /* Invariant 1. */
-        w->err = err;
-    }
-    reset_batch(b, &s->decided);
-}
-
-static void decide_batch(struct gn_spaces_store *s, struct pending_batch *b, enum gn_err err)
-{
-    decide_waiters(s, b, err);
-    s->why_last = gn_commit_meter_check(s->env->meter, err);
-    s->lost += err != GN_OK;
-    if (!err)
-        return;
-    GN_LIST_FOR (n, &s->replicas) {
+    GN_LIST_FOR (n, &set->replicas) {
         gn_space_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
         gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
     }
-    s->why_lost = err;
-    const char *why = gn_spaces_store_error(s);
-    memmove(s->why_failed, why, strlen(why) + 1U);
-    if (err == GN_E_NO_SPACE) {
-        s->full_until = gn_os_clock_now() + FULL_FOR;
-        if (gn_os_clock_now() < s->log_full_after)
-            return;
-        s->log_full_after = gn_os_clock_now() + FULL_LOG_INTERVAL;
-    }
-    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err), GN_F_STR("why", why));
-}
-
-enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err)
-{
-    if (err)
-        gn_spaces_store_fail(s, err);
-    return err;
-}
-
-/* Signs the open groups, and adds their records to the batch. Rolls the batch back on an error. */
-static enum gn_err close_groups(struct gn_spaces_store *s)
-{
-    enum gn_err err = GN_OK;
-    GN_LIST_FOR (n, &s->replicas)
-        err = err ? err : gn_space_groups_close(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
-    return gn_spaces_store_fail_on(s, err);
-}
-
-/* Commits a batch that has no waiters, and whose failure loses no entry. */
-static enum gn_err commit_db(struct gn_spaces_store *s)
-{
-    const gn_time_us began = gn_os_clock_now();
-    const enum gn_err err = gn_lmdb_space_commit(s->db);
-    gn_commit_meter_time(s->env->meter, began);
-    return err;
-}
-
-static void end_submitted_batch(struct gn_spaces_store *s, enum gn_err err)
-{
-    gn_commit_meter_time(s->env->meter, s->submitted_at);
-    decide_batch(s, &s->submitted, err);
-    if (!err) {
-        gn_spaces_store_measure(s);
-        return;
-    }
-    GN_CHECK(!gn_spaces_store_is_pending(s)); /* Invariant 3. */
-    decide_waiters(s, &s->open, err);
-}
-
-/* Blocks unless the worker has synced the submitted batch. */
-static enum gn_err finish_sync(struct gn_spaces_store *s)
-{
-    if (!gn_lmdb_space_is_syncing(s->db))
-        return GN_OK;
-    const enum gn_err err = gn_lmdb_space_finish_sync(s->db);
-    end_submitted_batch(s, err);
-    return err;
-}
-
-static enum gn_err submit_open_batch(struct gn_spaces_store *s)
-{
-    enum gn_err err = has_open_batch(s) ? close_groups(s) : GN_OK;
-    if (!has_open_batch(s))
-        return err;
-    GN_CHECK(gn_list_is_empty(&s->submitted.waiters));
-    s->submitted.is_atomic = s->open.is_atomic;
-    s->submitted.has_retraction = s->open.has_retraction;
-    reset_batch(&s->open, &s->submitted.waiters);
-    s->submitted_at = gn_os_clock_now();
-    err = gn_lmdb_space_submit(s->db);
-    if (!gn_lmdb_space_is_syncing(s->db))
-        end_submitted_batch(s, err);
-    return err;
-}
-
-enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
-{
-    if (!gn_spaces_store_is_pending(s))
-        return GN_OK;
-    enum gn_err err = finish_sync(s);
-    err = err ? err : submit_open_batch(s);
-    err = err ? err : finish_sync(s);
-    arm_commit(s, true); /* The alarm's callback notifies the waiters. */
-    GN_CHECK(gn_list_is_empty(&s->open.waiters) && !gn_spaces_store_is_pending(s));
-    return err;
-}
-
-static void step_checkpoint(struct gn_spaces_store *s)
-{
-    const enum gn_err err = gn_spaces_checkpoint_step(&s->checkpoint, &s->commit, s->db, s->env);
-    if (err && has_open_batch(s))
-        gn_spaces_store_fail(s, err);
-}
-
-static void report_commit(struct gn_spaces_store *s)
-{
-    s->listener.committed(s->listener.owner);
-    if (gn_list_is_empty(&s->decided))
-        s->why_failed[0] = '\0';
-    step_checkpoint(s);
-}
-
-static void on_sync_work(struct gn_job *job)
-{
-    gn_lmdb_space_sync(GN_CONTAINER_OF(job, struct gn_spaces_store, sync)->db);
-}
-
-static void on_sync_done(struct gn_job *job)
-{
-    struct gn_spaces_store *s = GN_CONTAINER_OF(job, struct gn_spaces_store, sync);
-    s->is_job_running = false;
-    (void)finish_sync(s);
-    if (s->is_commit_due)
-        arm_commit(s, true);
-    if (!gn_group_is_closing(s->env->group))
-        report_commit(s);
-}
-
-static void on_commit_alarm(void *owner)
-{
-    struct gn_spaces_store *s = owner;
-    s->is_commit_due = s->is_job_running;
-    if (s->is_job_running)
-        return;
-    if (has_open_batch(s) && syncs_on_thread(s)) {
-        step_checkpoint(s);
-        if (s->checkpoint.working && has_open_batch(s) && !gn_lmdb_space_can_log(s->db))
-            return; /* The checkpoint makes room in the log, and then sets the alarm. */
-        (void)submit_open_batch(s);
-    } else {
-        (void)gn_spaces_store_commit(s);
-    }
-    gn_alarm_stop(&s->commit);
-    s->is_job_running = gn_spaces_store_is_pending(s);
-    if (s->is_job_running)
-        gn_job_start(&s->sync, s->env->group, GN_JOB_NORMAL, on_sync_work, on_sync_done);
-    s->listener.submitted(s->listener.owner);
-    if (!s->is_job_running)
-        report_commit(s);
-}
-
-bool gn_spaces_store_settle(struct gn_spaces_store *s)
-{
-    if (gn_spaces_store_is_pending(s) && !syncs_on_thread(s))
-        (void)gn_spaces_store_commit(s);
-    return gn_spaces_store_is_pending(s);
-}
-
-bool gn_spaces_store_has_atomic(const struct gn_spaces_store *s)
-{
-    return s->open.is_atomic || s->submitted.is_atomic;
-}
-
-bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s)
-{
-    return s->open.has_retraction || s->submitted.has_retraction;
-}
-
-/* A node with little memory has a short log, which must still hold several batches. */
-static uint64_t congested_bytes(const struct gn_spaces_store *s)
-{
-    return gn_time_min(CONGESTED_BYTES, gn_lmdb_space_tables(s->db)->log.limit / 6U);
-}
-
-bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len)
-{
-    return s->open.len > 0 && (s->open.len + len > GN_SPACE_BATCH || s->open.bytes >= congested_bytes(s)) &&
-           syncs_on_thread(s);
-}
-
-void gn_spaces_store_commit_soon(struct gn_spaces_store *s)
-{
-    arm_commit(s, true);
-}
-
-void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err)
-{
-    (void)finish_sync(s);
-    decide_batch(s, &s->open, err);
-    gn_lmdb_space_rollback(s->db);
-    arm_commit(s, true);
-}
-
-/* Returns true if `len` more writes may join the open batch. A batch that uses the reserve is kept smaller. */
-static bool fits_batch(const struct gn_spaces_store *s, size_t len, bool use_reserve)
-{
-    const size_t len_max = use_reserve ? GN_SPACE_DROP : syncs_on_thread(s) ? GN_SPACE_ATOMIC_MAX : GN_SPACE_BATCH;
-    return s->batch_uses_reserve == use_reserve && s->open.bytes < BATCH_BYTES_MAX && s->open.len + len <= len_max;
-}
-
-static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
-{
-    GN_CHECK(s->open.len <= GN_SPACE_ATOMIC_MAX);
-    if (!fits_batch(s, 1, use_reserve))
-        (void)gn_spaces_store_commit(s);
-    if (!gn_lmdb_space_in_batch(s->db)) {
-        enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
-        if (err) {
-            s->why_last = gn_commit_meter_check(s->env->meter, err);
-            return err;
-        }
-        s->batch_uses_reserve = use_reserve;
-    }
-    s->open.len++;
-    arm_commit(s, s->watched); /* Commit promptly if there is a watch, because watches see only committed changes. */
-    return GN_OK;
 }
 
 /* Prepares the open batch for one more write, and starts a new batch if necessary. */
 static enum gn_err open_batch(struct gn_spaces_store *s)
 {
-    return join_batch(s, false);
+    return gn_commit_join(s, false);
 }
 
 /* Works like open_batch, for a write that frees space or allows space to be freed. Such a write may use the space
@@ -367,121 +99,7 @@ static enum gn_err open_batch(struct gn_spaces_store *s)
 static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
     /* Unless the store is nearly full, the write shares a batch with ordinary writes. */
-    return join_batch(s, gn_lmdb_space_is_tight(s->db));
-}
-
-uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s)
-{
-    return s->capacity;
-}
-
-void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice)
-{
-    s->advice = advice;
-}
-
-bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
-{
-    return gn_os_clock_now() < s->full_until;
-}
-
-bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)
-{
-    return s->is_crowded || gn_spaces_store_is_full(s);
-}
-
-void gn_spaces_store_measure(struct gn_spaces_store *s)
-{
-    s->capacity = gn_lmdb_space_capacity(s->db);
-    s->is_crowded = gn_lmdb_space_is_crowded(s->db, s->capacity);
-}
-
-bool gn_spaces_store_is_pending(const struct gn_spaces_store *s)
-{
-    return s->db && (gn_lmdb_space_in_batch(s->db) || gn_lmdb_space_is_syncing(s->db));
-}
-
-uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s)
-{
-    return s->lost;
-}
-
-enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s)
-{
-    return s->why_lost;
-}
-
-enum gn_err gn_spaces_store_failure(const struct gn_spaces_store *s)
-{
-    if (s->db && gn_lmdb_space_is_damaged(s->db))
-        return GN_E_CORRUPT;
-    /* Other damage has been repaired since the batch failed. */
-    return s->why_last && s->why_last != GN_E_CORRUPT ? s->why_last : s->checkpoint.err;
-}
-
-uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s)
-{
-    return s->db ? gn_lmdb_space_last_change(s->db) : 0;
-}
-
-uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s)
-{
-    return gn_lmdb_space_last_durable(s->db);
-}
-
-uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s)
-{
-    return gn_lmdb_space_last_assigned(s->db);
-}
-
-void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched)
-{
-    s->watched = watched;
-}
-
-void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w,
-                          void (*done)(struct gn_spaces_waiter *w))
-{
-    GN_CHECK(gn_spaces_store_is_pending(s));
-    *w = (struct gn_spaces_waiter){.done = done, .change = gn_lmdb_space_last_change(s->db)};
-    /* The loop serves other requests between a large batch and its commit, which also publishes the entries. */
-    if (gn_list_is_empty(&s->open.waiters) && s->open.is_atomic && s->open.len >= LARGE_BATCH)
-        gn_alarm_at(&s->commit, gn_os_clock_now() + GN_MS(1));
-    else if (has_open_batch(s))
-        arm_commit(s, true);
-    gn_list_push_back(has_open_batch(s) ? &s->open.waiters : &s->submitted.waiters, &w->node);
-}
-
-void gn_spaces_store_report(struct gn_spaces_store *s)
-{
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->decided));) {
-        struct gn_spaces_waiter *w = GN_CONTAINER_OF(n, struct gn_spaces_waiter, node);
-        w->done(w);
-    }
-}
-
-enum gn_err gn_spaces_store_begin_upkeep(struct gn_spaces_store *s)
-{
-    if (!syncs_on_thread(s) || !fits_batch(s, GN_SPACE_DROP, false))
-        (void)gn_spaces_store_commit(s);
-    s->batch_uses_reserve = false;
-    return has_open_batch(s) ? close_groups(s) : gn_lmdb_space_begin(s->db, true);
-}
-
-enum gn_err gn_spaces_store_end_upkeep(struct gn_spaces_store *s, enum gn_err err)
-{
-    const struct gn_space_tables *tables = gn_lmdb_space_tables(s->db);
-    if (!err && tables->has_writes && syncs_on_thread(s) && !tables->uses_reserve) {
-        s->open.len += GN_SPACE_DROP;
-        arm_commit(s, true);
-        return GN_OK;
-    }
-    if (s->open.len > 0 || (tables->has_writes && gn_lmdb_space_is_syncing(s->db)))
-        return gn_spaces_store_fail_on(s, err);
-    if (!err && tables->has_writes)
-        err = commit_db(s);
-    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
-    return err;
+    return gn_commit_join(s, gn_lmdb_space_is_tight(gn_spaces_store_db(s)));
 }
 
 /* ---- Encryption ---- */
@@ -495,8 +113,8 @@ enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct 
 {
     if (e->value.len > gn_sealing_value_max(&r->ticket))
         return GN_E_LIMIT;
-    enum gn_err err = gn_sealing_hide_name(cipher_of(r), r->store->name, &e->key, name);
-    return err ? err : gn_sealing_hide_value(cipher_of(r), &r->store->text, e, r->store->env->rng);
+    enum gn_err err = gn_sealing_hide_name(cipher_of(r), r->set->name, &e->key, name);
+    return err ? err : gn_sealing_hide_value(cipher_of(r), &r->set->text, e, r->set->env->rng);
 }
 
 /* ---- Reading ---- */
@@ -506,7 +124,7 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
     static const struct gn_sync_range everything;
     struct gn_set_sum sums[16], all = {0};
     uint8_t bytes[GN_SET_SUM_BYTES];
-    if (gn_lmdb_space_sums(r->store->db, sums, r->number, everything.place, everything.depth))
+    if (gn_lmdb_space_sums(r->db, sums, r->number, everything.place, everything.depth))
         return 0;
     for (size_t i = 0; i < 16; i++)
         gn_set_sum_join(&all, &sums[i]);
@@ -518,7 +136,7 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
 enum gn_err gn_replica_read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
 {
     struct gn_space_entry row;
-    const enum gn_err err = gn_lmdb_space_get(r->store->db, &row, r->number, slot->place);
+    const enum gn_err err = gn_lmdb_space_get(r->db, &row, r->number, slot->place);
     slot->found = err == GN_OK;
     slot->is_seen = false;
     slot->group = 0;
@@ -542,7 +160,7 @@ static enum gn_err peek_key(struct gn_replica *r, struct gn_space_entry *row, st
 {
     uint8_t place[GN_KV_PLACE];
     gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
-    return gn_lmdb_space_peek(r->store->db, row, r->number, place);
+    return gn_lmdb_space_peek(r->db, row, r->number, place);
 }
 
 enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key)
@@ -574,13 +192,13 @@ static enum gn_err find_name(struct gn_replica *r, struct gn_kv_entry *out, stru
     uint8_t hidden[GN_KV_ENTRY_KEY_MAX];
     struct gn_space_entry row;
     struct gn_slice key;
-    if (!gn_lmdb_space_get_cached(r->store->db, &row.bytes, r->number, name)) {
+    if (!gn_lmdb_space_get_cached(r->db, &row.bytes, r->number, name)) {
         const enum gn_err err =
             gn_sealing_hide_name(cipher_of(r), hidden, &key, name) ? GN_E_NOT_FOUND : peek_key(r, &row, key);
         if (err)
             return err;
         if (gn_slice_eq(row.key, name)) /* A row keeps its encrypted name for a while after the key has arrived. */
-            gn_lmdb_space_cache(r->store->db, r->number, &row);
+            gn_lmdb_space_cache(r->db, r->number, &row);
     }
     return gn_kv_entry_decode(out, row.bytes) ? GN_E_CORRUPT : GN_OK;
 }
@@ -589,40 +207,40 @@ enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct
 {
     const enum gn_err err = find_name(r, out, name);
     if (err == GN_E_NOT_FOUND)
-        return gn_lmdb_space_confirm_miss(r->store->db, r->number, name);
-    return err ? err : gn_sealing_show_value(cipher_of(r), &r->store->text, out);
+        return gn_lmdb_space_confirm_miss(r->db, r->number, name);
+    return err ? err : gn_sealing_show_value(cipher_of(r), &r->set->text, out);
 }
 
 enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct gn_slice after,
                             gn_space_visit_fn visit, void *data)
 {
-    return gn_lmdb_space_list(r->store->db, r->number, prefix, after, visit, data);
+    return gn_lmdb_space_list(r->db, r->number, prefix, after, visit, data);
 }
 
 enum gn_err gn_replica_count_names(struct gn_replica *r, struct gn_name_count *count, size_t limit)
 {
-    return gn_lmdb_names_count(gn_lmdb_space_tables(r->store->db), count, r->number, limit);
+    return gn_lmdb_names_count(gn_lmdb_space_tables(r->db), count, r->number, limit);
 }
 
 enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data)
 {
-    return gn_lmdb_space_changes(r->store->db, r->number, after, visit, data);
+    return gn_lmdb_space_changes(r->db, r->number, after, visit, data);
 }
 
 enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data)
 {
-    return gn_lmdb_space_events(r->store->db, r->number, after, visit, data);
+    return gn_lmdb_space_events(r->db, r->number, after, visit, data);
 }
 
 enum gn_err gn_replica_horizon(struct gn_replica *r, uint64_t *out)
 {
-    return gn_lmdb_space_horizon(r->store->db, out, r->number);
+    return gn_lmdb_space_horizon(r->db, out, r->number);
 }
 
 enum gn_err gn_replica_check_cursor(struct gn_replica *r, uint64_t cursor)
 {
     uint64_t horizon = 0;
-    enum gn_err err = gn_lmdb_space_check_change(r->store->db, cursor);
+    enum gn_err err = gn_lmdb_space_check_change(r->db, cursor);
     if (!err)
         err = gn_replica_horizon(r, &horizon);
     return !err && cursor < horizon ? GN_E_EXPIRED : err;
@@ -636,8 +254,7 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
         memcpy(out->writer.b, row->bytes.data, GN_ID_BYTES);
         return GN_OK;
     }
-    return gn_kv_entry_decode(out, row->bytes) ? GN_E_CORRUPT
-                                               : gn_sealing_show_value(cipher_of(r), &r->store->text, out);
+    return gn_kv_entry_decode(out, row->bytes) ? GN_E_CORRUPT : gn_sealing_show_value(cipher_of(r), &r->set->text, out);
 }
 
 /* ---- Writing ---- */
@@ -645,9 +262,9 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
 size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key)
 {
     struct gn_kv_entry e;
-    if (!gn_spaces_store_is_full(r->store) && !gn_lmdb_space_is_tight(r->store->db))
+    if (!gn_spaces_store_is_full(r->store) && !gn_lmdb_space_is_tight(r->db))
         return 0;
-    if (!gn_lmdb_space_is_disk_full(r->store->db))
+    if (!gn_lmdb_space_is_disk_full(r->db))
         return DELETION_COST; /* A purge frees the room of the tombstone. */
     return gn_replica_find(r, &e, key) == GN_OK ? e.value.len : 0;
 }
@@ -655,23 +272,13 @@ size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key)
 unsigned gn_replica_make_room(struct gn_replica *r, size_t len, size_t gain)
 {
     const bool use_reserve = len <= GN_SPACE_DROP && gain > 0 && gain >= len * DELETION_COST;
-    if (!fits_batch(r->store, len, use_reserve))
-        (void)gn_spaces_store_commit(r->store);
+    gn_commit_make_room(r->store, len, use_reserve);
     return use_reserve ? GN_REPLICA_FREES_SPACE : 0U;
 }
 
 enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags)
 {
-    const bool use_reserve = flags & GN_REPLICA_FREES_SPACE;
-    GN_CHECK(len > 0 && len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_ATOMIC_MAX));
-    if (!fits_batch(r->store, len, use_reserve))
-        (void)gn_spaces_store_commit(r->store);
-    const enum gn_err err = join_batch(r->store, use_reserve);
-    if (err)
-        return err;
-    r->store->open.len += len - 1U;
-    r->store->open.is_atomic |= (flags & GN_REPLICA_ATOMIC) != 0;
-    return GN_OK;
+    return gn_commit_reserve(r->store, len, flags & GN_REPLICA_FREES_SPACE, flags & GN_REPLICA_ATOMIC);
 }
 
 enum gn_err gn_replica_reserve_urgent(struct gn_replica *r)
@@ -701,13 +308,13 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
                                  .group = group,
                                  .is_hash_derived = true};
     memcpy(row.place, slot->place, GN_KV_PLACE);
-    r->store->open.bytes += e->bytes.len;
+    gn_commit_add_bytes(r->store, e->bytes.len);
     enum gn_err err =
         gn_conflict_store_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
         err = gn_space_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
-        err = gn_lmdb_space_put(r->store->db, r->number, &row);
+        err = gn_lmdb_space_put(r->db, r->number, &row);
     if (!err && r->on_put)
         r->on_put(r->on_put_owner, row.change, slot);
     if (!err && slot->found)
@@ -721,7 +328,7 @@ enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct 
                             uint64_t number)
 {
     struct gn_writer out;
-    gn_writer_init(&out, r->store->entry.data, r->store->entry.cap);
+    gn_writer_init(&out, r->set->entry.data, r->set->entry.cap);
     enum gn_err err =
         number == r->groups.open ? gn_spaces_store_fail_on(r->store, gn_space_groups_close(&r->groups)) : GN_OK;
     if (!err)
@@ -732,20 +339,31 @@ enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct 
 
 void gn_replica_see(struct gn_replica *r, uint64_t version)
 {
-    if (r->author.seen < version)
-        r->author.seen = version;
+    if (r->seen < version)
+        r->seen = version;
+}
+
+uint64_t gn_replica_next_version(struct gn_replica *r)
+{
+    return gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
+}
+
+void gn_replica_stamp_version(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                              const struct gn_kv_entry *stored, uint64_t wall_ms)
+{
+    gn_kv_write_stamp(e, &r->seen, change, stored, wall_ms);
 }
 
 /* ---- Metadata of a space ---- */
 
 enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, const char *name)
 {
-    return gn_lmdb_space_info(r->store->db, out, r->number, name);
+    return gn_lmdb_space_info(r->db, out, r->number, name);
 }
 
 static enum gn_err write_note(struct gn_replica *r, const char *name, struct gn_slice value)
 {
-    enum gn_err err = gn_lmdb_space_set_info(r->store->db, r->number, name, value);
+    enum gn_err err = gn_lmdb_space_set_info(r->db, r->number, name, value);
     if (err)
         gn_spaces_store_fail(r->store, err);
     return err;
@@ -769,21 +387,21 @@ static enum gn_err save_rights(struct gn_replica *r)
     struct gn_spaces_store *s = r->store;
     char text[GN_KV_TICKET_MAX + 1U];
     const size_t cap = r->writers.len * GN_KV_GRANT_MAX + 1U;
-    uint8_t *grants = gn_alloc_zeroed(s->env->alloc, 1, cap);
+    uint8_t *grants = gn_alloc_zeroed(r->set->env->alloc, 1, cap);
     enum gn_err err = grants ? GN_OK : GN_E_NO_MEMORY;
-    gn_lmdb_space_bypass_log(s->db); /* A damaged log must not undo a revocation or a rekey. */
+    gn_lmdb_space_bypass_log(r->db); /* A damaged log must not undo a revocation or a rekey. */
     if (r->ticket.has_large_values)
-        gn_lmdb_space_allow_large(s->db);
+        gn_lmdb_space_allow_large(r->db);
     gn_kv_ticket_print(text, &r->ticket);
     if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_TICKET, gn_slice_str(text));
+        err = gn_lmdb_space_set_info(r->db, r->number, NOTE_TICKET, gn_slice_str(text));
     if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_WRITERS,
+        err = gn_lmdb_space_set_info(r->db, r->number, NOTE_WRITERS,
                                      gn_slice_of(grants, gn_kv_writers_encode(&r->writers, grants, cap)));
     if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_str(r->check.active ? "1" : ""));
+        err = gn_lmdb_space_set_info(r->db, r->number, NOTE_CHECKING, gn_slice_str(r->check.active ? "1" : ""));
     memset(text, 0, sizeof text);
-    gn_alloc_free(s->env->alloc, grants);
+    gn_alloc_free(r->set->env->alloc, grants);
     if (err)
         gn_spaces_store_fail(s, err);
     return err;
@@ -800,7 +418,7 @@ enum gn_err gn_replica_save_new(struct gn_replica *r)
     enum gn_err err = gn_replica_save(r);
     if (err)
         return err;
-    err = gn_lmdb_space_forget(r->store->db, r->number);
+    err = gn_lmdb_space_forget(r->db, r->number);
     if (err)
         gn_spaces_store_fail(r->store, err);
     return err;
@@ -898,7 +516,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     if (err)
         r->ticket = before;
     else if (r->ticket.seal != before.seal)
-        gn_lmdb_space_trim(r->store->db); /* The cached names now refer to different entries. */
+        gn_lmdb_space_trim(r->db); /* The cached names now refer to different entries. */
     gn_kv_ticket_wipe(&before);
     use_ticket(r);
     return err;
@@ -914,7 +532,7 @@ void gn_replica_set_epochs(struct gn_replica *r, const struct gn_kv_epochs *epoc
 void gn_replica_request_sync(struct gn_replica *r)
 {
     r->news = true;
-    gn_alarm_within(r->store->env->tick, GN_SPACES_SOON);
+    gn_alarm_within(r->set->env->tick, GN_SPACES_SOON);
 }
 
 void gn_replica_set_key_state(struct gn_replica *r, enum gn_replica_key_state state)
@@ -929,7 +547,7 @@ enum gn_replica_key_state gn_replica_key_state(const struct gn_replica *r)
 
 bool gn_replica_refuses(const struct gn_replica *r, const struct gn_id *peer)
 {
-    const struct gn_names *names = r->store->env->names;
+    const struct gn_names *names = r->set->env->names;
     return gn_kv_epochs_remove(r->writers.epochs, peer) || (names && gn_names_is_removed(names, peer));
 }
 
@@ -984,9 +602,24 @@ void gn_replica_check_again(struct gn_replica *r)
 {
     r->check.active = true;
     r->check.began = gn_os_clock_now();
-    r->check.repaired = r->check.in_purged = false;
-    r->check.lost = r->store->lost;
-    memset(r->check.from, 0, sizeof r->check.from);
+    r->check.lost = gn_spaces_store_lost(r->store);
+    if (r->on_check)
+        r->on_check(r);
+}
+
+void gn_replica_on_check(struct gn_replica *r, void (*on_check)(struct gn_replica *r))
+{
+    r->on_check = on_check;
+}
+
+const struct gn_replica_check_request *gn_replica_check_request(const struct gn_replica *r)
+{
+    return &r->check;
+}
+
+void gn_replica_suspend_check(struct gn_replica *r)
+{
+    r->check.active = false;
 }
 
 bool gn_replica_is_checking(const struct gn_replica *r)
@@ -997,39 +630,56 @@ bool gn_replica_is_checking(const struct gn_replica *r)
 void gn_replica_end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
-    r->check.active = r->check.converts = r->check.redates = false;
+    r->check.active = false;
     enum gn_err err = open_reserve_batch(s);
     if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
+        err = gn_lmdb_space_set_info(r->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
     if (err)
         gn_spaces_store_fail(s, err);
 }
 
-/* ---- Operations for author.c, revoked_writers.c, old_releases.c, recheck.c and expiry.c ---- */
+/* ---- Operations for the other modules of a replica ---- */
 
-struct gn_replica_author *gn_replica_author(struct gn_replica *r)
+enum gn_err gn_replica_open_state(struct gn_replica *r, enum gn_replica_module module, size_t size)
 {
-    return &r->author;
+    GN_CHECK(!r->states[module].data);
+    r->states[module].data = gn_alloc_zeroed(r->set->env->alloc, 1, size);
+    r->states[module].size = size;
+    return r->states[module].data ? GN_OK : GN_E_NO_MEMORY;
+}
+
+void gn_replica_close_state(struct gn_replica *r, enum gn_replica_module module)
+{
+    if (!r->states[module].data)
+        return;
+    sodium_memzero(r->states[module].data, r->states[module].size);
+    gn_alloc_free(r->set->env->alloc, r->states[module].data);
+    r->states[module].data = NULL;
+}
+
+void *gn_replica_state(const struct gn_replica *r, enum gn_replica_module module)
+{
+    return r->states[module].data;
+}
+
+const struct gn_spaces_env *gn_replica_env(const struct gn_replica *r)
+{
+    return r->set->env;
+}
+
+const struct gn_buffer *gn_replica_scratch(const struct gn_replica *r)
+{
+    return &r->set->entry;
+}
+
+uint64_t gn_replica_author_id(const struct gn_replica *r)
+{
+    return r->author;
 }
 
 void gn_replica_renew_author(struct gn_replica *r)
 {
-    r->author.id ^= gn_rng_below(r->store->env->rng, GN_KV_RUN_BITS) & GN_KV_RUN_BITS;
-}
-
-struct gn_replica_absence *gn_replica_absence(struct gn_replica *r)
-{
-    return &r->absence;
-}
-
-struct gn_purge *gn_replica_purge(const struct gn_replica *r)
-{
-    return r->purge;
-}
-
-void gn_replica_set_purge(struct gn_replica *r, struct gn_purge *purge)
-{
-    r->purge = purge;
+    r->author ^= gn_rng_below(r->set->env->rng, GN_KV_RUN_BITS) & GN_KV_RUN_BITS;
 }
 
 struct gn_space_groups *gn_replica_groups(struct gn_replica *r)
@@ -1040,21 +690,6 @@ struct gn_space_groups *gn_replica_groups(struct gn_replica *r)
 struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r)
 {
     return &r->losers;
-}
-
-struct gn_replica_old_releases *gn_replica_old_releases(struct gn_replica *r)
-{
-    return &r->older;
-}
-
-struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r)
-{
-    return &r->heirs;
-}
-
-struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r)
-{
-    return &r->check;
 }
 
 struct gn_spaces_store *gn_replica_store(const struct gn_replica *r)
@@ -1070,7 +705,7 @@ enum gn_err gn_replica_add_unsaved_grant(struct gn_replica *r, struct gn_kv_gran
 
 enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_space_entry *out, const uint8_t from[GN_KV_PLACE])
 {
-    return gn_lmdb_space_next(r->store->db, out, r->number, from);
+    return gn_lmdb_space_next(r->db, out, r->number, from);
 }
 
 bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key)
@@ -1088,35 +723,25 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
         err = gn_replica_read_slot(r, &slot);
     if (err || !slot.found)
         return err;
-    r->store->open.has_retraction = true;
+    gn_commit_add_retraction(r->store);
     err = gn_conflict_store_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
         err = gn_space_groups_release(&r->groups, slot.group, &slot.rank.hash);
     if (!err)
         err = gn_renewals_follow(&r->losers, place, &slot.entry, NULL);
     return err ? err
-               : gn_lmdb_space_retract(r->store->db, r->number, place, &slot.entry.writer,
-                                       gn_os_clock_wall() + GN_KV_MARK_S);
+               : gn_lmdb_space_retract(r->db, r->number, place, &slot.entry.writer, gn_os_clock_wall() + GN_KV_MARK_S);
 }
 
 enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
 {
-    uint8_t *copy = gn_buffer_room(&s->entry, s->env->alloc, row->bytes.len); /* The replica may not be loaded. */
+    struct gn_replica_set *set = gn_commit_replicas(s);
+    uint8_t *copy = gn_buffer_room(&set->entry, set->env->alloc, row->bytes.len); /* The replica may not be loaded. */
     if (!copy)
         return GN_E_NO_MEMORY;
-    row->key.data = memcpy(s->name, row->key.data, row->key.len);
+    row->key.data = memcpy(set->name, row->key.data, row->key.len);
     row->bytes.data = memcpy(copy, row->bytes.data, row->bytes.len);
-    return gn_lmdb_space_put(s->db, space, row);
-}
-
-struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s)
-{
-    return s->db;
-}
-
-void gn_spaces_store_notify(struct gn_spaces_store *s)
-{
-    gn_alarm_soon(&s->commit);
+    return gn_lmdb_space_put(gn_spaces_store_db(s), space, row);
 }
 
 /* ---- Creating, loading and removing replicas ---- */
@@ -1130,32 +755,35 @@ static enum gn_err pack_for_session(void *replica, struct gn_slice *item, uint64
 static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **out, uint32_t number,
                                const struct gn_kv_ticket *ticket)
 {
+    struct gn_replica_set *set = gn_commit_replicas(s);
     *out = NULL;
-    if (s->replicas_len == GN_SPACES_MAX)
+    if (set->replicas_len == GN_SPACES_MAX)
         return GN_E_LIMIT;
     const size_t item_max = GN_KV_LIMIT(GN_KV_ITEM_MAX, ticket->has_large_values);
-    if (!gn_buffer_room(&s->text, s->env->alloc, item_max) || !gn_buffer_room(&s->entry, s->env->alloc, item_max))
+    if (!gn_buffer_room(&set->text, set->env->alloc, item_max) ||
+        !gn_buffer_room(&set->entry, set->env->alloc, item_max))
         return GN_E_NO_MEMORY;
-    struct gn_replica *r = gn_alloc_zeroed(s->env->alloc, 1, sizeof *r);
+    struct gn_replica *r = gn_alloc_zeroed(set->env->alloc, 1, sizeof *r);
     if (!r)
         return GN_E_NO_MEMORY;
+    r->set = set;
     r->store = s;
+    r->db = gn_spaces_store_db(s);
     r->number = number;
     r->ticket = *ticket;
     r->ticket.peers_len = 0;
     use_ticket(r);
     gn_sodium_crypto_init(&r->crypto, &r->writer);
-    gn_kv_writers_init(&r->writers, s->env->alloc, &ticket->space);
-    gn_spaces_source_init(&r->source, s->db, number, &r->writers, pack_for_session, r);
-    gn_space_groups_init(&r->groups, s->db, number, &ticket->space);
-    r->author = (struct gn_replica_author){.env = s->env, .scratch = &s->entry};
-    gn_conflict_store_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
-    gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
-    r->author.id = r->losers.author = gn_kv_conflict_author(&ticket->space, gn_host_id(s->env->host), &r->crypto);
-    r->losers.log = s->env->log;
+    gn_kv_writers_init(&r->writers, set->env->alloc, &ticket->space);
+    gn_spaces_source_init(&r->source, r->db, number, &r->writers, pack_for_session, r);
+    gn_space_groups_init(&r->groups, r->db, number, &ticket->space);
+    gn_conflict_store_init(&r->losers, r->db, number, &r->ticket, &r->cipher, &r->writers);
+    gn_rng_bytes(set->env->rng, r->unshared_key, sizeof r->unshared_key);
+    r->author = gn_kv_conflict_author(&ticket->space, gn_host_id(set->env->host), &r->crypto);
+    gn_conflict_store_set_node(&r->losers, r->author, set->env->log);
     gn_replica_renew_author(r);
-    gn_list_push_back(&s->replicas, &r->node);
-    s->replicas_len++;
+    gn_list_push_back(&set->replicas, &r->node);
+    set->replicas_len++;
     *out = r;
     return GN_OK;
 }
@@ -1165,9 +793,9 @@ enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s, c
     uint32_t number = 0;
     enum gn_err err = GN_OK;
     *out = NULL;
-    GN_CHECK(s->db != NULL);
+    GN_CHECK(gn_spaces_store_is_open(s));
     while (!err)
-        err = gn_lmdb_space_number(s->db, &number, number);
+        err = gn_lmdb_space_number(gn_spaces_store_db(s), &number, number);
     if (err == GN_E_NOT_FOUND)
         err = add_replica(s, out, number + 1U, ticket);
     if (!err && ticket->can_write)
@@ -1181,17 +809,18 @@ enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s, c
 
 void gn_replica_free(struct gn_replica *r)
 {
-    struct gn_spaces_store *s = r->store;
-    GN_CHECK(s->replicas_len > 0);
+    struct gn_replica_set *set = r->set;
+    GN_CHECK(set->replicas_len > 0);
     gn_list_remove(&r->node);
-    s->replicas_len--;
+    set->replicas_len--;
     gn_kv_writers_fini(&r->writers);
     gn_kv_ticket_wipe(&r->ticket);
     gn_sodium_crypto_wipe(&r->writer);
-    gn_sodium_crypto_wipe(&r->heirs.key);
+    for (enum gn_replica_module module = 0; module < GN_REPLICA_MODULES; module++)
+        gn_replica_close_state(r, module);
     gn_space_groups_forget(&r->groups);
     gn_cipher_wipe(&r->cipher);
-    gn_alloc_free(s->env->alloc, r);
+    gn_alloc_free(set->env->alloc, r);
 }
 
 enum gn_err gn_replica_leave(struct gn_replica *r)
@@ -1199,8 +828,8 @@ enum gn_err gn_replica_leave(struct gn_replica *r)
     enum gn_err err = open_reserve_batch(r->store);
     if (err)
         return err;
-    gn_lmdb_space_bypass_log(r->store->db);
-    err = gn_lmdb_space_set_info(r->store->db, r->number, NOTE_TICKET, gn_slice_of(NULL, 0));
+    gn_lmdb_space_bypass_log(r->db);
+    err = gn_lmdb_space_set_info(r->db, r->number, NOTE_TICKET, gn_slice_of(NULL, 0));
     if (err)
         gn_spaces_store_fail(r->store, err);
     return err ? err : gn_spaces_store_commit(r->store);
@@ -1209,16 +838,17 @@ enum gn_err gn_replica_leave(struct gn_replica *r)
 /* Each removal can copy several pages, so a full store may have room for only a few removals in one commit. */
 static enum gn_err drop_entries_of_space(struct gn_spaces_store *s, bool *done, uint32_t number)
 {
+    struct gn_space_store *db = gn_spaces_store_db(s);
     enum gn_err err = GN_E_NO_SPACE;
     *done = false;
     (void)gn_spaces_store_commit(s);
     for (size_t limit = GN_SPACE_DROP / 2U; err == GN_E_NO_SPACE && limit > 0; limit /= 4U) {
-        err = gn_lmdb_space_begin(s->db, true);
+        err = gn_lmdb_space_begin(db, true);
         if (!err)
-            err = gn_lmdb_space_drop(s->db, done, number, limit);
+            err = gn_lmdb_space_drop(db, done, number, limit);
         if (!err)
-            err = commit_db(s);
-        gn_lmdb_space_rollback(s->db);
+            err = gn_commit_directly(s);
+        gn_lmdb_space_rollback(db);
     }
     gn_spaces_store_notify(s);
     return err;
@@ -1239,27 +869,29 @@ enum gn_err gn_spaces_store_discard(struct gn_spaces_store *s, uint32_t number)
 
 bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number)
 {
+    struct gn_space_store *db = gn_spaces_store_db(s);
     struct gn_slice info;
-    return gn_lmdb_space_info(s->db, &info, number, NOTE_TICKET) == GN_E_NOT_FOUND ||
-           gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS) == GN_E_NOT_FOUND;
+    return gn_lmdb_space_info(db, &info, number, NOTE_TICKET) == GN_E_NOT_FOUND ||
+           gn_lmdb_space_info(db, &info, number, NOTE_WRITERS) == GN_E_NOT_FOUND;
 }
 
 bool gn_spaces_store_is_empty(struct gn_spaces_store *s, uint32_t number)
 {
     static const uint8_t first[GN_KV_PLACE];
     struct gn_space_entry row;
-    return gn_lmdb_space_next(s->db, &row, number, first) == GN_E_NOT_FOUND;
+    return gn_lmdb_space_next(gn_spaces_store_db(s), &row, number, first) == GN_E_NOT_FOUND;
 }
 
 /* Uses `spare`, which may be NULL, if the stored ticket is missing. */
 static enum gn_err load_replica(struct gn_spaces_store *s, struct gn_replica **out, uint32_t number,
                                 const struct gn_kv_ticket *spare)
 {
+    struct gn_space_store *db = gn_spaces_store_db(s);
     struct gn_kv_ticket ticket;
     struct gn_slice info;
     struct gn_reader in;
     struct gn_kv_grant grant;
-    enum gn_err err = gn_lmdb_space_info(s->db, &info, number, NOTE_TICKET);
+    enum gn_err err = gn_lmdb_space_info(db, &info, number, NOTE_TICKET);
     if (!err && gn_kv_ticket_parse(&ticket, (const char *)info.data, info.len))
         err = GN_E_CORRUPT;
     if (!err || (err == GN_E_NOT_FOUND && spare))
@@ -1268,14 +900,14 @@ static enum gn_err load_replica(struct gn_spaces_store *s, struct gn_replica **o
     if (err)
         return err;
     struct gn_replica *r = *out;
-    err = gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS);
+    err = gn_lmdb_space_info(db, &info, number, NOTE_WRITERS);
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err; /* A sync delivers the grants again. */
     gn_reader_init(&in, info);
     while (gn_reader_left(&in) > 0 && gn_kv_grant_decode(&grant, &in) == GN_OK)
         /* The signature is verified again, because the data on disk may have been altered. */
         (void)!gn_kv_writers_take(&r->writers, &grant, &r->crypto);
-    if (gn_lmdb_space_info(s->db, &info, number, NOTE_CHECKING) == GN_OK && info.len > 0)
+    if (gn_lmdb_space_info(db, &info, number, NOTE_CHECKING) == GN_OK && info.len > 0)
         gn_replica_check_again(r); /* The node stopped before the check had finished. */
     return GN_OK;
 }
@@ -1294,15 +926,16 @@ enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s
  * user has ended (repair.h). */
 static enum gn_err resume_replica(struct gn_spaces_store *s, uint32_t number)
 {
+    struct gn_space_store *db = gn_spaces_store_db(s);
     struct gn_replica *r = NULL;
     struct gn_slice ticket;
-    if (gn_lmdb_space_info(s->db, &ticket, number, NOTE_TICKET) == GN_OK && ticket.len == 0)
+    if (gn_lmdb_space_info(db, &ticket, number, NOTE_TICKET) == GN_OK && ticket.len == 0)
         return gn_spaces_store_discard(s, number);
     if (!gn_spaces_store_is_locked(s, number))
         return load_replica(s, &r, number, NULL);
-    if (gn_spaces_store_is_empty(s, number) && !gn_lmdb_repair_has_copy(s->db))
+    if (gn_spaces_store_is_empty(s, number) && !gn_lmdb_repair_has_copy(db))
         return gn_spaces_store_discard(s, number);
-    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.locked",
+    GN_LOG(gn_commit_replicas(s)->env->log, GN_LOG_ERROR, "spaces.locked",
            GN_F_STR("why", "damage has destroyed a space's ticket or grants"));
     return GN_OK;
 }
@@ -1312,64 +945,40 @@ static enum gn_err resume_replica(struct gn_spaces_store *s, uint32_t number)
  * invalid. */
 static void skip_changes(struct gn_spaces_store *s)
 {
-    enum gn_err err = gn_lmdb_space_begin(s->db, true);
+    struct gn_space_store *db = gn_spaces_store_db(s);
+    enum gn_err err = gn_lmdb_space_begin(db, true);
     if (!err)
-        err = gn_lmdb_space_skip(s->db, gn_os_clock_wall_ms() * 1000U);
+        err = gn_lmdb_space_skip(db, gn_os_clock_wall_ms() * 1000U);
     if (!err)
-        err = commit_db(s);
-    gn_lmdb_space_rollback(s->db);
+        err = gn_commit_directly(s);
+    gn_lmdb_space_rollback(db);
     if (err) /* Only log the error, because the replicas must remain readable on a full disk. */
-        GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
-               GN_F_STR("why", gn_lmdb_space_error(s->db)));
+        GN_LOG(gn_commit_replicas(s)->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
+               GN_F_STR("why", gn_lmdb_space_error(db)));
 }
 
 enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STORE_WHY_MAX])
 {
     uint32_t number = 0;
     why[0] = '\0';
-    if (s->db)
+    if (gn_spaces_store_is_open(s))
         return GN_OK;
-    bool repaired = false;
-    enum gn_err err = gn_lmdb_repair_open(&s->db, &repaired, why, s->env->alloc, &s->options);
-    if (repaired)
-        GN_LOG(s->env->log, GN_LOG_WARN, "spaces.store.repaired", GN_F_STR("found", "at the start"));
-    if (!err && gn_lmdb_space_has_dropped_record(s->db))
-        GN_LOG(s->env->log, GN_LOG_WARN, "spaces.log.truncated",
-               GN_F_STR("why", "the last record of spaces/log is incomplete or damaged, and its writes were dropped"));
-    while (!err && (err = gn_lmdb_space_number(s->db, &number, number)) == GN_OK) {
+    const struct gn_lmdb_store_options *options = &gn_commit_replicas(s)->options;
+    enum gn_err err = gn_commit_open(s, why, options);
+    while (!err && (err = gn_lmdb_space_number(gn_spaces_store_db(s), &number, number)) == GN_OK) {
         err = resume_replica(s, number);
         if (err)
-            (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: the metadata of a space is damaged", s->options.path);
+            (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: the metadata of a space is damaged", options->path);
     }
     if (err == GN_E_NOT_FOUND)
         skip_changes(s);
     return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 
-bool gn_spaces_store_is_open(const struct gn_spaces_store *s)
-{
-    return s->db != NULL;
-}
-
-const char *gn_spaces_store_error(struct gn_spaces_store *s)
-{
-    const char *why = s->db ? gn_lmdb_space_error(s->db) : "";
-    if (*why && s->why_last == GN_E_NO_SPACE && s->advice) {
-        (void)snprintf(s->why_full, sizeof s->why_full, "%.80s. %s", why, s->advice);
-        return s->why_full;
-    }
-    return *why ? why : s->why_failed;
-}
-
-void gn_spaces_store_trim(struct gn_spaces_store *s)
-{
-    if (s->db)
-        gn_lmdb_space_trim(s->db);
-}
-
 struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const struct gn_replica *after)
 {
-    struct gn_list_node *n = after ? gn_list_next(&s->replicas, &after->node) : gn_list_first(&s->replicas);
+    struct gn_replica_set *set = gn_commit_replicas(s);
+    struct gn_list_node *n = after ? gn_list_next(&set->replicas, &after->node) : gn_list_first(&set->replicas);
     return n ? GN_CONTAINER_OF(n, struct gn_replica, node) : NULL;
 }
 
@@ -1377,17 +986,16 @@ struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
                                             const struct gn_lmdb_store_options *options,
                                             const struct gn_spaces_store_listener *listener)
 {
-    struct gn_spaces_store *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
-    if (!s)
+    struct gn_replica_set *set = gn_alloc_zeroed(env->alloc, 1, sizeof *set);
+    if (!set)
         return NULL;
-    s->env = env;
-    s->options = *options;
-    s->listener = *listener;
-    gn_list_init(&s->replicas);
-    gn_list_init(&s->open.waiters);
-    gn_list_init(&s->submitted.waiters);
-    gn_list_init(&s->decided);
-    gn_alarm_init(&s->commit, env->group, on_commit_alarm, s);
+    set->env = env;
+    set->options = *options;
+    gn_list_init(&set->replicas);
+    const struct gn_commit_hooks hooks = {.flush = close_groups, .rolled_back = on_batch_rolled_back, .replicas = set};
+    struct gn_spaces_store *s = gn_commit_new(env, listener, &hooks);
+    if (!s)
+        gn_alloc_free(env->alloc, set);
     return s;
 }
 
@@ -1395,11 +1003,11 @@ void gn_spaces_store_free(struct gn_spaces_store *s)
 {
     if (!s)
         return;
-    GN_CHECK(gn_list_is_empty(&s->open.waiters) && !s->is_job_running && gn_list_is_empty(&s->decided));
-    while (s->replicas_len > 0)
-        gn_replica_free(GN_CONTAINER_OF(gn_list_first(&s->replicas), struct gn_replica, node));
-    gn_lmdb_space_close(s->db);
-    gn_buffer_fini(&s->text, s->env->alloc);
-    gn_buffer_fini(&s->entry, s->env->alloc);
-    gn_alloc_free(s->env->alloc, s);
+    struct gn_replica_set *set = gn_commit_replicas(s);
+    while (set->replicas_len > 0)
+        gn_replica_free(GN_CONTAINER_OF(gn_list_first(&set->replicas), struct gn_replica, node));
+    gn_commit_free(s);
+    gn_buffer_fini(&set->text, set->env->alloc);
+    gn_buffer_fini(&set->entry, set->env->alloc);
+    gn_alloc_free(set->env->alloc, set);
 }

@@ -1,15 +1,6 @@
 /* node/spaces/replica/store.h - the replicas on this node's disk. Every entry enters a replica through this module.
  *
- * Writes are collected in the open batch. That batch is then submitted to the log, and a worker thread syncs the log
- * while the next batch fills. Reads see both batches. The store and its callers keep these invariants:
- *
- * 1. A waiter succeeds only after all changes that preceded gn_spaces_store_wait are on disk. Clients and members get
- *    their acknowledgements only through a waiter, or after gn_spaces_store_commit.
- * 2. A client receives a value only after that value is on disk. Watches read only the durable state.
- * 3. A failed write rolls back its batch. A failed sync also rolls back the open batch, which may depend on the
- *    submitted batch. All waiters of those batches receive the error.
- *
- * A store that is nearly full or has just failed commits on the event loop, because its batches are likely to fail.
+ * commit.h describes how the writes reach the disk.
  *
  * The entries of a sealed space stay encrypted when they are sent, compared and stored. Only the name index, which
  * is used for listing and is never sent, holds plaintext names.
@@ -27,6 +18,7 @@
 #include "base/list.h"
 #include "node/spaces/conflicts/conflict_store.h"
 #include "node/spaces/env.h"
+#include "node/spaces/replica/commit.h"
 #include "node/spaces/replica/groups.h"
 #include "overlay/sodium_crypto.h"
 #include "overlay/spaces/session.h"
@@ -41,18 +33,9 @@
 #define GN_REPLICA_STEP_BYTES ((size_t)3 << 20U)
 #define GN_REPLICA_ROW_COST 384U
 
-struct gn_spaces_store;
 struct gn_replica;
 
 /* ---- The store ---- */
-
-/* The store's callbacks, which are called from the event loop. */
-struct gn_spaces_store_listener {
-    /* No batch is open, and all changes are on disk or being synced. `committed` follows before the next call. */
-    void (*submitted)(void *owner);
-    void (*committed)(void *owner); /* Those changes are on disk or were rolled back. The next batch may be open. */
-    void *owner;
-};
 
 /* Creates the store without opening it. Borrows `env` and options->path. Returns NULL if there is no memory. */
 struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
@@ -62,57 +45,9 @@ void gn_spaces_store_free(struct gn_spaces_store *s); /* `s` may be NULL. */
 /* Opens the folder, creating it if necessary, and loads its replicas. Does nothing if the store is already open.
  * Returns the errors of gn_lmdb_store_open, with details in `why`. */
 GN_MUST_CHECK enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STORE_WHY_MAX]);
-bool gn_spaces_store_is_open(const struct gn_spaces_store *s);
-/* Returns the details of the last error. Never returns NULL. */
-const char *gn_spaces_store_error(struct gn_spaces_store *s);
-void gn_spaces_store_trim(struct gn_spaces_store *s);
 /* Returns the replica that follows `after`, or the first replica if `after` is NULL. Returns NULL after the last
  * replica. */
 struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const struct gn_replica *after);
-
-/* Blocks until all changes are on disk, so only rare operations may call this function. After an error, the open batch
- * has been rolled back. */
-enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
-/* Returns true if changes are not on disk yet, in which case the caller may call gn_spaces_store_wait. A store that
- * commits on the event loop does so now, and returns false. */
-bool gn_spaces_store_settle(struct gn_spaces_store *s);
-/* Returns true if atomic entries (gn_replica_reserve) are not on disk yet. Entries that are read now must be sent only
- * after the commit, because a crash could otherwise leave a member with a part of those writes and lose the rest. */
-bool gn_spaces_store_has_atomic(const struct gn_spaces_store *s);
-/* Returns true if a removal by gn_replica_retract is not on disk yet. */
-bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s);
-/* Returns true if `len` more entries should wait for the next `submitted` callback. A writer that cannot wait may
- * exceed this limit, but blocks the event loop at 10,000 entries or 16 MiB. */
-bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len);
-/* Schedules a commit as if a caller were waiting. The `committed` callback follows even if no batch is open. */
-void gn_spaces_store_commit_soon(struct gn_spaces_store *s);
-/* Returns true if a batch is open or being synced. Data that is read meanwhile may still be rolled back, and its change
- * numbers may then be reused. */
-bool gn_spaces_store_is_pending(const struct gn_spaces_store *s);
-/* Returns the number of batches that failed to reach the disk. */
-uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s);
-enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Returns the error of the last such batch. */
-/* Returns the error of the last batch or checkpoint, or GN_E_CORRUPT while the store awaits a repair. */
-enum gn_err gn_spaces_store_failure(const struct gn_spaces_store *s);
-/* These two functions return the last change number that was assigned, and the last change number that is on disk. */
-uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s);
-uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s);
-/* Returns a watch cursor that follows all changes on disk. */
-uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s);
-/* Sets whether any watch exists. While one does, batches are committed promptly so that the watch sees changes soon. */
-void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched);
-
-/* Embed this struct in an object that waits for the pending changes. Removing `node` from its list ends the wait. */
-struct gn_spaces_waiter {
-    struct gn_list_node node;
-    void (*done)(struct gn_spaces_waiter *w);
-    uint64_t change; /* The last change before the wait. */
-    enum gn_err err; /* Result of the commit. */
-};
-void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w,
-                          void (*done)(struct gn_spaces_waiter *w));
-/* Calls `done` for the waiters whose batches have finished, the oldest first. */
-void gn_spaces_store_report(struct gn_spaces_store *s);
 
 /* ---- Creating and removing a replica ---- */
 
@@ -260,16 +195,6 @@ GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_ent
 /* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
  * all. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags);
-/* Returns the result of gn_lmdb_space_capacity at the last gn_spaces_store_measure. */
-uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s);
-/* Sets the sentence that the error of a full store ends with. Borrows `advice`, which may be NULL. */
-void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice);
-/* Returns true if a batch has recently failed for lack of space. */
-bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
-/* Returns true if the store is full or nearly full. */
-bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
-/* Updates that state, as each commit of a batch does. */
-void gn_spaces_store_measure(struct gn_spaces_store *s);
 /* Opens a batch for one write that frees space, and that is therefore allowed when the store is full. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve_urgent(struct gn_replica *r);
 /* Stores an encoded entry in `slot`. An entry of format 2 must have the position `index` in the open group, unless the
@@ -283,6 +208,11 @@ GN_MUST_CHECK enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice 
 
 /* Ensures that later local writes get a version higher than `version`. */
 void gn_replica_see(struct gn_replica *r, uint64_t version);
+/* Returns a version that is higher than every version seen so far. */
+uint64_t gn_replica_next_version(struct gn_replica *r);
+/* Calls gn_kv_write_stamp with the highest version seen so far. */
+void gn_replica_stamp_version(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                              const struct gn_kv_entry *stored, uint64_t wall_ms);
 
 /* ---- Rechecking all entries ---- */
 
@@ -295,76 +225,55 @@ void gn_replica_see(struct gn_replica *r, uint64_t version);
  * - on an owner's node, signs the entries of revoked writers again. */
 void gn_replica_check_again(struct gn_replica *r);
 bool gn_replica_is_checking(const struct gn_replica *r);
+/* The replica owns the request for a check, because `active` is saved together with the grants. */
+struct gn_replica_check_request {
+    bool active;
+    gn_time_us began;
+    uint64_t lost; /* Value of gn_spaces_store_lost when the check began. */
+};
+/* Returns the latest request. */
+const struct gn_replica_check_request *gn_replica_check_request(const struct gn_replica *r);
+/* Sets the function that gn_replica_check_again calls. That function must not change the store. */
+void gn_replica_on_check(struct gn_replica *r, void (*on_check)(struct gn_replica *r));
+/* Stops the check without changing the saved request. */
+void gn_replica_suspend_check(struct gn_replica *r);
+/* Marks the check of all entries as finished, in memory and in the open batch. */
+void gn_replica_end_check(struct gn_replica *r);
 /* Returns true if the replica has had a change since the last call that members can receive only through a sync. */
 bool gn_replica_take_news(struct gn_replica *r);
 
-/* ---- Operations for absence.c, author.c, revoked_writers.c, old_releases.c, recheck.c and expiry.c ---- */
+/* ---- Operations for the other modules of a replica ---- */
 
-/* The state of author.c for one replica. */
-struct gn_replica_author {
-    const struct gn_spaces_env *env;
-    const struct gn_buffer *scratch;    /* The store's scratch buffer, whose capacity holds any item of the space. */
-    uint64_t seen;                      /* The highest entry version seen so far. */
-    uint64_t id;                        /* The author of this node's entries (entry.h). */
-    int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */
-    gn_wall_s shared_date, agreed_date; /* See dates.h. */
-    gn_time_us warn_after;              /* Limits the rate of the warnings of undo_store.c. */
+/* Each of these modules attaches a struct to the replica. Only the module's own file defines that struct. */
+enum gn_replica_module {
+    GN_REPLICA_ABSENCE,
+    GN_REPLICA_AUTHOR,
+    GN_REPLICA_DATES,
+    GN_REPLICA_HEIRS,
+    GN_REPLICA_OLD_RELEASES,
+    GN_REPLICA_PURGE,
+    GN_REPLICA_RECHECK,
+    GN_REPLICA_UNDO,
+    GN_REPLICA_MODULES,
 };
-/* The state of revoked_writers.c for one replica. */
-struct gn_replica_heirs {
-    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `of`. */
-    struct gn_sodium_identity key;
-    struct gn_id of;
-    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
-    bool unsaved;
-};
-#define GN_REPLICA_FORMER_MAX 8U
-/* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
-struct gn_replica_recheck {
-    bool active;      /* True while a check of all entries is in progress. It resumes at `from`. */
-    bool repaired;    /* True if the current check has changed or removed an entry. */
-    bool in_purged;   /* True if the check has passed the rows, and examines the purged entries (undo_store.h). */
-    bool converts;    /* True if old_releases.c has requested the check. */
-    bool redates;     /* True if gn_replica_redate has requested the check. */
-    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
-    /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
-    uint64_t abandoned_grants;
-    gn_time_us began, ended;
-    uint8_t from[GN_KV_PLACE];
-    uint64_t lost;                              /* Value of gn_spaces_store_lost when the current check began. */
-    struct gn_id former[GN_REPLICA_FORMER_MAX]; /* This node's earlier writer keys, which epochs.c maintains. */
-};
-/* The state of old_releases.c for one replica. */
-struct gn_replica_old_releases {
-    gn_wall_s until; /* When the last record of an older member expires, or 0. */
-    bool unsaved;
-    bool avoids_groups; /* True if this node writes format 1 regardless of the members' releases. */
-};
-/* The state of absence.c for one replica. A time of 0 is unknown. */
-struct gn_replica_absence {
-    gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
-    gn_wall_s away_since, back_at; /* The last long absence. */
-    gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
-    gn_wall_s grace_ends;          /* Old tombstones are kept until this time. */
-    gn_wall_s doubt_ends;          /* The end of the first week after this replica has noticed its own absence. */
-    gn_wall_s saved_at, checked_at;
-    gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
-    uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
-    uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
-    unsigned syncs;         /* Number of open syncs, which sync.c counts. */
-};
-struct gn_purge; /* The private state of purge.c. */
-struct gn_purge *gn_replica_purge(const struct gn_replica *r);
-void gn_replica_set_purge(struct gn_replica *r, struct gn_purge *purge);
-struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
+/* Allocates `size` zeroed bytes as the module's state. Returns GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_replica_open_state(struct gn_replica *r, enum gn_replica_module module, size_t size);
+/* Wipes and frees the module's state, if it exists. gn_replica_free does this for all modules. */
+void gn_replica_close_state(struct gn_replica *r, enum gn_replica_module module);
+/* Returns the module's state, or NULL if it is not open. */
+void *gn_replica_state(const struct gn_replica *r, enum gn_replica_module module);
+
+/* Returns the node's services. */
+const struct gn_spaces_env *gn_replica_env(const struct gn_replica *r);
+/* Returns the store's scratch buffer, whose capacity holds any item of the space. */
+const struct gn_buffer *gn_replica_scratch(const struct gn_replica *r);
+/* Returns the author of this node's entries of format 2. */
+uint64_t gn_replica_author_id(const struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
 void gn_replica_renew_author(struct gn_replica *r);
-struct gn_replica_author *gn_replica_author(struct gn_replica *r);
+/* Only the functions of groups.h and conflict_store.h may write to these two structs. */
 struct gn_space_groups *gn_replica_groups(struct gn_replica *r);
 struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r);
-struct gn_replica_old_releases *gn_replica_old_releases(struct gn_replica *r);
-struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
-struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);
 struct gn_spaces_store *gn_replica_store(const struct gn_replica *r);
 /* Requests a sync with all members, for a change that gossip does not carry. */
 void gn_replica_request_sync(struct gn_replica *r);
@@ -380,21 +289,8 @@ bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_ent
 /* Removes an entry in the open batch, keeps it as a conflict (conflict_store.h), and records the removal for the
  * watches. */
 GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
-/* Marks the check of all entries as finished, in memory and in the open batch. */
-void gn_replica_end_check(struct gn_replica *r);
-/* Rolls back the open batch after one of its writes has failed. */
-void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err);
-/* Calls gn_spaces_store_fail if `err` is an error, and returns `err`. */
-enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err);
 /* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
 GN_MUST_CHECK enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row,
                                                    uint32_t space);
-struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s);
-/* These two functions enclose up to GN_SPACE_DROP direct changes of the database, whose result is `err`. In a store
- * that commits on the event loop, the changes get a batch of their own, which may use the reserve. */
-GN_MUST_CHECK enum gn_err gn_spaces_store_begin_upkeep(struct gn_spaces_store *s);
-GN_MUST_CHECK enum gn_err gn_spaces_store_end_upkeep(struct gn_spaces_store *s, enum gn_err err);
-/* Schedules the callbacks after a direct change of the database, so that the watches are notified. */
-void gn_spaces_store_notify(struct gn_spaces_store *s);
 
 #endif

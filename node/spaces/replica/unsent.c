@@ -203,7 +203,7 @@ static struct gn_unsent *start_unsent(struct gn_api_space_left *out, struct gn_r
         return NULL;
     u->out = out;
     u->since = since;
-    u->past = gn_host_wall_past(gn_replica_author(replica)->env->host);
+    u->past = gn_host_wall_past(gn_replica_env(replica)->host);
     u->replica = replica;
     u->members = members;
     (void)snprintf(u->folder, sizeof u->folder, "%.*s", slash ? (int)(slash - store_folder) : 1,

@@ -124,7 +124,7 @@ static bool has_prefix_of(const struct watch *w, struct gn_slice key)
 static bool read_change(const struct gn_watches *all, struct gn_api_kv_event *out, const struct gn_space_entry *row)
 {
     struct gn_kv_entry e;
-    GN_CHECK(row->change <= gn_spaces_store_last_durable(all->shared->store)); /* See invariant 2 in store.h. */
+    GN_CHECK(row->change <= gn_spaces_store_last_durable(all->shared->store)); /* See invariant 2 in commit.h. */
     const bool is_text = row->key.len > 0 && gn_utf8_is_text(row->key.data, row->key.len);
     const enum gn_err err = is_text ? gn_replica_read(all->replica, &e, row) : GN_E_NOT_FOUND;
     if (err && err != GN_E_AUTH)

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
@@ -25,6 +24,7 @@
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/sync/overlap.h"
 #include "node/spaces/sync/source.h"
+#include "node/spaces/sync/stream.h"
 #include "node/spaces/sync/verify.h"
 #include "node/spaces/write/push.h"
 #include "rpc/api/spaces.h"
@@ -34,7 +34,6 @@
 #define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
 #define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
 #define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response or the disk. */
-#define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
 #define SILENCE_MIN GN_SECONDS(3)
@@ -53,7 +52,6 @@
 #define CONVERSION_WAIT GN_SECONDS(5)
 /* A group with this many entries is not given to a worker, because storing it takes longer than verifying it. */
 #define DIRECT_GROUP_MIN 8U
-#define GATHERED_MAX (UINT32_C(1) << 20U) /* The largest push of this release fits into this many bytes. */
 #define GATHERING_MAX GN_MS(250)
 #define GATHERING_RTT_MAX GN_MS(20) /* On a longer path, a push is paced, so storing it on arrival saves time. */
 
@@ -119,18 +117,11 @@ struct exchange {
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
     uint8_t member_profiles[GN_MEMBERS_MAX * (GN_ID_BYTES + sizeof(struct gn_kv_profile))];
     uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
-    struct gn_buffer gathered; /* The received bytes that have not been read yet. */
-    /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node's disk. */
-    size_t withheld;
-    bool is_paused;               /* True if the gathered bytes wait for gn_sync_resume. */
+    struct gn_sync_stream *buffers;
     struct gn_spaces_waiter disk; /* The exchange writes nothing while this waiter is linked. */
     bool has_awaited_entries;     /* True if `disk` has been used for the received entries. */
-    size_t out_len, out_cap, out_sent;
-    /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
-     * non-member uses little memory. */
-    uint8_t *out;
-    gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
-    uint64_t taken_before; /* The value of space->taken at that time. */
+    gn_wall_s claim;              /* The result of gn_absence_claim when the session was opened. */
+    uint64_t taken_before;        /* The value of space->taken at that time. */
     struct gn_purge_sync purge;
     struct gn_overlap_sample sample;
     bool is_postponed; /* True if either side has ended the sync with CODE_POSTPONED. */
@@ -163,7 +154,7 @@ static bool is_exchange_active(const struct exchange *m)
 
 static bool awaits_disk(const struct exchange *m)
 {
-    return m->is_paused || gn_list_is_linked(&m->disk.node);
+    return gn_sync_stream_is_paused(m->buffers) || gn_list_is_linked(&m->disk.node);
 }
 
 static bool is_exchange_with(const struct exchange *m, const struct gn_sync_space *sp, const struct gn_id *id)
@@ -284,11 +275,11 @@ static void free_ended_exchange(struct exchange *m)
         GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
         s->exchanges_len--;
         m->space->held--;
-        gn_replica_absence(m->space->replica)->syncs -= !m->is_push;
+        if (!m->is_push)
+            gn_absence_end_sync(m->space->replica);
     }
     gn_kv_session_free(m->session);
-    gn_buffer_fini(&m->gathered, s->env->alloc);
-    gn_alloc_free(s->env->alloc, m->out);
+    gn_sync_stream_free(m->buffers);
     gn_alloc_free(s->env->alloc, m);
 }
 
@@ -521,9 +512,9 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     config->purge = m->purge.own;
     config->screen = screen_entry;
     config->screen_data = m;
-    m->out_cap = GN_KV_LIMIT(OUT_BYTES, config->has_large_values);
-    m->out = gn_alloc_resize(s->env->alloc, NULL, m->out_cap);
-    enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
+    enum gn_err err = gn_sync_stream_open_output(m->buffers, config->has_large_values);
+    if (!err)
+        err = gn_kv_session_new(&m->session, config);
     if (err)
         return err;
     s->exchanges_len++;
@@ -532,7 +523,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->lost = gn_spaces_store_lost(s->store);
     m->unlisted = gn_spaces_source_unlisted(config->source);
     m->claim = gn_absence_claim(sp->replica);
-    gn_replica_absence(sp->replica)->syncs += !m->is_push;
+    if (!m->is_push)
+        gn_absence_begin_sync(sp->replica);
     m->taken_before = sp->taken;
     sp->held++;
     return GN_OK;
@@ -838,8 +830,9 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
     }
 }
 
-static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
+static enum gn_err feed_session(void *exchange, struct gn_slice in)
 {
+    struct exchange *m = exchange;
     struct gn_kv_event event;
     enum gn_err err = GN_OK;
     do {
@@ -898,15 +891,15 @@ static bool awaits_conversion(const struct exchange *m)
            gn_os_clock_now() - m->authenticated_at < CONVERSION_WAIT;
 }
 
-/* Fills m->out, and makes the exchange wait for the disk if that output may have a part of an atomic batch. */
+/* Fills the output, and makes the exchange wait for the disk if that output may have a part of an atomic batch. */
 static enum gn_err fill_output(struct exchange *m)
 {
     struct gn_spaces_store *store = m->sync->store;
     const bool has_atomic = gn_spaces_store_has_atomic(store) && gn_spaces_store_settle(store);
     const uint64_t given = gn_kv_session_given(m->session);
-    GN_CHECK(m->has_awaited_entries || !gn_kv_session_is_ending(m->session)); /* See invariant 1 in store.h. */
+    GN_CHECK(m->has_awaited_entries || !gn_kv_session_is_ending(m->session)); /* See invariant 1 in commit.h. */
     const uint64_t lost = gn_spaces_store_lost(store);
-    const enum gn_err err = gn_kv_session_write(m->session, m->out, &m->out_len, m->out_cap);
+    const enum gn_err err = gn_sync_stream_fill(m->buffers, m->session);
     if (err || !has_atomic || gn_kv_session_given(m->session) == given)
         return err;
     if (gn_spaces_store_is_pending(store))
@@ -934,19 +927,15 @@ static void write_exchange(struct exchange *m)
     if (gn_list_is_linked(&m->disk.node))
         return;
     while (!err && written < TURN_BYTES) {
-        if (m->out_len == 0)
+        if (!gn_sync_stream_has_output(m->buffers))
             err = fill_output(m);
-        if (err || m->out_len == 0 || gn_list_is_linked(&m->disk.node))
+        if (err || !gn_sync_stream_has_output(m->buffers) || gn_list_is_linked(&m->disk.node))
             break;
-        const size_t len =
-            (size_t)gn_time_min(m->out_len - m->out_sent, OUT_BYTES); /* A large value takes several turns. */
-        err = gn_link_write(m->stream, gn_slice_of(m->out + m->out_sent, len), false);
+        size_t len = 0;
+        err = gn_sync_stream_send(m->buffers, &len, m->stream);
         if (err == GN_E_FULL)
             return; /* on_exchange_writable resumes the write. */
         written += gn_kv_session_has_yielded(m->session) ? TURN_BYTES : len;
-        m->out_sent += len;
-        if (m->out_sent == m->out_len)
-            m->out_len = m->out_sent = 0;
         m->sent_at = gn_os_clock_now();
     }
     if (err) {
@@ -955,7 +944,7 @@ static void write_exchange(struct exchange *m)
     }
     if (written >= TURN_BYTES) /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
         yield_exchange(m, GN_MS(1));
-    if (m->out_len > 0)
+    if (gn_sync_stream_has_output(m->buffers))
         return;
     if (gn_kv_session_is_over(m->session) && gn_kv_session_omits_result(m->session)) {
         gn_link_abort(m->stream, GN_LINK_DONE);
@@ -973,8 +962,8 @@ static void send_keepalive(struct exchange *m)
 {
     static const uint8_t no_entries[] = GN_KV_SIGN_OF_LIFE;
     const gn_time_us now = gn_os_clock_now();
-    if (!is_exchange_active(m) || !m->session || m->is_push || m->fin_sent || m->out_len > 0 || m->more ||
-        now - m->sent_at < KEEPALIVE_INTERVAL)
+    if (!is_exchange_active(m) || !m->session || m->is_push || m->fin_sent || gn_sync_stream_has_output(m->buffers) ||
+        m->more || now - m->sent_at < KEEPALIVE_INTERVAL)
         return;
     m->sent_at = now;
     (void)!gn_link_write(m->stream, gn_slice_of(no_entries, sizeof no_entries), false);
@@ -987,36 +976,11 @@ static void on_exchange_writable(void *user)
     write_exchange(m);
 }
 
-/* Consumes `in` until the store is congested. */
-static enum gn_err feed_while_room(struct exchange *m, struct gn_slice *in)
-{
-    enum gn_err err = GN_OK;
-    while (!err && in->len > 0 && !gn_spaces_store_is_congested(m->sync->store, 1)) {
-        const size_t len = (size_t)gn_time_min(in->len, GN_KV_FRAME_MAX);
-        err = feed_session(m, gn_slice_of(in->data, len));
-        *in = gn_slice_of(in->data + len, in->len - len);
-    }
-    return err;
-}
-
 /* Reads the gathered bytes, and then `data`. The bytes that the store cannot accept yet are gathered. */
 static void read_exchange(struct exchange *m, struct gn_slice data)
 {
-    struct gn_slice earlier = gn_buffer_slice(&m->gathered);
-    m->withheld += data.len;
-    enum gn_err err = feed_while_room(m, &earlier);
-    gn_buffer_consume(&m->gathered, m->gathered.len - earlier.len);
-    if (!err && m->gathered.len == 0) {
-        gn_buffer_fini(&m->gathered, m->sync->env->alloc);
-        err = feed_while_room(m, &data);
-    }
-    if (!err && data.len > 0 && !gn_buffer_append(&m->gathered, m->sync->env->alloc, data.data, data.len))
-        err = GN_E_NO_MEMORY;
-    const size_t credit = (size_t)gn_time_sub(m->withheld, m->gathered.len);
-    m->withheld -= credit;
-    m->is_paused = m->gathered.len > 0;
-    if (m->is_paused)
-        gn_spaces_store_commit_soon(m->sync->store);
+    size_t credit = 0;
+    const enum gn_err err = gn_sync_stream_read(m->buffers, &credit, data);
     if (m->authenticated_at)
         gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
     if (m->batch)
@@ -1045,7 +1009,7 @@ void gn_sync_resume(struct gn_sync *s)
 {
     for (struct gn_list_node *n = gn_list_last(&s->exchanges); n; n = gn_list_prev(&s->exchanges, n)) {
         struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        if (m->is_paused && is_exchange_active(m))
+        if (gn_sync_stream_is_paused(m->buffers) && is_exchange_active(m))
             read_exchange(m, gn_slice_of(NULL, 0));
     }
 }
@@ -1055,11 +1019,9 @@ void gn_sync_resume(struct gn_sync *s)
 static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;
-    const bool gathers = m->is_push && !fin && gn_link_rtt(m->stream) < GATHERING_RTT_MAX &&
-                         gn_os_clock_now() - m->began_at <= GATHERING_MAX &&
-                         m->gathered.len + data.len <= GATHERED_MAX &&
-                         gn_buffer_append(&m->gathered, m->sync->env->alloc, data.data, data.len);
-    if (gathers)
+    const bool may_gather = m->is_push && !fin && gn_link_rtt(m->stream) < GATHERING_RTT_MAX &&
+                            gn_os_clock_now() - m->began_at <= GATHERING_MAX;
+    if (may_gather && gn_sync_stream_gather(m->buffers, data))
         gn_link_consume(m->stream, data.len);
     else
         read_exchange(m, data);
@@ -1074,7 +1036,8 @@ static void tend_slow_exchanges(struct gn_sync *s)
             m->heard_at = gn_os_clock_now();
             send_keepalive(m);
         }
-        if (m->gathered.len > 0 && is_exchange_active(m) && gn_os_clock_now() - m->began_at > GATHERING_MAX)
+        if (gn_sync_stream_has_input(m->buffers) && is_exchange_active(m) &&
+            gn_os_clock_now() - m->began_at > GATHERING_MAX)
             read_exchange(m, gn_slice_of(NULL, 0));
     }
 }
@@ -1089,6 +1052,11 @@ static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact 
     struct exchange *m = gn_group_is_closing(s->env->group) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
+    m->buffers = gn_sync_stream_new(s->env->alloc, s->store, feed_session, m);
+    if (!m->buffers) {
+        gn_alloc_free(s->env->alloc, m);
+        return NULL;
+    }
     m->sync = s;
     m->peer = *peer;
     m->began_at = m->heard_at = m->sent_at = gn_os_clock_now();

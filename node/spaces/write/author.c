@@ -5,31 +5,39 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/replica/dates.h"
 #include "overlay/spaces/validate.h"
 
 #define JUMP_MIN_MS 60000
 #define SALT_TRIES 256U
 
+struct gn_replica_author {
+    int64_t booted_ms;     /* The wall clock minus the time since the boot, at the last write. */
+    gn_wall_s older_until; /* When the last record of an older member expires, or 0. */
+    bool avoids_groups;    /* True if this node writes format 1 regardless of the members' releases. */
+    struct gn_id former[GN_REPLICA_FORMER_MAX];
+};
+
+static struct gn_replica_author *author_state_of(const struct gn_replica *r)
+{
+    return gn_replica_state(r, GN_REPLICA_AUTHOR);
+}
+
+enum gn_err gn_author_open(struct gn_replica *r)
+{
+    return gn_replica_open_state(r, GN_REPLICA_AUTHOR, sizeof(struct gn_replica_author));
+}
+
 bool gn_replica_writes_groups(struct gn_replica *r)
 {
-    const struct gn_replica_old_releases *older = gn_replica_old_releases(r);
-    return !older->avoids_groups && (older->until == 0 || older->until < gn_os_clock_wall());
-}
-
-uint64_t gn_replica_next_version(struct gn_replica *r)
-{
-    return gn_kv_version_next(&gn_replica_author(r)->seen, gn_os_clock_wall_ms());
-}
-
-uint64_t gn_replica_author_id(struct gn_replica *r)
-{
-    return gn_replica_author(r)->id;
+    const struct gn_replica_author *author = author_state_of(r);
+    return !author->avoids_groups && (author->older_until == 0 || author->older_until < gn_os_clock_wall());
 }
 
 void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
                       const struct gn_kv_entry *stored)
 {
-    struct gn_replica_author *author = gn_replica_author(r);
+    struct gn_replica_author *author = author_state_of(r);
     GN_CHECK(gn_replica_ticket(r)->is_owner || gn_replica_ticket(r)->can_write);
     const uint64_t wall_ms = gn_os_clock_wall_ms();
     /* An entry names one version for each author, so a new author keeps the last version from before a jump known. */
@@ -38,10 +46,10 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     e->writer = *gn_replica_writer(r);
     e->is_grouped = gn_replica_writes_groups(r);
     e->author = gn_replica_author_id(r);
-    gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
-    gn_kv_write_stamp(e, &author->seen, change, stored, wall_ms);
+    gn_rng_bytes(gn_replica_env(r)->rng, e->salt, sizeof e->salt);
+    gn_replica_stamp_version(r, e, change, stored, wall_ms);
     /* With the date of a very slow clock, the members would discard the tombstone immediately. */
-    const gn_wall_s latest = gn_time_max(author->agreed_date, gn_kv_version_ms(e->version) / 1000U);
+    const gn_wall_s latest = gn_time_max(gn_dates_agreed(r), gn_kv_version_ms(e->version) / 1000U);
     if (change->del && latest > e->expires + GN_KV_DRIFT_MS / 1000U)
         e->expires = latest;
     gn_conflict_store_resolve(gn_replica_conflicts(r), e);
@@ -49,7 +57,7 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
 
 static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
 {
-    const struct gn_buffer *out = gn_replica_author(r)->scratch;
+    const struct gn_buffer *out = gn_replica_scratch(r);
     struct gn_sodium_identity key = *signer;
     struct gn_crypto crypto;
     gn_sodium_crypto_init(&crypto, &key);
@@ -61,7 +69,7 @@ static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, cons
 /* Encodes `e` into the scratch buffer, and makes `e` point there, because a write can move data in the database. */
 static enum gn_err encode_entry(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
 {
-    const struct gn_buffer *out = gn_replica_author(r)->scratch;
+    const struct gn_buffer *out = gn_replica_scratch(r);
     const enum gn_err err =
         e->is_grouped ? gn_kv_entry_encode_grouped(e, out->data, out->cap) : sign_singly(r, e, signer);
     return err ? err : gn_kv_entry_decode(e, e->bytes);
@@ -117,11 +125,11 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
 /* Between two entries with the same version and writer, the greater hash wins. */
 static bool find_winning_salt(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_rank *stored)
 {
-    const struct gn_replica_author *author = gn_replica_author(r);
+    const struct gn_buffer *out = gn_replica_scratch(r);
     for (unsigned i = 0; i < SALT_TRIES; i++) {
         struct gn_id hash;
-        gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
-        if (gn_kv_entry_encode_grouped(e, author->scratch->data, author->scratch->cap))
+        gn_rng_bytes(gn_replica_env(r)->rng, e->salt, sizeof e->salt);
+        if (gn_kv_entry_encode_grouped(e, out->data, out->cap))
             return false;
         gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
         const struct gn_kv_rank rank = gn_kv_rank_of(e, &hash);
@@ -148,4 +156,36 @@ enum gn_err gn_replica_strip(struct gn_replica *r, const uint8_t place[GN_KV_PLA
     e.value = gn_slice_of(NULL, 0);
     slot.is_seen = true;
     return find_winning_salt(r, &e, &slot.rank) ? gn_replica_put_own(r, &slot, &e) : GN_E_AGAIN;
+}
+
+void gn_author_avoid_groups(struct gn_replica *r)
+{
+    author_state_of(r)->avoids_groups = true;
+}
+
+gn_wall_s gn_author_suspend_groups(struct gn_replica *r, gn_wall_s until)
+{
+    const gn_wall_s previous = author_state_of(r)->older_until;
+    author_state_of(r)->older_until = until;
+    return previous;
+}
+
+const struct gn_id *gn_author_former_writers(const struct gn_replica *r)
+{
+    return author_state_of(r)->former;
+}
+
+void gn_author_read_former_writers(struct gn_replica *r, struct gn_reader *in)
+{
+    struct gn_replica_author *author = author_state_of(r);
+    gn_reader_copy(in, author->former, sizeof author->former);
+}
+
+void gn_author_remember_writer(struct gn_replica *r)
+{
+    struct gn_id *former = author_state_of(r)->former;
+    if (gn_replica_ticket(r)->can_write && !gn_id_eq(&former[0], gn_replica_writer(r))) {
+        memmove(former + 1, former, (GN_REPLICA_FORMER_MAX - 1U) * sizeof *former);
+        former[0] = *gn_replica_writer(r);
+    }
 }

@@ -7,6 +7,11 @@
 
 #include "node/spaces/replica/store.h"
 
+#define GN_REPLICA_FORMER_MAX 8U /* Number of this node's earlier writer keys that a replica remembers. */
+
+/* Attaches this module's state to the replica, which frees it. Call this first. May return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_author_open(struct gn_replica *r);
+
 /* Checks the condition in `change`, and writes `e` to the open batch. Returns GN_E_CONFLICT or GN_E_NOT_FOUND as
  * gn_kv_write_check does. */
 GN_MUST_CHECK enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e,
@@ -15,7 +20,6 @@ GN_MUST_CHECK enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_en
  * write has format 1 and is signed immediately. */
 bool gn_replica_writes_groups(struct gn_replica *r);
 
-uint64_t gn_replica_author_id(struct gn_replica *r); /* Returns the author of this node's entries of format 2. */
 /* Sets the writer, format, author and salt of `e`, and calls gn_kv_write_stamp. */
 void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
                       const struct gn_kv_entry *stored);
@@ -23,8 +27,6 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
 GN_MUST_CHECK enum gn_err gn_replica_put_own(struct gn_replica *r, const struct gn_replica_slot *slot,
                                              struct gn_kv_entry *e);
 
-/* Returns a version that is higher than every version seen so far. */
-uint64_t gn_replica_next_version(struct gn_replica *r);
 /* Signs `e` again with `signer`, which must be the key of e->writer, and writes it to the open batch. The entry keeps
  * its format, unless this node does not write groups. Afterwards `e` points into the store's scratch buffer. */
 GN_MUST_CHECK enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e,
@@ -33,5 +35,16 @@ GN_MUST_CHECK enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_ent
  * tombstone hides the same values, and loses against the same writes. Returns GN_E_AGAIN if a later call may succeed,
  * or an error of the store. Only a sync sends the tombstone. */
 GN_MUST_CHECK enum gn_err gn_replica_strip(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
+
+/* Makes this node write format 1 regardless of the members' releases. */
+void gn_author_avoid_groups(struct gn_replica *r);
+/* Makes this node write format 1 until the time `until`, which may be 0. Returns the time that `until` replaces. */
+gn_wall_s gn_author_suspend_groups(struct gn_replica *r, gn_wall_s until);
+/* Returns this node's GN_REPLICA_FORMER_MAX earlier writer keys, the latest first. Unused slots are zero. */
+const struct gn_id *gn_author_former_writers(const struct gn_replica *r);
+/* Restores the earlier writer keys from `in`. */
+void gn_author_read_former_writers(struct gn_replica *r, struct gn_reader *in);
+/* Adds the current writer key to the earlier keys. A full list loses its oldest key. */
+void gn_author_remember_writer(struct gn_replica *r);
 
 #endif

@@ -266,7 +266,7 @@ static void a_replica_of_release_0_2_0_estimates_its_history(void **state)
     assert_int_equal(gn_replica_set_urgent_note(parts.replica, "absence", gn_slice_of(NULL, 0)), GN_OK);
     spaces_member_stop(&sw, 1);
     spaces_member_start(&sw, 1);
-    assert_in_range(gn_replica_absence(spaces_parts(&sw, 1, &space).replica)->synced_at,
+    assert_in_range(gn_absence_synced_at(spaces_parts(&sw, 1, &space).replica),
                     gn_kv_version_ms(winner_version) / 1000U, gn_os_clock_wall());
     assert_in_range(gn_absence_claim(spaces_parts(&sw, 1, &space).replica) + GN_KV_MARK_S,
                     gn_kv_version_ms(winner_version) / 1000U, gn_os_clock_wall());

@@ -1,0 +1,124 @@
+/* node/spaces/sync/stream.c - the buffers between a QUIC stream and its sync session. */
+#include "node/spaces/sync/stream.h"
+
+#include "base/buffer.h"
+#include "base/check.h"
+
+#define OUT_BYTES (2U * GN_KV_FRAME_MAX)
+#define GATHERED_MAX (UINT32_C(1) << 20U) /* The largest push of this release fits into this many bytes. */
+
+struct gn_sync_stream {
+    const struct gn_alloc *alloc;
+    struct gn_spaces_store *store;
+    gn_sync_stream_feed_fn feed;
+    void *owner;
+    struct gn_buffer gathered; /* The received bytes that have not been read yet. */
+    /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node's disk. */
+    size_t withheld;
+    bool is_paused; /* True if the gathered bytes wait for gn_sync_resume. */
+    size_t out_len, out_cap, out_sent;
+    /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
+     * non-member uses little memory. */
+    uint8_t *out;
+};
+
+struct gn_sync_stream *gn_sync_stream_new(const struct gn_alloc *alloc, struct gn_spaces_store *store,
+                                          gn_sync_stream_feed_fn feed, void *owner)
+{
+    struct gn_sync_stream *s = gn_alloc_zeroed(alloc, 1, sizeof *s);
+    if (s)
+        *s = (struct gn_sync_stream){.alloc = alloc, .store = store, .feed = feed, .owner = owner};
+    return s;
+}
+
+void gn_sync_stream_free(struct gn_sync_stream *s)
+{
+    if (!s)
+        return;
+    gn_buffer_fini(&s->gathered, s->alloc);
+    gn_alloc_free(s->alloc, s->out);
+    gn_alloc_free(s->alloc, s);
+}
+
+/* ---- Input ---- */
+
+/* Consumes `in` until the store is congested. */
+static enum gn_err feed_while_room(struct gn_sync_stream *s, struct gn_slice *in)
+{
+    enum gn_err err = GN_OK;
+    while (!err && in->len > 0 && !gn_spaces_store_is_congested(s->store, 1)) {
+        const size_t len = (size_t)gn_time_min(in->len, GN_KV_FRAME_MAX);
+        err = s->feed(s->owner, gn_slice_of(in->data, len));
+        *in = gn_slice_of(in->data + len, in->len - len);
+    }
+    return err;
+}
+
+bool gn_sync_stream_gather(struct gn_sync_stream *s, struct gn_slice data)
+{
+    return s->gathered.len + data.len <= GATHERED_MAX && gn_buffer_append(&s->gathered, s->alloc, data.data, data.len);
+}
+
+enum gn_err gn_sync_stream_read(struct gn_sync_stream *s, size_t *credit, struct gn_slice data)
+{
+    struct gn_slice earlier = gn_buffer_slice(&s->gathered);
+    s->withheld += data.len;
+    enum gn_err err = feed_while_room(s, &earlier);
+    gn_buffer_consume(&s->gathered, s->gathered.len - earlier.len);
+    if (!err && s->gathered.len == 0) {
+        gn_buffer_fini(&s->gathered, s->alloc);
+        err = feed_while_room(s, &data);
+    }
+    if (!err && data.len > 0 && !gn_buffer_append(&s->gathered, s->alloc, data.data, data.len))
+        err = GN_E_NO_MEMORY;
+    *credit = (size_t)gn_time_sub(s->withheld, s->gathered.len);
+    s->withheld -= *credit;
+    s->is_paused = s->gathered.len > 0;
+    if (s->is_paused)
+        gn_spaces_store_commit_soon(s->store);
+    return err;
+}
+
+bool gn_sync_stream_has_input(const struct gn_sync_stream *s)
+{
+    return s->gathered.len > 0;
+}
+
+bool gn_sync_stream_is_paused(const struct gn_sync_stream *s)
+{
+    return s->is_paused;
+}
+
+/* ---- Output ---- */
+
+enum gn_err gn_sync_stream_open_output(struct gn_sync_stream *s, bool has_large_values)
+{
+    GN_CHECK(!s->out);
+    s->out_cap = GN_KV_LIMIT(OUT_BYTES, has_large_values);
+    s->out = gn_alloc_resize(s->alloc, NULL, s->out_cap);
+    return s->out ? GN_OK : GN_E_NO_MEMORY;
+}
+
+enum gn_err gn_sync_stream_fill(struct gn_sync_stream *s, struct gn_kv_session *session)
+{
+    GN_CHECK(s->out && s->out_len == 0);
+    return gn_kv_session_write(session, s->out, &s->out_len, s->out_cap);
+}
+
+enum gn_err gn_sync_stream_send(struct gn_sync_stream *s, size_t *len, struct gn_link_stream *link)
+{
+    GN_CHECK(s->out_sent < s->out_len);
+    *len = (size_t)gn_time_min(s->out_len - s->out_sent, OUT_BYTES); /* A large value takes several turns. */
+    const enum gn_err err = gn_link_write(link, gn_slice_of(s->out + s->out_sent, *len), false);
+    if (err == GN_E_FULL)
+        return err;
+    s->out_sent += *len;
+    if (s->out_sent == s->out_len)
+        s->out_len = s->out_sent = 0;
+    return err;
+}
+
+bool gn_sync_stream_has_output(const struct gn_sync_stream *s)
+{
+    return s->out_len > 0;
+}
