@@ -360,15 +360,28 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
 struct survey {
     struct gn_folders_driver *driver;
     struct gn_slice only;
+    bool is_leaving;
     struct gn_map unpublished; /* The ids of the paths that were listed because of a problem. */
 };
+
+static bool drops_paths(const struct survey *s)
+{
+    return s->is_leaving || s->only.len > 0;
+}
+
+static bool is_outside_survey(const struct survey *s, const char *path)
+{
+    if (s->is_leaving) /* The engine's own files are never sent. */
+        return gn_folder_path_within(path, GN_FOLDER_OWN_DIR);
+    return gn_folder_path_within_any(path, s->only);
+}
 
 static void list_unsent(void *data, const char *path, const struct gn_folder_root *root, uint64_t length)
 {
     const struct survey *s = data;
     const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
-    if (gn_map_get(&s->unpublished, &id) || gn_folder_path_within_any(path, s->only) ||
-        (s->only.len > 0 && gn_folder_path_is_rules(path)))
+    if (gn_map_get(&s->unpublished, &id) || is_outside_survey(s, path) ||
+        (drops_paths(s) && gn_folder_path_is_rules(path)))
         return;
     struct gn_folders_message *m = send_request(s->driver, GN_FOLDERS_UNSENT, root->b, gn_slice_str(path));
     if (m)
@@ -378,7 +391,7 @@ static void list_unsent(void *data, const char *path, const struct gn_folder_roo
 static void list_deletion(void *data, const char *path, bool is_published)
 {
     const struct survey *s = data;
-    if (gn_folder_path_within_any(path, s->only))
+    if (is_outside_survey(s, path))
         return;
     struct gn_folders_message *m =
         send_request(s->driver, GN_FOLDERS_DELETED, (uint8_t[GN_ID_BYTES]){0}, gn_slice_str(path));
@@ -391,7 +404,7 @@ static void list_unpublished(void *data, const struct gn_folder_problem *p)
     struct survey *s = data;
     const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(p->path));
     void *unused;
-    if (p->reason == GN_FOLDER_MAYBE_DELETED && p->error == GN_E_NOT_FOUND && s->only.len > 0)
+    if (p->reason == GN_FOLDER_MAYBE_DELETED && p->error == GN_E_NOT_FOUND && drops_paths(s))
         list_deletion(s, p->path, false);
     if (p->reason != GN_FOLDER_BUSY && p->reason != GN_FOLDER_LOCAL_CHANGE && p->reason != GN_FOLDER_UNREADABLE)
         return;
@@ -401,7 +414,8 @@ static void list_unpublished(void *data, const struct gn_folder_problem *p)
 
 static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m)
 {
-    struct survey s = {.driver = d, .only = gn_slice_of(m->data, m->len)};
+    struct survey s = {
+        .driver = d, .only = gn_slice_of(m->data, m->len), .is_leaving = (m->number & GN_FOLDERS_SURVEY_LEAVING) != 0};
     struct gn_folder_status status;
     gn_folders_driver_status(d, &status);
     gn_map_init(&s.unpublished, d->alloc, sizeof(struct gn_folder_path_id), 0, 0);
@@ -410,9 +424,10 @@ static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m
         gn_folder_engine_preview(d->engine, list_unpublished, &s);
     if (d->is_paused || status.state != GN_FOLDER_SCANNING) {
         gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
-        m->err = gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
+        m->err =
+            gn_folder_engine_undelivered(d->engine, (m->number & GN_FOLDERS_SURVEY_RECEIVED) != 0, list_unsent, &s);
     }
-    if (!m->err && s.only.len > 0)
+    if (!m->err && drops_paths(&s))
         m->err = gn_folder_engine_deletions(d->engine, list_deletion, &s);
     gn_map_fini(&s.unpublished);
     gn_list_push_back(d->out, &m->node);

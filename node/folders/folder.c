@@ -1,7 +1,7 @@
 /* node/folders/folder.c - one synced folder of this node.
  *
  * Every event leads to update_folder, which compares the wanted situation with the present one and acts on the
- * difference.
+ * difference. This file collects the facts about the folder, and state.c decides the state from those facts.
  */
 #include "node/folders/folder.h"
 
@@ -13,10 +13,10 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "node/folders/delivery.h"
 #include "node/folders/index.h"
 #include "node/folders/lineage.h"
 #include "node/folders/place.h"
-#include "node/folders/survey.h"
 #include "node/loop/loop.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
@@ -26,16 +26,11 @@
 #define BUSY_TICK GN_MS(50)
 #define RESTART_AFTER GN_SECONDS(5)
 #define STATUS_WAIT GN_SECONDS(3)  /* A request for the status waits this long for the members' reports. */
-#define SEND_WAIT GN_SECONDS(20)   /* A smaller selection waits this long for running transfers of unsent files. */
 #define HISTORY_WAIT GN_MINUTES(2) /* A takeover waits this long until the new space has the history. */
-#define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
 #define KEEPS_UP_AFTER GN_SECONDS(10)
 #define NOTE_READY "was-ready" /* This note of the space has one byte, the format 1. */
 #define MARKER_MAX 1024U
-#define UNCHECKED_WARNING \
-    "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
-    "them"
 
 /* A call that is finished with the folder's description. */
 struct waiter {
@@ -44,33 +39,13 @@ struct waiter {
     const char *warning; /* A static sentence, the folder's `warning`, or NULL. */
 };
 
-enum deselection_mode {
-    CHECKED, /* Unsent files prevent the change. */
-    FORCED,  /* Unsent files are named in a warning. */
-    QUERY,   /* The call only asks for the unsent files, and changes no setting. */
-};
-
-/* A change of the settings that waits until other members have the files that leave the selection. The node
- * reports that it is busy before it asks the members, so two members never rely on each other's copies. */
-struct deselection {
-    struct gn_api_call *call; /* NULL if no change waits. */
-    struct gn_folders_settings settings;
-    gn_time_us began_at, asked_at; /* When the call arrived, and when the members were last asked. */
-    gn_time_us until;              /* The end of the wait for running transfers. */
-    enum deselection_mode mode;
-    bool is_surveyed;   /* The running survey belongs to this change. */
-    bool was_sending;   /* Transfers were running when that survey started. */
-    bool needs_index;   /* The node is leaving, and no member is known to have its published deletions. */
-    bool is_contested;  /* That survey may rely on a busy member, which may be dropping the same files. */
-    bool is_conclusive; /* That survey includes the received files, or a synced member keeps all paths. */
-};
-
 struct gn_synced_folder {
     const struct gn_folders_env *env;
     struct gn_id id;
     struct gn_folders_settings settings;
     struct gn_attachment *space;
     struct gn_probes *probes;
+    struct gn_folders_delivery *delivery;
     struct gn_group group; /* The worker holds the group. */
     struct gn_alarm update;
     char db_path[PATH_MAX];
@@ -87,9 +62,8 @@ struct gn_synced_folder {
     bool was_joined;   /* True if the folder was added or joined since the node started. */
     bool was_ready;    /* True if gn_synced_folder_is_behind has ever found the folder up to date. */
     bool is_successor; /* True if the folder has received its database from a takeover since the node started. */
-    bool is_departing;
-    bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
-    enum gn_err err;  /* Why the last worker could not start or has ended. */
+    bool is_restored;  /* True if the folder has no database, and waits for the user to resume it. */
+    enum gn_err err;   /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
     gn_time_us restart_at, repair_due;
     gn_time_us first_caught_up_at, last_caught_up_at; /* When the disk had all known changes, or 0. */
@@ -100,13 +74,6 @@ struct gn_synced_folder {
     bool logged_repair;
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
-
-    struct gn_folders_survey *survey; /* NULL unless a survey is running. */
-    gn_time_us survey_began_at, survey_due;
-    bool doubts_delivery; /* True from a new waiter until members with selections have been asked again. */
-    uint64_t surveyed;    /* The value of last.undelivered when the latest survey of all paths started, or 0. */
-    struct gn_folders_unsent unsent; /* The result of that survey. */
-    struct deselection deselection;
     char warning[512]; /* Names the unsent files of the last forced deselection. */
 
     bool forget;            /* The database is deleted when no worker uses it. */
@@ -120,108 +87,73 @@ static void update_soon(void *data)
 
 /* ---- The state ---- */
 
-/* The state of this member alone. */
+/* A snapshot of this member alone. */
 struct local {
     struct gn_attachment_view space;
-    struct gn_folders_worker_view worker;
-    enum gn_folders_state state;
-    bool is_partial; /* True if this node keeps only selected paths. */
-    bool is_deselecting, is_departing, is_established;
-    bool is_settling; /* True if the engine has no work, but has not seen all of its inputs yet. */
-    const char *reason, *cause;
+    struct gn_folders_worker_view worker; /* Zeroed unless the engine is running. */
+    struct gn_folders_local own;
 };
 
-static enum gn_folders_state convert_state(enum gn_folder_state state)
+static bool has_unseen_input(const struct gn_synced_folder *f, const struct local *l)
 {
-    static const enum gn_folders_state states[] = {
-        [GN_FOLDER_SYNCED] = GN_FOLDERS_SYNCED,   [GN_FOLDER_SCANNING] = GN_FOLDERS_SCANNING,
-        [GN_FOLDER_SYNCING] = GN_FOLDERS_SYNCING, [GN_FOLDER_HELD] = GN_FOLDERS_HELD,
-        [GN_FOLDER_BLOCKED] = GN_FOLDERS_BLOCKED, [GN_FOLDER_PAUSED] = GN_FOLDERS_PAUSED,
-        [GN_FOLDER_MISSING] = GN_FOLDERS_MISSING};
-    return states[state];
-}
-
-static bool awaits_sync(const struct gn_synced_folder *f)
-{
+    if (l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index))
+        return true;
     return gn_folders_index_awaits_sync(f->index) && gn_probes_may_reach_member(f->probes);
 }
 
-static void examine_running(struct gn_synced_folder *f, struct local *l)
+static bool is_dropping_files(const struct gn_synced_folder *f)
 {
-    gn_folders_worker_view(f->worker, &l->worker);
-    f->last = l->worker.status;
-    l->state = convert_state(f->last.state);
-    l->reason = f->last.reason;
-    l->cause = f->last.reason && f->last.error ? gn_err_text(f->last.error) : NULL;
-    if (l->state == GN_FOLDERS_MISSING || l->state == GN_FOLDERS_PAUSED)
-        return;
-    if (*gn_folders_index_fault(f->index)) {
-        l->state = GN_FOLDERS_BLOCKED;
-        l->reason = "cannot publish the local changes";
-        l->cause = gn_folders_index_fault(f->index);
-    } else if (l->state == GN_FOLDERS_SYNCED && *l->space.fault) {
-        l->state = GN_FOLDERS_BLOCKED;
-        l->reason = "cannot receive all changes";
-        l->cause = l->space.fault;
-    } else if (l->state != GN_FOLDERS_SCANNING && l->state != GN_FOLDERS_SYNCING) {
-        l->is_settling =
-            l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index) || awaits_sync(f);
-        if ((l->is_settling || f->last.lacks_batches) && l->state == GN_FOLDERS_SYNCED)
-            l->state = GN_FOLDERS_SYNCING;
-    }
+    return gn_folders_delivery_has_request(f->delivery) || gn_folders_delivery_is_departing(f->delivery);
+}
+
+static bool is_established(const struct gn_synced_folder *f)
+{
+    return f->was_ready || f->first_caught_up_at;
 }
 
 static void examine_folder(struct gn_synced_folder *f, struct local *l)
 {
-    *l = (struct local){.state = GN_FOLDERS_SCANNING,
-                        .is_partial = f->settings.only_len > 0,
-                        .is_departing = f->is_departing,
-                        .is_established = f->was_ready || f->first_caught_up_at,
-                        .is_deselecting = f->deselection.call || f->is_departing};
+    *l = (struct local){0};
     gn_attachment_view(f->space, &l->space);
-    if (f->is_restored) {
-        l->state = GN_FOLDERS_PAUSED;
-        l->reason = "the folder has no database, for example because the node was restored from a backup. Check the "
-                    "path, then run 'ghostnet folder resume'";
-    } else if (f->settings.paused) {
-        l->state = GN_FOLDERS_PAUSED;
-    } else if (f->index && !f->worker_settings.paused) {
-        examine_running(f, l);
+    struct gn_folders_local_facts facts = {.is_restored = f->is_restored,
+                                           .is_paused = f->settings.paused,
+                                           .is_removed = l->space.is_removed,
+                                           .is_partial = f->settings.only_len > 0,
+                                           .is_dropping_files = is_dropping_files(f),
+                                           .start_error = f->err ? f->fault : NULL,
+                                           .receive_error = *l->space.fault ? l->space.fault : NULL};
+    const bool is_running = f->index && !f->is_restored && !f->settings.paused && !f->worker_settings.paused;
+    if (is_running) {
+        gn_folders_worker_view(f->worker, &l->worker);
+        f->last = l->worker.status;
+        facts.engine = &f->last;
+        facts.has_unseen_input = has_unseen_input(f, l);
+        if (l->worker.problems)
+            facts.problem_cause = l->worker.problems->cause;
+        if (*gn_folders_index_fault(f->index))
+            facts.publish_error = gn_folders_index_fault(f->index);
     }
-    if (l->space.is_removed && l->state != GN_FOLDERS_PAUSED && l->state != GN_FOLDERS_MISSING) {
-        l->state = GN_FOLDERS_BLOCKED;
-        l->reason = "the folder was rekeyed without this device, or after its ticket was issued. Ask the owner for "
-                    "'rekey --with'. Unless this device was removed, a new ticket works too";
-        l->cause = NULL;
-    } else if (f->err && l->state == GN_FOLDERS_SCANNING) {
-        l->state = GN_FOLDERS_BLOCKED;
-        l->reason = "cannot start the folder";
-        l->cause = f->fault;
-    }
+    l->own = gn_folders_state_local(&facts);
 }
 
-static struct gn_probe_report make_report(const struct local *l, enum gn_folders_state state)
+static struct gn_probe_report make_report(const struct gn_synced_folder *f, const struct local *l)
 {
-    struct gn_probe_report report = {
-        .mark = l->space.mark, .state = state, .is_departing = l->is_departing, .is_established = l->is_established};
-    if (l->is_deselecting)
-        report.state = GN_FOLDERS_SYNCING;
-    else if (state == GN_FOLDERS_BLOCKED && l->worker.status.error == GN_E_NO_SPACE)
-        report.cause = GN_FOLDERS_CAUSE_DISK_FULL;
-    else if (state == GN_FOLDERS_BLOCKED && !l->reason && l->worker.problems)
-        report.cause = l->worker.problems->cause;
-    else if (state == GN_FOLDERS_SYNCED && l->is_partial)
-        report.cause = GN_FOLDERS_CAUSE_PARTIAL;
-    else if (state == GN_FOLDERS_SYNCED && l->worker.status.has_local_rules)
-        report.cause = GN_FOLDERS_CAUSE_LOCAL_RULES;
-    return report;
+    return (struct gn_probe_report){.mark = l->space.mark,
+                                    .state = is_dropping_files(f) ? GN_FOLDERS_SYNCING : l->own.state,
+                                    .cause = l->own.cause,
+                                    .is_departing = gn_folders_delivery_is_departing(f->delivery),
+                                    .is_established = is_established(f)};
 }
 
 static void report_own_state(void *data, struct gn_probe_report *out)
 {
     struct local l;
     examine_folder(data, &l);
-    *out = make_report(&l, l.is_settling ? GN_FOLDERS_SYNCING : l.state);
+    *out = make_report(data, &l);
+    if (l.own.is_settling) {
+        out->state = GN_FOLDERS_SYNCING;
+        out->cause = GN_FOLDERS_CAUSE_UNKNOWN;
+    }
 }
 
 static bool member_lacks_rekey(void *data, const struct gn_id *member, bool *needs_upgrade)
@@ -244,13 +176,6 @@ static void name_member(const struct gn_synced_folder *f, char out[GN_KV_GRANT_N
     (void)snprintf(out, GN_KV_GRANT_NAME_MAX + 1U, "%.*s", (int)name.len, (const char *)name.data);
 }
 
-/* Returns true if all work is done, but the reachable members may have left out some of this node's changes. */
-static bool may_have_unsent(const struct gn_synced_folder *f, const struct local *l, const struct gn_probe_summary *m)
-{
-    return l->state == GN_FOLDERS_SYNCED && f->last.undelivered && m->reached > 0 && m->complete == 0 && !m->waiting &&
-           !m->stuck_reason;
-}
-
 static bool lacks_source(const struct gn_synced_folder *f)
 {
     const struct gn_first_sync *first_sync = gn_spaces_first_sync(f->env->spaces, &f->id);
@@ -258,62 +183,28 @@ static bool lacks_source(const struct gn_synced_folder *f)
 }
 
 /* Combines the local state with the members' reports, and explains the result in `detail`. */
-static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
-                                          struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
+static enum gn_folders_state describe_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
+                                            struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
 {
-    struct gn_probe_summary members;
-    char member[GN_NAMES_LABEL_MAX], ticket[GN_KV_GRANT_NAME_MAX + 1U], *detail = texts->detail;
-    const size_t cap = sizeof texts->detail;
-    gn_probes_summarize(f->probes, &members, l->space.mark, since);
-    const struct gn_id *lagging = members.waiting ? &members.waiting_for : &members.stuck;
+    struct gn_folders_facts facts = {.local = l->own,
+                                     .pending = f->last.pending,
+                                     .undelivered = f->last.undelivered,
+                                     .unsent_names = gn_folders_delivery_unsent_names(f->delivery),
+                                     .lacks_source = lacks_source(f),
+                                     .held = f->last.held,
+                                     .is_owner = l->space.is_owner,
+                                     .was_repaired = f->last.was_repaired,
+                                     .is_polling = f->last.polling};
+    gn_probes_summarize(f->probes, &facts.members, l->space.mark, since);
+    const struct gn_folders_decision decision = gn_folders_state_decide(&facts);
+
+    char member[GN_NAMES_LABEL_MAX], ticket[GN_KV_GRANT_NAME_MAX + 1U];
+    const struct gn_id *lagging = facts.members.waiting ? &facts.members.waiting_for : &facts.members.stuck;
     name_member(f, ticket, lagging);
     (void)gn_names_label(f->env->names, member, lagging, ticket);
-    const bool is_idle = l->state == GN_FOLDERS_SYNCED;
-    const bool is_alone = (is_idle || (l->state == GN_FOLDERS_SYNCING && !l->is_settling && f->last.pending == 0)) &&
-                          members.reached == 0 && !members.waiting;
-    const bool is_held_up = is_idle && !members.waiting && members.stuck_reason;
-    *blocked_by = is_held_up ? members.stuck : (struct gn_id){{0}};
-    detail[0] = '\0';
-    const bool is_unsure = may_have_unsent(f, l, &members);
-    const bool has_unsent = is_unsure && f->surveyed == f->last.undelivered && f->unsent.files.count > 0;
-    if (l->reason)
-        (void)snprintf(detail, cap, "%s%s%s", l->reason, l->cause ? ": " : "", l->cause ? l->cause : "");
-    else if (l->state == GN_FOLDERS_HELD)
-        (void)snprintf(detail, cap,
-                       "%llu deletions were not sent. Run 'ghostnet folder confirm' to send them, or 'ghostnet folder "
-                       "restore' to get the files back",
-                       (unsigned long long)f->last.held);
-    else if (l->state == GN_FOLDERS_BLOCKED)
-        (void)snprintf(detail, cap, "%s",
-                       make_report(l, l->state).cause == GN_FOLDERS_CAUSE_LOCAL_CHANGES
-                           ? "this member is read-only, so its local changes are not sent"
-                           : "some paths cannot be synced");
-    else if (is_held_up)
-        (void)snprintf(detail, cap, "the member %s is not in sync, because %s", member, members.stuck_reason);
-    else if (is_alone)
-        (void)snprintf(detail, cap, "%s",
-                       members.known > 0   ? "no other member is reachable"
-                       : l->space.is_owner ? "no other member has joined yet, or all have left"
-                                           : "no other member was found yet");
-    else if (is_idle && members.waiting)
-        (void)snprintf(detail, cap, "waiting for the member %s", member);
-    else if (lacks_source(f))
-        (void)snprintf(detail, cap, "waiting for a member that has a complete copy%s",
-                       is_idle ? ". If none is left, run 'ghostnet folder confirm'" : "");
-    else if (has_unsent)
-        (void)snprintf(detail, cap, "no reachable member keeps some files of this machine, such as %s",
-                       f->unsent.files.names);
-    else if (f->last.was_repaired)
-        (void)snprintf(detail, cap, "the folder's database was damaged or lost, and has been repaired");
-    else if (f->last.polling)
-        (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
-    if (is_held_up)
-        return GN_FOLDERS_BLOCKED;
-    if (is_unsure)
-        return has_unsent ? GN_FOLDERS_ALONE : GN_FOLDERS_SYNCING;
-    return is_alone                                          ? GN_FOLDERS_ALONE
-           : is_idle && (members.waiting || lacks_source(f)) ? GN_FOLDERS_SYNCING
-                                                             : l->state;
+    gn_folders_state_explain(texts->detail, sizeof texts->detail, &facts, decision.reason, member);
+    *blocked_by = decision.reason == GN_FOLDERS_REASON_MEMBER_STUCK ? facts.members.stuck : (struct gn_id){{0}};
+    return decision.state;
 }
 
 static struct gn_api_folder_check describe_check(const struct gn_folder_check *check)
@@ -346,7 +237,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
     struct local l;
     examine_folder(f, &l);
     struct gn_id blocked_by;
-    const enum gn_folders_state state = decide_state(f, &l, since, texts, &blocked_by);
+    const enum gn_folders_state state = describe_state(f, &l, since, texts, &blocked_by);
     *out = (struct gn_api_folder){.id = f->id,
                                   .path = f->settings.root,
                                   .role = l.space.is_owner    ? "owner"
@@ -389,9 +280,10 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 
 static void note_catching_up(struct gn_synced_folder *f, const struct local *l)
 {
-    if (!l->worker.status.has_applied_all || l->reason || l->worker.is_stale || l->space.has_unread ||
-        *l->space.fault || f->last.lacks_batches || gn_folders_index_is_busy(f->index) || awaits_sync(f) ||
-        lacks_source(f))
+    const bool has_fault = l->own.fault || *l->space.fault;
+    if (!l->worker.status.has_applied_all || has_fault)
+        return;
+    if (f->last.lacks_batches || has_unseen_input(f, l) || lacks_source(f))
         return;
     f->last_caught_up_at = gn_os_clock_now();
     if (f->first_caught_up_at == 0)
@@ -406,6 +298,7 @@ static bool lags_members(struct gn_synced_folder *f)
     struct local l;
     examine_folder(f, &l);
     gn_probes_summarize(f->probes, &members, l.space.mark, 0);
+    const bool was_established = is_established(f);
     /* The members of a folder that changes steadily are never all synced, so catching up repeatedly is enough. */
     note_catching_up(f, &l);
     if (f->last_caught_up_at - f->first_caught_up_at >= KEEPS_UP_AFTER)
@@ -414,10 +307,10 @@ static bool lags_members(struct gn_synced_folder *f)
         return f->was_joined;
     /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it, unless an
      * established member lacks a file too. */
-    if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
-        return l.is_settling || members.waiting || members.complete > 0 ||
-               (!l.is_established && members.lacking == 0 && members.reached < members.known);
-    const enum gn_folders_state state = decide_state(f, &l, 0, &texts, &blocked_by);
+    if (l.own.cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
+        return l.own.is_settling || members.waiting || members.complete > 0 ||
+               (!was_established && members.lacking == 0 && members.reached < members.known);
+    const enum gn_folders_state state = describe_state(f, &l, 0, &texts, &blocked_by);
     return state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&blocked_by);
 }
 
@@ -435,9 +328,9 @@ const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f)
 {
     struct local l;
     examine_folder(f, &l);
-    if (l.is_partial)
+    if (f->settings.only_len > 0)
         return "it keeps only selected paths";
-    if (l.state == GN_FOLDERS_PAUSED || l.state == GN_FOLDERS_MISSING)
+    if (l.own.state == GN_FOLDERS_PAUSED || l.own.state == GN_FOLDERS_MISSING)
         return "the folder is paused or missing";
     if (l.worker.status.held > 0)
         return "deletions wait for confirmation";
@@ -458,7 +351,7 @@ static void log_state(struct gn_synced_folder *f, const struct local *l)
 {
     struct gn_synced_folder_texts texts;
     struct gn_id blocked_by;
-    const enum gn_folders_state state = decide_state(f, l, 0, &texts, &blocked_by);
+    const enum gn_folders_state state = describe_state(f, l, 0, &texts, &blocked_by);
     if (state == f->logged || state == GN_FOLDERS_SCANNING || state == GN_FOLDERS_SYNCING)
         return;
     f->logged = state;
@@ -491,22 +384,24 @@ static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_
         return;
     }
     f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since, .warning = warning};
-    f->doubts_delivery |= since > 0;
+    if (since > 0)
+        gn_folders_delivery_recheck(f->delivery);
     update_soon(f);
 }
 
 static bool must_wait(const struct gn_synced_folder *f, const struct local *l, const struct waiter *w)
 {
     /* A read-only member that joined too early would regard the missing records as withdrawn. */
-    if (w->since == 0 && f->is_successor && l->space.is_owner && !l->reason &&
+    if (w->since == 0 && f->is_successor && l->space.is_owner && !l->own.fault &&
         (l->worker.is_starting || l->worker.status.is_publishing))
         return gn_os_clock_now() - f->worker_started_at < HISTORY_WAIT;
     if (w->since == 0) /* Later commands recognize a synced folder by its marker, but a disk may hang. */
         return (f->worker && !f->index) ||
                (l->worker.is_starting && gn_os_clock_now() - f->worker_started_at < STATUS_WAIT);
-    const bool is_busy = l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING;
+    const bool is_busy = gn_folders_state_is_busy(l->own.state);
     return gn_os_clock_now() - w->since < STATUS_WAIT &&
-           (l->is_settling || f->survey || (l->state == GN_FOLDERS_SCANNING && f->last.polling) ||
+           (l->own.is_settling || gn_folders_delivery_is_surveying(f->delivery) ||
+            (l->own.state == GN_FOLDERS_SCANNING && f->last.polling) ||
             (!is_busy && gn_probes_are_pending(f->probes, w->since)));
 }
 
@@ -533,14 +428,7 @@ static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
 /* Returns false if there is no memory. */
 static bool notify_worker(struct gn_synced_folder *f, enum gn_folders_message_type type, uint64_t number)
 {
-    if (!f->index)
-        return true;
-    struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, gn_slice_str(""));
-    if (!m)
-        return false;
-    m->number = number;
-    gn_folders_worker_send(f->worker, m);
-    return true;
+    return !f->index || gn_folders_worker_notify(f->worker, type, number);
 }
 
 static void scan_unwatched(void *data)
@@ -706,27 +594,22 @@ static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
 static void start_worker(struct gn_synced_folder *f);
 
 /* Returns false if the folder cannot be surveyed now. A paused folder gets a worker for the time of the survey. */
-static bool start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
-                              const struct gn_folders_settings *settings, enum deselection_mode mode, gn_time_us until)
+static bool start_request(struct gn_synced_folder *f, const struct gn_folders_delivery_request *request)
 {
     const gn_time_us now = gn_os_clock_now();
-    if (f->deselection.call)
+    if (gn_folders_delivery_has_request(f->delivery))
         return false;
     if (f->settings.paused && !f->worker && !f->is_restored && !f->is_new && !f->forget &&
         !gn_group_is_closing(&f->group))
         start_worker(f);
     if (!f->index)
         return false;
-    if (f->is_departing) /* A full scan could outlast the time that a node has for its stop. */
+    if (gn_folders_delivery_is_departing(
+            f->delivery)) /* A full scan could outlast the time that a node has for its stop. */
         scan_unwatched(f);
     else if (!notify_worker(f, GN_FOLDERS_RESCAN, 0))
         return false;
-    f->deselection = (struct deselection){.call = call,
-                                          .settings = *settings,
-                                          .began_at = now,
-                                          .until = f->settings.paused ? gn_time_min(until, now + STATUS_WAIT) : until,
-                                          .mode = mode};
-    f->survey_due = f->deselection.began_at;
+    gn_folders_delivery_start(f->delivery, request, now);
     update_soon(f);
     return true;
 }
@@ -736,11 +619,16 @@ void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
 {
     const bool deselects = gn_folders_settings_deselects(&f->settings, settings),
                is_forced = force || f->settings.paused;
-    const gn_time_us until = gn_os_clock_now() + (is_forced ? STATUS_WAIT : SEND_WAIT);
-    if (deselects && !is_forced && f->deselection.call)
+    const gn_time_us wait = is_forced ? GN_DELIVERY_REPORT_WAIT : GN_DELIVERY_SEND_WAIT;
+    const struct gn_folders_delivery_request request = {.phase =
+                                                            is_forced ? GN_DELIVERY_FORCING : GN_DELIVERY_DESELECTING,
+                                                        .call = call,
+                                                        .settings = settings,
+                                                        .until = gn_os_clock_now() + wait};
+    if (deselects && !is_forced && gn_folders_delivery_has_request(f->delivery))
         gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
-    else if (!deselects || !start_deselection(f, call, settings, is_forced ? FORCED : CHECKED, until))
-        save_settings(f, call, settings, UNCHECKED_WARNING);
+    else if (!deselects || !start_request(f, &request))
+        save_settings(f, call, settings, GN_DELIVERY_UNCHECKED_WARNING);
 }
 
 static bool lacks_file(const char *dir, const char *name)
@@ -756,9 +644,12 @@ void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
     /* The unchanged root of a running folder may be a mount point whose disk is absent. */
     f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) &&
                 lacks_file(settings->root, GN_FOLDER_MARKER);
-    if (f->forget || !gn_folders_settings_deselects(&f->settings, settings) ||
-        !start_deselection(f, call, settings, FORCED, gn_os_clock_now() + STATUS_WAIT))
-        apply_settings(f, call, settings, f->forget ? NULL : UNCHECKED_WARNING);
+    const struct gn_folders_delivery_request request = {.phase = GN_DELIVERY_FORCING,
+                                                        .call = call,
+                                                        .settings = settings,
+                                                        .until = gn_os_clock_now() + GN_DELIVERY_REPORT_WAIT};
+    if (f->forget || !gn_folders_settings_deselects(&f->settings, settings) || !start_request(f, &request))
+        apply_settings(f, call, settings, f->forget ? NULL : GN_DELIVERY_UNCHECKED_WARNING);
 }
 
 static void follow_move(struct gn_synced_folder *f, struct gn_folders_message *m)
@@ -775,7 +666,71 @@ static void follow_move(struct gn_synced_folder *f, struct gn_folders_message *m
     gn_alloc_free(f->env->alloc, m);
 }
 
-/* ---- Unsent files ---- */
+/* ---- Leaving and deselecting ---- */
+
+static void finish_leaving(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_delivery_result *result)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_api_folder folder;
+    char warning[512];
+    (void)describe_folder(f, &folder, &texts, 0);
+    folder.warning = gn_folders_delivery_warn_leaving(f->delivery, warning, sizeof warning, result);
+    gn_api_done(call, &folder);
+}
+
+static void start_leaving(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
+{
+    if (!start_request(
+            f, &(struct gn_folders_delivery_request){.phase = GN_DELIVERY_LEAVING, .call = call, .until = until}))
+        finish_leaving(f, call, &(struct gn_folders_delivery_result){.unsent.err = GN_E_AGAIN});
+}
+
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call)
+{
+    start_leaving(f, call, gn_os_clock_now() + GN_DELIVERY_SEND_WAIT);
+}
+
+void gn_synced_folder_depart(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
+{
+    gn_folders_delivery_depart(f->delivery);
+    start_leaving(f, call, until);
+}
+
+static void refuse_deselection(struct gn_api_call *call, const struct gn_folders_paths *unsent)
+{
+    char why[GN_API_DETAIL_MAX];
+    (void)snprintf(why, sizeof why,
+                   "cannot deselect %llu file%s that no reachable member has. Try again when the folder is synced, or "
+                   "force the change: %s",
+                   (unsigned long long)unsent->count, unsent->count == 1 ? "" : "s", unsent->names);
+    gn_api_fail(call, GN_E_REFUSED, why);
+}
+
+static void on_request_ended(void *data, const struct gn_folders_delivery_request *request,
+                             const struct gn_folders_delivery_result *result)
+{
+    struct gn_synced_folder *f = data;
+    struct gn_api_call *call = request->call;
+    /* A forced change must not undo a later command. */
+    const bool is_forced = request->phase == GN_DELIVERY_FORCING && !gn_group_is_closing(&f->group) &&
+                           gn_folders_settings_eq(&f->settings, &f->worker_settings);
+    if (!is_forced && call->gone)
+        gn_api_fail(call, GN_E_CANCELLED, NULL);
+    else if (request->phase == GN_DELIVERY_LEAVING)
+        finish_leaving(f, call, result);
+    else if (!is_forced && result->unsent.err)
+        gn_api_fail(call, result->unsent.err,
+                    "cannot check for unsent files, because the folder is scanning or has stopped. Try again, or force "
+                    "the change");
+    else if (!is_forced && result->unsent.files.count > 0)
+        refuse_deselection(call, &result->unsent.files);
+    else
+        save_settings(f, call, request->settings,
+                      gn_folders_delivery_warn_deselected(f->warning, sizeof f->warning, result));
+}
+
+/* ---- The worker ---- */
 
 static struct gn_folders_contents_config contents_config(const struct gn_synced_folder *f)
 {
@@ -787,187 +742,6 @@ static struct gn_folders_contents_config contents_config(const struct gn_synced_
                                                .guard = f->env->guard,
                                                .root = f->worker_settings.root};
 }
-
-static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, const struct gn_folders_unsent *unsent)
-{
-    struct gn_synced_folder_texts texts;
-    struct gn_api_folder folder;
-    const struct gn_folders_paths *files = &unsent->files, *deletions = &unsent->deletions;
-    char warning[512] = "";
-    (void)describe_folder(f, &folder, &texts, 0);
-    if (files->count > 0)
-        (void)snprintf(warning, sizeof warning, "this machine has %llu file%s that no reachable member has: %s",
-                       (unsigned long long)files->count, files->count == 1 ? "" : "s", files->names);
-    const size_t len = strlen(warning);
-    if (deletions->count > 0)
-        (void)snprintf(warning + len, sizeof warning - len,
-                       "%s discards %llu deletion%s that no member has confirmed: %s",
-                       len > 0 ? ". Leaving also" : "leaving", (unsigned long long)deletions->count,
-                       deletions->count == 1 ? "" : "s", deletions->names);
-    if (unsent->err || ((f->last.reason || f->settings.paused) && !*warning))
-        folder.warning = "this machine may have files or deletions that no other member has, because the folder is "
-                         "paused, stopped or busy";
-    else if (*warning)
-        folder.warning = warning;
-    else if (f->deselection.is_contested)
-        folder.warning =
-            "another member is busy, and may be dropping its copies too. Check that before you delete the files";
-    gn_api_done(call, &folder);
-}
-
-static void query_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
-{
-    struct gn_folders_settings nothing = {.only_len = sizeof GN_FOLDER_OWN_DIR}; /* No synced path is selected. */
-    memcpy(nothing.only, GN_FOLDER_OWN_DIR, sizeof GN_FOLDER_OWN_DIR);
-    if (!start_deselection(f, call, &nothing, QUERY, until))
-        report_unsent(f, call, &(struct gn_folders_unsent){.err = GN_E_AGAIN});
-}
-
-void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call)
-{
-    query_unsent(f, call, gn_os_clock_now() + SEND_WAIT);
-}
-
-void gn_synced_folder_depart(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
-{
-    f->is_departing = true;
-    gn_probes_depart(f->probes);
-    query_unsent(f, call, until);
-}
-
-/* Returns the warning for a deselection that takes effect, or NULL. */
-static const char *describe_risk(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
-{
-    if (unsent->files.count > 0) {
-        (void)snprintf(f->warning, sizeof f->warning, "deselected %llu file%s that no reachable member has: %s",
-                       (unsigned long long)unsent->files.count, unsent->files.count == 1 ? "" : "s",
-                       unsent->files.names);
-        return f->warning;
-    }
-    const bool is_unchecked = unsent->err || !f->deselection.is_conclusive || f->deselection.is_contested;
-    if (unsent->held.count == 0)
-        return is_unchecked ? UNCHECKED_WARNING : NULL;
-    (void)snprintf(
-        f->warning, sizeof f->warning,
-        "the unsent deletions outside the selection were discarded, so the other members keep %llu file%s: %s%s",
-        (unsigned long long)unsent->held.count, unsent->held.count == 1 ? "" : "s", unsent->held.names,
-        is_unchecked ? ". Also, " UNCHECKED_WARNING : "");
-    return f->warning;
-}
-
-static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
-{
-    char why[GN_API_DETAIL_MAX];
-    struct gn_api_call *call = f->deselection.call;
-    GN_CHECK(call);
-    f->deselection.call = NULL;
-    f->deselection.is_surveyed = false;
-    (void)snprintf(why, sizeof why,
-                   "cannot deselect %llu file%s that no reachable member has. Try again when the folder is synced, or "
-                   "force the change: %s",
-                   (unsigned long long)unsent->files.count, unsent->files.count == 1 ? "" : "s", unsent->files.names);
-    /* A forced change must not undo a later command. */
-    if (f->deselection.mode == FORCED && !gn_group_is_closing(&f->group) &&
-        gn_folders_settings_eq(&f->settings, &f->worker_settings))
-        save_settings(f, call, &f->deselection.settings, describe_risk(f, unsent));
-    else if (call->gone)
-        gn_api_fail(call, GN_E_CANCELLED, NULL);
-    else if (f->deselection.mode == QUERY)
-        report_unsent(f, call, unsent);
-    else if (unsent->err)
-        gn_api_fail(call, unsent->err,
-                    "cannot check for unsent files, because the folder is scanning or has stopped. Try again, or force "
-                    "the change");
-    else if (unsent->files.count > 0)
-        gn_api_fail(call, GN_E_REFUSED, why);
-    else
-        save_settings(f, call, &f->deselection.settings, describe_risk(f, unsent));
-}
-
-static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
-{
-    const gn_time_us now = gn_os_clock_now();
-    struct deselection *d = &f->deselection;
-    gn_folders_survey_free(f->survey);
-    f->survey = NULL;
-    f->survey_due =
-        d->call ? gn_time_min(now + SURVEY_PAUSE, d->until) : now + SURVEY_PAUSE + 10U * (now - f->survey_began_at);
-    if (!d->needs_index)
-        unsent.deletions = unsent.held;
-    const bool is_sent = unsent.files.count == 0 && (d->mode != QUERY || unsent.deletions.count == 0);
-    const gn_time_us wait = is_sent          ? (d->is_contested ? STATUS_WAIT : 0)
-                            : d->was_sending ? gn_time_sub(d->until, d->began_at)
-                                             : 0;
-    if (!d->is_surveyed) {
-        f->unsent = unsent;
-        if (unsent.err)
-            f->surveyed = 0;
-        else if (unsent.files.count == 0)
-            (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->surveyed);
-    } else if (now >= gn_time_min(d->began_at + wait, d->until)) {
-        end_deselection(f, &unsent);
-    }
-}
-
-static void start_survey(struct gn_synced_folder *f, struct gn_slice only, bool all)
-{
-    const struct gn_folders_contents_config config = contents_config(f);
-    GN_CHECK(f->index && !f->survey);
-    f->survey_began_at = gn_os_clock_now();
-    f->survey = gn_folders_survey_new(&config, only, all); /* Without memory, the next update tries again. */
-}
-
-/* A member that keeps all paths proves the delivery by being synced. Other members are asked for the files. */
-static void track_delivery(struct gn_synced_folder *f, const struct local *l)
-{
-    struct deselection *d = &f->deselection;
-    struct gn_probe_summary members;
-    if (!f->index || f->survey)
-        return;
-    const bool is_due = gn_os_clock_now() >= f->survey_due, is_new = f->surveyed != f->last.undelivered;
-    if (d->call && is_due && d->asked_at < f->survey_due) {
-        d->asked_at = gn_os_clock_now();
-        gn_probes_refresh(f->probes, false);
-    }
-    if (d->call && d->mode == QUERY &&
-        !f->is_departing) /* A user is waiting, and a silent member causes only a warning. */
-        gn_probes_expire(f->probes, STATUS_WAIT);
-    gn_probes_summarize(f->probes, &members, l->space.mark, d->call ? d->began_at : 0);
-    if (d->call && is_due && (!gn_probes_are_pending(f->probes, d->asked_at) || gn_os_clock_now() >= d->until)) {
-        d->is_contested = members.complete == 0 && members.waiting;
-        d->is_surveyed = true;
-        d->was_sending =
-            members.waiting || (members.reached > 0 &&
-                                (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
-        /* A departing node that may have the last copies also waits for an absent member. */
-        d->was_sending |= f->is_departing && (members.known > 0 || !l->space.is_owner) &&
-                          (members.were_complete == 0 || l->state == GN_FOLDERS_SCANNING);
-        /* Without a complete member, this node may have the last copy of any file. An absent member probably has
-         * the received files, so its absence causes a warning instead of a refusal. */
-        const bool all =
-            members.complete == 0 && (d->mode == QUERY || d->was_sending || members.partial == members.known);
-        d->needs_index = d->mode == QUERY && members.known > 0 && members.complete == 0 &&
-                         (members.reached == 0 || members.stuck_reason || d->was_sending);
-        /* A stuck engine does not scan, and a paused engine reads no contents. */
-        d->is_conclusive = (all || members.complete > 0) && !f->last.reason && !f->settings.paused;
-        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all);
-    } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
-        (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
-    } else if (f->doubts_delivery && members.reached > 0 && members.partial == members.known) {
-        /* Those members may have deselected files since they received them. */
-        f->doubts_delivery = false;
-        f->surveyed = 0;
-        (void)notify_worker(f, GN_FOLDERS_DELIVERED, 0);
-    } else if (!d->call && may_have_unsent(f, l, &members) &&
-               (f->waiters_len > 0 ? is_new || is_due : is_new && is_due)) {
-        if (is_new)
-            f->unsent.files.count = 0;
-        f->surveyed = f->last.undelivered;
-        start_survey(f, gn_slice_str(""), false);
-    }
-}
-
-/* ---- The worker ---- */
 
 static void note_failure(struct gn_synced_folder *f, enum gn_err err, const char *why)
 {
@@ -981,14 +755,11 @@ static void stop_worker(struct gn_synced_folder *f)
     gn_folders_contents_count(f->contents, &f->received, &f->sent);
     gn_folders_contents_free(f->contents);
     gn_folders_index_free(f->index);
-    gn_folders_survey_free(f->survey);
-    f->survey = NULL;
-    f->surveyed = 0;
+    gn_folders_delivery_detach(f->delivery);
     f->contents = NULL;
     f->index = NULL;
     gn_folders_worker_stop(f->worker);
-    if (f->deselection.call)
-        end_deselection(f, &(struct gn_folders_unsent){.err = GN_E_CHANGED});
+    gn_folders_delivery_abort(f->delivery);
 }
 
 static void on_worker_wake(void *data)
@@ -1006,7 +777,7 @@ static void on_worker_wake(void *data)
         else if (m->type == GN_FOLDERS_PUBLISH || m->type == GN_FOLDERS_RETRACT)
             gn_folders_index_queue(f->index, m);
         else if (m->type == GN_FOLDERS_UNSENT || m->type == GN_FOLDERS_DELETED || m->type == GN_FOLDERS_SURVEY)
-            gn_folders_survey_receive(f->survey, m);
+            gn_folders_delivery_receive(f->delivery, m);
         else
             gn_folders_contents_request(f->contents, m);
     }
@@ -1097,6 +868,7 @@ static void start_worker(struct gn_synced_folder *f)
     f->index = gn_folders_index_new(env->alloc, f->space, f->worker);
     const struct gn_folders_contents_config contents = contents_config(f);
     f->contents = gn_folders_contents_new(&contents);
+    gn_folders_delivery_attach(f->delivery, &contents);
     if (!f->index || !f->contents) {
         note_failure(f, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
         stop_worker(f);
@@ -1108,9 +880,9 @@ static void manage_worker(struct gn_synced_folder *f)
 {
     struct gn_attachment_view view;
     gn_attachment_view(f->space, &view);
-    const struct deselection *d = &f->deselection;
-    const bool wanted = !gn_group_is_closing(&f->group) && (!f->settings.paused || d->call) && !f->is_restored;
-    const bool is_overdue = d->call && d->mode == FORCED && gn_os_clock_now() > d->began_at + SEND_WAIT;
+    const bool has_request = gn_folders_delivery_has_request(f->delivery);
+    const bool wanted = !gn_group_is_closing(&f->group) && (!f->settings.paused || has_request) && !f->is_restored;
+    const bool is_overdue = gn_folders_delivery_is_overdue(f->delivery, gn_os_clock_now());
     if (f->index &&
         (!wanted || is_overdue || view.can_write != f->worker_writes || view.removed_ms != f->worker_removed_ms ||
          !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
@@ -1129,7 +901,8 @@ static void on_folder_rekeyed(void *data)
     gn_probes_rekey(f->probes, key);
     sodium_memzero(key, sizeof key);
     gn_folders_contents_count(f->contents, &f->received, &f->sent);
-    if (f->contents && (gn_folders_contents_rekey(f->contents) || f->survey)) /* A survey uses the old key. */
+    /* A running survey uses the old key. */
+    if (f->contents && (gn_folders_contents_rekey(f->contents) || gn_folders_delivery_is_surveying(f->delivery)))
         stop_worker(f);
     update_soon(f);
 }
@@ -1138,6 +911,7 @@ static void on_folder_rekeyed(void *data)
 
 static void free_folder(struct gn_synced_folder *f)
 {
+    gn_folders_delivery_free(f->delivery);
     gn_probes_free(f->probes);
     gn_attachment_free(f->space);
     gn_alloc_free(f->env->alloc, f);
@@ -1184,24 +958,21 @@ static void update_folder(void *data)
     struct gn_synced_folder *f = data;
     struct local l;
     manage_worker(f);
-    const struct gn_folders_unsent *unsent = f->survey ? gn_folders_survey_result(f->survey) : NULL;
-    if (unsent) {
-        end_survey(f, *unsent);
+    if (gn_folders_delivery_collect(f->delivery))
         manage_worker(f); /* The selection may have changed. */
-    }
     examine_folder(f, &l);
-    const struct gn_probe_report own = make_report(&l, l.state);
+    const struct gn_probe_report own = make_report(f, &l);
     const bool soon = gn_probes_tick(f->probes, &own);
     note_catching_up(f, &l);
     log_state(f, &l);
     log_findings(f);
-    track_delivery(f, &l);
+    gn_folders_delivery_update(f->delivery, &l.own, &l.space, f->waiters_len > 0);
     if (f->waiters_len > 0) /* A message to the worker makes its status stale. */
         examine_folder(f, &l);
     finish_waiters(f, &l);
-    const bool is_busy = l.state == GN_FOLDERS_SCANNING || l.state == GN_FOLDERS_SYNCING;
-    gn_alarm_within(&f->update,
-                    soon || is_busy || f->survey || f->deselection.call || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
+    const bool is_busy = gn_folders_state_is_busy(l.own.state) || gn_folders_delivery_is_surveying(f->delivery);
+    const bool has_calls = gn_folders_delivery_has_request(f->delivery) || f->waiters_len > 0;
+    gn_alarm_within(&f->update, soon || is_busy || has_calls ? BUSY_TICK : IDLE_TICK);
 }
 
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
@@ -1229,7 +1000,12 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         gn_attachment_on_rekey(f->space, on_folder_rekeyed, f);
         sodium_memzero(key, sizeof key);
     }
-    if (!f->probes) {
+    if (f->probes) {
+        const struct gn_folders_delivery_owner owner = {
+            .status = &f->last, .settings = &f->settings, .ended = on_request_ended, .data = f};
+        f->delivery = gn_folders_delivery_new(env->alloc, f->probes, &owner);
+    }
+    if (!f->delivery) {
         free_folder(f);
         return NULL;
     }

@@ -1,4 +1,4 @@
-/* node/folders/folder.h - one synced folder of this node: starts and stops its worker, and determines its state.
+/* node/folders/folder.h - one synced folder of this node: starts and stops its worker, and reports its state.
  *
  * All functions must be called on the event loop's thread. A function with a `call` parameter finishes that call
  * exactly once.

@@ -54,6 +54,10 @@ enum gn_folders_message_type {
     GN_FOLDERS_REVERT,    /* Undo the local changes at or below `data`. */
 };
 
+/* These flags are the `number` of GN_FOLDERS_SURVEY. */
+#define GN_FOLDERS_SURVEY_RECEIVED 1U /* Include received and delivered files. */
+#define GN_FOLDERS_SURVEY_LEAVING 2U  /* The node will drop all paths. The selection must be empty. */
+
 struct gn_folders_message {
     struct gn_list_node node;
     enum gn_folders_message_type type;

@@ -13,7 +13,6 @@
 #define INTERVAL_MIN GN_MS(200)     /* The pause between probes grows while a member's report is the same. */
 #define INTERVAL_MAX GN_SECONDS(5)
 #define ROLL_CALL_IDLE GN_SECONDS(30) /* A roll call ends when no caller has requested reports for this long. */
-#define CUT_OFF_REASON "it has not learned of the rekey, and must be upgraded to follow"
 
 struct gn_probe_server {
     struct gn_host *host;
@@ -128,7 +127,7 @@ static bool may_be_cut_off(const struct gn_probes *p, const struct gn_probe *m)
 
 static bool has_work(const struct gn_probe_report *report)
 {
-    return report->state == GN_FOLDERS_SCANNING || report->state == GN_FOLDERS_SYNCING;
+    return gn_folders_state_is_busy(report->state);
 }
 
 /* Returns true if the member must be notified that this node has become stuck or has recovered. */
@@ -341,48 +340,50 @@ bool gn_probes_may_reach_member(const struct gn_probes *p)
     return false;
 }
 
+static enum gn_folders_presence find_presence(const struct gn_probes *p, const struct gn_member *entry,
+                                              gn_time_us since)
+{
+    const struct gn_probe *m = entry->probe;
+    if (entry->candidate)
+        return GN_FOLDERS_MEMBER_IGNORED;
+    if (is_cut_off(p, m, entry))
+        return GN_FOLDERS_MEMBER_CUT_OFF;
+    if (m && m->has_left)
+        return may_follow_soon(p, m) ? GN_FOLDERS_MEMBER_EXPECTED : GN_FOLDERS_MEMBER_IGNORED;
+    if (p->is_departing && is_member_departing(entry))
+        return GN_FOLDERS_MEMBER_IGNORED;
+    if (!seems_reachable(m, entry))
+        return GN_FOLDERS_MEMBER_UNREACHABLE;
+    if (!is_fresh(m, 0))
+        return GN_FOLDERS_MEMBER_UNCONFIRMED;
+    return is_fresh(m, since) ? GN_FOLDERS_MEMBER_CURRENT : GN_FOLDERS_MEMBER_OUTDATED;
+}
+
+/* Adds the first member that the roll call has not activated yet. */
+static void count_roll_call(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark)
+{
+    for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_record_at(p->table, i);
+        if (entry->is_awaited && !entry->is_active) {
+            const struct gn_folders_member_facts member = {.id = entry->id, .presence = GN_FOLDERS_MEMBER_EXPECTED};
+            gn_folders_state_count(out, &member, mark);
+            return;
+        }
+    }
+}
+
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since)
 {
     *out = (struct gn_probe_summary){0};
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        const struct gn_probe *m = entry->probe;
-        if (!entry->candidate && is_cut_off(p, m, entry)) {
-            out->stuck_reason = CUT_OFF_REASON;
-            out->stuck = entry->id;
-            continue;
-        }
-        if (!entry->candidate && m && m->has_left && may_follow_soon(p, m)) {
-            out->waiting = true;
-            out->waiting_for = entry->id;
-        }
-        if (entry->candidate || (m && m->has_left) || (p->is_departing && is_member_departing(entry)))
-            continue;
-        out->known++;
-        out->were_complete += m && m->report.mark == mark && m->report.state == GN_FOLDERS_SYNCED &&
-                              m->report.cause < GN_FOLDERS_CAUSE_PARTIAL;
-        out->reached += is_fresh(m, 0);
-        out->partial += m && m->report.state == GN_FOLDERS_SYNCED && m->report.cause >= GN_FOLDERS_CAUSE_PARTIAL;
-        if (!seems_reachable(m, entry))
-            continue;
-        if (is_fresh(m, since) && gn_folders_state_is_stuck(m->report.state)) {
-            out->stuck_reason = gn_folders_state_reason(m->report.state, m->report.cause);
-            out->stuck = entry->id;
-            out->lacking +=
-                m->report.is_established && m->report.mark == mark && m->report.cause == GN_FOLDERS_CAUSE_UNAVAILABLE;
-        } else if (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report)) {
-            out->waiting = true;
-            out->waiting_for = entry->id;
-        } else if (m->report.cause < GN_FOLDERS_CAUSE_PARTIAL && !m->report.lacks_cause) {
-            out->complete++;
-        }
+        const struct gn_folders_member_facts member = {.id = entry->id,
+                                                       .presence = find_presence(p, entry, since),
+                                                       .report = entry->probe ? &entry->probe->report : NULL};
+        gn_folders_state_count(out, &member, mark);
     }
-    for (size_t i = 0; p->has_roll_call && !out->waiting && !out->stuck_reason && i < gn_members_known_len(p->table);
-         i++) {
-        const struct gn_member *entry = gn_members_record_at(p->table, i);
-        out->waiting = entry->is_awaited && !entry->is_active;
-        out->waiting_for = entry->id;
-    }
+    if (p->has_roll_call && !out->waiting && !out->stuck_reason)
+        count_roll_call(p, out, mark);
 }
 
 size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out[GN_MEMBERS_MAX])
@@ -406,7 +407,7 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
         } else if (is_cut_off(p, m, entry)) {
             member->reached = true;
             member->state = gn_folders_state_name(GN_FOLDERS_BLOCKED);
-            member->reason = CUT_OFF_REASON;
+            member->reason = GN_FOLDERS_CUT_OFF_REASON;
         }
     }
     return len;

@@ -55,17 +55,6 @@ void gn_probes_depart(struct gn_probes *p);
 /* Returns true if the member seems reachable and is not departing, so that its copies of files count. */
 bool gn_probe_is_available(const struct gn_member *entry);
 
-struct gn_probe_summary {
-    size_t partial; /* Members that have last reported a selection or their own ignore rules. */
-    size_t known, reached;
-    size_t were_complete; /* Members that were complete at their last report, even if they are absent now. */
-    size_t lacking;       /* Established members that have the same index, and cannot get some of its files. */
-    size_t complete;      /* Members that are synced with the same index, and that keep all paths. */
-    bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */
-    struct gn_id waiting_for;
-    const char *stuck_reason; /* Why the reachable member `stuck` cannot sync, or NULL if no member is stuck. */
-    struct gn_id stuck;
-};
 /* Compares the members' reports with this node's `mark`. Reports that were requested before `since` do not count. */
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since);
 /* Returns true if a member has responded to its last probe, or has not failed its last sync. */

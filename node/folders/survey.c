@@ -99,14 +99,14 @@ const struct gn_folders_unsent *gn_folders_survey_result(const struct gn_folders
 }
 
 struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only,
-                                                bool all)
+                                                unsigned flags)
 {
     static const struct gn_folder_pull_owner owner = {.members = list_members, .done = on_query_done};
     struct gn_folders_survey *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
     if (!s)
         return NULL;
     s->config = *config;
-    s->ends_early = only.len == 0;
+    s->ends_early = only.len == 0 && !(flags & GN_FOLDERS_SURVEY_LEAVING);
     gn_list_init(&s->waiting);
     struct gn_folder_copies copies = {.path = config->root, .data = s};
     gn_attachment_channel_key(config->space, copies.seal_key);
@@ -117,7 +117,7 @@ struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents
         gn_folders_survey_free(s);
         return NULL;
     }
-    m->number = all;
+    m->number = flags;
     gn_folders_worker_send(config->worker, m);
     return s;
 }

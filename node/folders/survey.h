@@ -18,15 +18,15 @@ struct gn_folders_paths {
 struct gn_folders_unsent {
     enum gn_err err; /* GN_E_CHANGED if the folder is still being scanned. */
     struct gn_folders_paths files;
-    struct gn_folders_paths deletions; /* Deletions that no member has confirmed. An empty selection omits them. */
+    struct gn_folders_paths deletions; /* Deletions that no member has confirmed. */
     struct gn_folders_paths held;      /* Those of the deletions that are not even published. */
 };
 
-/* Starts a survey of the paths outside the selection `only`. If `only` is empty, the survey covers all paths, and ends
- * early once it has found unsent files. Returns NULL if there is no memory. With `all`, the survey includes received
- * and delivered files. */
+/* Starts a survey of the paths outside the selection `only`, or of all paths if `only` is empty. message.h defines the
+ * `flags`. If the node neither deselects paths nor leaves, the survey omits deletions, and ends early once it has found
+ * unsent files. Returns NULL if there is no memory. */
 struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only,
-                                                bool all);
+                                                unsigned flags);
 /* Frees `s`, which may be NULL. An unfinished survey may be freed only if its worker is stopping. */
 void gn_folders_survey_free(struct gn_folders_survey *s);
 /* Takes a GN_FOLDERS_UNSENT, GN_FOLDERS_DELETED or GN_FOLDERS_SURVEY message of the worker. */

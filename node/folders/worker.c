@@ -246,6 +246,16 @@ void gn_folders_worker_send(struct gn_folders_worker *w, struct gn_folders_messa
         (void)eventfd_write(w->wake_fd, 1);
 }
 
+bool gn_folders_worker_notify(struct gn_folders_worker *w, enum gn_folders_message_type type, uint64_t number)
+{
+    struct gn_folders_message *m = gn_folders_message_new(w->config.alloc, type, gn_slice_str(""));
+    if (!m)
+        return false;
+    m->number = number;
+    gn_folders_worker_send(w, m);
+    return true;
+}
+
 bool gn_folders_worker_has_room(struct gn_folders_worker *w)
 {
     lock_worker(w);

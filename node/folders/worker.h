@@ -32,6 +32,8 @@ void gn_folders_worker_stop(struct gn_folders_worker *w);
 
 /* Takes `m` and queues it for the thread. */
 void gn_folders_worker_send(struct gn_folders_worker *w, struct gn_folders_message *m);
+/* Queues a message that has no data. Returns false if there is no memory. */
+bool gn_folders_worker_notify(struct gn_folders_worker *w, enum gn_folders_message_type type, uint64_t number);
 /* Returns false if so many batches are queued that the caller must wait for `wake` before it sends another. */
 bool gn_folders_worker_has_room(struct gn_folders_worker *w);
 /* Returns the thread's next message, which the caller owns, or NULL. */
