@@ -4,9 +4,10 @@
  *
  * 1. A record is at records[index]. It is a candidate exactly if that index is not below known_len.
  * 2. A candidate has no flags, and no sync with it has succeeded.
- * 3. A member has failures exactly if it is unreachable or refusing. Only set_reach changes `reach`.
- * 4. A record is in `active` exactly if is_active is set, and such a member is not dormant.
- * 5. Only an active member that is not a candidate has a probe.
+ * 3. A record is in `active` exactly if is_active is set, and such a member is not dormant.
+ * 4. Only an active member that is not a candidate has a probe.
+ *
+ * Each record contains a schedule and a clock, which this file changes only through schedule.c and clocks.c.
  */
 #include "node/spaces/members/members.h"
 
@@ -14,38 +15,16 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "base/delay.h"
 #include "base/os_clock.h"
-#include "overlay/spaces/version.h"
 
-#define SYNC_INTERVAL GN_SECONDS(60)      /* Interval between syncs with a member that appears to be up to date. */
-#define IDLE_SYNC_INTERVAL GN_MINUTES(30) /* The interval grows to this length while the space does not change. */
-/* If every sync is overdue by this long, the node assumes that it was offline. */
-#define OFFLINE_AFTER GN_SECONDS(30)
-#define PAUSE GN_MS(200) /* Minimum pause between two syncs with the same member. */
-/* Delay before a change from another member is forwarded, because the other members probably receive it directly. */
-#define FORWARD_DELAY GN_MS(700)
-#define FORWARD_DELAY_MAX GN_SECONDS(5) /* Limit on the total delay while further changes keep arriving. */
-/* The same limit during an import. A sync would find a difference in nearly every range, and read the whole replica. */
-#define FORWARD_DELAY_BULK_MAX GN_SECONDS(30)
-#define BACKOFF_MAX GN_MINUTES(5)
-/* For this long after a member becomes unreachable, it is dialled so often that a change of its address is noticed
- * within 30 seconds. */
-#define RECENT_OUTAGE GN_MINUTES(60)
-#define RECENT_BACKOFF_MAX GN_SECONDS(12)
-/* Pause between the dials that take turns. A dial to a departed member is expensive, because it searches the DHT. */
-#define TURN_PAUSE GN_SECONDS(90)
-/* A node that reaches fewer than GN_MEMBERS_MIN members pauses only this long, and not at all in a fresh outage. */
-#define ISOLATED_TURN_PAUSE GN_SECONDS(15)
+#define SUSPECT_INTERVAL GN_SECONDS(60) /* Minimum interval between accepted notices that a member is silent. */
 #define LONG_OUTAGE GN_MINUTES(30)
-#define FRESH_OUTAGE GN_SECONDS(45)
 #define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
 #define JOIN_REPORT_DELAY GN_SECONDS(2)
 #define LAG_MAX GN_MINUTES(3) /* A longer lag is checked before `doctor` or an alert would report it. */
 #define LEFT_AFTER GN_SECONDS(60)
 #define DEPARTED_MS UINT64_C(86400000)
-#define FAILURES_MAX 16U
 #define ATTEMPTS_MAX 16U
 #define SAVE_AFTER_MS 60000U        /* The last contact with a lost member is saved if it is newer by this much. */
 #define SAVE_ANY_AFTER_MS 86400000U /* The same threshold for a reachable member. */
@@ -55,9 +34,9 @@
 /* Average pause between the pings to different members. An unanswered ping costs up to 900 bytes. */
 #define PING_SPACING GN_MS(1500)
 #define NO_PUSH GN_MINUTES(10)
-#define NO_PUSH_SLOW GN_SECONDS(10)  /* Pause after a large push has timed out, for example on a slow connection. */
-#define PING_DIVISOR 32U             /* The ping interval is the length of the outage divided by this number. */
-#define CLOCK_MS_MAX (INT64_MAX / 4) /* Reported clock offsets are clamped to this value to prevent overflow. */
+#define NO_PUSH_SLOW GN_SECONDS(10) /* Pause after a large push has timed out, for example on a slow connection. */
+#define NO_PUSH_FAILED GN_MS(200)   /* Pause after any other failure of a push. */
+#define PING_DIVISOR 32U            /* The ping interval is the length of the outage divided by this number. */
 
 struct gn_members {
     const struct gn_spaces_env *env;
@@ -67,7 +46,7 @@ struct gn_members {
     struct gn_member *active[GN_MEMBERS_MAX];
     size_t len;            /* Number of active members. */
     gn_time_us wide_until; /* See gn_members_widen. */
-    gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
+    struct gn_schedule_turns turns;
     gn_time_us owner_sync_at;
     size_t scan_left;    /* Number of records that the current pass of the ticks has not visited yet. */
     size_t hurried_left; /* The ticks follow each other quickly until they have visited this many records. */
@@ -160,16 +139,11 @@ const struct gn_member *gn_members_record(const struct gn_members *ms, const str
     return find_record(ms, id);
 }
 
-static bool is_failure(enum gn_member_reach reach)
-{
-    return reach == GN_MEMBER_UNREACHABLE || reach == GN_MEMBER_REFUSING;
-}
-
 static void check_member(const struct gn_members *ms, const struct gn_member *m)
 {
     GN_CHECK(m->index < ms->records_len && ms->records[m->index] == m && m->candidate == (m->index >= ms->known_len));
     GN_CHECK(!m->candidate || (m->flags == 0 && m->schedule.reach != GN_MEMBER_REACHED));
-    GN_CHECK((m->schedule.failures > 0) == is_failure(m->schedule.reach));
+    gn_schedule_check(&m->schedule);
     GN_CHECK(!m->is_active || m->schedule.reach != GN_MEMBER_DORMANT);
     GN_CHECK(!m->probe || (m->is_active && !m->candidate));
 }
@@ -179,12 +153,6 @@ static struct gn_member *edit_member(struct gn_members *ms, const struct gn_memb
 {
     check_member(ms, member);
     return ms->records[member->index];
-}
-
-static void set_reach(struct gn_member *m, enum gn_member_reach reach)
-{
-    m->schedule.reach = reach;
-    m->schedule.failures = is_failure(reach) ? m->schedule.failures + (m->schedule.failures < FAILURES_MAX) : 0;
 }
 
 static bool seems_live(const struct gn_member *m)
@@ -277,7 +245,7 @@ void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *con
         (m->schedule.failures > 0 && now - m->schedule.lost_at < GN_MEMBERS_REPORT_AGE_MAX))
         return;
     m->addr = contact->addr;
-    set_reach(m, GN_MEMBER_REPORTED);
+    gn_schedule_reported(&m->schedule);
     m->listed_at = now;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -517,7 +485,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     if (m->is_active)
         return;
     if (m->schedule.reach == GN_MEMBER_DORMANT)
-        set_reach(m, GN_MEMBER_REPORTED);
+        gn_schedule_reported(&m->schedule);
     for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
         if (is_spare(ms, ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
             worst = ms->active[i];
@@ -527,9 +495,9 @@ static void activate(struct gn_members *ms, struct gn_member *m)
         return;
     GN_CHECK(index_in(ms->active, ms->len, &m->id) == ms->len);
     ms->active[ms->len++] = m;
-    m->is_active = m->schedule.behind = true;
+    m->is_active = true;
     m->listed_at = gn_os_clock_now();
-    m->schedule.after = 0;
+    gn_schedule_expedite(&m->schedule);
     ms->unsaved |= !m->candidate;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -547,7 +515,7 @@ bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *memb
     if (m->is_active || ms->len == GN_MEMBERS_MAX)
         return m->is_active;
     if (m->schedule.failures > 0) /* Earlier failures would cost the member its slot before it is dialled. */
-        set_reach(m, GN_MEMBER_REPORTED);
+        gn_schedule_reported(&m->schedule);
     activate(ms, m);
     return true;
 }
@@ -555,7 +523,7 @@ bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *memb
 void gn_members_require_sync(struct gn_members *ms, const struct gn_member *member)
 {
     struct gn_member *m = edit_member(ms, member);
-    m->schedule.must_sync = true;
+    gn_schedule_require(&m->schedule);
     (void)gn_members_activate_now(ms, m); /* Otherwise a later tick activates the member. */
     gn_members_want(ms, &m->id, false);
 }
@@ -584,8 +552,8 @@ void gn_members_add(struct gn_members *ms, const struct gn_contact *contact)
 void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact)
 {
     struct gn_member *m = add_member(ms, contact, false);
-    if (m)
-        m->schedule.must_sync |= !m->schedule.synced_at;
+    if (m && !m->schedule.synced_at)
+        gn_schedule_require(&m->schedule);
 }
 
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour)
@@ -598,8 +566,10 @@ void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *pe
     if (!m)
         return;
     m->is_neighbour = is_neighbour;
-    if (!is_neighbour)
-        m->listed_at = m->schedule.active_at = gn_os_clock_now();
+    if (!is_neighbour) {
+        m->listed_at = gn_os_clock_now();
+        gn_schedule_note_activity(&m->schedule, m->listed_at);
+    }
     if (is_neighbour || !m->candidate) /* The sync with a lost neighbour shows whether that member has died. */
         gn_members_want(ms, &peer->id, is_neighbour);
 }
@@ -623,10 +593,9 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
         deactivate(ms, m);
         gn_alarm_soon(ms->env->tick);
     }
-    set_reach(m, GN_MEMBER_DORMANT);
+    gn_schedule_removed(&m->schedule);
     m->listed_at = gn_os_clock_now();
-    m->schedule.polled_at = 0;
-    m->is_neighbour = m->schedule.must_sync = m->is_awaited = false;
+    m->is_neighbour = m->is_awaited = false;
     return was_active;
 }
 
@@ -721,8 +690,7 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
         check_member(ms, m);
         ms->hurried_left -= ms->hurried_left > 0;
         if (m->schedule.polled_at && !m->schedule.meeting) {
-            m->schedule.behind = true;
-            m->schedule.after = 0;
+            gn_schedule_expedite(&m->schedule);
             ms->hurried_left = ms->records_len;
         }
         if (m->is_neighbour || m->schedule.must_sync)
@@ -815,11 +783,42 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
 
 /* ---- Scheduling syncs ---- */
 
-bool gn_members_is_partner(const struct gn_members *ms, const struct gn_member *m)
+static bool is_isolated(const struct gn_members *ms)
 {
-    const bool has_problem =
-        m->schedule.reach != GN_MEMBER_REACHED || m->equal_at != m->schedule.synced_at || m->last.is_incomplete;
-    return m->is_neighbour || has_problem || ms->neighbours < GN_MEMBERS_MIN;
+    size_t reached = 0;
+    for (size_t i = 0; i < ms->len && reached < GN_SCHEDULE_PARTNERS_MIN; i++)
+        reached += ms->active[i]->schedule.reach == GN_MEMBER_REACHED;
+    return !ms->is_left_out && reached < GN_SCHEDULE_PARTNERS_MIN;
+}
+
+static bool is_connected(const struct gn_members *ms, const struct gn_member *m)
+{
+    return gn_links_connected(gn_host_links(ms->env->host), &m->id);
+}
+
+/* Collects all facts except `is_isolated` and `is_connected`, which each need a scan. */
+static struct gn_schedule_facts facts_of(const struct gn_members *ms, const struct gn_member *m)
+{
+    return (struct gn_schedule_facts){.neighbours = ms->neighbours,
+                                      .is_neighbour = m->is_neighbour,
+                                      .is_unsettled = m->equal_at != m->schedule.synced_at || m->last.is_incomplete};
+}
+
+static enum gn_schedule_state state_of(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
+{
+    struct gn_schedule_facts facts = facts_of(ms, m);
+    facts.is_isolated = is_isolated(ms);
+    const enum gn_schedule_state state = gn_schedule_decide(&m->schedule, &facts, now);
+    if (state != GN_SCHEDULE_DIAL) /* A connection affects no other state. */
+        return state;
+    facts.is_connected = is_connected(ms, m);
+    return gn_schedule_decide(&m->schedule, &facts, now);
+}
+
+static bool is_partner(const struct gn_members *ms, const struct gn_member *m)
+{
+    const struct gn_schedule_facts facts = facts_of(ms, m);
+    return gn_schedule_is_partner(&m->schedule, &facts);
 }
 
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
@@ -827,17 +826,11 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
-        m->schedule.active_at = now;
-        if (by && (gn_id_eq(&m->id, by) || !gn_members_is_partner(ms, m)))
-            continue;
-        if (!by || !m->schedule.behind) {
-            m->schedule.forward_by = by ? now + FORWARD_DELAY_MAX : 0;
-            m->schedule.forward_since = now;
-        }
-        if (by && (!m->schedule.behind || now < m->schedule.forward_by))
-            m->schedule.after = gn_time_max(
-                m->schedule.after, now + gn_rng_jitter(ms->env->rng, gn_time_max(FORWARD_DELAY, 2U * m->rtt), 50));
-        m->schedule.behind = true;
+        gn_schedule_note_activity(&m->schedule, now);
+        if (!by)
+            gn_schedule_request(&m->schedule, false);
+        else if (!gn_id_eq(&m->id, by) && is_partner(ms, m))
+            gn_schedule_forward(&m->schedule, ms->env->rng, m->rtt, now);
     }
     if (!by)
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
@@ -846,8 +839,7 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by)
 {
     for (size_t i = 0; i < ms->len; i++)
-        if (ms->active[i]->schedule.forward_by != 0)
-            ms->active[i]->schedule.forward_by = ms->active[i]->schedule.forward_since + FORWARD_DELAY_BULK_MAX;
+        gn_schedule_note_import(&ms->active[i]->schedule);
     gn_members_changed(ms, by);
 }
 
@@ -856,10 +848,9 @@ void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        if (m->schedule.differs_at || (m->equal_at ? m->mark == mark : !m->is_active))
-            continue;
-        m->schedule.differs_at = m->schedule.active_at =
-            now; /* A partner is then synced within the shortest interval. */
+        const bool differs = m->equal_at ? m->mark != mark : m->is_active;
+        if (differs)
+            gn_schedule_note_difference(&m->schedule, now);
     }
 }
 
@@ -868,7 +859,7 @@ void gn_members_check_lagging(struct gn_members *ms)
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
         if (m->schedule.differs_at && gn_os_clock_now() - m->schedule.differs_at >= LAG_MAX && !m->schedule.meeting &&
-            !gn_members_is_partner(ms, m))
+            !is_partner(ms, m))
             gn_members_want(ms, &m->id, false);
     }
 }
@@ -877,7 +868,7 @@ void gn_members_note_activity(struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++)
-        ms->active[i]->schedule.active_at = now;
+        gn_schedule_note_activity(&ms->active[i]->schedule, now);
 }
 
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once)
@@ -885,10 +876,7 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
     struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
-    m->schedule.behind = true;
-    m->schedule.forward_by = 0;
-    if (at_once)
-        m->schedule.after = 0;
+    gn_schedule_request(&m->schedule, at_once);
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
@@ -896,10 +884,8 @@ void gn_members_retry(struct gn_members *ms)
 {
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
-        m->schedule.behind = true;
-        m->schedule.after = m->ping_at = m->schedule.forward_by = 0;
-        m->schedule.failures = m->schedule.failures > 0;
-        m->schedule.lost_at = gn_os_clock_now();
+        gn_schedule_network_changed(&m->schedule, gn_os_clock_now());
+        m->ping_at = 0;
     }
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -909,10 +895,7 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
     struct gn_member *m = find_record(ms, id);
     if (!m || m->has >= change)
         return;
-    m->schedule.behind = true;
-    m->schedule.forward_by = 0;
-    if (m->schedule.failures == 0)
-        m->schedule.after = 0;
+    gn_schedule_request(&m->schedule, m->schedule.failures == 0);
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
@@ -933,7 +916,9 @@ void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t c
         gn_members_note_has(ms, id, change);
         return;
     }
-    m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH : err == GN_E_LIMIT ? NO_PUSH_SLOW : PAUSE);
+    m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH
+                                         : err == GN_E_LIMIT ? NO_PUSH_SLOW
+                                                             : NO_PUSH_FAILED);
     gn_members_hurry(ms, id, change);
 }
 
@@ -956,23 +941,12 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change)
     return have;
 }
 
-gn_time_us gn_members_sync_interval(const struct gn_member *m)
-{
-    /* The interval is the time for which the space had been idle at the last sync, so it doubles with each sync. */
-    const gn_time_us idle = m->schedule.failures == 0 && m->schedule.synced_at > m->schedule.active_at
-                                ? m->schedule.synced_at - m->schedule.active_at
-                                : 0;
-    return gn_time_min(gn_time_max(idle, SYNC_INTERVAL), IDLE_SYNC_INTERVAL);
-}
-
 bool gn_members_were_offline(const struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
-    for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = ms->active[i];
-        if (m->schedule.synced_at && now - m->schedule.synced_at <= gn_members_sync_interval(m) + OFFLINE_AFTER)
+    for (size_t i = 0; i < ms->len; i++)
+        if (gn_schedule_is_recent(&ms->active[i]->schedule, now))
             return false;
-    }
     return true;
 }
 
@@ -981,53 +955,18 @@ void gn_members_set_left_out(struct gn_members *ms, bool is_left_out)
     ms->is_left_out = is_left_out;
 }
 
-static bool is_isolated(const struct gn_members *ms)
-{
-    return !ms->is_left_out && count_active(ms, GN_MEMBER_REACHED) < GN_MEMBERS_MIN;
-}
-
-static bool is_sync_wanted(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
-{
-    /* A node that reaches enough members relies on pings, and on a returning member to make contact. */
-    if (m->schedule.reach == GN_MEMBER_UNREACHABLE && m->schedule.after != 0 && !m->schedule.must_sync &&
-        now - m->schedule.begun_at < IDLE_SYNC_INTERVAL && m->schedule.silent && !is_isolated(ms))
-        return false;
-    return now >= m->schedule.after &&
-           (m->schedule.behind || now - m->schedule.synced_at >= gn_members_sync_interval(m));
-}
-
-/* Returns true if the next sync with the member is a spot check, or is not urgent and needs a new connection. */
-static bool needs_turn(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
-{
-    if (!gn_members_is_partner(ms, m))
-        return !m->schedule.behind;
-    const bool is_urgent =
-        m->schedule.failures == 0
-            ? m->schedule.behind || m->schedule.differs_at || !m->schedule.synced_at
-            : m->schedule.after == 0 || (now - m->schedule.lost_at < FRESH_OUTAGE && is_isolated(ms));
-    return !is_urgent && !gn_links_connected(gn_host_links(ms->env->host), &m->id);
-}
-
-/* The claim to the next turn grows with the wait. A member that has failed less often is more likely to respond. */
-static gn_time_us claim_to_turn(const struct gn_member *m, gn_time_us now)
-{
-    return (now - gn_time_max(m->schedule.begun_at, m->schedule.synced_at)) /
-           (m->schedule.must_sync ? 1U : m->schedule.failures + 1U);
-}
-
 bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    if (!is_sync_wanted(ms, m, now))
-        return false;
-    if (!needs_turn(ms, m, now))
-        return true;
-    if (ms->turn_at && now - ms->turn_at < (is_isolated(ms) ? ISOLATED_TURN_PAUSE : TURN_PAUSE))
+    const enum gn_schedule_state state = state_of(ms, m, now);
+    if (!gn_schedule_needs_turn(state))
+        return state == GN_SCHEDULE_DUE;
+    if (!gn_schedule_is_turn_free(&ms->turns, is_isolated(ms), now))
         return false;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *other = ms->active[i];
-        if (!other->schedule.meeting && claim_to_turn(other, now) > claim_to_turn(m, now) &&
-            is_sync_wanted(ms, other, now) && needs_turn(ms, other, now))
+        if (gn_schedule_precedes(&other->schedule, &m->schedule, now) &&
+            gn_schedule_needs_turn(state_of(ms, other, now)))
             return false;
     }
     return true;
@@ -1037,19 +976,17 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
 {
     struct gn_member *m = find_record(ms, id);
     GN_CHECK(m && m->is_active);
-    if (needs_turn(ms, m, gn_os_clock_now()))
-        ms->turn_at = gn_os_clock_now();
-    m->schedule.behind = false;
-    m->schedule.forward_by = 0;
-    m->schedule.meeting = true;
-    m->schedule.begun_at = gn_os_clock_now();
+    struct gn_schedule_facts facts = facts_of(ms, m);
+    facts.is_isolated = is_isolated(ms);
+    facts.is_connected = is_connected(ms, m);
+    gn_schedule_begin(&m->schedule, &ms->turns, &facts, gn_os_clock_now());
 }
 
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting)
 {
     struct gn_member *m = find_record(ms, id);
     if (m)
-        m->schedule.meeting = meeting;
+        gn_schedule_note_session(&m->schedule, meeting);
 }
 
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt)
@@ -1075,27 +1012,22 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     /* A ticket need not lead to an owner. Unless an owner learns of the new member, a rekey would lock it out. */
     if (sync->is_incomplete && !m->schedule.synced_at)
         ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + JOIN_REPORT_DELAY);
-    const bool was_settled = m->schedule.reach == GN_MEMBER_REACHED;
     m->returned_at = m->schedule.failures > 0 ? now : m->returned_at;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
-    m->schedule.behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
-    set_reach(m, GN_MEMBER_REACHED);
-    m->schedule.silent = m->schedule.must_sync = false;
-    m->schedule.polled_at = 0;
+    const bool began_too_early = sync->is_incomplete && sync->began_at < ms->complete_since;
+    const bool is_equal = !sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS;
     if (sync->refused_here != m->last.refused_here)
         gn_alarm_soon(ms->env->tick); /* The tick saves the refusal, which a crash would otherwise erase. */
     m->last = *sync;
-    m->schedule.synced_at = now;
-    if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS) {
+    if (is_equal) {
         m->equal_at = now;
         m->mark = sync->mark;
-        m->schedule.differs_at = 0;
-    } else if (sync->refused_there && !m->schedule.differs_at) {
-        m->schedule.differs_at = now; /* The refused entry may have been written while the previous sync was ending. */
     }
-    if (m->equal_at != now || !was_settled)
-        m->schedule.active_at = now;
-    m->schedule.after = now + PAUSE;
+    const struct gn_schedule_outcome outcome = {.must_repeat = sync->cut || began_too_early,
+                                                .is_equal = is_equal,
+                                                .refused_there = sync->refused_there,
+                                                .equal_at = m->equal_at};
+    gn_schedule_synced(&m->schedule, &outcome, now);
     notify_observer(ms, m, &m->writer);
     if (m->schedule.behind)
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
@@ -1108,22 +1040,12 @@ void gn_members_postponed(struct gn_members *ms, const struct gn_id *id)
         gn_members_failed(ms, id, GN_E_REFUSED);
         return;
     }
-    if (is_failure(m->schedule.reach))
-        set_reach(m, GN_MEMBER_REPORTED);
-    m->schedule.behind = true;
-    m->schedule.silent = false;
-    m->schedule.polled_at = 0;
-    m->schedule.after = gn_os_clock_now() + gn_rng_jitter(ms->env->rng, gn_time_max(GN_SECONDS(1), m->rtt), 25);
+    gn_schedule_postponed(&m->schedule, ms->env->rng, m->rtt, gn_os_clock_now());
 }
 
-static void schedule_retry(const struct gn_members *ms, struct gn_member *m, gn_time_us now)
+static struct gn_schedule_backoff backoff_of(const struct gn_members *ms, const struct gn_member *m)
 {
-    const bool is_recent =
-        m->schedule.reach == GN_MEMBER_UNREACHABLE && !m->candidate && now - m->schedule.lost_at < RECENT_OUTAGE;
-    const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
-    const gn_time_us pause =
-        gn_delay_doubled(first, m->schedule.failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
-    m->schedule.after = now + gn_rng_jitter(ms->env->rng, pause, 25);
+    return (struct gn_schedule_backoff){.rng = ms->env->rng, .rtt = m->rtt, .is_candidate = m->candidate};
 }
 
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
@@ -1132,20 +1054,14 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
-    m->schedule.behind = true;
-    if (m->schedule.begun_at >=
-        m->schedule.polled_at) /* The member may have returned since an earlier attempt began. */
-        m->schedule.polled_at = 0;
     m->refusing_since = m->schedule.reach == GN_MEMBER_REFUSING ? m->refusing_since : now;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
     if (m->schedule.failures == 0) {
-        m->schedule.lost_at = now;
         /* Allow writes to be pushed to this member again, because it may come back with a newer release that
          * supports that. */
         m->push_after = 0;
     }
-    set_reach(m, err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE);
-    schedule_retry(ms, m, now);
+    gn_schedule_failed(&m->schedule, backoff_of(ms, m), err == GN_E_REFUSED, now);
     notify_observer(ms, m, &m->writer);
 }
 
@@ -1154,14 +1070,10 @@ void gn_members_share_attempt(struct gn_members *ms, const struct gn_member *oth
     struct gn_member *m = find_record(ms, &other->id);
     if (!m || m == other || m->schedule.reach != GN_MEMBER_UNREACHABLE || m->schedule.meeting)
         return;
-    if (other->schedule.failures == 0) {
+    if (other->schedule.failures == 0)
         gn_members_want(ms, &m->id, true);
-    } else if (m->schedule.after != 0 && !m->schedule.must_sync) {
-        m->schedule.begun_at = gn_time_max(m->schedule.begun_at, other->schedule.begun_at);
-        m->schedule.failures =
-            m->schedule.failures > other->schedule.failures ? m->schedule.failures : other->schedule.failures;
-        schedule_retry(ms, m, gn_os_clock_now());
-    }
+    else
+        gn_schedule_share_failure(&m->schedule, backoff_of(ms, m), &other->schedule, gn_os_clock_now());
 }
 
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
@@ -1257,8 +1169,10 @@ void gn_members_poll(struct gn_members *ms)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        if (gn_members_is_listed(m))
-            m->schedule.polled_at = m->ping_at = now;
+        if (!gn_members_is_listed(m))
+            continue;
+        gn_schedule_poll(&m->schedule, now);
+        m->ping_at = now;
     }
     ms->hurried_left = ms->known_len > 0 ? ms->records_len : 0;
     gn_alarm_soon(ms->env->tick);
@@ -1281,7 +1195,7 @@ void gn_members_suspect(struct gn_members *ms, const struct gn_id *id)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = find_record(ms, id);
-    if (!m || !m->is_active || (m->suspected_at && now - m->suspected_at < SYNC_INTERVAL))
+    if (!m || !m->is_active || (m->suspected_at && now - m->suspected_at < SUSPECT_INTERVAL))
         return;
     m->suspected_at = now;
     gn_members_want(ms, id, false);
@@ -1315,89 +1229,41 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
         (void)add_member(ms, member, m->candidate); /* Remember the address that responded. */
         gn_members_want(ms, &member->id, true);
     }
-    m->schedule.silent = !answered;
+    gn_schedule_note_ping(&m->schedule, answered);
 }
 
 /* ---- Clock comparison ---- */
-
-/* Returns how many milliseconds the member's clock is ahead of the local clock. A correction of the local clock
- * takes effect immediately. */
-static int64_t ahead_ms(const struct gn_member *m)
-{
-    return m->clock_ms - gn_os_clock_booted_ms();
-}
 
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event)
 {
     struct gn_member *m = find_record(ms, id);
     const int64_t before = gn_members_clock_off(ms);
-    if (!m || (event->type != GN_KV_EVENT_CLOCK && !gn_kv_clock_agrees(event->clock_ms)))
-        /* A member's time that differs from the local clock is accepted only if a writer has signed it in a CLOCK
-         * frame. */
+    if (!m || !gn_clocks_record(&m->clock, event))
         return false;
-    m->clock_known = true;
-    const int64_t ms_ahead = event->clock_ms < CLOCK_MS_MAX ? event->clock_ms : CLOCK_MS_MAX;
-    m->clock_ms = (ms_ahead > -CLOCK_MS_MAX ? ms_ahead : -CLOCK_MS_MAX) + gn_os_clock_booted_ms();
-    m->clock_by = event->writer;
     return before == 0 && gn_members_clock_off(ms) != 0;
-}
-
-/* Returns true if the member has a vote on whether the local clock is wrong. A clock that agrees always counts. A
- * clock that disagrees counts only for a reachable writer, so that a read-only or offline member cannot block local
- * writes. */
-static bool counts_for_clock(const struct gn_members *ms, const struct gn_member *m)
-{
-    return m->clock_known &&
-           (gn_kv_clock_agrees(ahead_ms(m)) ||
-            (m->schedule.failures == 0 &&
-             !gn_kv_writers_check(ms->writers, &m->clock_by, gn_kv_version_at(gn_os_clock_wall_ms()))));
 }
 
 int64_t gn_members_clock_off(const struct gn_members *ms)
 {
-    size_t known = 0, ahead = 0, behind = 0;
-    int64_t one_ahead = 0, one_behind = 0;
-    for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = ms->active[i];
-        if (!counts_for_clock(ms, m))
-            continue;
-        const int64_t off_ms = ahead_ms(m);
-        known++;
-        if (gn_kv_clock_agrees(off_ms))
-            continue;
-        if (off_ms < 0) { /* The local clock is ahead of the member's clock. */
-            ahead++;
-            one_ahead = off_ms;
-        } else {
-            behind++;
-            one_behind = off_ms;
-        }
-    }
-    /* The local clock has a vote unless the network's time contradicts it, so one slow member blocks no writes. */
-    if (ahead > 0 && ahead * 2U > known + (gn_host_wall(ms->env->host) + GN_KV_DRIFT_MS / 1000U > gn_os_clock_wall()))
-        return one_ahead;
-    return behind * 2U > known ? one_behind : 0;
+    struct gn_clocks_tally tally = {0};
+    for (size_t i = 0; i < ms->len; i++)
+        gn_clocks_count(&tally, &ms->active[i]->clock, ms->active[i]->schedule.failures == 0, ms->writers);
+    return gn_clocks_majority_offset(&tally, ms->env->host);
 }
 
 int gn_members_vote_ahead(const struct gn_members *ms, int64_t ms_ahead)
 {
-    const int64_t limit = gn_os_clock_booted_ms() + ms_ahead;
-    const uint64_t now = gn_kv_version_at(gn_os_clock_wall_ms());
     int votes = 0;
-    for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = ms->active[i];
-        if (m->clock_known && m->schedule.failures == 0 && gn_kv_writers_check(ms->writers, &m->clock_by, now) == GN_OK)
-            votes += m->clock_ms > limit ? 1 : -1;
-    }
+    for (size_t i = 0; i < ms->len; i++)
+        if (ms->active[i]->schedule.failures == 0)
+            votes += gn_clocks_vote_ahead(&ms->active[i]->clock, ms->writers, ms_ahead);
     return votes;
 }
 
 bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer)
 {
-    for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = ms->active[i];
-        if (m->clock_known && gn_kv_clock_agrees(ahead_ms(m)) && gn_id_eq(&m->writer, writer))
-            return gn_kv_writers_check(ms->writers, writer, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
-    }
+    for (size_t i = 0; i < ms->len; i++)
+        if (gn_id_eq(&ms->active[i]->writer, writer) && gn_clocks_is_shared(&ms->active[i]->clock, ms->writers, writer))
+            return true;
     return false;
 }

@@ -3,9 +3,7 @@
  * The node tracks the state of up to GN_MEMBERS_MAX active members. If more members are running, only the gossip
  * neighbours and the members with pending work are active.
  *
- * At every size, the node syncs periodically with its partners, which are normally its gossip neighbours, and forwards
- * received changes to them. Any other member is synced for a reason, which sets `behind`, or in a rare spot check that
- * finds a split of the gossip topic.
+ * The top of schedule.c explains when an active member is synced next.
  *
  * All functions must be called on the event loop's thread.
  */
@@ -19,6 +17,7 @@
 #include "base/contact.h"
 #include "base/time.h"
 #include "node/spaces/env.h"
+#include "node/spaces/members/clocks.h"
 #include "node/spaces/members/schedule.h"
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/ticket.h"
@@ -27,7 +26,8 @@
 
 /* Maximum number of active members. A further member replaces an unreachable or idle member, or stays inactive. */
 #define GN_MEMBERS_MAX 32U
-#define GN_MEMBERS_MIN 3U /* Number of reachable members that stay active in a large space without gossip. */
+/* Number of reachable members that stay active in a large space without gossip. */
+#define GN_MEMBERS_MIN GN_SCHEDULE_PARTNERS_MIN
 /* Maximum number of records. A full table drops a peer that this node has never met, a removed member, or else the
  * member that has been silent for longest, if that is at least a day. Otherwise a new member is not recorded. */
 #define GN_MEMBERS_KNOWN_MAX 4096U
@@ -139,11 +139,7 @@ struct gn_member {
     unsigned pushes;
     /* Before this time, new writes are not pushed to the member and reach it only through a sync. */
     gn_time_us push_after;
-    bool clock_known;
-    int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_os_clock_booted_ms. */
-    /* The writer key that signed the time which the member reported. No signature is needed if that time agrees with
-     * the local clock. */
-    struct gn_id clock_by;
+    struct gn_member_clock clock;
 };
 
 /* Creates an empty table that borrows `env` and `writers`. Returns NULL if there is no memory. */
@@ -247,9 +243,6 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 
 /* ---- Scheduling syncs ---- */
 
-/* Returns true if the node syncs with this active member periodically. The partners are the gossip neighbours and the
- * members whose last sync has left a problem. A node with fewer than GN_MEMBERS_MIN neighbours uses all members. */
-bool gn_members_is_partner(const struct gn_members *ms, const struct gn_member *m);
 /* Forwards a change from the member `by` to the other partners. If `by` is NULL, the change is local and gossip cannot
  * carry it, so all active members are synced. */
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
@@ -280,8 +273,6 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change);
 /* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
 bool gn_members_were_offline(const struct gn_members *ms);
 
-/* Returns the time from the last sync to the next periodic sync, which is 1 to 30 minutes. */
-gn_time_us gn_members_sync_interval(const struct gn_member *m);
 /* Returns true if a sync should start now. Spot checks, and retries that need a new connection, take turns, so their
  * traffic does not depend on the number of members. */
 bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m);

@@ -177,7 +177,7 @@ static bool is_closed(void *data)
 
 static bool is_known(void *data)
 {
-    return ((const struct gn_member *)data)->clock_known;
+    return ((const struct gn_member *)data)->clock.is_known;
 }
 
 /* The member begins with the played node, which hears it and begins, too. */

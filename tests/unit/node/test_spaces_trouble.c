@@ -546,11 +546,11 @@ static void syncs_become_rarer_while_a_space_is_idle(void **state)
     struct gn_member m = {.schedule = {.synced_at = GN_HOURS(1), .active_at = GN_HOURS(1)}};
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(minutes); i++) {
-        assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(minutes[i]));
-        m.schedule.synced_at += gn_members_sync_interval(&m);
+        assert_int_equal(gn_schedule_interval(&m.schedule), GN_MINUTES(minutes[i]));
+        m.schedule.synced_at += gn_schedule_interval(&m.schedule);
     }
     m.schedule.active_at = m.schedule.synced_at + 1U;
-    assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(1));
+    assert_int_equal(gn_schedule_interval(&m.schedule), GN_MINUTES(1));
 }
 
 int main(void)
