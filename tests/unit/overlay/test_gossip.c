@@ -419,7 +419,7 @@ static bool deal_out(void *data, size_t from, size_t to, uint8_t *bytes, size_t 
     return from == 0 ? to == 1U + gn_load_u32(bytes + 46) % 3U : from == 1 || to == 1;
 }
 
-static void a_member_that_passes_on_a_flood_is_not_shut_out_for_it(void **state)
+static void members_forward_a_flood_within_the_rate_limits_of_their_neighbours(void **state)
 {
     struct gossip_bus *b = begin(5);
     uint64_t limited = 0;
@@ -573,7 +573,7 @@ int main(void)
         cmocka_unit_test(a_missing_message_is_waited_for_and_then_reported),
         cmocka_unit_test(a_member_that_misses_a_message_asks_another_neighbour_for_it),
         cmocka_unit_test(a_member_that_changes_messages_is_shut_out),
-        cmocka_unit_test(a_member_that_passes_on_a_flood_is_not_shut_out_for_it),
+        cmocka_unit_test(members_forward_a_flood_within_the_rate_limits_of_their_neighbours),
         cmocka_unit_test(a_member_that_asks_without_end_is_answered_now_and_then),
         cmocka_unit_test(an_old_message_is_refused_though_it_is_signed),
         cmocka_unit_test(after_a_partition_both_sides_hear_what_they_missed),
