@@ -2,14 +2,15 @@
 #include "cli/code/temp_node.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "base/os_tree.h"
 #include "base/units.h"
 #include "cli/args/misplaced.h"
 #include "cli/code/os_abandoned.h"
@@ -107,7 +108,7 @@ static int create_temporary(char out[PATH_MAX])
 {
     const char *base = getenv("TMPDIR");
     base = base && base[0] == '/' ? base : "/tmp";
-    gn_os_abandoned_find(base, gn_temp_node_remove_tree);
+    gn_os_abandoned_find(base, gn_os_tree_remove);
     if (gn_datadir_join(out, base, GN_ABANDONED_PREFIX "XXXXXX") == GN_OK && mkdtemp(out)) {
         gn_os_abandoned_mark(out);
         return GN_EXIT_DONE;
@@ -329,20 +330,6 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
     return exit_code || code || t->has_no_code ? exit_code : print_code(t);
 }
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *walk)
-{
-    (void)st;
-    (void)type;
-    (void)walk;
-    (void)remove(path);
-    return 0;
-}
-
-void gn_temp_node_remove_tree(const char *path)
-{
-    (void)nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-}
-
 void gn_temp_node_close(struct gn_temp_node *t)
 {
     gn_progress_end(&t->bar);
@@ -354,9 +341,9 @@ void gn_temp_node_close(struct gn_temp_node *t)
         gn_node_free(t->node);
     }
     if (t->dir[0])
-        gn_temp_node_remove_tree(t->dir);
+        gn_os_tree_remove(t->dir);
     if (t->scratch[0])
-        gn_temp_node_remove_tree(t->scratch);
+        gn_os_tree_remove(t->scratch);
     gn_config_fini(&t->settings);
     gn_config_fini(&t->user.config);
 }

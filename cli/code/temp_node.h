@@ -78,7 +78,5 @@ int gn_temp_node_ask(struct gn_temp_node *t, const char *question);
 /* Tells a connected peer that this side ends with the exit code `code`, and waits briefly until the peer has closed the
  * stream. */
 void gn_temp_node_report(struct gn_temp_node *t, int code);
-/* Deletes a folder with all of its contents, without following symbolic links. */
-void gn_temp_node_remove_tree(const char *path);
 
 #endif

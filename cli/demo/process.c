@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -16,6 +15,7 @@
 #include <uv.h>
 
 #include "base/os_clock.h"
+#include "base/os_tree.h"
 
 #define SIGNAL_POLL_MS 50
 
@@ -140,19 +140,10 @@ void gn_process_kill(struct gn_process *p)
     gn_process_release(p);
 }
 
-static int remove_path(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st;
-    (void)type;
-    (void)where;
-    (void)remove(path);
-    return 0;
-}
-
 bool gn_process_remove_files(const char *path)
 {
     struct stat st;
 
-    (void)nftw(path, remove_path, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    gn_os_tree_remove(path);
     return lstat(path, &st) != 0 && errno == ENOENT;
 }

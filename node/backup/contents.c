@@ -1,17 +1,18 @@
 /* node/backup/contents.c - unpacks the databases of a backup into unnamed files, and lists spaces and keys. */
 #include "node/backup/contents.h"
 
-#include <ftw.h>
 #include <signal.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "base/os_tree.h"
 #include "base/utf8.h"
 #include "node/backup/spill.h"
 #include "node/names/names.h"
@@ -226,13 +227,6 @@ static enum gn_err link_unpacked(const char *top, const char *name, int fd)
     return symlink(target, path) == 0 && access(path, F_OK) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
-static int remove_unpacked(const char *path, const struct stat *st, int type, struct FTW *position)
-{
-    (void)st, (void)type, (void)position;
-    (void)remove(path);
-    return 0;
-}
-
 /* The stores need paths while they open, so a temporary folder gets symbolic links to the unnamed files. A repair or a
  * conversion creates real files there. Signals therefore wait until that folder has been removed. */
 static enum gn_err open_unpacked(const struct unpacking *u, char why[GN_BACKUP_WHY_MAX])
@@ -246,7 +240,7 @@ static enum gn_err open_unpacked(const struct unpacking *u, char why[GN_BACKUP_W
         for (size_t i = 0; !err && i < GN_ARRAY_LEN(u->fds); i++)
             err = u->fds[i] < 0 ? GN_OK : link_unpacked(top, unpacked_paths[i], u->fds[i]);
         err = err ? err : open_databases(u->contents, why, top, true);
-        (void)nftw(top, remove_unpacked, 8, FTW_DEPTH | FTW_PHYS);
+        gn_os_tree_remove_across_devices(top);
     } else if (!err) {
         err = gn_err_from_errno(errno);
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/minmax.h"
 #include "node/system/layout.h"
 
 #define OFFSET_MAX (UINT64_C(1) << 48U)
@@ -31,11 +32,6 @@ size_t gn_entry_write_named(uint8_t out[GN_ENTRY_HEAD_MAX], enum gn_entry entry,
     out[GN_ENTRY_NAMED_HEAD - 1U] = (uint8_t)len;
     memcpy(out + GN_ENTRY_NAMED_HEAD, path, len);
     return GN_ENTRY_NAMED_HEAD + len;
-}
-
-static size_t min_size(size_t a, uint64_t b)
-{
-    return a < b ? a : (size_t)b;
 }
 
 static void skip(struct gn_slice *in, size_t len)
@@ -97,7 +93,7 @@ enum gn_err gn_entries_next(struct gn_entries_reader *r, struct gn_entries_part 
             return err ? err : in->len > 0 ? GN_E_MALFORMED : GN_OK;
         begins = true;
     }
-    const size_t len = min_size(in->len, r->left);
+    const size_t len = (size_t)gn_min(in->len, r->left);
     *part = (struct gn_entries_part){
         .entry = r->entry, .begins = begins, .ends = len == r->left, .bytes = gn_slice_of(in->data, len)};
     part->completes = r->entry == GN_ENTRY_PIECE ? r->left == 0 : part->ends;

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/minmax.h"
+
 /* The following limits keep the export within the ranges that the simulator accepts in a scenario file. */
 #define SITES_MAX 6U
 #define NODES_MIN 20U
@@ -220,7 +222,7 @@ static uint64_t count_nodes(const struct gn_peer_history *h, uint32_t network_si
         servers += h->peers[i].is_online;
         clients += h->peers[i].reach != GN_PEER_SERVER && h->peers[i].seen_s == h->now_s;
     }
-    const uint64_t running = gn_time_max(servers + 1U, network_size) * (servers + 1U + clients) / (servers + 1U);
+    const uint64_t running = gn_max(servers + 1U, network_size) * (servers + 1U + clients) / (servers + 1U);
     return h->departures < DEPARTURES_MIN ? running : running + running * mean_absence_s(h) / mean_session_s(h);
 }
 

@@ -2,6 +2,7 @@
 #include "node/observe/health.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/topics/topics.h"
 #include "overlay/health.h"
@@ -81,7 +82,7 @@ bool gn_health_is_cut_off(const struct gn_overlay *overlay)
 static uint64_t count_missing(const struct gn_overlay *overlay, const struct gn_overlay_health *dht,
                               const struct gn_bootstrap *bootstrap)
 {
-    const uint64_t found = gn_time_max(gn_time_sub(gn_overlay_network_size(overlay, NULL), 1), dht->responding);
+    const uint64_t found = gn_max(gn_time_sub(gn_overlay_network_size(overlay, NULL), 1), dht->responding);
     const uint64_t named = bootstrap ? gn_bootstrap_named_nodes(bootstrap) : 0;
     const uint64_t missing = gn_health_missing_peers(dht->responding, gn_time_max(found, named));
     if (gn_health_is_cut_off(overlay))

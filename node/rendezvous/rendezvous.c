@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/loop/loop.h"
@@ -262,7 +263,7 @@ static void add_neighbours(struct gn_rendezvous *r)
  * and its peers at first. */
 static void schedule_next_op(struct dht_key *k, bool is_announced)
 {
-    k->pause = gn_time_min(gn_time_max(k->pause * 2U, RETRY_MIN), is_announced ? RENEW_MAX : RETRY_MAX);
+    k->pause = gn_delay_next(k->pause, RETRY_MIN, is_announced ? RENEW_MAX : RETRY_MAX);
     k->next_op_at = gn_os_clock_now() + k->pause;
 }
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/list.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
@@ -740,7 +741,7 @@ static uint64_t count_unsent(struct gn_topics *t, const struct gn_topics_topic *
         const struct gn_id *peer = &neighbours[i].contact.id;
         const struct gn_topic_streams_progress p = gn_topic_streams_progress(&t->streams, peer);
         if (p.is_advancing)
-            most = gn_time_max(most, gn_gossip_count_unsent(t->gossip, &topic->target, peer, p.own_bytes));
+            most = gn_max(most, gn_gossip_count_unsent(t->gossip, &topic->target, peer, p.own_bytes));
     }
     return most;
 }

@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include "base/delay.h"
 #include "overlay/msg/record.h"
 #include "overlay/reachable.h"
 
@@ -114,7 +115,7 @@ void gn_dual_stack_tick(struct gn_dual_stack *d, bool relaying, bool has_relay, 
 
     d->running = gn_host_command(d->host, &op, &command, on_event, d) == GN_OK;
     d->next_at = gn_time_add(now, d->interval);
-    d->interval = gn_time_min(2U * d->interval, LONGEST_INTERVAL);
+    d->interval = gn_delay_doubled(d->interval, 1, LONGEST_INTERVAL);
 }
 
 bool gn_dual_stack_needs_relay(const struct gn_dual_stack *d)

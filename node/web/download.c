@@ -7,6 +7,7 @@
 #include <zlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_io.h"
 #include "node/web/names.h"
 #include "node/web/page.h"
@@ -35,11 +36,6 @@ struct download {
     uint8_t piece[PIECE_BYTES];
 };
 
-static size_t smaller(uint64_t a, size_t b)
-{
-    return a < b ? (size_t)a : b;
-}
-
 static enum gn_err open_entry(struct download *d, struct gn_web_entry *e)
 {
     if (d->entry == e)
@@ -57,7 +53,7 @@ static enum gn_err read_entry(struct download *d, uint8_t *out, size_t max, stru
     enum gn_err err = open_entry(d, e);
     if (err)
         return err;
-    const size_t len = smaller(e->member.size - offset, max);
+    const size_t len = (size_t)gn_min(e->member.size - offset, max);
     err = gn_os_io_read_at(d->fd, out, len, &d->ready, offset);
     err = err ? err : d->ready < len ? GN_E_CHANGED : gn_web_outbox_check(e, d->fd);
     if (err)
@@ -153,7 +149,7 @@ static bool send_directly(struct download *d)
 {
     if (d->copies || !d->resource.file || d->end - d->at <= PART_BYTES || gn_web_outbox_check(d->entry, d->fd))
         return false;
-    const uint64_t len = smaller(d->end - d->at - PART_BYTES, PART_BYTES);
+    const uint64_t len = gn_min(d->end - d->at - PART_BYTES, PART_BYTES);
     const int fd = fcntl(d->fd, F_DUPFD_CLOEXEC, 0);
     d->copies = fd < 0 || gn_exchange_file_part(d->x, fd, d->at, len) != GN_OK;
     if (!d->copies)
@@ -174,7 +170,7 @@ static void pump_download(void *data)
             err = d->resource.file ? read_entry(d, d->piece, PIECE_BYTES, d->resource.file, d->at) : read_archive(d);
         if (err && err != GN_E_AGAIN)
             d->all->on_failed(d->all->data, d->entry, err);
-        d->ready = smaller(d->end - d->at, d->ready);
+        d->ready = (size_t)gn_min(d->end - d->at, d->ready);
         err = err ? err : gn_exchange_write(d->x, gn_slice_of(d->piece, d->ready));
         if (!err) {
             d->at += d->ready;

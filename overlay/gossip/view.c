@@ -601,7 +601,7 @@ static void update_rest(struct gn_gossip_view *v, const struct gn_contact *membe
         const struct link *l = find_link(v, &members[i].id);
         complete = l && l->state == LINK_UP;
     }
-    v->rest = complete ? gn_time_min(gn_time_max(2U * v->rest, REST_MIN), REST_MAX) : 0;
+    v->rest = complete ? gn_delay_next(v->rest, REST_MIN, REST_MAX) : 0;
     v->rest_until = complete ? gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, v->rest, 25)) : 0;
 }
 

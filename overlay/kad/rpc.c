@@ -2,6 +2,7 @@
 #include "overlay/kad/rpc.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/reach/probe.h"
 #include "overlay/msg/msg.h"
@@ -148,7 +149,7 @@ bool gn_rpc_is_shortage(enum gn_err err)
 
 bool gn_rpc_admits(const struct gn_rpc *rpc, gn_time_us waited)
 {
-    return gn_slab_len(&rpc->calls) < gn_time_min(ADMIT_CALLS + waited / ADMIT_STEP_US, ADMIT_CALLS_MAX);
+    return gn_slab_len(&rpc->calls) < gn_min(ADMIT_CALLS + waited / ADMIT_STEP_US, ADMIT_CALLS_MAX);
 }
 
 static bool is_write(const struct gn_msg_query *q)

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/minmax.h"
 #include "base/time.h"
 
 #define LIST_FORMAT 1U
@@ -54,7 +55,7 @@ struct gn_slice gn_kv_forget_list_add(uint8_t *out, struct gn_slice list, struct
                                       const struct gn_crypto *crypto)
 {
     uint8_t message[LIST_MESSAGE];
-    const size_t kept = (size_t)gn_time_min(gn_kv_forget_list_len(list), GN_KV_FORGET_LIST_MAX - 1U);
+    const size_t kept = (size_t)gn_min(gn_kv_forget_list_len(list), GN_KV_FORGET_LIST_MAX - 1U);
     const struct gn_slice next = gn_slice_of(out, GN_KV_FORGET_LIST_BYTES(kept + 1U));
     out[0] = LIST_FORMAT;
     memcpy(out + LIST_HEADER, item.member.b, GN_ID_BYTES);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/os_compat_socket.h"
 #include "rpc/redis/session.h"
@@ -92,7 +93,7 @@ static void refresh_holder(struct gn_rpc_holder *h)
 
 static size_t next_input_size(const struct connection *c)
 {
-    return (size_t)gn_time_max(gn_redis_session_missing_bytes(c->session), sizeof c->listener->received);
+    return (size_t)gn_max(gn_redis_session_missing_bytes(c->session), sizeof c->listener->received);
 }
 
 static void resume_holder(struct gn_rpc_holder *h, bool is_granted)
@@ -187,7 +188,7 @@ static void receive_input(struct connection *c)
         l->counters->bytes_in += (size_t)len;
         gn_rpc_budget_progress(&c->holder, (size_t)len);
         gn_redis_session_receive(c->session, gn_slice_of(l->received, (size_t)len));
-        c->reserved = (size_t)gn_time_min(c->reserved, gn_redis_session_missing_bytes(c->session));
+        c->reserved = (size_t)gn_min(c->reserved, gn_redis_session_missing_bytes(c->session));
     } else if (len == 0 && c->state == OPEN) {
         c->state = HALF_CLOSED;
     } else if (len == 0 || (errno != EAGAIN && errno != EINTR)) {

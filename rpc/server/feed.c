@@ -2,6 +2,7 @@
 #include "rpc/server/feed.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/json/json.h"
 #include "rpc/server/state.h"
 #include "rpc/server/task.h"
@@ -27,13 +28,13 @@ static size_t unsent_bytes(const struct gn_rpc_task *t)
 /* A feed with a backlog is always a holder, so that the budget can disconnect it to free its first message. */
 static size_t held_bytes(const struct gn_rpc_task *t)
 {
-    return (size_t)gn_time_max(unsent_bytes(t), t->feed.backlog.first ? GN_RPC_BUDGET_SMALL + 1U : 0);
+    return (size_t)gn_max(unsent_bytes(t), t->feed.backlog.first ? GN_RPC_BUDGET_SMALL + 1U : 0);
 }
 
 /* Only refresh_feed lowers the size, so that it runs after every refusal. */
 static void charge_feed(struct gn_rpc_task *t)
 {
-    gn_rpc_budget_hold(&t->server->budget, &t->holder, (size_t)gn_time_max(t->holder.bytes, held_bytes(t)));
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, (size_t)gn_max(t->holder.bytes, held_bytes(t)));
 }
 
 static bool has_send_space(struct gn_rpc_task *t, size_t len)

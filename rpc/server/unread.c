@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/minmax.h"
 #include "base/time.h"
 
 struct gn_unread_copy {
@@ -128,7 +129,7 @@ void gn_unread_trim(struct gn_unread_pool *pool, size_t limit)
     while (pool->waiting > limit) {
         size_t longest = 0;
         GN_LIST_FOR (n, &pool->queues)
-            longest = (size_t)gn_time_max(longest, waiting_bytes(GN_CONTAINER_OF(n, struct gn_unread, node)));
+            longest = (size_t)gn_max(longest, waiting_bytes(GN_CONTAINER_OF(n, struct gn_unread, node)));
         if (longest == 0)
             return;
         /* Each pass removes a sixteenth, so that a full pool is not searched for every message. */

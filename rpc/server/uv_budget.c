@@ -4,6 +4,7 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/api/space_topics.h"
 #include "rpc/server/server.h"
 
@@ -32,7 +33,7 @@ static size_t budget_limit(const struct gn_rpc_budget *b)
 /* Unread messages beyond their quarter are not counted, because they are discarded when holders need the space. */
 static size_t used_bytes(const struct gn_rpc_budget *b)
 {
-    return b->held + b->unread.sending + (size_t)gn_time_min(b->unread.waiting, budget_limit(b) / 4U);
+    return b->held + b->unread.sending + (size_t)gn_min(b->unread.waiting, budget_limit(b) / 4U);
 }
 
 static bool fits_budget(const struct gn_rpc_budget *b, const struct gn_rpc_holder *h, size_t bytes)
@@ -59,7 +60,7 @@ static void settle_budget(struct gn_rpc_budget *b)
         b->favoured = NULL;
     /* One large request must not take the memory that the node needs to serve that request. */
     if (b->config->set_memory_used)
-        b->config->set_memory_used(b->config->node, gn_time_min(used_bytes(b), budget_limit(b)));
+        b->config->set_memory_used(b->config->node, gn_min(used_bytes(b), budget_limit(b)));
     const bool is_idle = b->held == 0 && gn_list_is_empty(&b->waiters);
     if (is_idle && b->timer) {
         uv_close((uv_handle_t *)b->timer, free_budget_timer);
@@ -132,13 +133,13 @@ bool gn_rpc_budget_reserve(struct gn_rpc_budget *b, struct gn_rpc_holder *h, siz
 
 void gn_rpc_budget_trim(struct gn_rpc_budget *b)
 {
-    const size_t limit = budget_limit(b), taken = (size_t)gn_time_min(b->held + b->unread.sending, limit / 4U * 3U);
+    const size_t limit = budget_limit(b), taken = (size_t)gn_min(b->held + b->unread.sending, limit / 4U * 3U);
     struct gn_list_node *n = gn_list_first(&b->unread.queues);
     const struct gn_unread *only =
         n && n == gn_list_last(&b->unread.queues) ? GN_CONTAINER_OF(n, struct gn_unread, node) : NULL;
     /* A single client may exceed the budget if the alternative is a disconnection. */
     if (!only || !only->is_loss_fatal || only->bytes > GN_API_TOPIC_UNREAD_MAX)
-        gn_unread_trim(&b->unread, (size_t)gn_time_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
+        gn_unread_trim(&b->unread, (size_t)gn_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
 }
 
 bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "sim/world/nodes.h"
 #include "sim/world/system/mainline.h"
 #include "sim/world/system/streams.h"
@@ -72,7 +73,7 @@ static void finish(struct request *r, unsigned status)
     mainline_add_secret_id(text_field(r->response.json, "root"));
     world_hash(&status, sizeof status);
     world_trace("node %u: %s -> %u %.*s", r->call.node, r->target, status,
-                r->response.json ? (int)gn_time_min(body.len - 1, 400) : 0, body.len ? (const char *)body.data : "");
+                r->response.json ? (int)gn_min(body.len - 1, 400) : 0, body.len ? (const char *)body.data : "");
     if (status == 500 && !r->call.may_fail)
         world_fail("internal-error", "node %u: %s failed with %s: %s", r->call.node, r->target,
                    text_field(r->response.json, "code"), text_field(r->response.json, "detail"));
@@ -130,7 +131,7 @@ static void deliver_lines(struct request *r)
         json_t *line = json_loadb(text, len, 0, NULL);
         if (!line)
             world_fail("internal-error", "node %u: %s sent a line that is not JSON", r->call.node, r->target);
-        world_trace("node %u: %.24s: %.*s", r->call.node, r->target, (int)gn_time_min(len - 1, 300), text);
+        world_trace("node %u: %.24s: %.*s", r->call.node, r->target, (int)gn_min(len - 1, 300), text);
         r->call.on_line(r->call.context, line);
         json_decref(line);
         gn_buffer_consume(&r->body, len);

@@ -81,19 +81,6 @@ void disk_copy(const char *to, const char *from)
     gn_alloc_free(gn_alloc_default(), bytes);
 }
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *position)
-{
-    (void)st;
-    (void)type;
-    (void)position;
-    return remove(path);
-}
-
-void disk_remove_tree(const char *path)
-{
-    nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
-}
-
 void disk_close_all(const char *folder)
 {
     const size_t len = strlen(folder);

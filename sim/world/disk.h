@@ -16,7 +16,6 @@ bool disk_equals(const char *path, struct gn_slice data);
 /* Returns the path of a file below `folder` that contains `text`, or NULL. The result is valid until the next call. */
 const char *disk_find_text(const char *folder, const char *text);
 void disk_copy(const char *to, const char *from);
-void disk_remove_tree(const char *path);
 /* Closes every descriptor of this process that refers to something in `folder`. */
 void disk_close_all(const char *folder);
 

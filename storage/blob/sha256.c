@@ -29,6 +29,7 @@ typedef void (*compress_fn)(uint32_t state[8][GN_SHA256_LANES_MAX], const uint8_
 #define COMPRESS compress_avx512
 #define LANES 8
 #define TARGET __attribute__((target("avx512f,avx512vl")))
+#include "base/minmax.h"
 #include "storage/blob/sha256_lanes.h"
 #endif
 
@@ -58,11 +59,6 @@ struct lanes {
     struct lane each[GN_SHA256_LANES_MAX];
     uint32_t state[8][GN_SHA256_LANES_MAX];
 };
-
-static size_t min_size(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static void start_lane(struct lanes *all, size_t index, const struct gn_sha256_message *m)
 {
@@ -169,7 +165,7 @@ size_t gn_sha256_split(struct gn_sha256_message *out, uint8_t *digests, struct g
 {
     size_t count = 0;
     for (size_t at = 0; at < data.len; at += size, count++) {
-        out[count].data = gn_slice_of(data.data + at, min_size(size, data.len - at));
+        out[count].data = gn_slice_of(data.data + at, (size_t)gn_min(size, data.len - at));
         out[count].digest = digests + count * GN_SHA256_DIGEST;
     }
     return count;
@@ -181,7 +177,7 @@ void gn_sha256_many(enum gn_sha256_variant variant, uint8_t *out, struct gn_slic
     const size_t step = size * (kernels[variant].compress ? kernels[variant].lanes : GN_SHA256_LANES_MAX);
     GN_CHECK(size > 0 && size % GN_SHA256_BLOCK == 0);
     for (size_t at = 0; at < data.len; at += step) {
-        const struct gn_slice part = gn_slice_of(data.data + at, min_size(step, data.len - at));
+        const struct gn_slice part = gn_slice_of(data.data + at, (size_t)gn_min(step, data.len - at));
         gn_sha256_each(variant, messages, gn_sha256_split(messages, out + at / size * GN_SHA256_DIGEST, part, size));
     }
 }

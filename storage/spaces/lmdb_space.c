@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "storage/spaces/entry_cache.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/lmdb_names.h"
@@ -723,13 +724,13 @@ uint64_t gn_lmdb_space_capacity(const struct gn_space_store *s)
     struct statvfs fs;
     if (!env->env || fstatvfs(env->error_fd, &fs) != 0)
         return env->limit;
-    return gn_time_min(env->limit, gn_lmdb_env_used(env) + (uint64_t)fs.f_bavail * fs.f_frsize);
+    return gn_min(env->limit, gn_lmdb_env_used(env) + (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s, uint64_t capacity)
 {
     const struct gn_lmdb_env *env = &s->db.env;
-    const uint64_t most = capacity - gn_time_max(capacity / 4U, gn_time_min(MARGIN_MIN, capacity / 3U * 2U));
+    const uint64_t most = capacity - gn_max(capacity / 4U, gn_min(MARGIN_MIN, capacity / 3U * 2U));
     MDB_txn *txn = NULL;
     return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
                               gn_lmdb_env_occupied(env, txn) > most);

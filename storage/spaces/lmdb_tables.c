@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_random.h"
 #include "storage/store/lmdb_format.h"
 
@@ -668,7 +669,7 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
      */
     t->occupied_max = 0;
     if (!err && !removing && gn_lmdb_env_used(&t->env) > t->env.limit)
-        t->occupied_max = gn_time_max(t->env.limit, gn_lmdb_env_occupied(&t->env, t->env.write));
+        t->occupied_max = gn_max(t->env.limit, gn_lmdb_env_occupied(&t->env, t->env.write));
     return err;
 }
 

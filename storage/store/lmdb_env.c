@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/slice.h"
@@ -624,11 +625,6 @@ uint64_t gn_lmdb_env_occupied(const struct gn_lmdb_env *env, MDB_txn *txn)
     return pages * env->page_bytes;
 }
 
-static uint64_t smaller_of(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t gn_lmdb_env_room(const struct gn_lmdb_env *env)
 {
     struct statvfs fs;
@@ -636,8 +632,8 @@ uint64_t gn_lmdb_env_room(const struct gn_lmdb_env *env)
     if (fstatvfs(env->error_fd, &fs) != 0 || getrlimit(RLIMIT_FSIZE, &file_size) != 0)
         return 0;
     const uint64_t used = gn_lmdb_env_used(env);
-    const uint64_t end = smaller_of(smaller_of(env->map_bytes, env->limit - reserve_of(env)), file_size.rlim_cur);
-    return end > used ? smaller_of(end - used, (uint64_t)fs.f_bavail * fs.f_frsize) : 0;
+    const uint64_t end = gn_min(gn_min(env->map_bytes, env->limit - reserve_of(env)), file_size.rlim_cur);
+    return end > used ? gn_min(end - used, (uint64_t)fs.f_bavail * fs.f_frsize) : 0;
 }
 
 /* Returns true if the process can map `bytes` more bytes of address space. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "transport/mainline/mainline_target.h"
 
 #define BOOTSTRAP_EVENT_PERIOD GN_SECONDS(60)
@@ -257,8 +258,8 @@ static void check_doubts(struct gn_mainline *m, gn_time_us now)
     } else if (m->check_at <= now) {
         const bool is_known = m->rpc.families[0].votes.agreed.addr.family != GN_ADDR_NONE ||
                               m->rpc.families[1].votes.agreed.addr.family != GN_ADDR_NONE;
-        m->check_pause = gn_time_min(gn_time_max(2 * m->check_pause, CHECK_PAUSE_MIN),
-                                     is_known ? CHECK_PAUSE_MAX : CHECK_PAUSE_UNKNOWN_MAX);
+        m->check_pause =
+            gn_delay_next(m->check_pause, CHECK_PAUSE_MIN, is_known ? CHECK_PAUSE_MAX : CHECK_PAUSE_UNKNOWN_MAX);
         gn_mainline_check_address(m, now);
     }
 }

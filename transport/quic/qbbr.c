@@ -2,6 +2,8 @@
 
 #include <stddef.h>
 
+#include "base/minmax.h"
+
 #define PACKET UINT64_C(1444)
 #define WINDOW_MIN (4U * PACKET)
 #define WINDOW_FIRST (32U * PACKET)
@@ -39,19 +41,9 @@
 /* Percentage of the congestion window that remains after it is reduced because of packet loss, as in CUBIC. */
 #define BETA 70U
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static uint64_t clamp_u64(uint64_t value, uint64_t low, uint64_t high)
 {
-    return min_u64(max_u64(value, low), high);
+    return gn_min(gn_max(value, low), high);
 }
 
 static uint64_t percent_of(uint64_t value, unsigned percent)
@@ -61,14 +53,14 @@ static uint64_t percent_of(uint64_t value, unsigned percent)
 
 static uint64_t rate_of(uint64_t bytes, gn_time_us time)
 {
-    return min_u64(bytes * GN_SECONDS(1) / max_u64(time, 1), RATE_MAX);
+    return gn_min(bytes * GN_SECONDS(1) / gn_max(time, 1), RATE_MAX);
 }
 
 /* ---- The model ---- */
 
 static uint64_t bandwidth(const struct gn_qbbr *b)
 {
-    return max_u64(b->rates[0], b->rates[1]);
+    return gn_max(b->rates[0], b->rates[1]);
 }
 
 static uint64_t bytes_within(const struct gn_qbbr *b, gn_time_us time)
@@ -91,7 +83,7 @@ static gn_time_us rtt_tolerance(const struct gn_qbbr *b)
 static bool shows_queue(const struct gn_qbbr *b, gn_time_us rtt)
 {
     /* On a slow link, the time needed to transmit the packets of one burst noticeably increases the RTT. */
-    const gn_time_us serialization = min_u64(2U * PACKET * GN_SECONDS(1) / max_u64(bandwidth(b), 1), b->min_rtt);
+    const gn_time_us serialization = gn_min(2U * PACKET * GN_SECONDS(1) / gn_max(bandwidth(b), 1), b->min_rtt);
 
     return rtt > b->min_rtt + rtt_tolerance(b) + serialization;
 }
@@ -112,10 +104,9 @@ static void begin_round(struct gn_qbbr *b, gn_time_us now)
  * then corrected by the stream bytes that were acknowledged. */
 static uint64_t lost_since(const struct gn_qbbr *b, const struct gn_qbbr_totals *then)
 {
-    const uint64_t settled = b->totals.settled - then->settled, lost = min_u64(b->totals.lost - then->lost, settled);
+    const uint64_t settled = b->totals.settled - then->settled, lost = gn_min(b->totals.lost - then->lost, settled);
 
-    return lost <= settled / 2 ? lost
-                               : min_u64(lost, settled - min_u64(b->totals.confirmed - then->confirmed, settled));
+    return lost <= settled / 2 ? lost : gn_min(lost, settled - gn_min(b->totals.confirmed - then->confirmed, settled));
 }
 
 /* Takes a delivery rate sample from the newest snapshot of the totals whose packet has been acknowledged
@@ -137,8 +128,8 @@ static void sample_rate(struct gn_qbbr *b)
         gn_time_max(gn_time_sub(b->acked_at, m->acked_at), gn_time_sub(b->acked_sent_at, m->acked_sent_at));
     const uint64_t rate = rate_of(settled - lost, gn_time_max(interval, b->min_rtt));
 
-    b->rates[0] = max_u64(b->rates[0], rate);
-    b->round.rate = max_u64(b->round.rate, rate);
+    b->rates[0] = gn_max(b->rates[0], rate);
+    b->round.rate = gn_max(b->round.rate, rate);
     b->round.filled = b->round.filled || !m->app_limited;
     b->queue_seen = shows_queue(b, b->recent_rtt);
     b->queue_met = b->queue_met || b->queue_seen;
@@ -218,7 +209,7 @@ static void check_heavy_loss(struct gn_qbbr *b)
     if (lost <= percent_of(settled, HEAVY_LOSS)) {
         return;
     }
-    b->rates[0] = b->rates[1] = max_u64(b->round.rate, percent_of(bandwidth(b), lost > settled / 2 ? BETA / 2 : BETA));
+    b->rates[0] = b->rates[1] = gn_max(b->round.rate, percent_of(bandwidth(b), lost > settled / 2 ? BETA / 2 : BETA));
     if (b->state == GN_QBBR_STARTUP) {
         b->rate_before = bandwidth(b);
         enter_state(b, GN_QBBR_DRAIN);
@@ -231,12 +222,12 @@ static void update_loss_window(struct gn_qbbr *b, gn_time_us now)
 {
     b->queued_rounds = shows_queue(b, b->round.min_rtt) ? b->queued_rounds + 1 : 0;
     if (b->queued_rounds >= 2 && b->totals.lost > b->round.lost && b->round.began_at > b->reduced_at) {
-        b->loss_window = max_u64(percent_of(b->round.in_flight, BETA), max_u64(gn_qbbr_bdp(b), WINDOW_MIN));
+        b->loss_window = gn_max(percent_of(b->round.in_flight, BETA), gn_max(gn_qbbr_bdp(b), WINDOW_MIN));
         b->reduced_at = now;
     } else if (b->loss_window > 2 * b->window) {
         b->loss_window = 0;
     } else if (b->loss_window > 0) {
-        b->loss_window += max_u64(b->loss_window / (b->queued_rounds > 0 ? 128U : 8U), PACKET);
+        b->loss_window += gn_max(b->loss_window / (b->queued_rounds > 0 ? 128U : 8U), PACKET);
     }
 }
 
@@ -329,7 +320,7 @@ static uint64_t startup_window(const struct gn_qbbr *b, uint64_t newly_settled)
     }
     const uint64_t grown = b->window + (b->window < WINDOW_SMALL ? 2U : 1U) * newly_settled;
 
-    return max_u64(min_u64(grown, bytes_within(b, 4 * b->min_rtt + TIMER_SLACK) + 2U * WINDOW_FIRST), WINDOW_FIRST);
+    return gn_max(gn_min(grown, bytes_within(b, 4 * b->min_rtt + TIMER_SLACK) + 2U * WINDOW_FIRST), WINDOW_FIRST);
 }
 
 static void set_outputs(struct gn_qbbr *b, uint64_t newly_settled)
@@ -339,13 +330,13 @@ static void set_outputs(struct gn_qbbr *b, uint64_t newly_settled)
     const uint64_t rate = in_slow_start(b) ? rate_of(window, b->min_rtt) : bandwidth(b);
 
     if (b->loss_window > 0) {
-        window = min_u64(window, b->loss_window);
+        window = gn_min(window, b->loss_window);
     }
     if (b->probing_rtt) {
-        window = min_u64(window, gn_qbbr_bdp(b) / 2);
+        window = gn_min(window, gn_qbbr_bdp(b) / 2);
     }
     b->window = clamp_u64(window, WINDOW_MIN, GN_QBBR_WINDOW_MAX);
-    b->pacing_rate = max_u64(percent_of(rate, pacing_gain(b)), rate_of(PACKET, b->min_rtt + TIMER_SLACK));
+    b->pacing_rate = gn_max(percent_of(rate, pacing_gain(b)), rate_of(PACKET, b->min_rtt + TIMER_SLACK));
 }
 
 void gn_qbbr_init(struct gn_qbbr *b)
@@ -368,7 +359,7 @@ uint64_t gn_qbbr_burst(const struct gn_qbbr *b)
 {
     const uint64_t millisecond = clamp_u64(b->pacing_rate / 1000U, 2U * PACKET, BURST_MAX);
 
-    return min_u64(millisecond, b->window - min_u64(bytes_in_flight(b), b->window));
+    return gn_min(millisecond, b->window - gn_min(bytes_in_flight(b), b->window));
 }
 
 static void add_mark(struct gn_qbbr *b, gn_time_us now)
@@ -400,7 +391,7 @@ void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_
     }
     b->was_busy = bytes_in_flight(b) + bytes >= PACKET;
     b->sent += bytes;
-    b->round.in_flight = max_u64(b->round.in_flight, bytes_in_flight(b));
+    b->round.in_flight = gn_max(b->round.in_flight, bytes_in_flight(b));
     if (b->pacing_rate == 0) {
         return;
     }
@@ -421,7 +412,7 @@ void gn_qbbr_app_limited(struct gn_qbbr *b)
 
 void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now)
 {
-    const uint64_t newly_settled = bytes_in_flight(b) - min_u64(in_flight, bytes_in_flight(b));
+    const uint64_t newly_settled = bytes_in_flight(b) - gn_min(in_flight, bytes_in_flight(b));
 
     b->totals.settled += newly_settled;
     if (rtt == 0) {

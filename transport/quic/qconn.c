@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qscreen.h"
 #include "transport/quic/qstream.h"
@@ -882,11 +883,6 @@ void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits)
 
 /* ---- Creating a connection ---- */
 
-static uint64_t at_most(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, ngtcp2_transport_params *params,
                           gn_time_us now)
 {
@@ -905,7 +901,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
         gn_compat_set_qlog(settings, qcallback_qlog);
     }
     ngtcp2_transport_params_default(params);
-    params->initial_max_data = at_most(c->conn_window_first, c->conn_window);
+    params->initial_max_data = gn_min(c->conn_window_first, c->conn_window);
     params->initial_max_stream_data_bidi_local = gn_qwindow_share(c);
     params->initial_max_stream_data_bidi_remote = params->initial_max_stream_data_bidi_local;
     if (!link->small && !c->foreign) {

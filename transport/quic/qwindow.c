@@ -1,5 +1,6 @@
 #include "transport/quic/qwindow.h"
 
+#include "base/minmax.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qtimer.h"
 
@@ -16,26 +17,16 @@
 #define BDPS 6U
 #define FAST 4U /* If half a window is consumed within this many round trips, the window may be the bottleneck. */
 
-static uint64_t at_most(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t at_least(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 uint64_t gn_qwindow_share(const struct gn_quic_config *c)
 {
-    const uint64_t share = at_least(c->conn_window / c->streams_max, SHARE_MIN);
+    const uint64_t share = gn_max(c->conn_window / c->streams_max, SHARE_MIN);
 
-    return at_most(share, at_most(c->stream_window_first, c->stream_window));
+    return gn_min(share, gn_min(c->stream_window_first, c->stream_window));
 }
 
 uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c)
 {
-    return at_most(ONEWAY, c->stream_window);
+    return gn_min(ONEWAY, c->stream_window);
 }
 
 static void set_window(struct gn_quic_stream *s, uint64_t window)
@@ -79,7 +70,7 @@ static uint64_t largest_window(const struct gn_quic_stream *s)
     const bool crowded = link->windows > all - all / 4U;
     const uint64_t room = crowded ? all / gn_map_len(&link->streams) : others < all ? all - others : 0;
 
-    return at_least(s->share, at_most(at_most(room, most), link->q->config.stream_window));
+    return gn_max(s->share, gn_min(gn_min(room, most), link->q->config.stream_window));
 }
 
 static void extend_window(struct gn_quic_stream *s, uint64_t more)
@@ -95,7 +86,7 @@ void gn_qwindow_widen(struct gn_quic_stream *s)
     if (s->in_over || s->fin_received || s->window >= first) {
         return;
     }
-    const uint64_t window = at_most(first, largest_window(s));
+    const uint64_t window = gn_min(first, largest_window(s));
 
     if (window > s->window) {
         extend_window(s, window - s->window);
@@ -119,7 +110,7 @@ static bool is_fast(const struct gn_quic_stream *s)
     ngtcp2_conn_get_conn_info(s->link->conn, &info);
     const gn_time_us limit = FAST * info.smoothed_rtt / NGTCP2_MICROSECONDS;
 
-    return gn_time_sub(s->link->q->now, s->granted_at) < limit * at_most(2U * s->due, s->window) / s->window;
+    return gn_time_sub(s->link->q->now, s->granted_at) < limit * gn_min(2U * s->due, s->window) / s->window;
 }
 
 /* Returns true if the bandwidth limit allows the peer's flow control window to be extended now. Otherwise schedules
@@ -159,7 +150,7 @@ static void grow_with_bdp(struct gn_quic_stream *s)
         return;
     }
     const uint64_t needed = BDPS * (s->consumed - s->metered) * rtt / elapsed, has = s->window + s->extra;
-    const uint64_t free = at_most(EXTRA_MAX - link->extra_windows, 4U * EXTRA_MAX - q->extra_windows);
+    const uint64_t free = gn_min(EXTRA_MAX - link->extra_windows, 4U * EXTRA_MAX - q->extra_windows);
     const bool limited = q->config.budget && gn_budget_window(q->config.budget, GN_BUDGET_DOWN) != UINT64_MAX;
 
     s->metered = s->consumed;
@@ -167,7 +158,7 @@ static void grow_with_bdp(struct gn_quic_stream *s)
     if (needed <= has || limited || s->window < largest_window(s)) {
         return;
     }
-    const uint64_t more = at_most(needed - has, free);
+    const uint64_t more = gn_min(needed - has, free);
 
     set_extra(s, s->extra + more);
     extend_window(s, more);
@@ -183,15 +174,15 @@ static void grow_with_bdp(struct gn_quic_stream *s)
 void gn_qwindow_resume(struct gn_quic_stream *s)
 {
     /* Grant credit in large steps, to avoid a MAX_STREAM_DATA frame for every few bytes. */
-    if (s->forgotten || s->in_over || s->due <= at_most(s->window / 2, STEP_MAX) || !may_extend(s)) {
+    if (s->forgotten || s->in_over || s->due <= gn_min(s->window / 2, STEP_MAX) || !may_extend(s)) {
         return;
     }
     const uint64_t max = largest_window(s);
     uint64_t window =
-        at_most(is_fast(s) ? at_least(2U * s->window, s->link->q->config.stream_window_first) : s->window, max);
+        gn_min(is_fast(s) ? gn_max(2U * s->window, s->link->q->config.stream_window_first) : s->window, max);
 
     /* The window cannot shrink below the limit that the peer has already been given. */
-    window = at_least(window, s->window - at_most(s->due, s->window));
+    window = gn_max(window, s->window - gn_min(s->due, s->window));
     extend_window(s, s->due + window - s->window);
     s->due = 0;
     set_window(s, window);

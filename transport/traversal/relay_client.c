@@ -102,7 +102,7 @@ static void rest_silent_relay(struct gn_traversal_relay_client *client, const st
 
     for (size_t i = 0; i < REFUSED_MAX; i++)
         if (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id))
-            wait = gn_time_min(2U * wait, AGAIN_SILENT_MAX);
+            wait = gn_delay_next(wait, AGAIN_REFUSED, AGAIN_SILENT_MAX);
     /* If no relay is working, retry soon, because the cause may be an outage of this node's own internet connection. */
     if (has_relay)
         rest_relay(client, id, wait);
@@ -116,7 +116,7 @@ static void rest_silent_relay(struct gn_traversal_relay_client *client, const st
  * any relay therefore retries early. */
 static void rest_refusing_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, bool has_relay)
 {
-    client->refusal_wait = gn_time_min(gn_time_max(2U * client->refusal_wait, AGAIN_LOST_LAST), AGAIN_REFUSED);
+    client->refusal_wait = gn_delay_next(client->refusal_wait, AGAIN_LOST_LAST, AGAIN_REFUSED);
     rest_relay(client, id, has_relay ? AGAIN_REFUSED : client->refusal_wait);
 }
 

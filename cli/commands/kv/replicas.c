@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/access/access.h"
@@ -381,8 +382,7 @@ static void print_replica(const json_t *replica)
 {
     const json_t *members = json_object_get(replica, "members");
     const size_t len = json_array_size(members);
-    const size_t total =
-        (size_t)gn_time_max(len, (uint64_t)json_integer_value(json_object_get(replica, "members_total")));
+    const size_t total = (size_t)gn_max(len, (uint64_t)json_integer_value(json_object_get(replica, "members_total")));
     const char *name = gn_cli_text(replica, "name");
     (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
                  total, gn_cli_plural((double)total),

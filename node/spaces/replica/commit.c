@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/spaces/replica/checkpoint.h"
 #include "storage/spaces/lmdb_repair.h"
@@ -254,7 +255,7 @@ bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s)
 /* A node with little memory has a short log, which must still hold several batches. */
 static uint64_t congested_bytes(const struct gn_spaces_store *s)
 {
-    return gn_time_min(CONGESTED_BYTES, gn_lmdb_space_tables(s->db)->log.limit / 6U);
+    return gn_min(CONGESTED_BYTES, gn_lmdb_space_tables(s->db)->log.limit / 6U);
 }
 
 bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len)

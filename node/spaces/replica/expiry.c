@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/purge.h"
@@ -301,8 +302,7 @@ static void remove_expired(struct gn_spaces_expiry *x)
     (void)gn_spaces_store_settle(x->store);
     gn_spaces_store_measure(x->store);
     struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
-    step.limit =
-        (size_t)gn_time_min(EXPIRY_MAX, 1U + gn_spaces_store_capacity(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
+    step.limit = (size_t)gn_min(EXPIRY_MAX, 1U + gn_spaces_store_capacity(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
     const struct gn_space_due from = x->passed;
     enum gn_err err = gn_spaces_store_begin_upkeep(x->store);
     if (!err)

@@ -3,6 +3,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define GATHERED_MAX (UINT32_C(1) << 20U) /* The largest push of this release fits into this many bytes. */
@@ -47,7 +48,7 @@ static enum gn_err feed_while_room(struct gn_sync_stream *s, struct gn_slice *in
 {
     enum gn_err err = GN_OK;
     while (!err && in->len > 0 && !gn_spaces_store_is_congested(s->store, 1)) {
-        const size_t len = (size_t)gn_time_min(in->len, GN_KV_FRAME_MAX);
+        const size_t len = (size_t)gn_min(in->len, GN_KV_FRAME_MAX);
         err = s->feed(s->owner, gn_slice_of(in->data, len));
         *in = gn_slice_of(in->data + len, in->len - len);
     }
@@ -108,7 +109,7 @@ enum gn_err gn_sync_stream_fill(struct gn_sync_stream *s, struct gn_kv_session *
 enum gn_err gn_sync_stream_send(struct gn_sync_stream *s, size_t *len, struct gn_link_stream *link)
 {
     GN_CHECK(s->out_sent < s->out_len);
-    *len = (size_t)gn_time_min(s->out_len - s->out_sent, OUT_BYTES); /* A large value takes several turns. */
+    *len = (size_t)gn_min(s->out_len - s->out_sent, OUT_BYTES); /* A large value takes several turns. */
     const enum gn_err err = gn_link_write(link, gn_slice_of(s->out + s->out_sent, *len), false);
     if (err == GN_E_FULL)
         return err;

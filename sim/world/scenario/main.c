@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "node/config/config.h"
 #include "sim/run/action.h"
 #include "sim/world/faults.h"
@@ -225,10 +226,10 @@ static void send_tick(bool is_last)
     if (!is_last && scheduler_now() > run.job.head.begin && scheduler_now() <= run.job.head.work_end) {
         run.measured_bytes += links_bytes() - run.bytes;
         run.node_seconds += r->nodes_up;
-        r->traffic_bytes_per_node_s = run.measured_bytes / gn_time_max(run.node_seconds, 1);
+        r->traffic_bytes_per_node_s = run.measured_bytes / gn_max(run.node_seconds, 1);
     }
     if (is_last || scheduler_now() % MEMORY_EVERY == 0)
-        r->bytes_per_node = gn_time_max(r->bytes_per_node, programs_memory() / run.job.head.nodes);
+        r->bytes_per_node = gn_max(r->bytes_per_node, programs_memory() / run.job.head.nodes);
     run.bytes = links_bytes();
     r->events = run.outcome->events;
     r->trace_hash = run.outcome->hash;

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "base/os_tree.h"
 #include "sim/world/nodes.h"
 #include "sim/world/scenario/bridges.h"
 #include "sim/world/scenario/results.h"
@@ -352,7 +353,7 @@ void programs_start(unsigned node, bool is_fresh)
         return;
     if (is_fresh) {
         nodes_path(home, node, "home");
-        disk_remove_tree(home);
+        gn_os_tree_remove_across_devices(home);
         GN_CHECK(volume_create(machine_at(node), home));
         volume_catch_up(false);
     }

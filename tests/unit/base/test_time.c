@@ -93,6 +93,10 @@ static void a_delay_doubles_up_to_its_cap_without_overflow(void **state)
     assert_int_equal(gn_delay_doubled(30, 0, 25), 25);
     assert_int_equal(gn_delay_doubled(3, 63, GN_TIME_NEVER), GN_TIME_NEVER);
     assert_int_equal(gn_delay_doubled(3, 64, 25), 25);
+    assert_int_equal(gn_delay_next(0, 3, 25), 3);
+    assert_int_equal(gn_delay_next(12, 3, 25), 24);
+    assert_int_equal(gn_delay_next(24, 3, 25), 25);
+    assert_int_equal(gn_delay_next(UINT64_C(1) << 63, 3, 25), 25);
 }
 
 int main(void)

@@ -70,7 +70,7 @@ static void on_mapping_failed(struct gn_portmap *p, gn_time_us now)
                                          : GN_PORTMAP_NO_SERVICE);
         p->phase = GN_PORTMAP_RESTS;
         p->due = gn_time_add(now, p->rest);
-        p->rest = gn_time_min(REST, 2 * p->rest);
+        p->rest = gn_delay_next(p->rest, FIRST_REST, REST);
     }
 }
 
