@@ -28,7 +28,7 @@ function(gn_offer target name)
     set_target_properties(${target} PROPERTIES OUTPUT_NAME ghostnet LINKER_LANGUAGE C EXPORT_NAME ${name})
     add_library(ghostnet::${name} ALIAS ${target})
     target_include_directories(${target} SYSTEM INTERFACE
-        "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR};${deprecated}>")
+        "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/cmake/frozen;${PROJECT_SOURCE_DIR};${deprecated}>")
     # uv.h needs POSIX declarations, which -std=c11 hides.
     target_compile_definitions(${target} INTERFACE _DEFAULT_SOURCE=)
     if(GN_INSTALL)

@@ -1,7 +1,8 @@
 # write_deprecated_headers.cmake - writes the headers of deprecated_headers.txt into a folder:
 # cmake -DSOURCE=FOLDER -DHEADERS=FOLDER [-DONLY_GENERATED=ON] -P write_deprecated_headers.cmake
 #
-# Unless ONLY_GENERATED is set, the internal headers that these headers include are copied too.
+# Unless ONLY_GENERATED is set, the internal headers that these headers include are copied too. A header in cmake/frozen
+# takes precedence over the product's header with the same path.
 
 cmake_policy(VERSION 3.25)
 file(STRINGS ${SOURCE}/cmake/deprecated_headers.txt rows REGEX "^[a-z]")
@@ -30,13 +31,17 @@ while(pending AND NOT ONLY_GENERATED)
     if(NOT header IN_LIST copied AND NOT header MATCHES "^ghostnet/")
         list(APPEND copied ${header})
         get_filename_component(folder ${header} DIRECTORY)
-        file(INSTALL ${SOURCE}/${header} DESTINATION ${HEADERS}/${folder})
+        set(original ${SOURCE}/cmake/frozen/${header})
+        if(NOT EXISTS ${original})
+            set(original ${SOURCE}/${header})
+        endif()
+        file(INSTALL ${original} DESTINATION ${HEADERS}/${folder})
         # The copies include each other by relative paths, so that a program's own base/log.h cannot replace ours.
         string(REGEX REPLACE "[^/]+" ".." up ${folder})
-        file(READ ${SOURCE}/${header} text)
+        file(READ ${original} text)
         string(REPLACE "\n#include \"" "\n#include \"${up}/" text "${text}")
         file(WRITE ${destdir}${HEADERS}/${header} "${text}")
-        file(STRINGS ${SOURCE}/${header} includes REGEX "^#include \"")
+        file(STRINGS ${original} includes REGEX "^#include \"")
         list(TRANSFORM includes REPLACE "^#include \"([^\"]+)\".*" "\\1")
         list(APPEND pending ${includes})
     endif()

@@ -79,8 +79,8 @@ static int fetch_manifest(struct gn_contents *l, struct gn_temp_node *t, const s
 {
     char text[GN_FILE_LINK_MAX + 1U];
     gn_file_link_print(text, item);
-    gn_files_api_fetch_part(t->node->files, start_call(l, false),
-                            &(struct gn_api_fetch_part){.fetch.link = text, .list = true});
+    gn_files_api_fetch(t->node->files, start_call(l, false),
+                       &(struct gn_api_fetch_request){.link = text, .list = true});
     const int code = await_call(l, t, item);
     if (code)
         return code;

@@ -273,7 +273,7 @@ static void start_item(struct receiving *r, struct slot *s)
     gn_file_link_print(text, s->link);
     /* The operation finishes its call before it returns. */
     s->call = (struct gn_api_call){.finish = on_transfer_started, .asker = s};
-    gn_files_api_fetch(files, &s->call, &(struct gn_api_fetch){.link = text, .path = r->folder});
+    gn_files_api_fetch(files, &s->call, &(struct gn_api_fetch_request){.link = text, .path = r->folder});
     s->call = (struct gn_api_call){.finish = on_transfer_ended, .part = on_transfer_progress, .asker = s};
     if (s->link)
         gn_files_api_transfer_watch(files, &s->call, s->transfer);

@@ -46,7 +46,7 @@ bool gn_api_find_peer(struct gn_node *n, struct gn_contact *out, const struct gn
 
 void gn_api_node_info(void *node, struct gn_api_call *call);
 void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_api_connect *req);
-void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api_record_put *req);
+void gn_api_put_record(void *node, struct gn_api_call *call, const struct gn_api_record_put_request *req);
 void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id *key);
 /* Stores a key or, if `tombstone` is true, deletes the key. */
 void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone);
@@ -56,8 +56,8 @@ void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const str
                           bool tombstone);
 /* Works like gn_api_kv_list, but fails if the replica has never synced and is not used offline. */
 void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req);
-void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req);
-void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req);
+/* Joins the space of a ticket or invitation, and adopts the ticket's name for the space if that name is free. */
+void gn_api_join_unnamed(struct gn_node *n, struct gn_api_call *call, const char *ticket);
 void gn_api_transfers(void *node, struct gn_api_call *call);
 void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_api_publish *req);
 void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct gn_slice *topic);
@@ -65,21 +65,14 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
 /* ---- Operations that libghostnet.so.1 exports, and that therefore cannot be static ---- */
 
 void gn_api_limits(void *node, struct gn_api_call *call);
-void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req);
 void gn_api_history(void *node, struct gn_api_call *call);
 void gn_api_peers(void *node, struct gn_api_call *call);
-void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reach *req);
 void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req);
 /* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
 void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req,
                         bool awaits_disk);
-void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req);
 void gn_api_spaces(void *node, struct gn_api_call *call);
-void gn_api_space_new(void *node, struct gn_api_call *call, const struct gn_api_space_new *req);
-void gn_api_space_join(void *node, struct gn_api_call *call, const struct gn_api_space_join *req);
 void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req);
-void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revoke *req);
-void gn_api_files(void *node, struct gn_api_call *call);
 void gn_api_topics(void *node, struct gn_api_call *call);
 
 #endif

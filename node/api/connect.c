@@ -345,7 +345,7 @@ static enum gn_err read_peer(struct attempt *c, const char *text, bool *later)
     return resolve_peer_address(c, text);
 }
 
-void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reach *req)
+static void reach_peer(void *node, struct gn_api_call *call, const struct gn_api_reach_request *req)
 {
     struct gn_node *n = node;
     bool later = false;
@@ -376,4 +376,4 @@ void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reac
         start_attempt(c);
 }
 
-const struct gn_api_ops gn_api_connect_ops = {.reach = gn_api_reach};
+const struct gn_api_ops gn_api_connect_ops = {.reach = reach_peer};

@@ -92,7 +92,7 @@ static enum gn_err apply_ticket(struct gn_node *n, struct outcome *out, const st
     else if (path)
         gn_spaces_join(n->spaces, &j->call, &(struct gn_api_space_join){.ticket = text});
     else
-        gn_api_space_join(n, &j->call, &(struct gn_api_space_join){.ticket = text});
+        gn_api_join_unnamed(n, &j->call, text);
     sodium_memzero(text, sizeof text);
     j->outcome = NULL;
     if (out->is_known)

@@ -1,15 +1,7 @@
 /* node/api/files.c - registers the operations of the file service. */
 #include "node/api/api.h"
 
-static void upload_open_limited(void *files, struct gn_api_call *call, const struct gn_api_share *req)
-{
-    gn_files_open_upload(files, call, &(struct gn_files_share){.path = req->path, .limited = true});
-}
-
 const struct gn_api_ops gn_api_files_ops = {
-    .share = gn_files_api_share,
-    .upload_open = gn_files_api_upload_open,
-    .upload_open_limited = upload_open_limited,
     .upload_write = gn_files_api_upload_write,
     .upload_commit = gn_files_api_upload_commit,
     .upload_abort = gn_files_api_upload_abort,
@@ -23,13 +15,8 @@ const struct gn_api_ops gn_api_files_ops = {
     .file_open = gn_files_api_file_open,
     .file_read = gn_files_api_file_read,
     .file_close = gn_files_api_file_close,
-    .entry_open = gn_files_api_entry_open,
-    .entries_unrestricted = gn_files_api_entries_unrestricted,
-    .entry_open_unrestricted = gn_files_api_entry_open_unrestricted,
     .entries = gn_files_api_entries,
     .fetch = gn_files_api_fetch,
-    .fetch_part = gn_files_api_fetch_part,
-    .fetch_with = gn_files_api_fetch_with,
     .transfers = gn_files_api_transfers,
     .transfer_watch = gn_files_api_transfer_watch,
     .transfer_cancel = gn_files_api_transfer_cancel,
@@ -39,21 +26,6 @@ void *gn_api_files_of(void *node)
 {
     const struct gn_node *n = node;
     return n->files;
-}
-
-void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req)
-{
-    gn_files_api_share(gn_api_files_of(node), call, req);
-}
-
-void gn_api_files(void *node, struct gn_api_call *call)
-{
-    gn_files_api_files(gn_api_files_of(node), call);
-}
-
-void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req)
-{
-    gn_files_api_fetch(gn_api_files_of(node), call, req);
 }
 
 void gn_api_transfers(void *node, struct gn_api_call *call)

@@ -222,7 +222,7 @@ static void start_deletion(void *node, struct gn_api_call *call, const struct gn
 
 static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
 {
-    if (req->prefix.len == 0)
+    if (req->prefix.len == 0 && !req->may_delete_all)
         gn_api_fail(call, GN_E_INVALID,
                     "the prefix is empty, which would delete every key: expected at least one byte");
     else if (req->prefix.len > GN_KV_ENTRY_KEY_MAX)
@@ -231,9 +231,4 @@ static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_
         start_deletion(node, call, req);
 }
 
-static void kv_clear(void *node, struct gn_api_call *call, const struct gn_id *space)
-{
-    start_deletion(node, call, &(struct gn_api_kv_prefix){.space = *space, .prefix = gn_slice_str("")});
-}
-
-const struct gn_api_ops gn_api_kv_prefix_ops = {.kv_del_prefix = kv_del_prefix, .kv_clear = kv_clear};
+const struct gn_api_ops gn_api_kv_prefix_ops = {.kv_del_prefix = kv_del_prefix};

@@ -99,7 +99,7 @@ static const char *similar_limit(const char *word)
 
 /* Returns the limit that `req` names, and sets *value. Fails the call and returns GN_LIMIT_KINDS after an error. */
 static enum gn_limit_kind parse_request(const struct gn_node *n, struct gn_api_call *call, uint64_t *value,
-                                        const struct gn_api_limit_set *req)
+                                        const struct gn_api_limit_set_request *req)
 {
     char why[GN_CONF_WHY_MAX];
     unsigned which = 0;
@@ -124,9 +124,10 @@ static enum gn_limit_kind parse_request(const struct gn_node *n, struct gn_api_c
     return (enum gn_limit_kind)which;
 }
 
-void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
+static void override_limit(void *node, struct gn_api_call *call, const struct gn_api_limit_set_request *req)
 {
     struct gn_node *n = node;
+    struct gn_api_limit items[GN_LIMIT_KINDS];
     uint64_t value = 0;
     const enum gn_limit_kind which = parse_request(n, call, &value, req);
     if (which == GN_LIMIT_KINDS)
@@ -143,11 +144,11 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
         return;
     }
     gn_limits_override(n->limits, which, value);
-    gn_api_limits(node, call);
+    gn_api_done(call, &(struct gn_api_limit_saved){.limits = list_limits(n, items)});
 }
 
 /* The file is written first, so that a failure leaves the limit unchanged. */
-static void save_limit(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
+static void save_limit(void *node, struct gn_api_call *call, const struct gn_api_limit_set_request *req)
 {
     struct gn_node *n = node;
     struct gn_api_limit items[GN_LIMIT_KINDS];
@@ -174,5 +175,12 @@ static void save_limit(void *node, struct gn_api_call *call, const struct gn_api
     gn_api_done(call, &(struct gn_api_limit_saved){.limits = list_limits(n, items), .needs_restart = !applies});
 }
 
-const struct gn_api_ops gn_api_limits_ops = {
-    .limits = gn_api_limits, .limit_set = gn_api_limit_set, .limit_save = save_limit};
+static void limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set_request *req)
+{
+    if (req->save)
+        save_limit(node, call, req);
+    else
+        override_limit(node, call, req);
+}
+
+const struct gn_api_ops gn_api_limits_ops = {.limits = gn_api_limits, .limit_set = limit_set};

@@ -179,16 +179,11 @@ static void space_create(void *node, struct gn_api_call *call, const struct gn_a
         gn_spaces_create(naming.node->spaces, &(struct gn_api_call){.finish = on_space_added, .asker = &naming}, req);
 }
 
-static void add_named_space(void *node, struct gn_api_call *call, const struct gn_api_space_add *req)
+static void add_named_space(void *node, struct gn_api_call *call, const struct gn_api_space_join_request *req)
 {
     struct naming naming = {.node = node, .call = call, .entry = {.name = req->name, .kind = GN_API_NAME_SPACE}};
     struct gn_api_call inner = {.finish = on_space_added, .asker = &naming};
     struct gn_kv_ticket ticket;
-    if (!req->ticket) {
-        space_create(node, call,
-                     &(struct gn_api_space_create){.base = {req->is_public, req->is_sealed}, .name = req->name});
-        return;
-    }
     if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) == GN_OK)
         /* Set the id, so that the name check allows rejoining a space under its current name. */
         naming.entry.id = ticket.space;
@@ -205,7 +200,7 @@ static void join_named_space(struct gn_node *n, struct gn_api_call *call, const 
                              size_t len)
 {
     (void)len;
-    add_named_space(n, call, &(struct gn_api_space_add){.name = gn_slice_str(texts[0]), .ticket = ticket});
+    add_named_space(n, call, &(struct gn_api_space_join_request){.name = gn_slice_str(texts[0]), .ticket = ticket});
 }
 
 static bool check_space_name(struct gn_node *n, struct gn_api_call *call, const struct gn_id *space,
@@ -219,7 +214,7 @@ static bool check_space_name(struct gn_node *n, struct gn_api_call *call, const 
     return !err;
 }
 
-static void space_add(void *node, struct gn_api_call *call, const struct gn_api_space_add *req)
+static void space_join(void *node, struct gn_api_call *call, const struct gn_api_space_join_request *req)
 {
     char name[GN_API_NAME_MAX + 1U] = "";
     const struct gn_api_join join = {.scheme = GN_INVITATION_SPACE_SCHEME,
@@ -227,6 +222,10 @@ static void space_add(void *node, struct gn_api_call *call, const struct gn_api_
                                      .check = check_space_name,
                                      .texts = (const char *[]){name},
                                      .len = 1};
+    if (!req->name.data) {
+        gn_api_join_unnamed(node, call, req->ticket);
+        return;
+    }
     if (gn_names_is_valid(req->name))
         memcpy(name, req->name.data, req->name.len);
     if (!*name || !gn_api_redeem(node, call, req->ticket, &join))
@@ -248,7 +247,7 @@ const struct gn_api_ops gn_api_names_ops = {
     .name_remove = name_remove,
     .name_find = name_find,
     .name_of = name_of,
-    .space_add = space_add,
+    .space_join = space_join,
     .space_create = space_create,
     .writer_find = writer_find,
 };

@@ -30,7 +30,7 @@ static void on_stored(struct gn_api_op *op, const struct gn_op_event *ev)
         gn_api_op_done(op, &p->stored);
 }
 
-static void put_immutable(struct gn_node *n, struct gn_api_call *call, const struct gn_api_record_put *req)
+static void put_immutable(struct gn_node *n, struct gn_api_call *call, const struct gn_api_record_put_request *req)
 {
     uint64_t ttl_s = req->ttl_s;
     struct gn_api_op *op = gn_api_op_new(n, call);
@@ -73,7 +73,7 @@ static void on_mutable_stored(struct gn_api_op *op, const struct gn_signed_write
         gn_api_op_done(op, &stored);
 }
 
-void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api_record_put *req)
+void gn_api_put_record(void *node, struct gn_api_call *call, const struct gn_api_record_put_request *req)
 {
     if (!req->is_mutable) {
         put_immutable(node, call, req);
@@ -246,4 +246,4 @@ void gn_api_record_get_value(struct gn_node *n, struct gn_api_call *call, struct
     begin_record_get(op, GN_RECORD_MUTABLE);
 }
 
-const struct gn_api_ops gn_api_records_ops = {.record_put = gn_api_record_put, .record_get = gn_api_record_get};
+const struct gn_api_ops gn_api_records_ops = {.record_put = gn_api_put_record, .record_get = gn_api_record_get};

@@ -159,12 +159,6 @@ static struct gn_api_replica_state replica_state(void *node, const struct gn_id 
     return gn_spaces_state(((struct gn_node *)node)->spaces, space);
 }
 
-static void kv_follow(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)
-{
-    gn_spaces_watch_with(((struct gn_node *)node)->spaces, call,
-                         &(struct gn_api_kv_watch_with){.base = *req, .marks = true});
-}
-
 static void kv_conflicts(void *node, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req)
 {
     gn_spaces_list_conflicts(((struct gn_node *)node)->spaces, call, req);
@@ -178,7 +172,6 @@ static void kv_dismiss(void *node, struct gn_api_call *call, const struct gn_api
 const struct gn_api_ops gn_api_replicas_ops = {.space_wait = space_wait,
                                                .space_offline = space_offline,
                                                .replica_state = replica_state,
-                                               .kv_follow = kv_follow,
                                                .kv_conflicts = kv_conflicts,
                                                .kv_dismiss = kv_dismiss,
                                                .replicas = replicas,

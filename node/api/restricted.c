@@ -7,19 +7,21 @@
 /* Converts names and complete ids to ids, or fails the call and returns false. Abbreviated ids are not accepted,
  * because anyone can generate a key whose id has a given short prefix. */
 static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, struct gn_id out[GN_API_SHARE_PEERS_MAX],
-                          const struct gn_api_share_to *req)
+                          const struct gn_slice *to, size_t to_len)
 {
     char why[GN_API_DETAIL_MAX];
     if (!n->files) {
         gn_api_fail(call, GN_E_CLOSED, NULL);
         return false;
     }
-    if (req->to_len == 0 || req->to_len > GN_API_SHARE_PEERS_MAX) {
+    if (!to)
+        return true;
+    if (to_len == 0 || to_len > GN_API_SHARE_PEERS_MAX) {
         gn_api_fail(call, GN_E_INVALID, "invalid list of peers to share with: expected 1 to 64 peers");
         return false;
     }
-    for (size_t i = 0; i < req->to_len; i++) {
-        const struct gn_slice text = req->to[i];
+    for (size_t i = 0; i < to_len; i++) {
+        const struct gn_slice text = to[i];
         if (!gn_names_find_peer(n->names, &out[i], text) &&
             (text.len != GN_ID_TEXT_LEN || gn_id_parse(&out[i], (const char *)text.data, text.len))) {
             gn_api_explain_unknown_peer(why, sizeof why, n->names, text);
@@ -38,36 +40,30 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
     return true;
 }
 
-static void share_with(void *node, struct gn_api_call *call, const struct gn_api_share_with *with)
+static void share_path(void *node, struct gn_api_call *call, const struct gn_api_share_request *req)
 {
     const struct gn_node *n = node;
-    const struct gn_api_share_to *req = &with->share;
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
     const struct gn_files_share share = {.path = req->path,
                                          .restricted = req->to != NULL,
-                                         .symlinks = with->symlinks,
+                                         .symlinks = req->symlinks,
                                          .to = peers,
                                          .to_len = req->to_len};
-    if ((!req->to && n->files) || resolve_peers(n, call, peers, req))
+    if (resolve_peers(n, call, peers, req->to, req->to_len))
         gn_files_share(n->files, call, &share);
 }
 
-static void upload_open_to(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
+static void upload_open(void *node, struct gn_api_call *call, const struct gn_api_upload *req)
 {
     const struct gn_node *n = node;
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const struct gn_files_share share = {.path = req->path, .restricted = true, .to = peers, .to_len = req->to_len};
-    if (resolve_peers(n, call, peers, req))
-        gn_files_open_upload(n->files, call, &share);
-}
-
-static void upload_open_bundle(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
-{
-    const struct gn_node *n = node;
-    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const struct gn_files_share share = {
-        .path = req->path, .bundle = true, .restricted = req->to != NULL, .to = peers, .to_len = req->to_len};
-    if ((!req->to && n->files) || resolve_peers(n, call, peers, req))
+    const struct gn_files_share share = {.path = req->name,
+                                         .bundle = req->is_bundle,
+                                         .limited = req->is_limited,
+                                         .restricted = req->to != NULL,
+                                         .to = peers,
+                                         .to_len = req->to_len};
+    if (resolve_peers(n, call, peers, req->to, req->to_len))
         gn_files_open_upload(n->files, call, &share);
 }
 
@@ -86,7 +82,5 @@ static void file_peers(void *node, struct gn_api_call *call, const struct gn_id 
     gn_api_done(call, &out);
 }
 
-const struct gn_api_ops gn_api_restricted_ops = {.share_with = share_with,
-                                                 .upload_open_to = upload_open_to,
-                                                 .upload_open_bundle = upload_open_bundle,
-                                                 .file_peers = file_peers};
+const struct gn_api_ops gn_api_restricted_ops = {
+    .share = share_path, .upload_open = upload_open, .file_peers = file_peers};

@@ -14,19 +14,14 @@ void gn_api_spaces(void *node, struct gn_api_call *call)
     gn_spaces_all(spaces_of(node), call);
 }
 
-void gn_api_space_new(void *node, struct gn_api_call *call, const struct gn_api_space_new *req)
-{
-    gn_spaces_make(spaces_of(node), call, req);
-}
-
 static void space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_writers(spaces_of(node), call, space);
 }
 
-void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revoke *req)
+static void space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revocation *req)
 {
-    gn_spaces_revoke_with(spaces_of(node), call, (const struct gn_api_space_revocation *)req);
+    gn_spaces_revoke_with(spaces_of(node), call, req);
 }
 
 struct leave_request {
@@ -48,7 +43,7 @@ static void on_space_left(struct gn_api_call *inner, enum gn_err err, const char
     free(r);
 }
 
-static void space_leave_with(void *node, struct gn_api_call *call, const struct gn_api_space_leave *req)
+static void space_leave(void *node, struct gn_api_call *call, const struct gn_api_space_leave *req)
 {
     struct leave_request *r = calloc(1, sizeof *r);
     if (!r) {
@@ -61,16 +56,6 @@ static void space_leave_with(void *node, struct gn_api_call *call, const struct 
                                 .space = req->space,
                                 .was_member = gn_spaces_has(spaces_of(node), &req->space)};
     gn_spaces_leave_with(spaces_of(node), &r->inner, req);
-}
-
-static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
-{
-    space_leave_with(node, call, &(struct gn_api_space_leave){.space = *space});
-}
-
-void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)
-{
-    gn_spaces_watch(spaces_of(node), call, req);
 }
 
 static void kv_timed_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
@@ -95,14 +80,10 @@ static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv
 
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
-    .space_new = gn_api_space_new,
-    .space_join = gn_api_space_join,
     .space_export = gn_api_space_export,
     .space_writers = space_writers,
-    .space_revoke = gn_api_space_revoke,
+    .space_revoke = space_revoke,
     .space_leave = space_leave,
-    .space_leave_with = space_leave_with,
-    .kv_watch = gn_api_kv_watch,
     .kv_timed_batch = kv_timed_batch,
     .kv_count_replicas = kv_count_replicas,
     .kv_scan = kv_scan,

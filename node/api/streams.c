@@ -215,16 +215,16 @@ void gn_api_ticket_remote(const struct gn_node *n, struct gn_service_remote *out
     memcpy(out->key, ticket->key, sizeof out->key);
 }
 
-static void service_invite(void *node, struct gn_api_call *call, const struct gn_api_service_invite *req)
+static void service_issue(void *node, struct gn_api_call *call, const struct gn_api_service_issue *req)
 {
     struct gn_node *n = node;
     struct gn_service_ticket wanted = {.once = req->once}, ticket;
     struct gn_service_remote remote;
     char why[GN_SPEC_WHY_MAX], text[GN_SPEC_TICKET_MAX];
-    if (!parse_ticket_names(n, call, &wanted, &req->ticket))
+    if (!parse_ticket_names(n, call, &wanted,
+                            &(struct gn_api_service_access){.service = req->service, .name = req->name}))
         return;
-    const enum gn_err err =
-        gn_services_issue(&n->streams->services, &ticket, why, &wanted, GN_SECONDS(req->ticket.ttl_s));
+    const enum gn_err err = gn_services_issue(&n->streams->services, &ticket, why, &wanted, GN_SECONDS(req->ttl_s));
     if (err) {
         gn_api_fail(call, err, why);
         return;
@@ -236,11 +236,6 @@ static void service_invite(void *node, struct gn_api_call *call, const struct gn
     sodium_memzero(&ticket, sizeof ticket);
     sodium_memzero(&remote, sizeof remote);
     sodium_memzero(text, sizeof text);
-}
-
-static void service_issue(void *node, struct gn_api_call *call, const struct gn_api_service_access *req)
-{
-    service_invite(node, call, &(struct gn_api_service_invite){.ticket = *req});
 }
 
 static void finish_call(struct gn_api_call *call, enum gn_err err, const char *why)
@@ -499,7 +494,6 @@ const struct gn_api_ops gn_api_streams_ops = {
     .expose = expose,
     .forward = forward,
     .service_issue = service_issue,
-    .service_invite = service_invite,
     .service_revoke_ticket = service_revoke_ticket,
     .service_revoke_peer = service_revoke_peer,
     .stream_open = stream_open,

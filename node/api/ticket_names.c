@@ -111,9 +111,9 @@ static void join_space(struct gn_node *n, struct gn_api_call *call, const char *
                    &(struct gn_api_space_join){.ticket = ticket});
 }
 
-void gn_api_space_join(void *node, struct gn_api_call *call, const struct gn_api_space_join *req)
+void gn_api_join_unnamed(struct gn_node *n, struct gn_api_call *call, const char *ticket)
 {
     const struct gn_api_join join = {.scheme = GN_INVITATION_SPACE_SCHEME, .run = join_space};
-    if (!gn_api_redeem(node, call, req->ticket, &join))
-        join_space(node, call, req->ticket, NULL, 0);
+    if (!gn_api_redeem(n, call, ticket, &join))
+        join_space(n, call, ticket, NULL, 0);
 }

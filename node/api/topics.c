@@ -96,9 +96,7 @@ static void report_neighbours(const struct subscriber *l)
 
 static void report_trouble(const struct subscriber *l, const char *why)
 {
-    const struct gn_api_topic_alone alone = {.event = {.at_ms = now_ms(), .neighbours = GN_API_TOPIC_ALONE},
-                                             .why = why};
-    gn_api_part(l->call, &alone.event);
+    gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .trouble = why});
 }
 
 static uint64_t count_outages(const struct subscriber *l)

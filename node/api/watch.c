@@ -119,11 +119,12 @@ static bool can_be_polled(const struct gn_api_kv_watch_with *req)
            gn_utf8_is_text(key.data, key.len) && !req->marks && !(req->base.resume && req->base.after > 0);
 }
 
-static void kv_watch_with(void *node, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
+static void kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
 {
     struct gn_node *n = node;
     const struct gn_id *space = &req->base.space;
-    if (gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host)) || gn_spaces_has(n->spaces, space))
+    const bool is_own = gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
+    if (req->local_only || is_own || gn_spaces_has(n->spaces, space))
         gn_spaces_watch_with(n->spaces, call, req);
     else if (can_be_polled(req))
         poll_key(n, call, req);
@@ -133,4 +134,4 @@ static void kv_watch_with(void *node, struct gn_api_call *call, const struct gn_
                     "at most 63 bytes, without a cursor or a mark");
 }
 
-const struct gn_api_ops gn_api_watch_ops = {.kv_watch_with = kv_watch_with};
+const struct gn_api_ops gn_api_watch_ops = {.kv_watch = kv_watch};

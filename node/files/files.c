@@ -394,16 +394,6 @@ bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *l
     return item && item->name && (item->flags & GN_BLOB_UNANNOUNCED);
 }
 
-void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req)
-{
-    gn_files_share(files, call, &(struct gn_files_share){.path = req->path});
-}
-
-void gn_files_api_upload_open(void *files, struct gn_api_call *call, const struct gn_api_share *req)
-{
-    gn_files_open_upload(files, call, &(struct gn_files_share){.path = req->path});
-}
-
 void gn_files_api_upload_write(void *files, struct gn_api_call *call, const struct gn_api_chunk *req)
 {
     gn_files_import_write(((struct gn_files *)files)->import, call, req);
@@ -525,11 +515,6 @@ void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *p
     gn_job_start(&p->work, &f->group, GN_JOB_NORMAL, run_path_stat, on_path_stat);
 }
 
-void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root)
-{
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, &(struct gn_api_entry_open){.root = *root}, false);
-}
-
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req)
 {
     gn_files_reader_read(((struct gn_files *)files)->reader, call, req);
@@ -540,41 +525,20 @@ void gn_files_api_file_close(void *files, uint64_t handle)
     gn_files_reader_end(((struct gn_files *)files)->reader, handle);
 }
 
-void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch *req)
+void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch_request *req)
 {
     gn_files_download_fetch(((struct gn_files *)files)->download, call, req);
-}
-
-void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req)
-{
-    gn_files_api_fetch_with(files, call, &(struct gn_api_fetch_with){.part = *req});
-}
-
-void gn_files_api_fetch_with(void *files, struct gn_api_call *call, const struct gn_api_fetch_with *req)
-{
-    gn_files_download_fetch_with(((struct gn_files *)files)->download, call, req);
 }
 
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
 {
     const struct gn_files *f = files;
-    gn_files_entries_list(&f->env, f->catalog, call, req, false);
+    gn_files_entries_list(&f->env, f->catalog, call, req);
 }
 
-void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)
+void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_api_file_open *req)
 {
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, req, false);
-}
-
-void gn_files_api_entries_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
-{
-    const struct gn_files *f = files;
-    gn_files_entries_list(&f->env, f->catalog, call, req, true);
-}
-
-void gn_files_api_entry_open_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)
-{
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, req, true);
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, req);
 }
 
 void gn_files_api_transfers(void *files, struct gn_api_call *call)

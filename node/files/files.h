@@ -81,7 +81,7 @@ void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard);
 /* Deletes the incomplete file that an earlier download of the content `id` has left. No transfer may be running. */
 void gn_files_forget_part(struct gn_files *f, const struct gn_id *id);
 
-/* These functions work like gn_files_api_share and gn_files_api_upload_open, and can also restrict the share. */
+/* These functions serve the operations `share` and `upload_open`, after the peers' names have been resolved. */
 void gn_files_share(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);
 void gn_files_open_upload(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);
 /* Adds `peer` to the restricted share `root` until the node stops. Returns GN_E_NOT_FOUND if there is no such share,
@@ -97,8 +97,6 @@ bool gn_files_next_listed(struct gn_files *f, struct gn_api_file *out, uint32_t 
  * false if there is no such share. */
 bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root);
 
-void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req);
-void gn_files_api_upload_open(void *files, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_api_upload_write(void *files, struct gn_api_call *call, const struct gn_api_chunk *req);
 void gn_files_api_upload_commit(void *files, struct gn_api_call *call, const struct gn_api_handle *req);
 void gn_files_api_upload_abort(void *files, uint64_t handle);
@@ -109,16 +107,11 @@ void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_a
 void gn_files_api_check(void *files, struct gn_api_call *call, const struct gn_api_check_files *req);
 void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *path);
 void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn_id *root);
-void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root);
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req);
 void gn_files_api_file_close(void *files, uint64_t handle);
-void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch *req);
-void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req);
-void gn_files_api_fetch_with(void *files, struct gn_api_call *call, const struct gn_api_fetch_with *req);
+void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch_request *req);
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
-void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
-void gn_files_api_entries_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
-void gn_files_api_entry_open_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
+void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_api_file_open *req);
 void gn_files_api_transfers(void *files, struct gn_api_call *call);
 void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t id);
 void gn_files_api_transfer_cancel(void *files, struct gn_api_call *call, uint64_t id);

@@ -87,7 +87,7 @@ enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], 
 
 static void begin_put(struct gn_peer_op *op)
 {
-    gn_api_record_put(op->peer->node, &op->call, &(struct gn_api_record_put){.value = op->args.data});
+    gn_api_put_record(op->peer->node, &op->call, &(struct gn_api_record_put_request){.value = op->args.data});
 }
 
 static void *copy_stored_key(struct gn_peer_op *op, const void *result)

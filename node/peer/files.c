@@ -25,7 +25,7 @@ static enum gn_err make_absolute(char out[PATH_MAX], char why[GN_PEER_WHY_MAX], 
 
 static void begin_share(struct gn_peer_op *op)
 {
-    gn_api_share(op->peer->node, &op->call, &(struct gn_api_share){.path = op->args.text});
+    gn_files_share(op->peer->node->files, &op->call, &(struct gn_files_share){.path = op->args.text});
 }
 
 static void note_share_progress(struct gn_peer_op *op, const void *part)
@@ -115,7 +115,8 @@ static void begin_fetch(struct gn_peer_op *op)
 {
     struct fetch *f = op->state;
     f->start = (struct gn_api_call){.finish = on_transfer_started, .asker = op};
-    gn_api_fetch(op->peer->node, &f->start, &(struct gn_api_fetch){.link = op->args.subject, .path = op->args.text});
+    gn_files_api_fetch(op->peer->node->files, &f->start,
+                       &(struct gn_api_fetch_request){.link = op->args.subject, .path = op->args.text});
 }
 
 static void note_fetch_progress(struct gn_peer_op *op, const void *part)

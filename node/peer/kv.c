@@ -302,7 +302,7 @@ static void start_watch(struct gn_peer_op *op, struct gn_api_kv_watch_with reque
                                             .resume = op->args.number != GN_PEER_WATCH_NEW,
                                             .after = op->args.number};
     if (gn_peer_resolve_space(op, &request.base.space))
-        gn_api_watch_ops.kv_watch_with(op->peer->node, &op->call, &request);
+        gn_api_watch_ops.kv_watch(op->peer->node, &op->call, &request);
     gn_peer_op_establish(op);
 }
 

@@ -86,7 +86,7 @@ static void on_event(struct gn_api_call *call, const void *part)
     if (!from)
         return;
     struct message m = {.to = s, .missed = from->missed, .size = offsetof(struct message, topic) + from->data.len};
-    const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : gn_api_space_topic_of(from);
+    const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : from->topic;
     gn_id_print(m.publisher, &from->publisher);
     memcpy(m.topic, topic.data, topic.len);
     gn_peer_lock(p);

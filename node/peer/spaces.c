@@ -82,7 +82,7 @@ enum gn_err gn_peer_space_create(struct gn_peer *peer, char why[GN_PEER_WHY_MAX]
 
 static void begin_join(struct gn_peer_op *op)
 {
-    gn_api_space_join(op->peer->node, &op->call, &(struct gn_api_space_join){.ticket = op->args.text});
+    gn_api_join_unnamed(op->peer->node, &op->call, op->args.text);
 }
 
 enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char id[GN_PEER_KEY_MAX],
@@ -171,7 +171,7 @@ static void begin_revoke(struct gn_peer_op *op)
                     err == GN_E_INVALID ? "several writers have this name. Use the writer's id"
                                         : "the space has no writer with this id or name");
     else
-        gn_api_space_revoke(op->peer->node, &op->call, &request.base);
+        gn_api_spaces_ops.space_revoke(op->peer->node, &op->call, &request);
 }
 
 enum gn_err gn_peer_space_revoke(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space, const char *writer,
@@ -188,7 +188,7 @@ static void begin_leave(struct gn_peer_op *op)
 {
     struct gn_id space;
     if (gn_peer_resolve_space(op, &space))
-        gn_api_spaces_ops.space_leave(op->peer->node, &op->call, &space);
+        gn_api_spaces_ops.space_leave(op->peer->node, &op->call, &(struct gn_api_space_leave){.space = space});
 }
 
 enum gn_err gn_peer_space_leave(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space)

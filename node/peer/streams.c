@@ -229,13 +229,14 @@ enum gn_err gn_peer_accept(struct gn_peer_op *listener, char why[GN_PEER_WHY_MAX
 static struct gn_api_service_access access_of(const struct gn_peer_op *op)
 {
     return (struct gn_api_service_access){.service = gn_slice_str(op->args.subject),
-                                          .name = gn_slice_str(op->args.text),
-                                          .ttl_s = (uint32_t)op->args.number};
+                                          .name = gn_slice_str(op->args.text)};
 }
 
 static void begin_issue(struct gn_peer_op *op)
 {
-    const struct gn_api_service_access request = access_of(op);
+    const struct gn_api_service_issue request = {.service = gn_slice_str(op->args.subject),
+                                                 .name = gn_slice_str(op->args.text),
+                                                 .ttl_s = (uint32_t)op->args.number};
     gn_api_streams_ops.service_issue(op->peer->node, &op->call, &request);
 }
 

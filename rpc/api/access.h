@@ -26,12 +26,6 @@ struct gn_api_invitation {
     bool once;
 };
 
-/* Creates a ticket of a service, as struct gn_api_service_access does. */
-struct gn_api_service_invite {
-    struct gn_api_service_access ticket;
-    bool once; /* Only the first device that uses the ticket is admitted. */
-};
-
 /* ---- Folder offers ---- */
 
 struct gn_api_offer_send {

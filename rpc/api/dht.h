@@ -62,7 +62,7 @@ struct gn_api_republished {
     gn_time_us took_us;
 };
 
-struct gn_api_record_put {
+struct gn_api_record_put_request {
     struct gn_slice value;
     uint64_t ttl_s;  /* Time to live. 0 selects the default. */
     bool is_mutable; /* Store a mutable record that this node signs under `salt`. */

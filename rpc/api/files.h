@@ -10,15 +10,24 @@
 #include "base/id.h"
 #include "base/slice.h"
 
-struct gn_api_share {
-    const char *path; /* An absolute path for `share`, or a display name for `upload_open`. */
-};
 #define GN_API_SHARE_PEERS_MAX 64U
-/* A request to share content with named peers only. */
-struct gn_api_share_to {
-    const char *path;          /* The same as in struct gn_api_share. */
-    const struct gn_slice *to; /* The names or complete ids of the peers, as unvalidated text. */
+
+/* The treatment of the symbolic links inside a shared folder. */
+enum gn_api_symlinks { GN_API_SYMLINKS_SKIP, GN_API_SYMLINKS_KEEP, GN_API_SYMLINKS_FOLLOW };
+
+struct gn_api_share_request {
+    const char *path; /* An absolute path. */
+    /* The names or complete ids of the peers that may fetch the content, as unvalidated text. NULL admits any peer. */
+    const struct gn_slice *to;
     size_t to_len;
+    enum gn_api_symlinks symlinks;
+};
+struct gn_api_upload {
+    const char *name;          /* The display name. */
+    const struct gn_slice *to; /* See struct gn_api_share_request. */
+    size_t to_len;
+    bool is_bundle;  /* The uploaded bytes are a bundle. */
+    bool is_limited; /* The upload neither renames nor describes another share of the same content. */
 };
 struct gn_api_file_peer {
     struct gn_id id;
@@ -51,6 +60,11 @@ struct gn_api_file {
     bool is_public;  /* The content id is announced in the DHT, so any node can fetch the file. */
     bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
     bool exposed;    /* Restricted content is also part of an unrestricted share. */
+};
+struct gn_api_shared {
+    struct gn_api_file file; /* This field is first, because some callers read the result as a struct gn_api_file. */
+    uint64_t skipped;        /* Number of entries that the share leaves out. */
+    const char *warning;     /* A message for the user, which may be NULL or empty. */
 };
 struct gn_api_set_public {
     struct gn_id root;
@@ -120,26 +134,27 @@ struct gn_api_read {
 };
 #define GN_API_READ_MAX 262144U
 
-struct gn_api_fetch {
-    const char *link; /* An unvalidated ghost: link. */
-    const char *path; /* Absolute destination path, or NULL to store the content in the data folder. */
-    bool overwrite;   /* Allow the download to replace an existing file. */
-};
-/* A download with further options. */
-struct gn_api_fetch_part {
-    struct gn_api_fetch fetch;
+struct gn_api_fetch_request {
+    const char *link;        /* An unvalidated ghost: link. */
+    const char *path;        /* Absolute destination path, or NULL to store the content in the data folder. */
+    bool overwrite;          /* Allow the download to replace an existing file. */
     const char *const *only; /* Patterns in gitignore's syntax that select a part of a folder. */
     size_t only_len;
-    bool list;     /* Fetch only the folder's manifest. */
-    bool separate; /* Start a new transfer even if an equal one is running, so that the caller may cancel it. */
+    bool list;         /* Fetch only the folder's manifest. */
+    bool separate;     /* Start a new transfer even if an equal one is running, so that the caller may cancel it. */
+    const char *reuse; /* The absolute path of a folder that may have older versions of the files, or NULL. */
+    bool prunes;       /* After the download, delete the entries of the target that the folder does not list. */
+    /* The call continues as a call of `transfer_watch`. Cancelling it stops the transfer, and so does a restart. */
+    bool is_attached;
 };
 #define GN_API_ENTRIES_MAX 10000U
 /* A request for one page of a folder's entries. */
 struct gn_api_entries_request {
     struct gn_id root;
-    struct gn_slice only; /* Patterns that select entries, one on each line. Empty for all entries. */
-    uint64_t offset;      /* Number of selected entries to skip. */
-    uint64_t limit;       /* Maximum number of entries, from 1 to GN_API_ENTRIES_MAX. */
+    struct gn_slice only;   /* Patterns that select entries, one on each line. Empty for all entries. */
+    uint64_t offset;        /* Number of selected entries to skip. */
+    uint64_t limit;         /* Maximum number of entries, from 1 to GN_API_ENTRIES_MAX. */
+    bool unrestricted_only; /* Find only complete content that any peer may download. */
 };
 struct gn_api_entry {
     struct gn_slice path;
@@ -157,10 +172,11 @@ struct gn_api_entries {
 #define GN_API_READ_TIMEOUT_S 30U
 #define GN_API_READ_TIMEOUT_MAX_S 600U
 /* A request to open a file, which may be inside a folder and may still be downloading. */
-struct gn_api_entry_open {
+struct gn_api_file_open {
     struct gn_id root;
-    struct gn_slice path; /* The path of an entry in the folder `root`, or empty for `root` itself. */
-    uint64_t timeout_s;   /* How long the open call and each read may wait for data. 0 means GN_API_READ_TIMEOUT_S. */
+    struct gn_slice path;   /* The path of an entry in the folder `root`, or empty for `root` itself. */
+    uint64_t timeout_s;     /* How long the open call and each read may wait for data. 0 means GN_API_READ_TIMEOUT_S. */
+    bool unrestricted_only; /* Find only complete content that any peer may download. */
 };
 struct gn_api_transfer {
     uint64_t id;

@@ -36,7 +36,7 @@ struct gn_api_kv_dismissed {
     uint64_t dismissed;
 };
 
-/* The operations kv_watch and kv_follow report a pointer to the `base` of this struct. */
+/* The operation kv_watch reports this struct. `base` is first, because gn_spaces_watch promises that type. */
 struct gn_api_kv_event {
     struct gn_api_kv_change base;
     bool conflict; /* This node lists a conflict for the key. */

@@ -6,7 +6,8 @@
 
 struct gn_api_kv_prefix {
     struct gn_id space;
-    struct gn_slice prefix; /* Must not be empty. */
+    struct gn_slice prefix;
+    bool may_delete_all; /* Accept an empty prefix, which selects every key. */
     /* Number of replicas that must store each group of deletions, and the time limit for that in seconds. */
     uint64_t wait, timeout_s;
 };

@@ -12,6 +12,7 @@ typedef uint64_t (*gn_api_kv_cursor_fn)(const struct gn_api_call *call);
 
 struct gn_api_kv_watch_with {
     struct gn_api_kv_watch base;
+    bool local_only;     /* The watch fails instead of polling the key of another node. */
     bool marks;          /* The watch reports one change with an empty key when it has caught up. */
     bool omits_renewals; /* The watch omits a write that changes only the expiry time of an expiring key. */
     gn_api_kv_cursor_fn *read_cursor; /* A watch of a replica stores its function here, unless this is NULL. */

@@ -24,12 +24,4 @@ struct gn_api_names {
     size_t former_len;
 };
 
-/* Creates or joins a space, and gives the space a local name. */
-struct gn_api_space_add {
-    struct gn_slice name;
-    const char *ticket; /* The ticket of the space to join, or NULL to create a space. */
-    bool is_public;
-    bool is_sealed;
-};
-
 #endif

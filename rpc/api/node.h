@@ -87,10 +87,11 @@ struct gn_api_limits {
     size_t len;
     uint64_t idle_month; /* Idle traffic in bytes per month, projected from the last day. 0 if not measured yet. */
 };
-struct gn_api_limit_set {
+struct gn_api_limit_set_request {
     const char *name;
     /* The new value of the limit, as unvalidated text in the syntax of config.ini, such as "200kB". */
     const char *value;
+    bool save; /* Also save the limit in the configuration file. */
 };
 struct gn_api_limit_saved {
     struct gn_api_limits limits;

@@ -38,7 +38,7 @@ struct gn_api_pong {
     struct gn_contact contact;
     gn_time_us rtt_us;
 };
-struct gn_api_reach {
+struct gn_api_reach_request {
     const char *peer;   /* Unvalidated text: an id, "ID@HOST:PORT", "HOST:PORT" or a link. */
     uint64_t timeout_s; /* 0 selects the default timeout. */
 };

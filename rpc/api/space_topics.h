@@ -23,12 +23,6 @@ struct gn_api_space_subscribe {
     struct gn_slice topic; /* A name, or a pattern of rpc/redis/pattern.h. A pattern also matches its own text. */
     bool is_literal;       /* `topic` is not a pattern, even if it has special characters. */
 };
-/* The `message` of a struct gn_api_topic_event points to `base`, whose `number` and `missed` cover all topics of the
- * space. */
-struct gn_api_space_message {
-    struct gn_api_message base;
-    struct gn_slice topic;
-};
 struct gn_api_audience {
     size_t subscribers; /* The matching subscriptions on this node. */
     size_t neighbours;  /* The neighbours through which a subscriber may be reached. */
@@ -37,11 +31,6 @@ struct gn_api_audience {
 static inline bool gn_api_space_topic_is_valid(struct gn_slice topic)
 {
     return topic.len > 0 && topic.len <= GN_API_TOPIC_MAX && gn_utf8_is_text(topic.data, topic.len);
-}
-
-static inline struct gn_slice gn_api_space_topic_of(const struct gn_api_message *message)
-{
-    return ((const struct gn_api_space_message *)message)->topic;
 }
 
 /* Removes the first line from `text`, which must not be empty, and returns that line without its LF or CRLF. */

@@ -31,6 +31,11 @@ struct gn_api_space_new {
     bool is_public;
     bool is_sealed;
 };
+struct gn_api_space_join_request {
+    const char *ticket;   /* An unvalidated ticket or invitation. */
+    struct gn_slice name; /* The local name. If its `data` is NULL, the space may adopt the name in the ticket. */
+};
+/* The argument of gn_spaces_join, which knows neither names nor invitations. */
 struct gn_api_space_join {
     const char *ticket; /* An unvalidated ticket, which starts with "ghostspace:". */
 };
@@ -60,7 +65,6 @@ struct gn_api_space_revoke {
     struct gn_id writer;
     bool erase; /* Also delete the writer's entries. */
 };
-/* The operation space_revoke receives a pointer to the `base` of this struct. */
 struct gn_api_space_revocation {
     struct gn_api_space_revoke base;
     bool force; /* Revoke the writer even if its entries cannot first be fetched from the other members. */

@@ -39,14 +39,19 @@ struct gn_api_stream_event {
     const char *detail; /* The reason if the type is "failed", "denied" or "delayed", and NULL otherwise. */
 };
 
+/* A request to revoke a ticket of a service, or a peer's access to the service. */
 struct gn_api_service_access {
     struct gn_slice service;
-    /* The name of the ticket to create or revoke. When a peer's access is revoked, this is the peer's id or local
-     * name instead. */
-    struct gn_slice name;
+    struct gn_slice name; /* The name of the ticket, or the peer's id or local name. */
+};
+/* A request to create a ticket of a service. */
+struct gn_api_service_issue {
+    struct gn_slice service;
+    struct gn_slice name; /* The name of the ticket. */
     /* Seconds until the ticket expires. With 0, an existing ticket keeps its expiry time, and a new ticket never
      * expires. */
     uint32_t ttl_s;
+    bool once; /* Only the first device that uses the ticket is admitted. */
 };
 struct gn_api_service_ticket {
     const char *service, *name;

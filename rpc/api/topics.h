@@ -25,6 +25,7 @@ struct gn_api_topic_event {
     /* The message, or NULL if the event reports a change in the number of neighbours. */
     const struct gn_api_message *message;
     size_t neighbours;
+    const char *trouble; /* If this is not NULL, the topic has no neighbours, and the text gives the reason. */
 };
 struct gn_api_message {
     struct gn_id id;
@@ -35,6 +36,8 @@ struct gn_api_message {
     uint64_t missed; /* Number of this publisher's directly preceding messages that did not arrive. */
     bool late;       /* A later message of the same publisher was delivered first. */
     struct gn_slice data;
+    /* The name of a topic in a space, and otherwise empty. In a space, `number` and `missed` cover all topics. */
+    struct gn_slice topic;
 };
 struct gn_api_topic_neighbour {
     struct gn_contact contact;
@@ -54,15 +57,6 @@ struct gn_api_topic {
 struct gn_api_topics {
     const struct gn_api_topic *items;
     size_t len;
-};
-
-/* A special value of gn_api_topic_event.neighbours, which means that the topic has no neighbours. The event is then
- * embedded at the start of a struct gn_api_topic_alone, which gives the reason. */
-#define GN_API_TOPIC_ALONE SIZE_MAX
-
-struct gn_api_topic_alone {
-    struct gn_api_topic_event event;
-    const char *why;
 };
 
 #endif

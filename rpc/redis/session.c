@@ -6,6 +6,7 @@
 #include "rpc/redis/session.h"
 
 #include "base/os_clock.h"
+#include "rpc/api/kv_prefix.h"
 #include "rpc/redis/publisher.h"
 #include "rpc/redis/subscriber.h"
 #include "rpc/redis/watched.h"
@@ -117,7 +118,9 @@ static void run_flushdb(struct gn_redis_context *c)
         gn_resp_error(&c->reply, GN_REDIS_SYNTAX_ERROR);
     } else if (gn_redis_batch_require_replica(&c->batch)) {
         gn_resp_status(&c->reply, "OK"); /* A failure replaces this reply. */
-        c->backend->ops.kv_clear(c->backend->node, begin_call(session_of(c), GN_REDIS_COMMITTING), &c->login.space);
+        c->backend->ops.kv_del_prefix(
+            c->backend->node, begin_call(session_of(c), GN_REDIS_COMMITTING),
+            &(struct gn_api_kv_prefix){.space = c->login.space, .prefix = gn_slice_str(""), .may_delete_all = true});
     }
 }
 

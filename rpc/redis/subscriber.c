@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "rpc/api/kv_conflicts.h"
+#include "rpc/api/kv_watch.h"
 #include "rpc/api/space_topics.h"
 #include "rpc/redis/pattern.h"
 #include "rpc/redis/publisher.h"
@@ -110,10 +111,10 @@ static void on_topic_event(struct gn_api_call *call, const void *part)
 {
     struct gn_redis_subscriber *s = call->asker;
     const struct gn_api_message *message = ((const struct gn_api_topic_event *)part)->message;
-    if (!message || s->has_ended || gn_redis_publisher_is_reserved(gn_api_space_topic_of(message)) ||
+    if (!message || s->has_ended || gn_redis_publisher_is_reserved(message->topic) ||
         !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
-    start_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), gn_api_space_topic_of(message));
+    start_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), message->topic);
     if (s->output->bytes.len + message->data.len <= GN_RPC_BUDGET_SMALL &&
         (!s->unread.first || message->data.len < SHARED_MIN))
         gn_resp_string(s->output, message->data);
@@ -180,7 +181,8 @@ static void start_watching(struct gn_redis_subscriber *s)
     const struct gn_redis_context *c = s->context;
     s->is_watching = true;
     s->watch = (struct gn_api_call){.finish = on_watch_ended, .part = on_key_changed, .asker = s};
-    c->backend->ops.kv_watch(c->backend->node, &s->watch, &(struct gn_api_kv_watch){.space = c->login.space});
+    c->backend->ops.kv_watch(c->backend->node, &s->watch,
+                             &(struct gn_api_kv_watch_with){.base.space = c->login.space, .local_only = true});
 }
 
 void gn_redis_subscriber_resume(struct gn_redis_subscriber *s)

@@ -187,7 +187,8 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
 
 static void begin_download(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_entry_open *req = request;
+    struct gn_api_file_open *req = request;
+    req->unrestricted_only = !gn_rpc_access_allows(t, GN_RPC_RIGHT_READ);
     t->lines = false;
     t->on_free = close_file;
     t->x->handler = &download_handler;
@@ -196,15 +197,11 @@ static void begin_download(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
     else if (req->timeout_s > GN_API_READ_TIMEOUT_MAX_S)
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid query parameter \"timeout\": expected at most 600 seconds");
-    else if (!gn_rpc_access_allows(t, GN_RPC_RIGHT_READ))
-        GN_RPC_CALL(t, entry_open_unrestricted, req, on_opened, NULL);
-    else if (req->path.len > 0 || req->timeout_s > 0)
-        GN_RPC_CALL(t, entry_open, req, on_opened, NULL);
     else
-        GN_RPC_CALL(t, file_open, &req->root, on_opened, NULL);
+        GN_RPC_CALL(t, file_open, req, on_opened, NULL);
 }
 
-static GN_JSON_TABLE(download_json, struct gn_api_entry_open, NULL, GN_FIELD(root, GN_AS_PATH),
+static GN_JSON_TABLE(download_json, struct gn_api_file_open, NULL, GN_FIELD(root, GN_AS_PATH),
                      GN_FIELD(path, GN_AS_QUERY, .max = ENTRY_PATH_MAX), GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("pass", GN_TYPE_STRING, GN_AS_QUERY), GN_RPC_HEADER("Range"),
                      GN_RPC_HEADER("If-Range"), GN_RPC_HEADER("If-None-Match"));

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
 #include "rpc/server/state.h"
@@ -71,11 +71,9 @@ static GN_JSON_TABLE(entries_json, struct gn_api_entries, NULL, GN_FIELD_LIST("e
 
 static void begin_entries(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_entries_request *req = request;
-    if (gn_rpc_access_allows(t, GN_RPC_RIGHT_READ))
-        gn_rpc_request_run(t, req, false);
-    else
-        GN_RPC_CALL(t, entries_unrestricted, req, gn_rpc_respond, NULL);
+    struct gn_api_entries_request *req = request;
+    req->unrestricted_only = !gn_rpc_access_allows(t, GN_RPC_RIGHT_READ);
+    gn_rpc_request_run(t, req, false);
 }
 
 /* An upload passes one piece at a time to the node. The request is paused until that piece has been written, so the
@@ -202,19 +200,15 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
     size_t len = 0;
     /* An empty `to` is an error, and must not share the upload without restriction. */
     const bool restricted = gn_router_query(&first, &len, 1, t->x->request.query, "to") != GN_E_NOT_FOUND;
-    const struct gn_api_share plain = {.path = name};
-    const struct gn_api_share_to req = {
-        .path = name, .to = restricted ? peers : NULL, .to_len = split_peers(peers, upload->to)};
+    const struct gn_api_upload req = {.name = name,
+                                      .to = restricted ? peers : NULL,
+                                      .to_len = restricted ? split_peers(peers, upload->to) : 0,
+                                      .is_bundle = bundle,
+                                      .is_limited = t->limited};
     if (restricted && t->limited)
         on_fail(t, GN_E_PERMISSION, "a limited token cannot share with named peers");
-    else if (bundle)
-        GN_RPC_CALL(t, upload_open_bundle, &req, on_opened, NULL);
-    else if (restricted)
-        GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
-    else if (t->limited)
-        GN_RPC_CALL(t, upload_open_limited, &plain, on_opened, NULL);
     else
-        GN_RPC_CALL(t, upload_open, &plain, on_opened, NULL);
+        GN_RPC_CALL(t, upload_open, &req, on_opened, NULL);
 }
 
 static void begin_upload(struct gn_rpc_task *t, void *request)
@@ -231,7 +225,7 @@ static void on_bundle_head(struct gn_rpc_task *t)
 {
     if (!gn_rpc_task_type_is(t, GN_RPC_BYTES))
         gn_rpc_task_fail_as(t, 415, GN_E_INVALID, "Content-Type must be application/octet-stream");
-    else if (gn_rpc_task_require(t, GN_RPC_OP(upload_open_bundle)))
+    else if (gn_rpc_task_require(t, GN_RPC_OP(upload_open)))
         gn_rpc_request_parse(t, upload_json, gn_slice_of(NULL, 0), begin_bundle);
 }
 
@@ -249,11 +243,11 @@ static void begin_share(struct gn_rpc_task *t, void *request)
 {
     char buffer[GN_RPC_PATH_MAX];
     const struct share_request *share = request;
-    struct gn_api_share_with req = {.share = {.to = share->to, .to_len = share->to_len}, .symlinks = share->symlinks};
+    struct gn_api_share_request req = {.to = share->to, .to_len = share->to_len, .symlinks = share->symlinks};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
-    else if (gn_rpc_path_decode(t, &req.share.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
-        GN_RPC_CALL(t, share_with, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
+    else if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
+        GN_RPC_CALL(t, share, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
 }
 
 /* Chooses between sharing a local path and receiving an upload, according to the Content-Type. */
@@ -273,12 +267,12 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
     {GN_HTTP_POST, "/v1/files", "shareFile",
      "Share an uploaded file or a local file or folder. Anyone who has the link can fetch the "
      "content, unless \"to\" names the peers",
-     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(share_with), .request = share_json, .response = gn_rpc_file_json,
+     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json,
      .status = 201, .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
     {GN_HTTP_POST, "/v1/bundles", "shareBundle",
      "Share a copy of a file or folder that is uploaded as one stream of records. Anyone who has the link can fetch "
      "the content, unless \"to\" names the peers",
-     .op = GN_RPC_OP(upload_open_bundle), .request = bundle_json, .response = gn_rpc_file_json, .status = 201,
+     .op = GN_RPC_OP(upload_open), .request = bundle_json, .response = gn_rpc_file_json, .status = 201,
      .on_head = on_bundle_head, .begin = begin_bundle},
     {GN_HTTP_GET, "/v1/files", "listFiles", "List the shared and downloaded files", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(files, gn_json_none, files_json)},

@@ -28,7 +28,7 @@ static GN_JSON_TABLE(pong_json, struct gn_api_pong, NULL, GN_RPC_CONTACT_FIELDS(
                      GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS));
 
 struct reach_request {
-    struct gn_api_reach reach;
+    struct gn_api_reach_request reach;
     bool explain;
 };
 

@@ -8,7 +8,7 @@
 
 #define SALT_MAX 64U
 
-static GN_JSON_TABLE(put_json, struct gn_api_record_put, NULL, GN_FIELD_AS("ttl", ttl_s, GN_AS_QUERY),
+static GN_JSON_TABLE(put_json, struct gn_api_record_put_request, NULL, GN_FIELD_AS("ttl", ttl_s, GN_AS_QUERY),
                      GN_FIELD(salt, GN_AS_QUERY, .max = SALT_MAX), GN_FIELD(wait, GN_AS_QUERY),
                      GN_RPC_HEADER("If-Match"), GN_RPC_HEADER("If-None-Match"), GN_FIELD(value, GN_AS_BYTES));
 
@@ -41,7 +41,7 @@ static void on_stored(struct gn_rpc_task *t, const void *result)
 
 static void begin_put(struct gn_rpc_task *t, void *request)
 {
-    struct gn_api_record_put *req = request;
+    struct gn_api_record_put_request *req = request;
     enum gn_api_kv_if cond;
     const enum gn_err err = gn_precondition_read(&cond, &req->seq, t->x->request.headers);
     req->is_mutable = req->salt.len > 0;

@@ -55,12 +55,9 @@ static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD(ticket, GN_OPT
 static void begin_add(struct gn_rpc_task *t, void *request)
 {
     const struct add_request *req = request;
-    const struct gn_api_space_join join = {.ticket = req->ticket};
-    const struct gn_api_space_add named = {.name = req->create.name, .ticket = req->ticket};
+    const struct gn_api_space_join_request join = {.name = req->create.name, .ticket = req->ticket};
     if (!req->ticket)
         GN_RPC_CALL(t, space_create, &req->create, gn_rpc_name_respond, NULL);
-    else if (named.name.data)
-        GN_RPC_CALL(t, space_add, &named, gn_rpc_name_respond, NULL);
     else
         GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
 }
@@ -110,7 +107,7 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
                          err == GN_E_INVALID ? "several writers have this name. Use the id from 'kv space members'"
                                              : "the space has no writer with this id or name. See 'kv space members'");
     else
-        GN_RPC_CALL(t, space_revoke, &req->revocation.base, req->report ? on_revoked : gn_rpc_respond, NULL);
+        GN_RPC_CALL(t, space_revoke, &req->revocation, req->report ? on_revoked : gn_rpc_respond, NULL);
 }
 
 struct leave_request {
@@ -139,10 +136,7 @@ static void on_left(struct gn_rpc_task *t, const void *result)
 static void begin_leave(struct gn_rpc_task *t, void *request)
 {
     const struct leave_request *req = request;
-    if (req->report || req->base.force)
-        GN_RPC_CALL(t, space_leave_with, &req->base, req->report ? on_left : gn_rpc_respond, NULL);
-    else
-        GN_RPC_CALL(t, space_leave, &req->base.space, gn_rpc_respond, NULL);
+    GN_RPC_CALL(t, space_leave, &req->base, req->report ? on_left : gn_rpc_respond, NULL);
 }
 
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {

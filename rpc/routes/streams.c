@@ -38,9 +38,8 @@ static GN_JSON_TABLE(event_json, struct gn_api_stream_event, NULL, GN_FIELD(serv
                      GN_FIELD(peer, GN_NULL_IF_ZERO), GN_FIELD(peer_name, GN_NULL_IF_ZERO),
                      GN_FIELD(detail, GN_NULL_IF_ZERO), GN_FIELD(stream, GN_NULL_IF_ZERO));
 
-static GN_JSON_TABLE(issue_json, struct gn_api_service_invite, NULL, GN_FIELD_AS("service", ticket.service, GN_AS_PATH),
-                     GN_FIELD_AS("name", ticket.name), GN_FIELD_AS("ttl_s", ticket.ttl_s, GN_OPTIONAL),
-                     GN_FIELD(once, GN_OPTIONAL));
+static GN_JSON_TABLE(issue_json, struct gn_api_service_issue, NULL, GN_FIELD(service, GN_AS_PATH), GN_FIELD(name),
+                     GN_FIELD(ttl_s, GN_OPTIONAL), GN_FIELD(once, GN_OPTIONAL));
 
 static GN_JSON_TABLE(revoke_json, struct gn_api_service_access, NULL, GN_FIELD(service, GN_AS_PATH),
                      GN_FIELD(name, GN_AS_PATH));
@@ -105,7 +104,7 @@ const struct gn_rpc_route gn_rpc_streams_routes[] = {
      GN_RPC_PLAIN(stream_accept, accept_json, gn_json_none), .status = 101, .begin = begin_accept},
     {GN_HTTP_POST, "/v1/services/{service}/tickets", "createServiceTicket",
      "Create or show a ticket for a service (Unix socket only). Anyone who has the ticket can connect",
-     GN_RPC_PLAIN(service_invite, issue_json, issued_json), .begin = begin_issue},
+     GN_RPC_PLAIN(service_issue, issue_json, issued_json), .begin = begin_issue},
     {GN_HTTP_DELETE, "/v1/services/{service}/tickets/{name}", "revokeServiceTicket",
      "Revoke a ticket and end its streams", GN_RPC_PLAIN(service_revoke_ticket, revoke_json, gn_json_none),
      .status = 204},

@@ -68,7 +68,7 @@ static void print_message(struct gn_json_printer *p, const struct gn_api_message
     else
         gn_json_printer_hex(p, ",\"hex\":", m->data);
     if (has_topic)
-        gn_json_printer_text(p, ",\"topic\":", gn_api_space_topic_of(m));
+        gn_json_printer_text(p, ",\"topic\":", m->topic);
     gn_json_printer_raw(p, gn_slice_str("}"));
 }
 
@@ -97,10 +97,8 @@ static void on_event(struct gn_rpc_task *t, const void *part)
         return;
     if (e->message)
         send_message(t, e->message, e->at_ms);
-    else if (e->neighbours == GN_API_TOPIC_ALONE)
-        gn_rpc_feed_send_state(t, "neighbours", e->at_ms,
-                               json_pack("{s:i, s:s}", "count", 0, "trouble",
-                                         GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
+    else if (e->trouble)
+        gn_rpc_feed_send_state(t, "neighbours", e->at_ms, json_pack("{s:i, s:s}", "count", 0, "trouble", e->trouble));
     else
         gn_rpc_feed_send_state(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
 }

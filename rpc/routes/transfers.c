@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
 
@@ -63,49 +63,41 @@ static void on_started(struct gn_rpc_task *t, const void *result)
 #define PATTERNS_MAX 256U
 
 struct fetch_request {
-    struct gn_api_fetch_part part;
+    struct gn_api_fetch_request fetch;
     struct gn_rpc_path target;
-    bool prunes, attached;
-    const char *reuse;
 };
 
 /* `attached` is in the query, because earlier releases reject an unknown field in the body. */
-static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", part.fetch.link),
+static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", fetch.link),
                      GN_FIELD_AS("path", target.path, GN_OPTIONAL), GN_FIELD_AS("escaped", target.escaped, GN_OPTIONAL),
-                     GN_FIELD_AS("overwrite", part.fetch.overwrite, GN_OPTIONAL),
-                     GN_FIELD_VALUES("only", part.only, part.only_len, GN_OPTIONAL, .max = PATTERNS_MAX),
-                     GN_FIELD_AS("list", part.list, GN_OPTIONAL), GN_FIELD_AS("separate", part.separate, GN_OPTIONAL),
-                     GN_FIELD_AS("delete", prunes, GN_OPTIONAL), GN_FIELD_AS("reuse", reuse, GN_OPTIONAL),
-                     GN_FIELD(attached, GN_AS_QUERY));
+                     GN_FIELD_AS("overwrite", fetch.overwrite, GN_OPTIONAL),
+                     GN_FIELD_VALUES("only", fetch.only, fetch.only_len, GN_OPTIONAL, .max = PATTERNS_MAX),
+                     GN_FIELD_AS("list", fetch.list, GN_OPTIONAL), GN_FIELD_AS("separate", fetch.separate, GN_OPTIONAL),
+                     GN_FIELD_AS("delete", fetch.prunes, GN_OPTIONAL), GN_FIELD_AS("reuse", fetch.reuse, GN_OPTIONAL),
+                     GN_FIELD_AS("attached", fetch.is_attached, GN_AS_QUERY));
 
 static void begin_fetch(struct gn_rpc_task *t, void *request)
 {
     const struct fetch_request *req = request;
-    struct gn_api_fetch_part part = req->part;
+    struct gn_api_fetch_request fetch = req->fetch;
     char buffer[GN_RPC_PATH_MAX];
-    if (req->target.path && !gn_rpc_path_decode(t, &part.fetch.path, buffer, &req->target, GN_RPC_PATH_CONTENT))
+    if (req->target.path && !gn_rpc_path_decode(t, &fetch.path, buffer, &req->target, GN_RPC_PATH_CONTENT))
         return;
-    const struct gn_api_fetch_with with = {
-        .part = part, .prunes = req->prunes, .reuse = req->reuse, .is_attached = req->attached};
     /* After a final slash, the link would choose the last name, which was not checked and may be a symbolic link. */
-    if (part.fetch.path && !t->x->request.from_unix && (part.fetch.overwrite || !strrchr(part.fetch.path, '/')[1]))
+    if (fetch.path && !t->x->request.from_unix && (fetch.overwrite || !strrchr(fetch.path, '/')[1]))
         gn_rpc_task_fail(t, GN_E_PERMISSION,
                          "\"overwrite\" and a \"path\" that ends in a slash are accepted only on the Unix socket");
-    else if ((with.prunes || with.reuse) && !t->x->request.from_unix)
+    else if ((fetch.prunes || fetch.reuse) && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"delete\" and \"reuse\" are accepted only on the Unix socket");
-    else if (part.only && part.only_len == 0)
+    else if (fetch.only && fetch.only_len == 0)
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"only\": expected at least one pattern");
-    else if (with.is_attached && !(with.prunes && t->lines))
+    else if (fetch.is_attached && !(fetch.prunes && t->lines))
         gn_rpc_task_fail(t, GN_E_INVALID,
                          "\"attached\" requires \"delete\" and the header Accept: application/x-ndjson");
-    else if (with.is_attached)
-        GN_RPC_CALL(t, fetch_with, &with, on_ended, gn_rpc_respond_part);
-    else if (with.prunes || with.reuse)
-        GN_RPC_CALL(t, fetch_with, &with, on_started, NULL);
-    else if (part.only || part.list || part.separate)
-        GN_RPC_CALL(t, fetch_part, &part, on_started, NULL);
+    else if (fetch.is_attached)
+        GN_RPC_CALL(t, fetch, &fetch, on_ended, gn_rpc_respond_part);
     else
-        GN_RPC_CALL(t, fetch, &part.fetch, on_started, NULL);
+        GN_RPC_CALL(t, fetch, &fetch, on_started, NULL);
 }
 
 /* Responds with the listed transfer whose id is in the request path. */

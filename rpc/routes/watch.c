@@ -98,7 +98,7 @@ static void start_watch(struct gn_rpc_task *t, void *request)
                                                .marks = req->mark,
                                                .omits_renewals = !req->renewals,
                                                .read_cursor = &t->heartbeat.read_cursor};
-    GN_RPC_CALL(t, kv_watch_with, &watch, gn_rpc_feed_on_result, on_change);
+    GN_RPC_CALL(t, kv_watch, &watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);
 }

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "rpc/api/kv_conflicts.h"
+#include "rpc/api/kv_prefix.h"
 #include "rpc/api/kv_replica.h"
+#include "rpc/api/kv_watch.h"
 #include "rpc/api/space_topics.h"
 #include "rpc/redis/session.h"
 #include "tests/support/fuzz.h"
@@ -106,9 +108,9 @@ static void kv_count_replicas(void *self, struct gn_api_call *call, const struct
     defer(self, &((struct rig *)self)->pending, call);
 }
 
-static void kv_clear(void *self, struct gn_api_call *call, const struct gn_id *space)
+static void kv_del_prefix(void *self, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
 {
-    GN_CHECK(space->b[0] == 1);
+    GN_CHECK(req->space.b[0] == 1 && req->may_delete_all);
     defer(self, &((struct rig *)self)->pending, call);
 }
 
@@ -118,9 +120,9 @@ static enum gn_err kv_revision(void *self, uint64_t *out, const struct gn_api_kv
     return key->key.len > 3U ? GN_E_IO : GN_OK;
 }
 
-static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
 {
-    GN_CHECK(req->space.b[0] == 1);
+    GN_CHECK(req->base.space.b[0] == 1);
     defer(self, &((struct rig *)self)->watch, call);
 }
 
@@ -195,7 +197,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct gn_api_ops ops = {.name_find = name_find,
                                           .replica_state = replica_state,
-                                          .kv_clear = kv_clear,
+                                          .kv_del_prefix = kv_del_prefix,
                                           .kv_revision = kv_revision,
                                           .kv_list = kv_list,
                                           .kv_scan = kv_scan,

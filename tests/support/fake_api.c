@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "rpc/api/events.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 
 const struct gn_id gn_fake_api_root = {{7, 7, 7}};
 
@@ -178,7 +178,7 @@ static void op_peer_ping(void *node, struct gn_api_call *call, const struct gn_i
         gn_api_done(call, &pong);
 }
 
-static void op_reach(void *node, struct gn_api_call *call, const struct gn_api_reach *req)
+static void op_reach(void *node, struct gn_api_call *call, const struct gn_api_reach_request *req)
 {
     struct gn_fake_api *f = node;
     const struct gn_api_reach_step step = {.at_us = -1500, .what = "asked", .text = "is it there?"};
@@ -212,7 +212,7 @@ static void op_dht_republish(void *node, struct gn_api_call *call, const struct 
         gn_api_done(call, &result);
 }
 
-static void op_record_put(void *node, struct gn_api_call *call, const struct gn_api_record_put *req)
+static void op_record_put(void *node, struct gn_api_call *call, const struct gn_api_record_put_request *req)
 {
     struct gn_fake_api *f = node;
     f->last_ttl = req->ttl_s;
@@ -353,11 +353,11 @@ static const struct gn_api_file *fake_file(const struct gn_fake_api *f, struct g
     return out;
 }
 
-static void op_share(void *node, struct gn_api_call *call, const struct gn_api_share_with *req)
+static void op_share(void *node, struct gn_api_call *call, const struct gn_api_share_request *req)
 {
     struct gn_fake_api *f = node;
     struct gn_api_file file;
-    (void)snprintf(f->last_path, sizeof f->last_path, "%s", req->share.path);
+    (void)snprintf(f->last_path, sizeof f->last_path, "%s", req->path);
     if (taken(f, call))
         return;
     for (unsigned i = 0; i < f->parts; i++) {
@@ -367,10 +367,10 @@ static void op_share(void *node, struct gn_api_call *call, const struct gn_api_s
     gn_api_done(call, &(struct gn_api_shared){.file = *fake_file(f, &file)});
 }
 
-static void op_upload_open(void *node, struct gn_api_call *call, const struct gn_api_share *req)
+static void op_upload_open(void *node, struct gn_api_call *call, const struct gn_api_upload *req)
 {
     struct gn_fake_api *f = node;
-    (void)snprintf(f->last_name, sizeof f->last_name, "%s", req->path);
+    (void)snprintf(f->last_name, sizeof f->last_name, "%s", req->name);
     if (taken(f, call))
         return;
     f->opened++;
@@ -429,12 +429,12 @@ static void op_unshare(void *node, struct gn_api_call *call, const struct gn_id 
         gn_api_fail(call, GN_E_NOT_FOUND, "not shared");
 }
 
-static void op_file_open(void *node, struct gn_api_call *call, const struct gn_id *root)
+static void op_file_open(void *node, struct gn_api_call *call, const struct gn_api_file_open *req)
 {
     struct gn_fake_api *f = node;
     if (taken(f, call))
         return;
-    if (!gn_id_eq(root, &gn_fake_api_root)) {
+    if (!gn_id_eq(&req->root, &gn_fake_api_root)) {
         gn_api_fail(call, GN_E_NOT_FOUND, "no such file");
         return;
     }
@@ -463,7 +463,7 @@ static struct gn_api_transfer fake_transfer(const char *state)
         .id = 3, .root = gn_fake_api_root, .name = "x", .state = state, .size = 10, .have = 5};
 }
 
-static void op_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req)
+static void op_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch_request *req)
 {
     struct gn_fake_api *f = node;
     const struct gn_api_transfer t = fake_transfer("searching");
@@ -572,9 +572,8 @@ const struct gn_api_ops gn_fake_api_ops = {
     .kv_put = op_kv_put,
     .kv_del = op_kv_del,
     .kv_list = op_kv_list,
-    .share_with = op_share,
+    .share = op_share,
     .upload_open = op_upload_open,
-    .upload_open_limited = op_upload_open,
     .upload_write = op_upload_write,
     .upload_commit = op_upload_commit,
     .upload_abort = op_close,

@@ -327,7 +327,7 @@ enum gn_err world_share(struct world *w, unsigned i, struct world_answer *a, con
 {
     world_answer_init(a);
     a->call.finish = on_file;
-    gn_files_api_share(w->nodes[i].files, &a->call, &(struct gn_api_share){.path = path});
+    gn_files_share(w->nodes[i].files, &a->call, &(struct gn_files_share){.path = path});
     return world_run(w, &a->over) ? a->err : GN_E_TIMEOUT;
 }
 
@@ -357,7 +357,7 @@ uint64_t world_open_upload(struct world *w, unsigned i, struct world_answer *a, 
 {
     world_answer_init(a);
     a->call.finish = on_handle;
-    gn_files_api_upload_open(w->nodes[i].files, &a->call, &(struct gn_api_share){.path = name});
+    gn_files_open_upload(w->nodes[i].files, &a->call, &(struct gn_files_share){.path = name});
     return world_run(w, &a->over) ? a->handle : 0;
 }
 
@@ -399,7 +399,7 @@ enum gn_err world_fetch(struct world *w, unsigned i, struct world_answer *a, con
 {
     world_answer_init(a);
     a->call.finish = on_transfer;
-    gn_files_api_fetch(w->nodes[i].files, &a->call, &(struct gn_api_fetch){.link = link, .path = path});
+    gn_files_api_fetch(w->nodes[i].files, &a->call, &(struct gn_api_fetch_request){.link = link, .path = path});
     return world_run(w, &a->over) ? a->err : GN_E_TIMEOUT;
 }
 
@@ -461,7 +461,7 @@ enum gn_err world_fetch_over(struct world *w, unsigned i, struct world_answer *a
     world_answer_init(a);
     a->call.finish = on_transfer;
     gn_files_api_fetch(w->nodes[i].files, &a->call,
-                       &(struct gn_api_fetch){.link = link, .path = path, .overwrite = true});
+                       &(struct gn_api_fetch_request){.link = link, .path = path, .overwrite = true});
     enum gn_err err = world_run(w, &a->over) ? a->err : GN_E_TIMEOUT;
     return err ? err : world_wait(w, i, a, a->id);
 }
@@ -530,7 +530,7 @@ enum gn_err world_read(struct world *w, unsigned i, struct world_answer *a, cons
     struct gn_files *f = w->nodes[i].files;
     world_answer_init(a);
     a->call.finish = on_open;
-    gn_files_api_file_open(f, &a->call, root);
+    gn_files_api_file_open(f, &a->call, &(struct gn_api_file_open){.root = *root});
     if (!world_run(w, &a->over) || a->err)
         return a->err ? a->err : GN_E_TIMEOUT;
     a->call.finish = on_read;

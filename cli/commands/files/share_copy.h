@@ -3,7 +3,7 @@
 #define GN_CLI_COMMANDS_FILES_SHARE_COPY_H
 
 #include "cli/commands/common/cmd.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 
 /* Uploads the file or folder at the absolute `path` if --copy was given, or if the node runs as another user and cannot
  * read all of it. Sets *file to the description of the share, which the caller releases, or to NULL if the path should

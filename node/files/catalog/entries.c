@@ -77,7 +77,7 @@ static void on_page_read(struct gn_job *w)
 }
 
 void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
-                           const struct gn_api_entries_request *req, bool unrestricted_only)
+                           const struct gn_api_entries_request *req)
 {
     const struct gn_files_item *item = gn_files_item_get(catalog, &req->root);
     struct page *p = NULL;
@@ -87,7 +87,7 @@ void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catal
         gn_api_fail(call, GN_E_INVALID, "invalid query parameter \"limit\": expected a number from 1 to 10000");
     else if (req->only.len > 0 && memchr(req->only.data, '\0', req->only.len))
         gn_api_fail(call, GN_E_INVALID, "invalid query parameter \"only\": expected patterns without NUL bytes");
-    else if (unrestricted_only && (!item || (item->flags & GN_BLOB_RESTRICTED)))
+    else if (req->unrestricted_only && (!item || (item->flags & GN_BLOB_RESTRICTED)))
         gn_api_fail(call, GN_E_NOT_FOUND, "this node has no unrestricted folder with this id");
     else if (!item)
         gn_api_fail(call, GN_E_NOT_FOUND,
@@ -104,7 +104,7 @@ void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catal
     p->root = req->root;
     p->offset = req->offset;
     p->limit = req->limit;
-    p->unrestricted_only = unrestricted_only;
+    p->unrestricted_only = req->unrestricted_only;
     if (req->only.len > 0)
         memcpy(p->only, req->only.data, req->only.len);
     gn_job_start(&p->work, env->group, GN_JOB_HEAVY, run_read_page, on_page_read);

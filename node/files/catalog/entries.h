@@ -6,6 +6,6 @@
 
 /* Implements the `entries` operation of struct gn_api_ops. The manifest is read on a worker thread. */
 void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
-                           const struct gn_api_entries_request *req, bool unrestricted_only);
+                           const struct gn_api_entries_request *req);
 
 #endif

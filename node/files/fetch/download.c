@@ -423,20 +423,18 @@ static const char *explain_refusal(enum gn_err err)
 }
 
 /* Starts a transfer. `only` holds the request's patterns as one text, or is NULL. */
-static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch_with *with,
+static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch_request *req,
                         const char *only, enum gn_files_transfer_origin origin)
 {
-    const struct gn_api_fetch_part *part = &with->part;
-    const struct gn_api_fetch *req = &part->fetch;
     const struct gn_files_saved params = {.id = d->next_transfer,
                                           .link = req->link,
                                           .path = req->path,
                                           .overwrite = req->overwrite,
-                                          .prunes = with->prunes,
-                                          .is_attached = with->is_attached,
-                                          .reuse = with->reuse,
+                                          .prunes = req->prunes,
+                                          .is_attached = req->is_attached,
+                                          .reuse = req->reuse,
                                           .only = only,
-                                          .list = part->list};
+                                          .list = req->list};
     struct entry *e = NULL;
     struct gn_api_transfer out;
     if (d->shared.closing || gn_files_download_running(d) >= GN_FILES_TRANSFERS_MAX) {
@@ -453,18 +451,13 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
         gn_api_fail(call, err, explain_refusal(err));
         return;
     }
-    e = start_or_join(d, e, part->separate);
-    if (with->is_attached) {
+    e = start_or_join(d, e, req->separate);
+    if (req->is_attached) {
         watch_entry(e, call, true);
         return;
     }
     gn_files_transfer_describe(e->transfer, &out);
     gn_api_done(call, &out);
-}
-
-void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
-{
-    start_fetch(d, call, &(struct gn_api_fetch_with){.part.fetch = *req}, NULL, GN_FILES_TRANSFER_FETCH);
 }
 
 static size_t count_selections(const struct gn_files_download *d)
@@ -478,24 +471,23 @@ static size_t count_selections(const struct gn_files_download *d)
     return count;
 }
 
-void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_call *call,
-                                  const struct gn_api_fetch_with *with)
+void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call,
+                             const struct gn_api_fetch_request *req)
 {
-    const struct gn_api_fetch_part *req = &with->part;
     char only[GN_FILES_ONLY_BYTES + 1U];
     const char *problem = gn_files_selection_join(only, req->only, req->only_len);
-    if (req->list && (req->only_len > 0 || req->fetch.path))
+    if (req->list && (req->only_len > 0 || req->path))
         problem = "the field \"list\" cannot be combined with \"only\" or \"path\"";
-    if (with->prunes && (!req->fetch.path || !req->fetch.overwrite || req->only_len > 0))
+    if (req->prunes && (!req->path || !req->overwrite || req->only_len > 0))
         problem = "the field \"delete\" requires \"path\" and \"overwrite\", and cannot be combined with \"only\"";
-    if (with->reuse && (!req->fetch.path || with->reuse[0] != '/' || strlen(with->reuse) > GN_FILES_REUSE_MAX))
+    if (req->reuse && (!req->path || req->reuse[0] != '/' || strlen(req->reuse) > GN_FILES_REUSE_MAX))
         problem = "the field \"reuse\" requires \"path\", and must be an absolute path of at most 1024 bytes";
     if (problem)
         gn_api_fail(call, GN_E_INVALID, problem);
     else if (req->only_len > 0 && count_selections(d) >= GN_FILES_SELECTIONS_MAX)
         gn_api_fail(call, GN_E_FULL, "too many transfers: at most 32 can fetch a part of a folder at the same time");
     else
-        start_fetch(d, call, with, req->only_len > 0 ? only : NULL, GN_FILES_TRANSFER_FETCH);
+        start_fetch(d, call, req, req->only_len > 0 ? only : NULL, GN_FILES_TRANSFER_FETCH);
 }
 
 void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand)
@@ -506,9 +498,10 @@ void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_deman
     }
 }
 
-void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
+void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call,
+                              const struct gn_api_fetch_request *req)
 {
-    start_fetch(d, call, &(struct gn_api_fetch_with){.part.fetch = *req}, NULL, GN_FILES_TRANSFER_REPAIR);
+    start_fetch(d, call, req, NULL, GN_FILES_TRANSFER_REPAIR);
 }
 
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call)

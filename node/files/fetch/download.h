@@ -9,7 +9,7 @@
 #include "node/files/catalog/unshare.h"
 #include "node/files/fetch/demand.h"
 #include "node/files/fetch/part.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 
 struct gn_files_download;
 
@@ -51,14 +51,13 @@ size_t gn_files_download_leftovers(struct gn_files_download *d, struct gn_blob_s
 bool gn_files_download_forget_leftover(struct gn_files_download *d, const struct gn_id *id);
 
 /* Implements the `fetch` operation of struct gn_api_ops (rpc/api/api.h). */
-void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
-/* Implements the `fetch_with` operation. */
-void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_call *call,
-                                  const struct gn_api_fetch_with *with);
+void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call,
+                             const struct gn_api_fetch_request *req);
 /* Tells all running transfers which data a reader needs, and fills the results in `demand`. */
 void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand);
 /* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */
-void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
+void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call,
+                              const struct gn_api_fetch_request *req);
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);
 void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
 void gn_files_download_cancel(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);

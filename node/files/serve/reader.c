@@ -464,8 +464,7 @@ bool gn_files_reader_tick(struct gn_files_reader *all)
 
 /* ---- the operations ---- */
 
-void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_entry_open *req,
-                          bool unrestricted_only)
+void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_file_open *req)
 {
     size_t n = 0;
     GN_LIST_FOR (at, &all->readers)
@@ -483,7 +482,7 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     r->root = r->id = req->root;
     r->timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : GN_API_READ_TIMEOUT_S);
     r->is_patient = req->timeout_s > 0;
-    r->unrestricted_only = unrestricted_only;
+    r->unrestricted_only = req->unrestricted_only;
     r->waiter.ready = on_file_open;
     r->path_len = req->path.len;
     if (req->path.len > 0)

@@ -22,9 +22,8 @@ bool gn_files_reader_tick(struct gn_files_reader *all);
 void gn_files_reader_close(struct gn_files_reader *all);
 void gn_files_reader_free(struct gn_files_reader *all); /* Frees the module. No reader may be left. */
 
-/* The following functions implement entry_open, file_read and file_close of struct gn_api_ops (rpc/api/api.h). */
-void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_entry_open *req,
-                          bool unrestricted_only);
+/* The following functions implement file_open, file_read and file_close of struct gn_api_ops (rpc/api/api.h). */
+void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_file_open *req);
 void gn_files_reader_read(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_read *req);
 void gn_files_reader_end(struct gn_files_reader *all, uint64_t handle);
 

@@ -15,7 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
 

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "base/id.h"
-#include "rpc/api/sharing.h"
+#include "rpc/api/files.h"
 
 struct gn_files_share {
     const char *path; /* The absolute path to share, or the display name of an upload. */

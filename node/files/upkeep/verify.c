@@ -160,7 +160,7 @@ static void fetch_again(struct gn_files_verify *v, const struct gn_files_item *i
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_call call = {.finish = on_repair_started, .asker = v};
     gn_files_item_link(v->catalog, link, item);
-    gn_files_download_repair(v->download, &call, &(struct gn_api_fetch){.link = link, .path = path});
+    gn_files_download_repair(v->download, &call, &(struct gn_api_fetch_request){.link = link, .path = path});
 }
 
 static bool has_damage_below(const struct gn_files_verify *v, const char *folder)

@@ -124,15 +124,15 @@ static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool 
 {
     struct gn_space_topics *t = data;
     const uint64_t outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), &t->target);
-    const struct gn_api_topic_alone report = {
-        .event = {.at_ms = gn_os_clock_wall_ms(),
-                  .neighbours = outages > t->outages ? GN_API_TOPIC_ALONE : count_neighbours(t)},
-        .why = GN_API_TOPIC_OUTAGE};
+    const bool is_outage = outages > t->outages;
+    const struct gn_api_topic_event report = {.at_ms = gn_os_clock_wall_ms(),
+                                              .neighbours = is_outage ? 0 : count_neighbours(t),
+                                              .trouble = is_outage ? GN_API_TOPIC_OUTAGE : NULL};
     (void)peer;
     (void)up;
     t->outages = outages;
     t->link_at = 0;
-    gn_subscribers_notify(&t->subscribers, &report.event);
+    gn_subscribers_notify(&t->subscribers, &report);
 }
 
 /* ---- Receiving ---- */
@@ -209,6 +209,7 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     if (e.total > 0 && !gn_assembly_add(&p->assembly, t->env, &e))
         return;
     const struct gn_api_message message = {.id = m->id,
+                                           .topic = e.topic,
                                            .publisher = m->publisher,
                                            .number = e.number,
                                            .session = m->session,
@@ -219,7 +220,7 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     if (!m->late)
         p->next = e.number + 1U;
     gn_topics_note_delivered(t->env->topics, message.missed, message.late);
-    gn_subscribers_deliver(&t->subscribers, &(struct gn_api_space_message){.base = message, .topic = e.topic});
+    gn_subscribers_deliver(&t->subscribers, &message);
     if (!m->late)
         gn_assembly_clear(&p->assembly, t->env);
 }

@@ -87,17 +87,16 @@ static bool wants_topic(const struct subscriber *s, struct gn_slice topic)
     return s->call && (gn_slice_eq(s->topic, topic) || (s->is_pattern && gn_redis_pattern_matches(s->topic, topic)));
 }
 
-void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_space_message *message)
+void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message)
 {
-    struct gn_api_space_message copy = *message;
-    const struct gn_api_topic_event event = {.at_ms = gn_os_clock_wall_ms(), .message = &copy.base};
-    all->missed +=
-        message->base.missed; /* The topic of a lost message is unknown, so it counts for every subscriber. */
+    struct gn_api_message copy = *message;
+    const struct gn_api_topic_event event = {.at_ms = gn_os_clock_wall_ms(), .message = &copy};
+    all->missed += message->missed; /* The topic of a lost message is unknown, so it counts for every subscriber. */
     GN_LIST_FOR (n, &all->list) {
         struct subscriber *s = subscriber_at(n);
         if (!wants_topic(s, message->topic))
             continue;
-        copy.base.missed = all->missed - s->missed;
+        copy.missed = all->missed - s->missed;
         s->missed = all->missed;
         gn_api_part(s->call, &event);
     }

@@ -276,7 +276,7 @@ static void a_folder_keeps_a_file_that_is_unshared_while_it_is_hashed(void **sta
     struct gn_id root = a.root;
     world_answer_init(&folder);
     folder.call.finish = world_plain;
-    gn_files_api_share(w.nodes[0].files, &folder.call, &(struct gn_api_share){.path = src});
+    gn_files_share(w.nodes[0].files, &folder.call, &(struct gn_files_share){.path = src});
     assert_true(world_run_until(&w, one_is_hashed, &folder));
     assert_int_equal(world_unshare(&w, 0, &a, &root), GN_OK);
     assert_false(folder.over);

@@ -60,7 +60,7 @@ static void share_halfway(struct world_answer *answer)
     }
     world_answer_init(answer);
     answer->call.finish = world_plain;
-    gn_files_api_share(w.nodes[0].files, &answer->call, &(struct gn_api_share){.path = src});
+    gn_files_share(w.nodes[0].files, &answer->call, &(struct gn_files_share){.path = src});
     while (has_no_members(NULL)) /* a turn at a time: the rest follows with the next ones */
         (void)uv_run(&w.loop, UV_RUN_ONCE);
     assert_false(answer->over);

@@ -83,7 +83,7 @@ static void what_vanishes_or_never_rests_is_left_out_and_told(void **state)
     world_answer_init(&a);
     a.call.part = meddle;
     a.call.finish = on_shared;
-    gn_files_api_share(w.nodes[0].files, &a.call, &(struct gn_api_share){.path = src});
+    gn_files_share(w.nodes[0].files, &a.call, &(struct gn_files_share){.path = src});
     assert_true(world_run(&w, &a.over));
     assert_int_equal(a.err, GN_OK);
     assert_non_null(strstr(told, "save.tmp: deleted while the folder was being read"));
@@ -157,7 +157,8 @@ static void a_file_that_is_touched_while_it_is_looked_at_is_looked_at_again(void
     assert_int_equal(utimensat(AT_FDCWD, file, (struct timespec[2]){{1, 0}, {1, 0}}, 0), 0);
     world_answer_init(&a);
     a.call.finish = world_plain;
-    gn_files_api_file_open(w.nodes[0].files, &a.call, &id); /* waits until it is sure */
+    gn_files_api_file_open(w.nodes[0].files, &a.call,
+                           &(struct gn_api_file_open){.root = id}); /* waits until it is sure */
     world_run_for(&w, 30);
     assert_int_equal(utimensat(AT_FDCWD, file, (struct timespec[2]){{2, 0}, {2, 0}}, 0), 0);
     assert_true(world_run(&w, &a.over));

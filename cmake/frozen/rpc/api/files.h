@@ -1,0 +1,184 @@
+/* rpc/api/files.h - requests and results for sharing, downloading and storing files. */
+#ifndef GN_RPC_API_FILES_H
+#define GN_RPC_API_FILES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/id.h"
+#include "base/slice.h"
+
+struct gn_api_share {
+    const char *path; /* An absolute path for `share`, or a display name for `upload_open`. */
+};
+#define GN_API_SHARE_PEERS_MAX 64U
+/* A request to share content with named peers only. */
+struct gn_api_share_to {
+    const char *path;          /* The same as in struct gn_api_share. */
+    const struct gn_slice *to; /* The names or complete ids of the peers, as unvalidated text. */
+    size_t to_len;
+};
+struct gn_api_file_peer {
+    struct gn_id id;
+    struct gn_slice name; /* The peer's local name, or an empty slice. */
+};
+struct gn_api_file_peers {
+    const struct gn_api_file_peer *items;
+    size_t len;
+};
+struct gn_api_progress {
+    const char *stage; /* One of "scan", "hash", "skip" or "announce". */
+    /* The file that is being processed. In the stage "skip", this text names the skipped file and the reason. */
+    const char *name;
+    uint64_t done;  /* Bytes processed so far. */
+    uint64_t total; /* Total bytes, or 0 if not known yet. */
+    uint64_t files;
+};
+struct gn_api_file {
+    struct gn_id root;
+    const char *name;
+    const char *path;  /* The local path, or NULL if there is none. */
+    const char *kind;  /* Either "file" or "folder". */
+    const char *state; /* One of "shared", "complete" (downloaded), "fetching" or "changed". */
+    const char *link;  /* The ghost: link, or NULL if the file is not being served. */
+    uint64_t size;
+    uint64_t have;   /* Bytes that are present and verified. */
+    uint64_t served; /* Bytes sent to peers. For a folder, this includes its files. */
+    bool kept;       /* The content is stored in the data folder. */
+    bool pinned;     /* The file is exempt from eviction. */
+    bool is_public;  /* The content id is announced in the DHT, so any node can fetch the file. */
+    bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
+    bool exposed;    /* Restricted content is also part of an unrestricted share. */
+};
+struct gn_api_set_public {
+    struct gn_id root;
+    bool is_public;
+};
+struct gn_api_files {
+    const struct gn_api_file *items;
+    size_t len;
+};
+struct gn_api_pin {
+    struct gn_id root;
+    bool pinned;
+};
+/* A request to evict downloads from the data folder, least recently used first. */
+struct gn_api_clean {
+    /* How much downloaded data to keep, as unvalidated text such as "5GB". NULL selects the configured limit
+     * `fetched`. */
+    const char *keep;
+    bool dry_run; /* Report the files that would be deleted, but delete nothing. */
+    bool force;   /* Also delete files that no other node provides. */
+};
+struct gn_api_cleaned {
+    /* The deleted files, and the files that were kept because no other node provides them. Only `root`, `name` and
+     * `size` are set. */
+    struct gn_api_files removed, only_here;
+    bool enough; /* The remaining files fit within the requested size. */
+};
+struct gn_api_check_files {
+    bool repair; /* Download damaged files again. */
+};
+struct gn_api_damaged {
+    struct gn_id root;
+    const char *path;
+};
+struct gn_api_checked {
+    uint64_t files, bytes; /* Files and bytes that were verified. */
+    uint64_t damaged_files;
+    uint64_t repairing; /* Number of repair transfers that were started. */
+    const struct gn_api_damaged *damaged;
+    size_t damaged_len;        /* Number of damaged files that are listed, at most 1,000. */
+    const uint64_t *transfers; /* Ids of the repair transfers. The array has `repairing` elements. */
+};
+/* The identity of the file or folder that the node finds at a path. */
+struct gn_api_path_stat {
+    enum gn_err err; /* The result of stat(2). */
+    uint64_t device, inode;
+    bool readable, writable; /* The results of access(2). A folder must also be searchable. */
+};
+struct gn_api_handle {
+    uint64_t handle;
+};
+struct gn_api_chunk {
+    uint64_t handle;
+    /* The data to write. Unlike other request data, these bytes stay valid until the call finishes. */
+    struct gn_slice data;
+};
+struct gn_api_open_file {
+    uint64_t handle; /* Identifies the open file. The caller must release it with the operation `file_close`. */
+    uint64_t size;
+    const char *name;
+    const char *kind; /* "file" or "folder". The content of a folder is its manifest. */
+};
+struct gn_api_read {
+    uint64_t handle;
+    uint64_t offset; /* `offset + len` must not exceed the file size. */
+    size_t len;      /* Number of bytes to read, from 1 to GN_API_READ_MAX. */
+};
+#define GN_API_READ_MAX 262144U
+
+struct gn_api_fetch {
+    const char *link; /* An unvalidated ghost: link. */
+    const char *path; /* Absolute destination path, or NULL to store the content in the data folder. */
+    bool overwrite;   /* Allow the download to replace an existing file. */
+};
+/* A download with further options. */
+struct gn_api_fetch_part {
+    struct gn_api_fetch fetch;
+    const char *const *only; /* Patterns in gitignore's syntax that select a part of a folder. */
+    size_t only_len;
+    bool list;     /* Fetch only the folder's manifest. */
+    bool separate; /* Start a new transfer even if an equal one is running, so that the caller may cancel it. */
+};
+#define GN_API_ENTRIES_MAX 10000U
+/* A request for one page of a folder's entries. */
+struct gn_api_entries_request {
+    struct gn_id root;
+    struct gn_slice only; /* Patterns that select entries, one on each line. Empty for all entries. */
+    uint64_t offset;      /* Number of selected entries to skip. */
+    uint64_t limit;       /* Maximum number of entries, from 1 to GN_API_ENTRIES_MAX. */
+};
+struct gn_api_entry {
+    struct gn_slice path;
+    const char *kind; /* "file", "executable", "symlink" or "folder". Only empty folders are entries. */
+    uint64_t size;
+    struct gn_id id; /* The content id of a file, or zero for a folder. */
+    bool local;      /* This node has the complete file. */
+};
+struct gn_api_entries {
+    const struct gn_api_entry *items;
+    size_t len;
+    uint64_t count, size; /* The number and the total size of the selected entries on all pages. */
+    uint64_t next;        /* The offset of the next page, or 0 if this page is the last. */
+};
+#define GN_API_READ_TIMEOUT_S 30U
+#define GN_API_READ_TIMEOUT_MAX_S 600U
+/* A request to open a file, which may be inside a folder and may still be downloading. */
+struct gn_api_entry_open {
+    struct gn_id root;
+    struct gn_slice path; /* The path of an entry in the folder `root`, or empty for `root` itself. */
+    uint64_t timeout_s;   /* How long the open call and each read may wait for data. 0 means GN_API_READ_TIMEOUT_S. */
+};
+struct gn_api_transfer {
+    uint64_t id;
+    struct gn_id root;
+    const char *name;
+    const char *path;  /* The destination path, or NULL if the content is stored in the data folder. */
+    const char *state; /* One of "searching", "fetching", "verifying", "done", "failed" or "cancelled". */
+    uint64_t size;     /* Total bytes, or 0 if not known yet. */
+    uint64_t have;     /* Bytes that are downloaded and verified. */
+    uint64_t rate;     /* Recent download rate in bytes per second. */
+    uint32_t providers;
+    uint32_t dropped;   /* Providers that were dropped because they stalled or sent invalid data. */
+    enum gn_err err;    /* The error of a failed transfer. */
+    const char *detail; /* Why the transfer failed, is waiting or is only partial, a report of its changes, or NULL. */
+};
+struct gn_api_transfers {
+    const struct gn_api_transfer *items;
+    size_t len;
+};
+
+#endif

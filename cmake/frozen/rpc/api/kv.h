@@ -1,0 +1,68 @@
+/* rpc/api/kv.h - requests and results for reading and writing keys. */
+#ifndef GN_RPC_API_KV_H
+#define GN_RPC_API_KV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/slice.h"
+#include "base/time.h"
+
+#define GN_API_KV_KEY_MAX 1024U /* Maximum key length in bytes. A space may have a lower limit. */
+/* Default time to live in seconds of a key that the operation `kv_hold` keeps renewing. */
+#define GN_API_KV_HOLD_TTL_S 15U
+/* Minimum time to live in seconds for `kv_hold`. Expiry times are whole seconds, so a key with 1 s could expire
+ * immediately. */
+#define GN_API_KV_HOLD_TTL_MIN_S 2U
+
+struct gn_api_kv_key {
+    struct gn_id space;     /* The id of the key's space. The all-zero id selects this node's own keys. */
+    struct gn_slice key;    /* 1 to GN_API_KV_KEY_MAX bytes of UTF-8, without NUL. */
+    struct gn_slice ticket; /* Optional ticket for reading an encrypted space that this node has not joined. */
+};
+enum gn_api_kv_if {
+    GN_API_KV_ALWAYS,
+    GN_API_KV_IF_VERSION, /* Fail with GN_E_CONFLICT unless the current version is `version`. */
+    GN_API_KV_IF_EXISTS,  /* Fail with GN_E_CONFLICT if the key does not exist. */
+    GN_API_KV_IF_ABSENT,  /* Fail with GN_E_CONFLICT if the key exists. */
+};
+struct gn_api_kv_write {
+    struct gn_id space;
+    struct gn_slice key;
+    struct gn_slice value; /* The value to store. It is ignored by a delete. */
+    uint64_t ttl_s;        /* Time to live of a put. 0 selects the default. */
+    enum gn_api_kv_if cond;
+    uint64_t version;
+    uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
+    /* Seconds to wait for the `wait` replicas of a replicated space to store the write. 0 selects the default. */
+    uint64_t timeout_s;
+};
+struct gn_api_kv_value {
+    struct gn_slice value;
+    uint64_t version;
+    gn_wall_s expires;
+    uint32_t replicas;       /* Number of nodes that stored a put or delete. */
+    bool is_removed;         /* True if the value was read from a replica that a rekey has left out. */
+    const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
+};
+struct gn_api_kv_list {
+    struct gn_id space;
+    struct gn_slice prefix;
+    struct gn_slice after; /* List only keys that sort after this key. Empty starts at the first key. */
+    size_t limit;          /* Maximum number of entries, from 1 to 1000. */
+};
+struct gn_api_kv_entry {
+    struct gn_slice key;
+    uint64_t version;
+    uint64_t size;
+    gn_wall_s expires;
+};
+struct gn_api_kv_entries { /* The entries are sorted bytewise by key. */
+    const struct gn_api_kv_entry *items;
+    size_t len;
+    bool more; /* More keys follow the last listed entry. */
+};
+
+#endif

@@ -1,0 +1,43 @@
+/* rpc/api/kv_batch.h - requests and results for writing and reading many keys of a replicated space at once. */
+#ifndef GN_RPC_API_KV_BATCH_H
+#define GN_RPC_API_KV_BATCH_H
+
+#include "rpc/api/kv.h"
+
+#define GN_API_KV_BATCH_MAX 4096U       /* Maximum number of operations in a batch. */
+#define GN_API_KV_BATCH_BYTES 4194304U  /* Maximum size of the JSON request for a batch. */
+#define GN_API_KV_TTL_MAX_S 3153600000U /* Maximum time to live for a key that is written in a batch (100 years). */
+
+struct gn_api_kv_operation {
+    struct gn_slice key;
+    struct gn_slice value; /* The value to store. It is ignored by a delete. */
+    bool del; /* If true, the operation deletes the key. Deleting a key that does not exist has no effect. */
+    enum gn_api_kv_if cond;
+    uint64_t version;
+    uint64_t ttl_s; /* Time to live of a put, or 0 if the key never expires. */
+};
+struct gn_api_kv_batch {
+    struct gn_id space;
+    const struct gn_api_kv_operation *items; /* The operations of the batch. No key may appear twice. */
+    size_t len;
+    /* Number of replicas that must store the batch before the call returns, and the time limit for that in seconds. */
+    uint64_t wait, timeout_s;
+};
+struct gn_api_kv_batch_result {
+    const uint64_t *versions; /* The new version for each operation, or 0 for the deletion of a missing key. */
+    size_t len;
+    uint32_t replicas; /* Number of nodes that have stored the entire batch. */
+};
+
+struct gn_api_kv_pair {
+    struct gn_slice key, value;
+    uint64_t version;
+    gn_wall_s expires;
+};
+struct gn_api_kv_page { /* One page of a key listing with values, sorted bytewise by key. */
+    const struct gn_api_kv_pair *items;
+    size_t len;
+    bool more; /* True if more keys follow after this page. */
+};
+
+#endif

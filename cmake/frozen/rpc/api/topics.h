@@ -1,0 +1,68 @@
+/* rpc/api/topics.h - requests, results and events for gossip topics. */
+#ifndef GN_RPC_API_TOPICS_H
+#define GN_RPC_API_TOPICS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/contact.h"
+#include "base/id.h"
+#include "base/slice.h"
+#include "base/time.h"
+
+struct gn_api_publish {
+    struct gn_slice topic; /* The topic name, 1 to GN_API_TOPIC_MAX bytes of UTF-8. */
+    struct gn_slice data;
+};
+#define GN_API_TOPIC_MAX 255U
+struct gn_api_published {
+    size_t neighbours; /* The neighbours through which a subscriber may be reached. */
+};
+/* Reports a message, or a change in the number of neighbours. */
+struct gn_api_topic_event {
+    uint64_t at_ms; /* Wall-clock time in milliseconds since 1970. */
+    /* The message, or NULL if the event reports a change in the number of neighbours. */
+    const struct gn_api_message *message;
+    size_t neighbours;
+};
+struct gn_api_message {
+    struct gn_id id;
+    struct gn_id publisher;
+    uint64_t number; /* Sequence number of the message. It starts at 1 each time the publisher joins the topic. */
+    uint64_t session;
+    gn_wall_s at;    /* Publication time according to the publisher's clock. */
+    uint64_t missed; /* Number of this publisher's directly preceding messages that did not arrive. */
+    bool late;       /* A later message of the same publisher was delivered first. */
+    struct gn_slice data;
+};
+struct gn_api_topic_neighbour {
+    struct gn_contact contact;
+    gn_time_us rtt_us; /* Round-trip time, or 0 if not measured. */
+    bool eager;        /* An eager neighbour receives full messages. Other neighbours receive only message ids. */
+};
+#define GN_API_TOPIC_NEIGHBOURS 6U
+struct gn_api_topic {
+    const char *name;
+    struct gn_id id;    /* The topic's key in the DHT. */
+    size_t subscribers; /* Number of subscriptions on this node. */
+    struct gn_api_topic_neighbour neighbours[GN_API_TOPIC_NEIGHBOURS];
+    size_t neighbours_len;
+    size_t known; /* Known members of the topic that are not neighbours. */
+    uint64_t published, delivered, received, duplicates, missed;
+};
+struct gn_api_topics {
+    const struct gn_api_topic *items;
+    size_t len;
+};
+
+/* A special value of gn_api_topic_event.neighbours, which means that the topic has no neighbours. The event is then
+ * embedded at the start of a struct gn_api_topic_alone, which gives the reason. */
+#define GN_API_TOPIC_ALONE SIZE_MAX
+
+struct gn_api_topic_alone {
+    struct gn_api_topic_event event;
+    const char *why;
+};
+
+#endif
