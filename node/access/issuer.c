@@ -138,13 +138,14 @@ static void on_export_finished(struct gn_api_call *call, enum gn_err err, const 
     (void)snprintf(e->why, GN_API_DETAIL_MAX, "%s", detail ? detail : gn_err_text(e->err));
 }
 
-/* gn_spaces_export finishes synchronously. With the spaces as its `asker`, it also accepts the space of a folder. */
+/* gn_spaces_export_ticket finishes synchronously. With the spaces as its `asker`, it also accepts the space of a
+ * folder. */
 static enum gn_err export_ticket(const struct gn_issuer *issuer, struct gn_kv_ticket *out, char why[GN_API_DETAIL_MAX],
-                                 const struct gn_api_space_export *req)
+                                 const struct gn_api_space_export_request *req)
 {
     struct exporting e = {.call = {.finish = on_export_finished, .asker = issuer->config.spaces}, .ticket = out};
     e.why = why;
-    gn_spaces_export(issuer->config.spaces, &e.call, req);
+    gn_spaces_export_ticket(issuer->config.spaces, &e.call, req);
     return e.err;
 }
 
@@ -171,7 +172,7 @@ enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out
                              const struct gn_api_invitation_new *req)
 {
     /* An owner's ticket requires the same permission as a writer's ticket, and adds no writer. */
-    const struct gn_api_space_export trial = {
+    const struct gn_api_space_export_request trial = {
         .space = req->space, .right = req->right == GN_API_SPACE_WRITE ? GN_API_SPACE_OWN : req->right, .name = ""};
     struct gn_kv_ticket ticket;
     uint8_t id[ID_BYTES];
@@ -205,7 +206,7 @@ static enum gn_err admit_device(struct gn_issuer *issuer, struct gn_kv_ticket *o
     const char *name = *changed.writer_name ? changed.writer_name : changed.ticket.name;
     /* Repeated offers give a device the same writer key, so that one revocation ends its permission. */
     const bool has_device_key = changed.right == GN_API_SPACE_WRITE && gn_invitation_is_reserved(invitation);
-    const struct gn_api_space_export req = {
+    const struct gn_api_space_export_request req = {
         .space = changed.space, .right = has_device_key ? GN_API_SPACE_READ : changed.right, .name = name};
     struct gn_spaces_parts parts;
     enum gn_err err = export_ticket(issuer, out, why, &req);
@@ -231,7 +232,7 @@ static enum gn_err readmit_device(const struct gn_issuer *issuer, struct gn_kv_t
                                   const struct gn_invitation *invitation, const struct gn_id *device)
 {
     const bool writes = invitation->right == GN_API_SPACE_WRITE;
-    const struct gn_api_space_export req = {
+    const struct gn_api_space_export_request req = {
         .space = invitation->space, .right = writes ? GN_API_SPACE_READ : invitation->right, .name = ""};
     struct gn_sodium_identity writer;
     struct gn_spaces_parts parts;

@@ -26,7 +26,7 @@ struct gn_issuer_config {
 GN_MUST_CHECK enum gn_err gn_issuer_new(struct gn_issuer **out, const struct gn_issuer_config *config);
 void gn_issuer_free(struct gn_issuer *issuer); /* `issuer` may be NULL. */
 
-/* Creates and stores an invitation, and copies it to `out`. Returns the errors of gn_spaces_export and
+/* Creates and stores an invitation, and copies it to `out`. Returns the errors of gn_spaces_export_ticket and
  * gn_stored_list_replace. */
 GN_MUST_CHECK enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out,
                                            char why[GN_API_DETAIL_MAX], const struct gn_api_invitation_new *req);

@@ -49,13 +49,19 @@ void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_a
 void gn_api_put_record(void *node, struct gn_api_call *call, const struct gn_api_record_put_request *req);
 void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id *key);
 /* Stores a key or, if `tombstone` is true, deletes the key. */
-void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone);
+void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                     bool tombstone);
 /* Works like gn_api_kv_write, for a held key. The condition is checked only on this node, because a
  * compare-and-set in the DHT fails when the nodes that are responsible for the key have changed. */
-void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                           bool tombstone);
-/* Works like gn_api_kv_list, but fails if the replica has never synced and is not used offline. */
-void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req);
+void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
+/* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
+void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
+                        bool awaits_disk);
+void gn_api_export_ticket(void *node, struct gn_api_call *call, const struct gn_api_space_export_request *req);
+/* Works like gn_api_kv_list_keys, but fails if the replica has never synced and is not used offline. */
+void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
 /* Joins the space of a ticket or invitation, and adopts the ticket's name for the space if that name is free. */
 void gn_api_join_unnamed(struct gn_node *n, struct gn_api_call *call, const char *ticket);
 void gn_api_transfers(void *node, struct gn_api_call *call);
@@ -67,12 +73,7 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
 void gn_api_limits(void *node, struct gn_api_call *call);
 void gn_api_history(void *node, struct gn_api_call *call);
 void gn_api_peers(void *node, struct gn_api_call *call);
-void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req);
-/* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
-void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req,
-                        bool awaits_disk);
 void gn_api_spaces(void *node, struct gn_api_call *call);
-void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req);
 void gn_api_topics(void *node, struct gn_api_call *call);
 
 #endif

@@ -65,3 +65,16 @@ void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_k
 {
     gn_spaces_watch(((struct gn_node *)node)->spaces, call, req);
 }
+
+void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    const struct gn_api_kv_list_request request = {
+        .space = req->space, .prefix = req->prefix, .after = req->after, .limit = req->limit};
+    gn_api_kv_list_keys(node, call, &request);
+}
+
+void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req)
+{
+    const struct gn_api_space_export_request request = {.space = req->space, .right = req->right, .name = req->name};
+    gn_api_export_ticket(node, call, &request);
+}

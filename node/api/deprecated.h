@@ -5,7 +5,7 @@
 #ifndef GN_NODE_API_DEPRECATED_H
 #define GN_NODE_API_DEPRECATED_H
 
-#include "node/spaces/spaces.h"
+#include "node/spaces/deprecated.h"
 
 struct gn_api_share {
     const char *path;
@@ -43,5 +43,7 @@ void gn_api_space_join(void *node, struct gn_api_call *call, const struct gn_api
 void gn_api_space_new(void *node, struct gn_api_call *call, const struct gn_api_space_new *req);
 void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revoke *req);
 void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req);
+void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req);
+void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req);
 
 #endif

@@ -16,10 +16,10 @@ struct delayed {
     struct gn_id space;
     enum { GET, WRITE, BATCH, LIST } kind;
     union {
-        struct gn_api_kv_key get;
-        struct gn_api_kv_write write;
-        struct gn_api_kv_batch batch;
-        struct gn_api_kv_list list;
+        struct gn_api_kv_get_request get;
+        struct gn_api_kv_write_request write;
+        struct gn_api_kv_batch_request batch;
+        struct gn_api_kv_list_request list;
     } req;
     union {
         gn_api_get_fn get;
@@ -159,11 +159,11 @@ static bool is_missing(struct gn_node *n, const struct gn_id *space, struct gn_s
 {
     bool missing = false;
     (void)gn_spaces_peek(n->spaces, &(struct gn_api_call){.finish = on_probed, .asker = &missing},
-                         &(struct gn_api_kv_key){.space = *space, .key = key});
+                         &(struct gn_api_kv_get_request){.space = *space, .key = key});
     return missing;
 }
 
-bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_key *req,
+bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_get_request *req,
                       gn_api_get_fn resume)
 {
     if (!gn_api_awaits_first_sync(n, &req->space) || !is_missing(n, &req->space, req->key))
@@ -173,14 +173,14 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
         return true;
     d->kind = GET;
     d->resume.get = resume;
-    d->req.get = (struct gn_api_kv_key){.space = req->space, .key = req->key};
+    d->req.get = (struct gn_api_kv_get_request){.space = req->space, .key = req->key};
     copy_text(d, &d->req.get.key);
     start_waiting(d, &req->space, 0);
     return true;
 }
 
-static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                        gn_api_write_fn resume)
+static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                        bool del, gn_api_write_fn resume)
 {
     struct delayed *d = new_delayed(n, call, &req->space, 0, req->key.len + (del ? 0 : req->value.len));
     if (!d)
@@ -195,22 +195,22 @@ static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struc
     return true;
 }
 
-bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                        gn_api_write_fn resume)
+bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                        bool del, gn_api_write_fn resume)
 {
     const bool is_conditional = req->cond != GN_API_KV_ALWAYS;
     return (is_conditional || del) && awaits_missed_writes(n, &req->space) &&
            (is_conditional || is_missing(n, &req->space, req->key)) && delay_write(n, call, req, del, resume);
 }
 
-bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                        gn_api_write_fn resume)
 {
     return gn_api_awaits_first_sync(n, &req->space) ? delay_write(n, call, req, false, resume)
                                                     : gn_api_delay_write(n, call, req, false, resume);
 }
 
-bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,
+bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch_request *req,
                         gn_api_batch_fn resume)
 {
     bool must_wait = false;
@@ -239,7 +239,7 @@ bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struc
     return true;
 }
 
-bool gn_api_delay_list(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req,
+bool gn_api_delay_list(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
                        gn_api_list_fn resume)
 {
     if (!gn_api_awaits_first_sync(n, &req->space))

@@ -12,25 +12,25 @@
 
 #include "node/api/api.h"
 
-typedef void (*gn_api_get_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_key *req);
-typedef void (*gn_api_write_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req);
-typedef void (*gn_api_batch_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req);
-typedef void (*gn_api_list_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req);
+typedef void (*gn_api_get_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_get_request *req);
+typedef void (*gn_api_write_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req);
+typedef void (*gn_api_batch_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_batch_request *req);
+typedef void (*gn_api_list_fn)(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
 
 /* Delays the read of a key that the replica does not have. */
-bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_key *req,
+bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_get_request *req,
                       gn_api_get_fn resume);
 /* Delays a conditional write, or the deletion of a key that the replica does not have. */
-bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                        gn_api_write_fn resume);
+bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                        bool del, gn_api_write_fn resume);
 /* Delays any hold, because its final deletion would remove a value that the replica has not received. */
-bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                        gn_api_write_fn resume);
 /* Delays a batch that contains a write for which gn_api_delay_write would return true. */
-bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,
+bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch_request *req,
                         gn_api_batch_fn resume);
 /* Delays a listing. `resume` is called even if the replica stays incomplete, because the response then says so. */
-bool gn_api_delay_list(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req,
+bool gn_api_delay_list(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
                        gn_api_list_fn resume);
 
 /* Returns true if the replica is incomplete, and the user has not chosen to work offline. */

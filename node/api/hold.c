@@ -20,7 +20,7 @@ struct hold {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_api_call write; /* The pending put or delete, if `writing` is true. */
-    struct gn_api_kv_write req;
+    struct gn_api_kv_write_request req;
     struct gn_group group;
     struct gn_alarm timer;
     uint64_t write_began_ms; /* The event loop's time at the start of the last put. */
@@ -159,7 +159,7 @@ static void on_renewal_due(void *data)
     store_key(data);
 }
 
-static void start_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void start_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     struct gn_node *n = node;
     if (n->closing || n->holds_len == HOLDS_MAX) {
@@ -192,7 +192,7 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
     store_key(h);
 }
 
-static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     struct gn_node *n = node;
     if (req->ttl_s > 0 && (req->ttl_s < GN_API_KV_HOLD_TTL_MIN_S || req->ttl_s > GN_RECORD_TTL_MAX))

@@ -71,7 +71,7 @@ static void read_own_key(struct gn_node *n, struct gn_api_call *call, const stru
         report_own_key(&r->disk);
 }
 
-static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     struct gn_node *n = node;
     struct gn_space_reader *reader = NULL;
@@ -120,8 +120,8 @@ static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_res
         gn_api_op_done(op, &value);
 }
 
-static void write_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone,
-                      bool is_held)
+static void write_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                      bool tombstone, bool is_held)
 {
     struct gn_signed_write_write write = {.tombstone = tombstone,
                                           .ttl_s = tombstone ? GN_RECORD_TTL_MAX : req->ttl_s,
@@ -130,7 +130,7 @@ static void write_key(struct gn_node *n, struct gn_api_call *call, const struct 
                                           .version = req->version,
                                           .wait = req->wait};
     if (gn_spaces_has(n->spaces, &req->space)) {
-        (is_held ? gn_spaces_write_held : gn_spaces_write)(n->spaces, call, req, tombstone);
+        (is_held ? gn_spaces_write_held : gn_spaces_write_key)(n->spaces, call, req, tombstone);
         return;
     }
     if (!is_own(n, &req->space)) {
@@ -145,34 +145,35 @@ static void write_key(struct gn_node *n, struct gn_api_call *call, const struct 
     gn_signed_write_write(n, call, &write, on_kv_written);
 }
 
-static void put_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void put_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     write_key(node, call, req, false, false);
 }
 
-static void delete_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void delete_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     write_key(node, call, req, true, false);
 }
 
-static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     if (!gn_api_delay_write(node, call, req, false, put_key_now))
         put_key_now(node, call, req);
 }
 
-static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     if (!gn_api_delay_write(node, call, req, true, delete_key_now))
         delete_key_now(node, call, req);
 }
 
-void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
+void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                     bool tombstone)
 {
     (tombstone ? kv_del : kv_put)(n, call, req);
 }
 
-void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                           bool tombstone)
 {
     write_key(n, call, req, tombstone, true);
@@ -191,7 +192,7 @@ struct listing {
     struct gn_node *node;
     struct gn_host_store_waiter disk;
     struct gn_api_call *call;
-    const struct gn_api_kv_list *req; /* This pointer is valid only during the scan. */
+    const struct gn_api_kv_list_request *req; /* This pointer is valid only during the scan. */
     struct listed *items;
     size_t len, cap, page_len;
     bool no_memory;
@@ -236,9 +237,9 @@ static bool list_one(void *data, const struct gn_store_record *stored)
     return true;
 }
 
-static void list_replica(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+static void list_replica(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
-    gn_spaces_list(((struct gn_node *)node)->spaces, call, req);
+    gn_spaces_list_keys(((struct gn_node *)node)->spaces, call, req);
 }
 
 static void report_listing(struct gn_host_store_waiter *disk)
@@ -265,7 +266,8 @@ static void report_listing(struct gn_host_store_waiter *disk)
     free(l);
 }
 
-void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req, bool awaits_disk)
+void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
+                        bool awaits_disk)
 {
     struct gn_store_scan scan;
     struct listing *l = malloc(sizeof *l);
@@ -282,7 +284,7 @@ void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struc
         report_listing(&l->disk);
 }
 
-void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     struct gn_node *n = node;
     if (gn_spaces_has(n->spaces, &req->space)) {
@@ -296,23 +298,23 @@ void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv
     }
 }
 
-static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     if (gn_api_awaits_first_sync(node, &req->space))
         gn_api_fail_incomplete(call);
     else
-        gn_api_kv_list(node, call, req);
+        gn_api_kv_list_keys(node, call, req);
 }
 
-void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req)
+void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     if (!gn_api_delay_list(n, call, req, list_if_complete))
-        gn_api_kv_list(n, call, req);
+        gn_api_kv_list_keys(n, call, req);
 }
 
 const struct gn_api_ops gn_api_kv_ops = {
     .kv_get = kv_get,
     .kv_put = kv_put,
     .kv_del = kv_del,
-    .kv_list = gn_api_kv_list,
+    .kv_list = gn_api_kv_list_keys,
 };

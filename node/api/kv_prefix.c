@@ -112,10 +112,10 @@ static void on_keys_deleted(struct gn_api_call *step, enum gn_err err, const cha
 
 static void list_next_page(struct deletion *d)
 {
-    const struct gn_api_kv_list list = {.space = d->req.space,
-                                        .prefix = d->req.prefix,
-                                        .after = d->page_len ? d->page[d->page_len - 1U].key : gn_slice_str(""),
-                                        .limit = PAGE_MAX};
+    const struct gn_api_kv_list_request list = {.space = d->req.space,
+                                                .prefix = d->req.prefix,
+                                                .after = d->page_len ? d->page[d->page_len - 1U].key : gn_slice_str(""),
+                                                .limit = PAGE_MAX};
     d->step = (struct gn_api_call){.finish = on_keys_listed, .asker = d};
     gn_api_kv_list_complete(d->node, &d->step, &list);
 }
@@ -128,13 +128,14 @@ static void delete_listed_keys(struct deletion *d)
     d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
     if (gn_spaces_has(d->node->spaces, &req->space)) {
         d->writing = d->page_len - d->page_done < d->batch_max ? d->page_len - d->page_done : d->batch_max;
-        const struct gn_api_kv_batch batch = {
+        const struct gn_api_kv_batch_request batch = {
             .space = req->space, .items = first, .len = d->writing, .wait = req->wait, .timeout_s = req->timeout_s};
         gn_api_kv_batch_ops.kv_batch(d->node, &d->step, &batch);
     } else {
         d->writing = 1;
         gn_api_kv_write(d->node, &d->step,
-                        &(struct gn_api_kv_write){.space = req->space, .key = first->key, .wait = req->wait}, true);
+                        &(struct gn_api_kv_write_request){.space = req->space, .key = first->key, .wait = req->wait},
+                        true);
     }
 }
 
@@ -142,7 +143,8 @@ static void delete_listed_keys(struct deletion *d)
  * only, so their absence proves nothing about the other replicas. */
 static void confirm_earlier_deletion(struct deletion *d)
 {
-    const struct gn_api_kv_write wait = {.space = d->req.space, .wait = d->req.wait, .timeout_s = d->req.timeout_s};
+    const struct gn_api_kv_write_request wait = {
+        .space = d->req.space, .wait = d->req.wait, .timeout_s = d->req.timeout_s};
     d->must_confirm = false;
     d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
     if (gn_spaces_has(d->node->spaces, &d->req.space))

@@ -48,7 +48,7 @@ enum gn_err gn_api_server_load_token_list(struct gn_rpc_server *s, char why[GN_W
     return err ? gn_why_fail(why, err, "cannot load the token list", path, NULL) : GN_OK;
 }
 
-static bool peek_key(void *node, struct gn_api_call *call, const struct gn_api_kv_key *key)
+static bool peek_key(void *node, struct gn_api_call *call, const struct gn_api_kv_get_request *key)
 {
     return gn_spaces_peek(((struct gn_node *)node)->spaces, call, key);
 }

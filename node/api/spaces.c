@@ -19,9 +19,9 @@ static void space_writers(void *node, struct gn_api_call *call, const struct gn_
     gn_spaces_writers(spaces_of(node), call, space);
 }
 
-static void space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revocation *req)
+static void space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revoke_request *req)
 {
-    gn_spaces_revoke_with(spaces_of(node), call, req);
+    gn_spaces_revoke_writer(spaces_of(node), call, req);
 }
 
 struct leave_request {
@@ -58,11 +58,6 @@ static void space_leave(void *node, struct gn_api_call *call, const struct gn_ap
     gn_spaces_leave_with(spaces_of(node), &r->inner, req);
 }
 
-static void kv_timed_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
-{
-    gn_spaces_write_timed_batch(spaces_of(node), call, req);
-}
-
 static void kv_count_replicas(void *node, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)
 {
     gn_spaces_count_replicas(spaces_of(node), call, req);
@@ -73,18 +68,17 @@ static void kv_scan(void *node, struct gn_api_call *call, const struct gn_api_kv
     gn_spaces_scan(spaces_of(node), call, req);
 }
 
-static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv_key *key)
+static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv_get_request *key)
 {
     return gn_spaces_revision(spaces_of(node), out, key);
 }
 
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
-    .space_export = gn_api_space_export,
+    .space_export = gn_api_export_ticket,
     .space_writers = space_writers,
     .space_revoke = space_revoke,
     .space_leave = space_leave,
-    .kv_timed_batch = kv_timed_batch,
     .kv_count_replicas = kv_count_replicas,
     .kv_scan = kv_scan,
     .kv_revision = kv_revision,

@@ -1,7 +1,7 @@
 /* node/api/ticket_names.c - adds a space's local name to its tickets, and adopts that name when joining.
  *
- * A command such as `kv put team/password` then means the same on every member. gn_spaces_join, gn_spaces_export and
- * the listing of own keys complete synchronously, so the call structs that are passed to them can be on the stack.
+ * A command such as `kv put team/password` then means the same on every member. gn_spaces_join, gn_spaces_export_ticket
+ * and the listing of own keys complete synchronously, so the call structs that are passed to them can be on the stack.
  */
 #include <sodium.h>
 #include <stdint.h>
@@ -44,10 +44,10 @@ static void on_exported(struct gn_api_call *inner, enum gn_err err, const char *
     sodium_memzero(text, sizeof text);
 }
 
-void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req)
+void gn_api_export_ticket(void *node, struct gn_api_call *call, const struct gn_api_space_export_request *req)
 {
     struct pending p = {.node = node, .call = call};
-    gn_spaces_export(p.node->spaces, &(struct gn_api_call){.finish = on_exported, .asker = &p}, req);
+    gn_spaces_export_ticket(p.node->spaces, &(struct gn_api_call){.finish = on_exported, .asker = &p}, req);
 }
 
 struct prefix_search {
@@ -78,7 +78,7 @@ static bool has_other_meaning(struct gn_node *n, const struct gn_api_name *entry
     if (gn_names_find_former(n->names, &former, entry->name) && !gn_id_eq(&former.id, &entry->id))
         return true;
     gn_api_kv_list_own(n, &(struct gn_api_call){.finish = on_own_keys, .asker = &search},
-                       &(struct gn_api_kv_list){.limit = SIZE_MAX}, false);
+                       &(struct gn_api_kv_list_request){.limit = SIZE_MAX}, false);
     return search.found;
 }
 

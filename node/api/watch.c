@@ -87,7 +87,7 @@ static void release_polled_key(struct gn_api_periodic *p)
     gn_buffer_fini(&k->newest, NULL);
 }
 
-static void poll_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
+static void poll_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
     static const struct gn_api_periodic_type type = {
         .size = sizeof(struct polled_key),
@@ -96,9 +96,9 @@ static void poll_key(struct gn_node *n, struct gn_api_call *call, const struct g
         .on_event = on_poll_event,
         .fini = release_polled_key,
     };
-    const struct gn_slice key = req->base.prefix;
+    const struct gn_slice key = req->prefix;
     uint8_t salt[GN_RECORD_SALT_MAX];
-    struct gn_record r = {.kind = GN_RECORD_MUTABLE, .owner = req->base.space};
+    struct gn_record r = {.kind = GN_RECORD_MUTABLE, .owner = req->space};
     r.salt = gn_slice_of(salt, gn_cipher_salt(salt, key, false));
     gn_record_set_target(&r, &n->crypto);
     const struct gn_command get = {
@@ -112,20 +112,20 @@ static void poll_key(struct gn_node *n, struct gn_api_call *call, const struct g
 }
 
 /* The DHT can list neither keys nor earlier changes. A final slash shows that the caller expects several keys. */
-static bool can_be_polled(const struct gn_api_kv_watch_with *req)
+static bool can_be_polled(const struct gn_api_kv_watch_request *req)
 {
-    const struct gn_slice key = req->base.prefix;
+    const struct gn_slice key = req->prefix;
     return key.len > 0 && key.len < GN_RECORD_SALT_MAX && key.data[key.len - 1U] != '/' &&
-           gn_utf8_is_text(key.data, key.len) && !req->marks && !(req->base.resume && req->base.after > 0);
+           gn_utf8_is_text(key.data, key.len) && !req->marks && !(req->resume && req->after > 0);
 }
 
-static void kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
+static void kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
     struct gn_node *n = node;
-    const struct gn_id *space = &req->base.space;
+    const struct gn_id *space = &req->space;
     const bool is_own = gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
     if (req->local_only || is_own || gn_spaces_has(n->spaces, space))
-        gn_spaces_watch_with(n->spaces, call, req);
+        gn_spaces_watch_keys(n->spaces, call, req);
     else if (can_be_polled(req))
         poll_key(n, call, req);
     else

@@ -612,17 +612,17 @@ static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const
 void gn_folders_invite(void *service, struct gn_api_call *call, const struct gn_api_folder_invite *req)
 {
     struct gn_folders *all = service;
-    const struct gn_api_space_export export = {.space = req->folder,
-                                               .right = req->owner   ? GN_API_SPACE_OWN
-                                                        : req->write ? GN_API_SPACE_WRITE
-                                                                     : GN_API_SPACE_READ,
-                                               .name = req->name};
+    const struct gn_api_space_export_request export = {.space = req->folder,
+                                                       .right = req->owner   ? GN_API_SPACE_OWN
+                                                                : req->write ? GN_API_SPACE_WRITE
+                                                                             : GN_API_SPACE_READ,
+                                                       .name = req->name};
     struct gn_api_call inner = {.finish = on_ticket_exported, .asker = call};
     if (!need_folder(all, call, &req->folder))
         return;
     struct gn_api_call *proxy = gn_attachment_proxy(all->env.spaces, all->env.alloc, &inner);
     if (proxy) /* The call is finished before the function returns, so `inner` can be on the stack. */
-        gn_spaces_export(all->env.spaces, proxy, &export);
+        gn_spaces_export_ticket(all->env.spaces, proxy, &export);
 }
 
 void gn_folders_writers(void *service, struct gn_api_call *call, const struct gn_id *id)
@@ -637,13 +637,13 @@ void gn_folders_writers(void *service, struct gn_api_call *call, const struct gn
 void gn_folders_revoke(void *service, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
 {
     struct gn_folders *all = service;
-    struct gn_api_space_revocation revocation = {.base.space = req->folder, .force = req->force};
+    struct gn_api_space_revoke_request revocation = {.space = req->folder, .force = req->force};
     struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
     if (!folder)
         return;
     const struct gn_attachment *space = gn_synced_folder_space(folder);
     const enum gn_err err = gn_attachment_ticket(space)->is_owner
-                                ? gn_attachment_find_writer(space, &revocation.base.writer, req->writer)
+                                ? gn_attachment_find_writer(space, &revocation.writer, req->writer)
                                 : GN_E_REFUSED;
     if (err) {
         gn_api_fail(call, err,
@@ -655,7 +655,7 @@ void gn_folders_revoke(void *service, struct gn_api_call *call, const struct gn_
     }
     struct gn_api_call *proxy = gn_attachment_proxy(all->env.spaces, all->env.alloc, call);
     if (proxy)
-        gn_spaces_revoke_with(all->env.spaces, proxy, &revocation);
+        gn_spaces_revoke_writer(all->env.spaces, proxy, &revocation);
 }
 
 /* ---- Leaving, startup and shutdown ---- */

@@ -8,10 +8,10 @@
 
 static void begin_conflict_list(struct gn_peer_op *op)
 {
-    struct gn_api_kv_conflict_list request = {.base = {.prefix = gn_slice_str(op->args.subject),
-                                                       .after = gn_slice_str(op->args.text),
-                                                       .limit = GN_API_KV_CONFLICTS_PAGE}};
-    if (gn_peer_resolve_space(op, &request.base.space))
+    struct gn_api_kv_conflict_list request = {.prefix = gn_slice_str(op->args.subject),
+                                              .after = gn_slice_str(op->args.text),
+                                              .limit = GN_API_KV_CONFLICTS_PAGE};
+    if (gn_peer_resolve_space(op, &request.space))
         gn_spaces_list_conflicts(op->peer->node->spaces, &op->call, &request);
 }
 

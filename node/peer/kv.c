@@ -36,7 +36,7 @@ static bool check_key(struct gn_peer_op *op, struct gn_slice key)
 
 static void begin_get(struct gn_peer_op *op)
 {
-    struct gn_api_kv_key request = {.key = gn_slice_str(op->args.subject)};
+    struct gn_api_kv_get_request request = {.key = gn_slice_str(op->args.subject)};
     if (check_key(op, request.key) && gn_peer_resolve_space(op, &request.space))
         gn_api_kv_ops.kv_get(op->peer->node, &op->call, &request);
 }
@@ -79,21 +79,21 @@ static bool check_write(struct gn_peer_op *op, const struct gn_peer_write *w)
 
 /* Builds the node's write request from op->args.writes[0]. Fails the operation and returns false if the write is
  * invalid. */
-static bool read_write(struct gn_peer_op *op, struct gn_api_kv_write *out)
+static bool read_write(struct gn_peer_op *op, struct gn_api_kv_write_request *out)
 {
     const struct gn_peer_write *w = op->args.writes;
-    *out = (struct gn_api_kv_write){.key = gn_slice_str(w->key),
-                                    .value = gn_slice_of(w->value, w->len),
-                                    .ttl_s = w->ttl_s,
-                                    .cond = (enum gn_api_kv_if)w->condition,
-                                    .version = w->version,
-                                    .wait = op->args.number};
+    *out = (struct gn_api_kv_write_request){.key = gn_slice_str(w->key),
+                                            .value = gn_slice_of(w->value, w->len),
+                                            .ttl_s = w->ttl_s,
+                                            .cond = (enum gn_api_kv_if)w->condition,
+                                            .version = w->version,
+                                            .wait = op->args.number};
     return check_write(op, w) && gn_peer_resolve_space(op, &out->space);
 }
 
 static void begin_write(struct gn_peer_op *op)
 {
-    struct gn_api_kv_write request;
+    struct gn_api_kv_write_request request;
     if (read_write(op, &request))
         gn_api_kv_write(op->peer->node, &op->call, &request, op->args.writes->deleted);
 }
@@ -176,7 +176,7 @@ enum gn_err gn_peer_kv_delete_prefix(struct gn_peer *peer, char why[GN_PEER_WHY_
 
 static void begin_hold(struct gn_peer_op *op)
 {
-    struct gn_api_kv_write request;
+    struct gn_api_kv_write_request request;
     if (op->args.writes->deleted)
         gn_api_fail(&op->call, GN_E_INVALID, "gn_peer_kv_hold cannot delete a key, so write->deleted must be false");
     else if (read_write(op, &request))
@@ -201,7 +201,7 @@ enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 static void begin_batch(struct gn_peer_op *op)
 {
-    struct gn_api_kv_batch request = {.len = op->args.writes_len, .wait = op->args.number};
+    struct gn_api_kv_batch_request request = {.len = op->args.writes_len, .wait = op->args.number};
     if (request.len > GN_API_KV_BATCH_MAX) {
         gn_api_fail(&op->call, GN_E_LIMIT, "too many writes: the limit is 4096");
         return;
@@ -242,7 +242,7 @@ enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], co
 
 static void begin_list(struct gn_peer_op *op)
 {
-    struct gn_api_kv_list request = {
+    struct gn_api_kv_list_request request = {
         .prefix = gn_slice_str(op->args.subject), .after = gn_slice_str(op->args.text), .limit = LIST_MAX};
     if (request.prefix.len > GN_API_KV_KEY_MAX || request.after.len > GN_API_KV_KEY_MAX) {
         gn_api_fail(&op->call, GN_E_LIMIT, "the prefix or the starting key is longer than any key");
@@ -296,29 +296,29 @@ enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 /* ---- Watching ---- */
 
-static void start_watch(struct gn_peer_op *op, struct gn_api_kv_watch_with request)
+static void start_watch(struct gn_peer_op *op, struct gn_api_kv_watch_request request)
 {
-    request.base = (struct gn_api_kv_watch){.prefix = gn_slice_str(op->args.subject),
-                                            .resume = op->args.number != GN_PEER_WATCH_NEW,
-                                            .after = op->args.number};
-    if (gn_peer_resolve_space(op, &request.base.space))
+    request.prefix = gn_slice_str(op->args.subject);
+    request.resume = op->args.number != GN_PEER_WATCH_NEW;
+    request.after = op->args.number;
+    if (gn_peer_resolve_space(op, &request.space))
         gn_api_watch_ops.kv_watch(op->peer->node, &op->call, &request);
     gn_peer_op_establish(op);
 }
 
 static void begin_watch(struct gn_peer_op *op)
 {
-    start_watch(op, (struct gn_api_kv_watch_with){0});
+    start_watch(op, (struct gn_api_kv_watch_request){0});
 }
 
 static void begin_follow(struct gn_peer_op *op)
 {
-    start_watch(op, (struct gn_api_kv_watch_with){.marks = true});
+    start_watch(op, (struct gn_api_kv_watch_request){.marks = true});
 }
 
 static void begin_watch_values(struct gn_peer_op *op)
 {
-    start_watch(op, (struct gn_api_kv_watch_with){.omits_renewals = true});
+    start_watch(op, (struct gn_api_kv_watch_request){.omits_renewals = true});
 }
 
 static void queue_change(struct gn_peer_op *op, const void *part)

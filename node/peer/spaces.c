@@ -62,9 +62,9 @@ static void *copy_space_id(struct gn_peer_op *op, const void *result)
 static void begin_create(struct gn_peer_op *op)
 {
     const uint64_t flags = op->args.number;
-    const struct gn_api_space_create request = {
-        .base = {.is_public = flags & GN_PEER_SPACE_PUBLIC, .is_sealed = flags & GN_PEER_SPACE_SEALED},
-        .has_large_values = flags & GN_PEER_SPACE_LARGE_VALUES};
+    const struct gn_api_space_create request = {.is_public = flags & GN_PEER_SPACE_PUBLIC,
+                                                .is_sealed = flags & GN_PEER_SPACE_SEALED,
+                                                .has_large_values = flags & GN_PEER_SPACE_LARGE_VALUES};
     if (flags & ~(uint64_t)(GN_PEER_SPACE_PUBLIC | GN_PEER_SPACE_SEALED | GN_PEER_SPACE_LARGE_VALUES))
         gn_api_fail(&op->call, GN_E_INVALID,
                     "unknown flags: expected GN_PEER_SPACE_PUBLIC, GN_PEER_SPACE_SEALED or GN_PEER_SPACE_LARGE_VALUES");
@@ -125,11 +125,12 @@ enum gn_err gn_peer_space_work_offline(struct gn_peer *peer, char why[GN_PEER_WH
 
 static void begin_ticket(struct gn_peer_op *op)
 {
-    struct gn_api_space_export request = {.right = (enum gn_api_space_right)op->args.number, .name = op->args.text};
+    struct gn_api_space_export_request request = {.right = (enum gn_api_space_right)op->args.number,
+                                                  .name = op->args.text};
     if (op->args.number > GN_PEER_KEEP)
         gn_api_fail(&op->call, GN_E_INVALID, "unknown permission: expected a value of enum gn_peer_right");
     else if (gn_peer_resolve_space(op, &request.space))
-        gn_api_space_export(op->peer->node, &op->call, &request);
+        gn_api_export_ticket(op->peer->node, &op->call, &request);
 }
 
 static void *copy_ticket(struct gn_peer_op *op, const void *result)
@@ -154,18 +155,17 @@ static void begin_revoke(struct gn_peer_op *op)
 {
     const uint64_t flags = op->args.number;
     const char *writer = op->args.subject;
-    struct gn_api_space_revocation request = {.base.erase = flags & GN_PEER_REVOKE_ERASE,
-                                              .force = flags & GN_PEER_REVOKE_FORCE};
+    struct gn_api_space_revoke_request request = {.erase = flags & GN_PEER_REVOKE_ERASE,
+                                                  .force = flags & GN_PEER_REVOKE_FORCE};
     enum gn_err err = GN_OK;
     if (flags & ~(uint64_t)(GN_PEER_REVOKE_ERASE | GN_PEER_REVOKE_FORCE)) {
         gn_api_fail(&op->call, GN_E_INVALID, "unknown flags: expected GN_PEER_REVOKE_ERASE or GN_PEER_REVOKE_FORCE");
         return;
     }
-    if (!gn_peer_resolve_space(op, &request.base.space))
+    if (!gn_peer_resolve_space(op, &request.space))
         return;
-    if (gn_id_parse(&request.base.writer, writer, strlen(writer)))
-        err = gn_api_names_ops.writer_find(op->peer->node, &request.base.writer, &request.base.space,
-                                           gn_slice_str(writer));
+    if (gn_id_parse(&request.writer, writer, strlen(writer)))
+        err = gn_api_names_ops.writer_find(op->peer->node, &request.writer, &request.space, gn_slice_str(writer));
     if (err)
         gn_api_fail(&op->call, err,
                     err == GN_E_INVALID ? "several writers have this name. Use the writer's id"

@@ -65,7 +65,7 @@ enum gn_err gn_attachment_enter(struct gn_spaces *s, struct gn_id *space, char w
     if (ticket) /* Both functions finish the call before they return. */
         gn_spaces_join(s, &e.call, &(struct gn_api_space_join){.ticket = ticket});
     else
-        gn_spaces_make(s, &e.call, &(struct gn_api_space_new){.is_sealed = true});
+        gn_spaces_create(s, &e.call, &(struct gn_api_space_create){.is_sealed = true});
     if (e.err)
         return e.err;
     const enum gn_err err = gn_spaces_reserve(s, space, settings);
@@ -119,8 +119,8 @@ static void start_watch(struct gn_attachment *a)
 {
     a->watching = true;
     a->watch = (struct gn_api_call){.finish = on_watch_ended, .part = on_watch_change, .asker = a->spaces};
-    gn_spaces_watch(a->spaces, &a->watch,
-                    &(struct gn_api_kv_watch){.space = a->space, .resume = true, .after = a->cursor});
+    gn_spaces_watch_keys(a->spaces, &a->watch,
+                         &(struct gn_api_kv_watch_request){.space = a->space, .resume = true, .after = a->cursor});
 }
 
 void gn_attachment_follow(struct gn_attachment *a, uint64_t cursor, gn_attachment_change_fn changed, void *owner)
@@ -182,8 +182,8 @@ void gn_attachment_write(struct gn_attachment *a, const struct gn_api_kv_operati
                         .done = done,
                         .owner = owner};
     a->write = w;
-    gn_spaces_write_batch(a->spaces, &w->call,
-                          &(struct gn_api_kv_batch){.space = a->space, .items = items, .len = len});
+    gn_spaces_apply_batch(a->spaces, &w->call,
+                          &(struct gn_api_kv_batch_request){.space = a->space, .items = items, .len = len});
 }
 
 void gn_attachment_abandon_write(struct gn_attachment *a)

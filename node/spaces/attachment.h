@@ -11,7 +11,7 @@
 struct gn_attachment;
 
 /* Creates a sealed space, or joins the space of `ticket` if that is not NULL, and reserves the space with
- * `settings`. Sets `*space`. Returns the errors of gn_spaces_make and gn_spaces_join, with details in `why`. */
+ * `settings`. Sets `*space`. Returns the errors of gn_spaces_create and gn_spaces_join, with details in `why`. */
 GN_MUST_CHECK enum gn_err gn_attachment_enter(struct gn_spaces *s, struct gn_id *space, char why[GN_API_DETAIL_MAX],
                                               const char *ticket, struct gn_slice settings);
 

@@ -1,4 +1,4 @@
-/* node/spaces/service.h - the functions of spaces.c that are not part of the installed header spaces.h.
+/* node/spaces/service.h - the functions of spaces.c that connect the spaces to the rest of the node.
  *
  * The rules at the top of spaces.h apply to these functions too.
  */
@@ -64,10 +64,6 @@ bool gn_spaces_owner_has_removed(const struct gn_spaces *s, const struct gn_id *
 /* Returns true if gn_rekeying_exposes_member is true for any space or folder. */
 bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len);
 
-/* Works like gn_spaces_watch. A mark waits for the first sync of a joined space, and causes GN_E_UNSUPPORTED for the
- * node's own space. */
-void gn_spaces_watch_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_with *req);
-
 /* Returns the space's module of space_topics.h. If this node cannot read the space, fails `call` and returns NULL. */
 struct gn_space_topics *gn_spaces_need_topics(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
@@ -75,9 +71,10 @@ struct gn_space_topics *gn_spaces_need_topics(struct gn_spaces *s, struct gn_api
 void gn_spaces_list_conflicts(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req);
 void gn_spaces_dismiss_conflicts(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_dismiss *req);
 
-/* Works like gn_spaces_write for a held key. The write is accepted however many writes are pending, because each held
- * key has at most one, and thousands of keys can be due or released at the same moment. */
-void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);
+/* Works like gn_spaces_write_key for a held key. The write is accepted however many writes are pending, because each
+ * held key has at most one, and thousands of keys can be due or released at the same moment. */
+void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                          bool del);
 
 /* Sends the local writes to the members that can be reached, and calls `done` when they have confirmed them, or after
  * 1.5 seconds. Call this once, before gn_spaces_close. `s` may be NULL, and `done` may be called before this returns.
@@ -93,21 +90,18 @@ bool gn_spaces_can_spare(const struct gn_spaces *s, const struct gn_id *peer);
 
 /* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all writes that this node has
  * acknowledged. */
-void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);
+void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req);
 
-/* Works like gn_spaces_make, and ignores req->name. */
-void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req);
-/* Works like gn_spaces_get, but finishes `call` later instead of blocking if the key's state is not on disk yet. */
-void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
+/* Works like gn_spaces_get_key, but finishes `call` later instead of blocking if the key's state is not on disk yet. */
+void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req);
 /* These two functions serve struct gn_api_peek_ops. */
-bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
+bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req);
 void gn_spaces_await_disk(struct gn_spaces *s, struct gn_api_call *call);
 /* Serves the operation `kv_revision`. */
-GN_MUST_CHECK enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key);
+GN_MUST_CHECK enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out,
+                                             const struct gn_api_kv_get_request *key);
 
-/* These three functions serve the requests of rpc/api/kv_replica.h. */
-void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call,
-                                 const struct gn_api_kv_timed_batch *req);
+/* These two functions serve the requests of rpc/api/kv_replica.h. */
 void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call,
                               const struct gn_api_kv_count_replicas *req);
 void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_scan *req);

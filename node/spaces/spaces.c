@@ -269,7 +269,7 @@ static const char *explain_missing_key(const struct space *sp, char why[GN_API_D
     return why;
 }
 
-static void read_key(const struct space *sp, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void read_key(const struct space *sp, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     const struct gn_spaces *s = sp->spaces;
     char why[GN_API_DETAIL_MAX];
@@ -293,7 +293,7 @@ static void read_key(const struct space *sp, struct gn_api_call *call, const str
                               .value = e.value, .version = e.version, .expires = e.expires, .is_removed = is_removed});
 }
 
-bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
     const bool is_pending = sp && gn_replica_settle_key(sp->replica, req->key);
@@ -307,7 +307,7 @@ void gn_spaces_await_disk(struct gn_spaces *s, struct gn_api_call *call)
     gn_held_read_await(s->store, call);
 }
 
-void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+void gn_spaces_get_key(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
     if (sp && gn_replica_settle_key(sp->replica, req->key))
@@ -316,12 +316,12 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
         read_key(sp, call, req);
 }
 
-static void retry_read(void *owner, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void retry_read(void *owner, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
-    gn_spaces_get(owner, call, req);
+    gn_spaces_get_key(owner, call, req);
 }
 
-void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
     if (sp && gn_replica_settle_key(sp->replica, req->key))
@@ -330,7 +330,7 @@ void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct 
         read_key(sp, call, req);
 }
 
-enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key)
+enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_get_request *key)
 {
     struct gn_kv_entry e;
     const struct space *sp = find_space(s, &key->space);
@@ -339,14 +339,14 @@ enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct 
     return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 
-void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
+void gn_spaces_list_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
     if (sp)
         gn_page_list(&s->pages, call, sp->replica, req, false);
 }
 
-void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
+void gn_spaces_list_values(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
     if (sp)
@@ -366,7 +366,7 @@ void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct 
 
 void gn_spaces_list_conflicts(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req)
 {
-    const struct space *sp = need_open_space(s, call, &req->base.space);
+    const struct space *sp = need_open_space(s, call, &req->space);
     const enum gn_err err = sp ? gn_conflicts_list(call, sp->replica, req) : GN_OK;
     if (err)
         fail_call(s, call, err);
@@ -389,21 +389,23 @@ static struct gn_writes_space *need_writes(void *owner, struct gn_api_call *call
     return sp ? sp->writes : NULL;
 }
 
-void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+void gn_spaces_write_key(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                         bool del)
 {
     struct gn_writes_space *writes = need_writes(s, call, &req->space);
     if (writes)
         gn_writes_start(writes, call, req, del, false);
 }
 
-void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                          bool del)
 {
     struct gn_writes_space *writes = need_writes(s, call, &req->space);
     if (writes)
         gn_writes_start(writes, call, req, del, true);
 }
 
-void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req)
+void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     struct gn_writes_space *writes = need_writes(s, call, &req->space);
     if (writes)
@@ -417,21 +419,17 @@ void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call, con
         gn_writes_count_replicas(writes, call, req);
 }
 
-void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
+void gn_spaces_apply_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch_request *req)
 {
-    _Static_assert(GN_API_KV_TIMED_BATCH_MAX <= GN_SPACE_ATOMIC_MAX, "a batch from the API must fit into one commit");
-    GN_CHECK(req->base.len <= GN_API_KV_TIMED_BATCH_MAX);
-    struct gn_writes_space *writes = need_writes(s, call, &req->base.space);
+    _Static_assert(GN_API_KV_DIRECT_BATCH_MAX <= GN_SPACE_ATOMIC_MAX, "a batch from the API must fit into one commit");
+    if (!req->is_direct && req->len > GN_API_KV_BATCH_MAX) {
+        gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
+        return;
+    }
+    GN_CHECK(req->len <= GN_API_KV_DIRECT_BATCH_MAX);
+    struct gn_writes_space *writes = need_writes(s, call, &req->space);
     if (writes)
         gn_writes_start_batch(writes, call, req);
-}
-
-void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
-{
-    if (req->len > GN_API_KV_BATCH_MAX)
-        gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
-    else
-        gn_spaces_write_timed_batch(s, call, &(struct gn_api_kv_timed_batch){.base = *req});
 }
 
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
@@ -444,17 +442,12 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
 
 /* ---- Watching ---- */
 
-void gn_spaces_watch_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
+void gn_spaces_watch_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
-    const bool own = gn_id_is_zero(&req->base.space) || gn_id_eq(&req->base.space, gn_host_id(s->env.host));
-    const struct space *sp = own ? NULL : need_open_space(s, call, &req->base.space);
+    const bool own = gn_id_is_zero(&req->space) || gn_id_eq(&req->space, gn_host_id(s->env.host));
+    const struct space *sp = own ? NULL : need_open_space(s, call, &req->space);
     if (own || sp)
         gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req);
-}
-
-void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
-{
-    gn_spaces_watch_with(s, call, &(struct gn_api_kv_watch_with){.base = *req});
 }
 
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change)
@@ -813,7 +806,7 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
 /* Creates a space from `ticket` and commits it to disk. `created` is NULL if the space exists already and this node
  * joins it. On an error, fails the call and returns NULL. */
 static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call, const struct gn_kv_ticket *ticket,
-                                   const struct gn_api_space_new *created)
+                                   const struct gn_api_space_create *created)
 {
     char why[GN_LMDB_STORE_WHY_MAX];
     struct gn_replica *replica = NULL;
@@ -844,18 +837,13 @@ static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call
     return NULL;
 }
 
-void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_new *req)
-{
-    gn_spaces_create(s, call, &(struct gn_api_space_create){.base = *req});
-}
-
 void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req)
 {
     struct gn_kv_ticket ticket = {.is_owner = true,
                                   .has_large_values = req->has_large_values,
-                                  .seal = req->base.is_sealed ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE};
+                                  .seal = req->is_sealed ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE};
     struct gn_sodium_identity owner;
-    if (req->base.is_public && req->has_large_values) {
+    if (req->is_public && req->has_large_values) {
         gn_api_fail(call, GN_E_INVALID,
                     "a public space cannot have large values, because the DHT stores at most 64 KiB");
         return;
@@ -863,7 +851,7 @@ void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struc
     enum gn_err err = gn_os_random_fill(ticket.owner_seed, sizeof ticket.owner_seed);
     if (!err)
         err = gn_os_random_fill(ticket.read_key, sizeof ticket.read_key);
-    if (!err && req->base.is_sealed)
+    if (!err && req->is_sealed)
         err = gn_os_random_fill(ticket.seal_key, sizeof ticket.seal_key);
     if (err) {
         gn_api_fail(call, err, NULL);
@@ -871,7 +859,7 @@ void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struc
     }
     gn_sodium_crypto_identity(&owner, ticket.owner_seed);
     ticket.space = owner.id;
-    struct space *sp = install_space(s, call, &ticket, &req->base);
+    struct space *sp = install_space(s, call, &ticket, req);
     gn_kv_ticket_wipe(&ticket);
     gn_sodium_crypto_wipe(&owner);
     if (sp) {
@@ -964,7 +952,8 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
 
 /* ---- Exporting tickets and revoking writers ---- */
 
-void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_export *req)
+void gn_spaces_export_ticket(struct gn_spaces *s, struct gn_api_call *call,
+                             const struct gn_api_space_export_request *req)
 {
     const struct space *sp = need_space(s, call, &req->space);
     if (!sp)
@@ -991,10 +980,9 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
         gn_tickets_list_writers(call, sp->replica, sp->rekeying);
 }
 
-void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
-                           const struct gn_api_space_revocation *revocation)
+void gn_spaces_revoke_writer(struct gn_spaces *s, struct gn_api_call *call,
+                             const struct gn_api_space_revoke_request *req)
 {
-    const struct gn_api_space_revoke *req = &revocation->base;
     const struct space *sp = need_space(s, call, &req->space);
     if (!sp)
         return;
@@ -1006,7 +994,7 @@ void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
         return;
     }
     if (!req->erase) {
-        gn_revocations_start(sp->revocations, call, &writer, revocation->force);
+        gn_revocations_start(sp->revocations, call, &writer, req->force);
         return;
     }
     const enum gn_err err = gn_rekeying_erase(sp->rekeying, &writer);

@@ -25,6 +25,8 @@
 #include "node/topics/topics.h"
 #include "overlay/msg/record.h"
 #include "rpc/api/kv_batch.h"
+#include "rpc/api/kv_watch.h"
+#include "rpc/api/replicas.h"
 #include "rpc/api/spaces.h"
 #include "storage/store/lmdb_store.h"
 
@@ -62,7 +64,7 @@ bool gn_spaces_has(const struct gn_spaces *s, const struct gn_id *space);
 
 /* Reads req->key, and finishes `call` with a struct gn_api_kv_value. Fails with GN_E_NOT_FOUND if the key is
  * missing, deleted or expired, or with GN_E_CORRUPT if the value cannot be decrypted. */
-void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
+void gn_spaces_get_key(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req);
 /* Stores req->value under req->key, or deletes the key if `del` is true. Finishes `call` with a struct
  * gn_api_kv_value when the write is on disk and req->wait replicas have it. The errors are:
  * - GN_E_CONFLICT: the condition is not met.
@@ -72,23 +74,26 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
  * - GN_E_FULL: too many writes are pending.
  * - GN_E_REFUSED: this node may not write, or its clock is ahead.
  * - GN_E_TIMEOUT: the write is stored locally but has reached too few replicas. */
-void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);
+void gn_spaces_write_key(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                         bool del);
 /* Applies all operations of `req` in one commit, or none of them. Finishes `call` with a struct
- * gn_api_kv_batch_result. Fails as gn_spaces_write does, except that deleting a missing key is not an error. Also fails
- * with GN_E_INVALID if a key appears twice, or with GN_E_LIMIT if there are more than GN_API_KV_BATCH_MAX operations.
+ * gn_api_kv_batch_result. Fails as gn_spaces_write_key does, except that deleting a missing key is not an error. Also
+ * fails with GN_E_INVALID if a key appears twice, or with GN_E_LIMIT if there are more than GN_API_KV_BATCH_MAX
+ * operations.
  */
-void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req);
+void gn_spaces_apply_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch_request *req);
 /* Lists up to req->limit keys that start with req->prefix and sort after req->after. Finishes `call` with a struct
  * gn_api_kv_entries. */
-void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
-/* Works like gn_spaces_list, but finishes `call` with a struct gn_api_kv_page, which includes the values. The page ends
- * early if its values would exceed 1 MiB. */
-void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
-/* Reports each change to a key that starts with req->prefix as a struct gn_api_kv_change, until `call` is cancelled
+void gn_spaces_list_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
+/* Works like gn_spaces_list_keys, but finishes `call` with a struct gn_api_kv_page, which includes the values. The page
+ * ends early if its values would exceed 1 MiB. */
+void gn_spaces_list_values(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
+/* Reports each change to a key that starts with req->prefix as a struct gn_api_kv_event, until `call` is cancelled
  * or the space is closed. A zero req->space selects the node's own space. Fails with GN_E_STALE or GN_E_EXPIRED if
  * the watch cannot continue from its cursor. Fails with GN_E_UNSUPPORTED if a cursor is given for the node's own
- * space. Fails with GN_E_LIMIT if the prefix is too long or there are too many watches. */
-void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);
+ * space. Fails with GN_E_LIMIT if the prefix is too long or there are too many watches. A mark waits for the first sync
+ * of a joined space, and causes GN_E_UNSUPPORTED for the node's own space. */
+void gn_spaces_watch_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_request *req);
 
 /* Writes the salt of the DHT record for `key` of a public space, and returns the salt's length. If `sealed` is true,
  * `key` must be the encrypted name. Returns 0 if the key does not fit into a salt. */
@@ -102,8 +107,8 @@ void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *chan
 /* Finishes `call` with a struct gn_api_spaces that describes all of this node's spaces. */
 void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call);
 /* Creates a space that this node owns, and finishes `call` with a struct gn_api_space. Fails with GN_E_LIMIT if the
- * node already has 64 spaces. */
-void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_new *req);
+ * node already has 64 spaces. Ignores req->name. */
+void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req);
 /* Joins the space of req->ticket, or adds the ticket's permissions if this node is already a member. Finishes `call`
  * with a struct gn_api_space without waiting for the first sync. Fails with GN_E_INVALID if the ticket is not valid,
  * or with GN_E_LIMIT if the node already has 64 spaces. */
@@ -111,18 +116,17 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
 /* Creates a ticket with the permission req->right, and finishes `call` with a struct gn_api_ticket. Each write
  * ticket adds a writer to the space. Fails with GN_E_REFUSED if this node cannot grant the permission, GN_E_FULL if
  * the space has 256 writers, or GN_E_LIMIT if req->name is longer than 32 bytes. */
-void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_export *req);
+void gn_spaces_export_ticket(struct gn_spaces *s, struct gn_api_call *call,
+                             const struct gn_api_space_export_request *req);
 /* Finishes `call` with a struct gn_api_writers that lists the space's writers, including revoked writers. */
 void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 /* Revokes a writer, and finishes `call` with a struct gn_api_space_revoked. With req->erase, the writer's entries
  * are removed. Otherwise they are kept, and the call finishes after they have been collected from the reachable
  * members. Fails with GN_E_NOT_FOUND if the writer is unknown, GN_E_IN_USE if another call is revoking the writer,
- * or GN_E_REFUSED if this node is not an owner or cannot collect the entries. */
-void gn_spaces_revoke(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_revoke *req);
-/* Works like gn_spaces_revoke. With revocation->force, the writer is revoked even if its entries cannot be
- * collected. */
-void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
-                           const struct gn_api_space_revocation *revocation);
+ * or GN_E_REFUSED if this node is not an owner or cannot collect the entries. With req->force, the writer is revoked
+ * even if its entries cannot be collected. */
+void gn_spaces_revoke_writer(struct gn_spaces *s, struct gn_api_call *call,
+                             const struct gn_api_space_revoke_request *req);
 /* Leaves the space and deletes its replica from disk. Finishes `call` without a result when the deletion is
  * complete. */
 void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);

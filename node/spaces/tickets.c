@@ -90,7 +90,7 @@ static const char *why_not_export(const struct gn_kv_ticket *ours, enum gn_api_s
 }
 
 enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *host, struct gn_replica *replica,
-                              const struct gn_api_space_export *req)
+                              const struct gn_api_space_export_request *req)
 {
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     char text[GN_KV_TICKET_MAX + 1U];

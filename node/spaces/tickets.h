@@ -10,10 +10,10 @@ struct gn_rekeying;
 
 /* Returns true if the secret keys and the grant in the ticket belong to the ticket's space. */
 bool gn_tickets_is_valid(const struct gn_kv_ticket *t);
-/* Finishes `call` as gn_spaces_export does, and returns GN_OK. If the store or the random source fails, returns that
- * error and leaves `call` pending. */
+/* Finishes `call` as gn_spaces_export_ticket does, and returns GN_OK. If the store or the random source fails, returns
+ * that error and leaves `call` pending. */
 GN_MUST_CHECK enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *host,
-                                            struct gn_replica *replica, const struct gn_api_space_export *req);
+                                            struct gn_replica *replica, const struct gn_api_space_export_request *req);
 /* Lets the read ticket `ticket` write, with a key that is derived from the owner's secret and `device`. A device
  * therefore gets the same key each time, until a revocation or a rekey. Returns GN_E_REFUSED unless this node is the
  * owner, GN_E_FULL at the limit of writers, or an error of the store. */

@@ -17,7 +17,7 @@
  * immediately. */
 #define GN_API_KV_HOLD_TTL_MIN_S 2U
 
-struct gn_api_kv_key {
+struct gn_api_kv_get_request {
     struct gn_id space;     /* The id of the key's space. The all-zero id selects this node's own keys. */
     struct gn_slice key;    /* 1 to GN_API_KV_KEY_MAX bytes of UTF-8, without NUL. */
     struct gn_slice ticket; /* Optional ticket for reading an encrypted space that this node has not joined. */
@@ -28,7 +28,7 @@ enum gn_api_kv_if {
     GN_API_KV_IF_EXISTS,  /* Fail with GN_E_CONFLICT if the key does not exist. */
     GN_API_KV_IF_ABSENT,  /* Fail with GN_E_CONFLICT if the key exists. */
 };
-struct gn_api_kv_write {
+struct gn_api_kv_write_request {
     struct gn_id space;
     struct gn_slice key;
     struct gn_slice value; /* The value to store. It is ignored by a delete. */
@@ -47,7 +47,7 @@ struct gn_api_kv_value {
     bool is_removed;         /* True if the value was read from a replica that a rekey has left out. */
     const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
 };
-struct gn_api_kv_list {
+struct gn_api_kv_list_request {
     struct gn_id space;
     struct gn_slice prefix;
     struct gn_slice after; /* List only keys that sort after this key. Empty starts at the first key. */

@@ -4,9 +4,10 @@
 
 #include "rpc/api/kv.h"
 
-#define GN_API_KV_BATCH_MAX 4096U       /* Maximum number of operations in a batch. */
-#define GN_API_KV_BATCH_BYTES 4194304U  /* Maximum size of the JSON request for a batch. */
-#define GN_API_KV_TTL_MAX_S 3153600000U /* Maximum time to live for a key that is written in a batch (100 years). */
+#define GN_API_KV_BATCH_MAX 4096U         /* Maximum number of operations in a batch. */
+#define GN_API_KV_DIRECT_BATCH_MAX 10000U /* The same limit for a batch with `is_direct`. */
+#define GN_API_KV_BATCH_BYTES 4194304U    /* Maximum size of the JSON request for a batch. */
+#define GN_API_KV_TTL_MAX_S 3153600000U   /* Maximum time to live for a key that is written in a batch (100 years). */
 
 struct gn_api_kv_operation {
     struct gn_slice key;
@@ -16,12 +17,26 @@ struct gn_api_kv_operation {
     uint64_t version;
     uint64_t ttl_s; /* Time to live of a put, or 0 if the key never expires. */
 };
-struct gn_api_kv_batch {
+struct gn_api_kv_expiry {
+    gn_wall_s at; /* The time at which the key expires, or 0 to use the operation's `ttl_s`. */
+    /* The operation changes only the expiry, and must lose against a concurrent write or deletion on another member. */
+    bool is_renewal;
+};
+struct gn_api_kv_batch_request {
     struct gn_id space;
     const struct gn_api_kv_operation *items; /* The operations of the batch. No key may appear twice. */
     size_t len;
     /* Number of replicas that must store the batch before the call returns, and the time limit for that in seconds. */
     uint64_t wait, timeout_s;
+    /* The caller has checked the space and `len`, and the batch does not wait for the first sync of the replica. Only
+     * such a batch may set the following fields. */
+    bool is_direct;
+    const struct gn_api_kv_expiry *expiries; /* One item for each operation, or NULL. */
+    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */
+    bool is_immediate;
+    bool deletes_absent_keys; /* A deletion is always stored, because another member may have the key. */
+    /* The caller has read a state that is not on disk, so the batch must fail with that state. */
+    bool depends_on_pending;
 };
 struct gn_api_kv_batch_result {
     const uint64_t *versions; /* The new version for each operation, or 0 for the deletion of a missing key. */

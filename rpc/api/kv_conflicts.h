@@ -7,8 +7,11 @@
 #define GN_API_KV_CONFLICTS_PAGE 1000U
 
 struct gn_api_kv_conflict_list {
-    struct gn_api_kv_list base; /* `limit` counts keys, because a page contains all conflicts of each of its keys. */
-    struct gn_slice key;        /* If this is not empty, only this key is listed, and base.prefix is ignored. */
+    struct gn_id space;
+    struct gn_slice prefix;
+    struct gn_slice after; /* List only keys that sort after this key. */
+    size_t limit;          /* The limit counts keys, because a page contains all conflicts of each of its keys. */
+    struct gn_slice key;   /* If this is not empty, only this key is listed, and `prefix` is ignored. */
 };
 
 struct gn_api_kv_conflict {

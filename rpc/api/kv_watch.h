@@ -10,8 +10,11 @@ struct gn_api_call;
 /* Returns the current cursor if the pending watch has reported all changes, and otherwise 0. */
 typedef uint64_t (*gn_api_kv_cursor_fn)(const struct gn_api_call *call);
 
-struct gn_api_kv_watch_with {
-    struct gn_api_kv_watch base;
+struct gn_api_kv_watch_request {
+    struct gn_id space;
+    struct gn_slice prefix;
+    bool resume;         /* Start at the cursor `after`. If false, report only future changes. */
+    uint64_t after;      /* A cursor from an earlier change. 0 reports all existing entries first. */
     bool local_only;     /* The watch fails instead of polling the key of another node. */
     bool marks;          /* The watch reports one change with an empty key when it has caught up. */
     bool omits_renewals; /* The watch omits a write that changes only the expiry time of an expiring key. */

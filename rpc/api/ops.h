@@ -46,19 +46,19 @@
     REQUEST(dht_republish, struct gn_api_republish, struct gn_api_republished) \
     REQUEST(record_put, struct gn_api_record_put_request, struct gn_api_stored) \
     REQUEST(record_get, struct gn_id, struct gn_api_record) \
-    REQUEST(kv_get, struct gn_api_kv_key, struct gn_api_kv_value) \
-    REQUEST(kv_put, struct gn_api_kv_write, struct gn_api_kv_value) \
-    REQUEST(kv_del, struct gn_api_kv_write, struct gn_api_kv_value) \
-    REQUEST(kv_list, struct gn_api_kv_list, struct gn_api_kv_entries) \
+    REQUEST(kv_get, struct gn_api_kv_get_request, struct gn_api_kv_value) \
+    REQUEST(kv_put, struct gn_api_kv_write_request, struct gn_api_kv_value) \
+    REQUEST(kv_del, struct gn_api_kv_write_request, struct gn_api_kv_value) \
+    REQUEST(kv_list, struct gn_api_kv_list_request, struct gn_api_kv_entries) \
     PLAIN(spaces, struct gn_api_spaces) \
     REQUEST(space_create, struct gn_api_space_create, struct gn_api_space) \
     REQUEST(space_join, struct gn_api_space_join_request, struct gn_api_space) \
-    REQUEST(space_export, struct gn_api_space_export, struct gn_api_ticket) \
+    REQUEST(space_export, struct gn_api_space_export_request, struct gn_api_ticket) \
     REQUEST(space_writers, struct gn_id, struct gn_api_writers) \
-    REQUEST(space_revoke, struct gn_api_space_revocation, struct gn_api_space_revoked) \
+    REQUEST(space_revoke, struct gn_api_space_revoke_request, struct gn_api_space_revoked) \
     REQUEST(space_leave, struct gn_api_space_leave, struct gn_api_space_left) \
     /* Reports a struct gn_api_kv_event for each change, and finishes when the node leaves the space. */ \
-    REQUEST(kv_watch, struct gn_api_kv_watch_with, void) \
+    REQUEST(kv_watch, struct gn_api_kv_watch_request, void) \
     /* Reports its progress as struct gn_api_progress. */ \
     REQUEST(share, struct gn_api_share_request, struct gn_api_shared) \
     REQUEST(upload_open, struct gn_api_upload, struct gn_api_handle) \
@@ -104,10 +104,10 @@
     REQUEST(file_set_public, struct gn_api_set_public, struct gn_api_file) \
     /* Returns the identity of the file or folder that the node sees at a path. The request is the absolute path. */ \
     REQUEST(path_stat, char, struct gn_api_path_stat) \
-    REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result) \
+    REQUEST(kv_batch, struct gn_api_kv_batch_request, struct gn_api_kv_batch_result) \
     /* Stores a key, reports one struct gn_api_kv_value, and renews the key until the call is cancelled. Then deletes \
      * the key and fails with GN_E_CANCELLED. Fails with GN_E_CONFLICT if another write replaces the key. */ \
-    REQUEST(kv_hold, struct gn_api_kv_write, void) \
+    REQUEST(kv_hold, struct gn_api_kv_write_request, void) \
     PLAIN(names, struct gn_api_names) \
     REQUEST(name_set, struct gn_api_name, struct gn_api_name) \
     REQUEST(name_remove, struct gn_slice, void) \
@@ -117,7 +117,7 @@
     DIRECT(name_of, struct gn_slice, (void *self, const struct gn_id *id)) \
     /* Finds a writer by name. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several writers have the name. */ \
     DIRECT(writer_find, enum gn_err, (void *self, struct gn_id *out, const struct gn_id *space, struct gn_slice name)) \
-    REQUEST(kv_page, struct gn_api_kv_list, struct gn_api_kv_page) \
+    REQUEST(kv_page, struct gn_api_kv_list_request, struct gn_api_kv_page) \
     PLAIN(network_scenario, struct gn_api_scenario) \
     PLAIN(streams, struct gn_api_streams) \
     /* Exposes a service, and reports struct gn_api_stream_event until the call is cancelled. */ \
@@ -190,14 +190,13 @@
     PLAIN(offers, struct gn_api_offers) \
     REQUEST(offer_accept, struct gn_api_offer_accept, struct gn_api_folder) \
     REQUEST(offer_decline, struct gn_slice, void) \
-    REQUEST(kv_timed_batch, struct gn_api_kv_timed_batch, struct gn_api_kv_batch_result) \
     REQUEST(kv_count_replicas, struct gn_api_kv_count_replicas, struct gn_api_kv_value) \
     /* Reports each key as a struct gn_api_kv_entry. The result is the next cursor, or 0 after the last key. */ \
     REQUEST(kv_scan, struct gn_api_kv_scan, uint64_t) \
     PLAIN(nat_test, struct gn_api_nat) \
     REQUEST(space_members, struct gn_api_space_members, struct gn_api_members) \
     /* Sets `*out` to a number that changes when the key is written or deleted, and when it expires. */ \
-    DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_key *key)) \
+    DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_get_request *key)) \
     /* Announces a name until the call is cancelled. Reports a struct gn_api_provided after the first attempt, and \
      * whenever the attempts start or stop failing. */ \
     REQUEST(provide, struct gn_slice, void) \

@@ -23,7 +23,8 @@ struct gn_api_replica_state {
 };
 
 struct gn_api_space_create {
-    struct gn_api_space_new base;
+    bool is_public;
+    bool is_sealed;
     struct gn_slice name; /* The local name. Its `data` is NULL if the space gets no name. */
     bool has_large_values;
 };

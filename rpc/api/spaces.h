@@ -27,10 +27,6 @@ struct gn_api_spaces {
     size_t len;
 };
 
-struct gn_api_space_new {
-    bool is_public;
-    bool is_sealed;
-};
 struct gn_api_space_join_request {
     const char *ticket;   /* An unvalidated ticket or invitation. */
     struct gn_slice name; /* The local name. If its `data` is NULL, the space may adopt the name in the ticket. */
@@ -41,7 +37,7 @@ struct gn_api_space_join {
 };
 
 enum gn_api_space_right { GN_API_SPACE_READ, GN_API_SPACE_WRITE, GN_API_SPACE_OWN, GN_API_SPACE_KEEP };
-struct gn_api_space_export {
+struct gn_api_space_export_request {
     struct gn_id space;
     enum gn_api_space_right right;
     const char *name; /* Display name of the new writer, or "". */
@@ -60,13 +56,10 @@ struct gn_api_writers {
     const struct gn_api_writer *items;
     size_t len;
 };
-struct gn_api_space_revoke {
+struct gn_api_space_revoke_request {
     struct gn_id space;
     struct gn_id writer;
     bool erase; /* Also delete the writer's entries. */
-};
-struct gn_api_space_revocation {
-    struct gn_api_space_revoke base;
     bool force; /* Revoke the writer even if its entries cannot first be fetched from the other members. */
 };
 struct gn_api_space_revoked {
@@ -76,12 +69,6 @@ struct gn_api_space_revoked {
     bool writer_unreached;
 };
 
-struct gn_api_kv_watch {
-    struct gn_id space;
-    struct gn_slice prefix;
-    bool resume;    /* Start at the cursor `after`. If false, report only future changes. */
-    uint64_t after; /* A cursor from an earlier change. 0 reports all existing entries first. */
-};
 struct gn_api_kv_change {
     struct gn_slice key;
     struct gn_slice value;

@@ -25,7 +25,7 @@ void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api
         ADOPT(kv_del_prefix);
         ADOPT(kv_list);
         ADOPT(kv_scan);
-        ADOPT(kv_timed_batch);
+        ADOPT(kv_batch);
         ADOPT(kv_count_replicas);
         ADOPT(kv_watch);
         ADOPT(space_publish);

@@ -18,7 +18,7 @@ struct gn_redis_write {
     uint16_t next; /* The next link in the chain of `bucket`. */
     uint8_t bucket;
 };
-_Static_assert(GN_API_KV_TIMED_BATCH_MAX <= UINT16_MAX, "a link must hold the index of any write");
+_Static_assert(GN_API_KV_DIRECT_BATCH_MAX <= UINT16_MAX, "a link must hold the index of any write");
 
 void gn_redis_batch_clear(struct gn_redis_batch *b)
 {
@@ -131,9 +131,9 @@ struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_sli
     if (!begin_read(b, key))
         return l.value;
     if (!gn_slice_eq(key, b->last_key)) {
-        b->awaits_disk |= b->backend->api->config.peek->get(b->backend->node,
-                                                            &(struct gn_api_call){.finish = on_value_read, .asker = &l},
-                                                            &(struct gn_api_kv_key){.space = *b->space, .key = key});
+        b->awaits_disk |= b->backend->api->config.peek->get(
+            b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
+            &(struct gn_api_kv_get_request){.space = *b->space, .key = key});
         GN_CHECK(l.is_finished);
         b->last_key = key;
         b->last_read = l.value;
@@ -144,7 +144,7 @@ struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_sli
 
 uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)
 {
-    const struct gn_api_kv_key req = {.space = *b->space, .key = key};
+    const struct gn_api_kv_get_request req = {.space = *b->space, .key = key};
     uint64_t revision = 0;
     const enum gn_err err = begin_read(b, key) ? b->backend->ops.kv_revision(b->backend->node, &revision, &req) : GN_OK;
     if (err)
@@ -161,13 +161,13 @@ static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct
     const uint8_t bucket = bucket_of(op->key);
     struct gn_redis_write *w = find_write(b, op->key, bucket);
     const size_t bytes = b->bytes + op->value.len - (w ? w->op.value.len : 0);
-    if (bytes > GN_REDIS_BATCH_BYTES || (!w && b->len == GN_API_KV_TIMED_BATCH_MAX)) {
+    if (bytes > GN_REDIS_BATCH_BYTES || (!w && b->len == GN_API_KV_DIRECT_BATCH_MAX)) {
         gn_redis_batch_fail(b, GN_E_LIMIT, "one command or transaction can write at most 10000 keys and 16 MiB");
         return NULL;
     }
     if (w) {
         gn_alloc_free(NULL, w->copy);
-    } else if (GN_ARRAY_RESERVE(NULL, &b->writes, &b->cap, b->len + 1U, 4, GN_API_KV_TIMED_BATCH_MAX) == GN_OK) {
+    } else if (GN_ARRAY_RESERVE(NULL, &b->writes, &b->cap, b->len + 1U, 4, GN_API_KV_DIRECT_BATCH_MAX) == GN_OK) {
         w = &b->writes[b->len++];
         w->next = b->buckets[bucket];
         b->buckets[bucket] = (uint16_t)b->len;
@@ -255,11 +255,14 @@ void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *c
         items[i] = b->writes[i].op;
         expiries[i] = b->writes[i].expiry;
     }
-    const struct gn_api_kv_timed_batch req = {.base = {.space = *b->space, .items = items, .len = b->len},
-                                              .expiries = expiries,
-                                              .is_immediate = b->has_read,
-                                              .depends_on_pending = b->awaits_disk,
-                                              .deletes_absent_keys = true};
-    b->backend->ops.kv_timed_batch(b->backend->node, call, &req);
+    const struct gn_api_kv_batch_request req = {.space = *b->space,
+                                                .items = items,
+                                                .len = b->len,
+                                                .is_direct = true,
+                                                .expiries = expiries,
+                                                .is_immediate = b->has_read,
+                                                .depends_on_pending = b->awaits_disk,
+                                                .deletes_absent_keys = true};
+    b->backend->ops.kv_batch(b->backend->node, call, &req);
     gn_alloc_free(NULL, items);
 }

@@ -21,7 +21,7 @@ struct gn_redis_value {
 struct gn_redis_batch {
     const struct gn_redis_backend *backend;
     const struct gn_id *space;
-    struct gn_redis_write *writes; /* At most GN_API_KV_TIMED_BATCH_MAX writes, with GN_REDIS_BATCH_BYTES of values. */
+    struct gn_redis_write *writes; /* At most GN_API_KV_DIRECT_BATCH_MAX writes, with GN_REDIS_BATCH_BYTES of values. */
     size_t len, cap, bytes;
     uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
     size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */

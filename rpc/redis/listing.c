@@ -83,10 +83,10 @@ static void on_page_listed(struct gn_api_call *call, enum gn_err err, const char
 void gn_redis_continue_listing(struct gn_redis_context *c, struct gn_api_call *call)
 {
     struct gn_redis_listing *l = c->listing;
-    const struct gn_api_kv_list req = {.space = c->login.space,
-                                       .prefix = gn_redis_pattern_prefix(l->matches.pattern),
-                                       .after = gn_slice_of(l->last, l->last_len),
-                                       .limit = PAGE_MAX};
+    const struct gn_api_kv_list_request req = {.space = c->login.space,
+                                               .prefix = gn_redis_pattern_prefix(l->matches.pattern),
+                                               .after = gn_slice_of(l->last, l->last_len),
+                                               .limit = PAGE_MAX};
     l->call = call;
     l->page = (struct gn_api_call){.finish = on_page_listed, .asker = &l->matches};
     if (l->pages++ == PAGES_MAX)

@@ -182,7 +182,7 @@ static void start_watching(struct gn_redis_subscriber *s)
     s->is_watching = true;
     s->watch = (struct gn_api_call){.finish = on_watch_ended, .part = on_key_changed, .asker = s};
     c->backend->ops.kv_watch(c->backend->node, &s->watch,
-                             &(struct gn_api_kv_watch_with){.base.space = c->login.space, .local_only = true});
+                             &(struct gn_api_kv_watch_request){.space = c->login.space, .local_only = true});
 }
 
 void gn_redis_subscriber_resume(struct gn_redis_subscriber *s)

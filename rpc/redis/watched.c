@@ -8,7 +8,7 @@ void gn_redis_watched_add(struct gn_redis_watched *w, struct gn_redis_batch *bat
     struct gn_writer out;
     if (key.len > GN_API_KV_KEY_MAX) /* Such a key can never be written. */
         return;
-    if (w->len == GN_API_KV_TIMED_BATCH_MAX) {
+    if (w->len == GN_API_KV_DIRECT_BATCH_MAX) {
         gn_redis_batch_fail(batch, GN_E_LIMIT, "a connection can watch at most 10000 keys");
         return;
     }

@@ -7,7 +7,7 @@
 /* A zeroed struct has no keys. The functions read the replica through `batch`, and record their failures there. */
 struct gn_redis_watched {
     struct gn_buffer records; /* For each key: revision u64 | n u16 | key n */
-    size_t len;               /* At most GN_API_KV_TIMED_BATCH_MAX. */
+    size_t len;               /* At most GN_API_KV_DIRECT_BATCH_MAX. */
 };
 
 /* Copies `key`. */

@@ -34,14 +34,14 @@ static const char *check_limit(const void *member)
         GN_RPC_HEADER("If-Match")
 
 struct write_request {
-    struct gn_api_kv_write write;
+    struct gn_api_kv_write_request write;
     bool hold;
     uint64_t holder;
 };
 
 /* The query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
  * reads them. */
-static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
+static GN_JSON_TABLE(get_json, struct gn_api_kv_get_request, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
                      GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_AS_HEADER),
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_AS_QUERY),
@@ -58,7 +58,7 @@ static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD(version), GN_FIELD(expires),
                      GN_FIELD(replicas), GN_FIELD(readable_by, GN_NULLABLE));
 
-static GN_JSON_TABLE(list_json, struct gn_api_kv_list, NULL, SPACE_FIELD,
+static GN_JSON_TABLE(list_json, struct gn_api_kv_list_request, NULL, SPACE_FIELD,
                      GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD(limit, GN_AS_QUERY, .default_number = LIST_MAX, .check = check_limit));
@@ -125,7 +125,7 @@ static void on_own_key_failed(struct gn_rpc_task *t, enum gn_err err, const char
 
 static void begin_get(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_kv_key *req = request;
+    const struct gn_api_kv_get_request *req = request;
     if (gn_id_is_zero(&req->space))
         t->on_fail = on_own_key_failed;
     /* "watch" is also a valid key, so the request is a watch only if the client requests a stream. */
@@ -190,7 +190,7 @@ static void begin_heartbeat(struct gn_rpc_task *t, void *holder)
 static void begin_write(struct gn_rpc_task *t, void *request)
 {
     struct write_request *parsed = request;
-    struct gn_api_kv_write *req = &parsed->write;
+    struct gn_api_kv_write_request *req = &parsed->write;
     if (gn_precondition_read(&req->cond, &req->version, t->x->request.headers))
         gn_rpc_task_fail(
             t, GN_E_INVALID,

@@ -22,7 +22,7 @@ struct operation {
 };
 
 struct batch {
-    struct gn_api_kv_batch base;
+    struct gn_api_kv_batch_request base;
     const struct operation *operations;
 };
 
@@ -123,7 +123,7 @@ static const char *check_page_limit(const void *member)
     return *limit >= 1 && *limit <= PAGE_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list, NULL, GN_FIELD(space, GN_AS_PATH),
+static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list_request, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD(limit, GN_AS_QUERY, .default_number = PAGE_MAX, .check = check_page_limit));

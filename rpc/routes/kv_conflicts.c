@@ -11,12 +11,12 @@ static const char *check_conflict_limit(const void *member)
                                                              : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-static GN_JSON_TABLE(list_json, struct gn_api_kv_conflict_list, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH),
+static GN_JSON_TABLE(list_json, struct gn_api_kv_conflict_list, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD(key, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("prefix", base.prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("after", base.after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("limit", base.limit, GN_AS_QUERY, .default_number = GN_API_KV_CONFLICTS_PAGE,
-                                 .check = check_conflict_limit));
+                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(limit, GN_AS_QUERY, .default_number = GN_API_KV_CONFLICTS_PAGE,
+                              .check = check_conflict_limit));
 
 static GN_JSON_TABLE(conflict_json, struct gn_api_kv_conflict, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(deleted),

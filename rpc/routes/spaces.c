@@ -47,8 +47,8 @@ struct add_request {
 };
 
 static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD(ticket, GN_OPTIONAL),
-                     GN_FIELD_AS("public", create.base.is_public, GN_OPTIONAL),
-                     GN_FIELD_AS("sealed", create.base.is_sealed, GN_OPTIONAL),
+                     GN_FIELD_AS("public", create.is_public, GN_OPTIONAL),
+                     GN_FIELD_AS("sealed", create.is_sealed, GN_OPTIONAL),
                      GN_FIELD_AS("large_values", create.has_large_values, GN_OPTIONAL),
                      GN_FIELD_AS("name", create.name, GN_OPTIONAL));
 
@@ -62,7 +62,7 @@ static void begin_add(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
 }
 
-static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_AS_PATH),
+static GN_JSON_TABLE(export_json, struct gn_api_space_export_request, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD(right, GN_OPTIONAL, .choices = "read|write|owner|keep"),
                      GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
 
@@ -73,13 +73,13 @@ static GN_JSON_TABLE(writer_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_F
 static GN_JSON_TABLE(writers_json, struct gn_api_writers, NULL, GN_FIELD_LIST("writers", items, len, writer_json));
 
 struct revoke_request {
-    struct gn_api_space_revocation revocation;
+    struct gn_api_space_revoke_request revocation;
     struct gn_slice writer; /* The writer's id or name. */
     bool report;
 };
 
-static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.base.space, GN_AS_PATH),
-                     GN_FIELD(writer, GN_AS_PATH), GN_FIELD_AS("erase", revocation.base.erase, GN_AS_QUERY),
+static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.space, GN_AS_PATH),
+                     GN_FIELD(writer, GN_AS_PATH), GN_FIELD_AS("erase", revocation.erase, GN_AS_QUERY),
                      GN_FIELD_AS("force", revocation.force, GN_AS_QUERY), GN_FIELD(report, GN_AS_QUERY));
 
 static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
@@ -89,7 +89,8 @@ static void on_revoked(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, 200, gn_json_write(revoked_json, result), NULL, 0);
 }
 
-static enum gn_err resolve_writer(const struct gn_rpc_task *t, struct gn_api_space_revoke *revoke, struct gn_slice text)
+static enum gn_err resolve_writer(const struct gn_rpc_task *t, struct gn_api_space_revoke_request *revoke,
+                                  struct gn_slice text)
 {
     void *self;
     if (gn_id_parse(&revoke->writer, (const char *)text.data, text.len) == GN_OK)
@@ -101,7 +102,7 @@ static enum gn_err resolve_writer(const struct gn_rpc_task *t, struct gn_api_spa
 static void begin_revoke(struct gn_rpc_task *t, void *request)
 {
     struct revoke_request *req = request;
-    const enum gn_err err = resolve_writer(t, &req->revocation.base, req->writer);
+    const enum gn_err err = resolve_writer(t, &req->revocation, req->writer);
     if (err)
         gn_rpc_task_fail(t, err,
                          err == GN_E_INVALID ? "several writers have this name. Use the id from 'kv space members'"

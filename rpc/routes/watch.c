@@ -24,16 +24,16 @@ static json_t *write_conflict(const void *object)
 }
 
 struct watch_request {
-    struct gn_api_kv_watch watch;
+    struct gn_api_kv_watch_request watch;
     uint64_t heartbeat;
-    bool mark, renewals;
+    bool renewals;
 };
 
 static GN_JSON_TABLE(watch_json, struct watch_request, NULL,
                      GN_FIELD_AS("space", watch.space, GN_AS_PATH, .zero_word = "own"),
                      GN_FIELD_AS("prefix", watch.prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD_AS("after", watch.after, GN_AS_QUERY, .default_number = UINT64_MAX),
-                     GN_FIELD(heartbeat, GN_AS_QUERY), GN_FIELD(mark, GN_AS_QUERY),
+                     GN_FIELD(heartbeat, GN_AS_QUERY), GN_FIELD_AS("mark", watch.marks, GN_AS_QUERY),
                      GN_FIELD(renewals, GN_AS_QUERY, .default_number = 1));
 
 static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
@@ -94,11 +94,9 @@ static void start_watch(struct gn_rpc_task *t, void *request)
         return;
     req->watch.resume = req->watch.after != UINT64_MAX;
     t->on_fail = on_failed;
-    const struct gn_api_kv_watch_with watch = {.base = req->watch,
-                                               .marks = req->mark,
-                                               .omits_renewals = !req->renewals,
-                                               .read_cursor = &t->heartbeat.read_cursor};
-    GN_RPC_CALL(t, kv_watch, &watch, gn_rpc_feed_on_result, on_change);
+    req->watch.omits_renewals = !req->renewals;
+    req->watch.read_cursor = &t->heartbeat.read_cursor;
+    GN_RPC_CALL(t, kv_watch, &req->watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);
 }

@@ -39,7 +39,7 @@ static struct gn_api_replica_state replica_state(void *self, const struct gn_id 
         .is_member = space->b[0] == 1, .key_max = 255, .incomplete = ((struct rig *)self)->calls > 100};
 }
 
-static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     if (fails(self, call))
         return;
@@ -49,14 +49,14 @@ static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_
         gn_api_done(call, &(struct gn_api_kv_value){.value = req->key, .version = 1, .expires = UINT64_MAX});
 }
 
-static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv_list *req)
+static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     const struct gn_api_kv_entry entry = {.key = gn_slice_str("abc")};
     if (!fails(self, call))
         gn_api_done(call, &(struct gn_api_kv_entries){&entry, 1, req->after.len == 0});
 }
 
-static bool kv_peek(void *self, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static bool kv_peek(void *self, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     kv_get(self, call, req);
     return req->key.len % 2U == 0;
@@ -95,10 +95,10 @@ static void defer(struct rig *r, struct gn_api_call **slot, struct gn_api_call *
     *slot = fails(r, call) ? NULL : call;
 }
 
-static void kv_timed_batch(void *self, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
+static void kv_batch(void *self, struct gn_api_call *call, const struct gn_api_kv_batch_request *req)
 {
-    for (size_t i = 1; i < req->base.len; i++)
-        GN_CHECK(!gn_slice_eq(req->base.items[0].key, req->base.items[i].key));
+    for (size_t i = 1; i < req->len; i++)
+        GN_CHECK(!gn_slice_eq(req->items[0].key, req->items[i].key));
     defer(self, &((struct rig *)self)->pending, call);
 }
 
@@ -114,15 +114,15 @@ static void kv_del_prefix(void *self, struct gn_api_call *call, const struct gn_
     defer(self, &((struct rig *)self)->pending, call);
 }
 
-static enum gn_err kv_revision(void *self, uint64_t *out, const struct gn_api_kv_key *key)
+static enum gn_err kv_revision(void *self, uint64_t *out, const struct gn_api_kv_get_request *key)
 {
     *out = key->key.data[0] % 2U ? ((struct rig *)self)->calls : 0;
     return key->key.len > 3U ? GN_E_IO : GN_OK;
 }
 
-static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
+static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
-    GN_CHECK(req->base.space.b[0] == 1);
+    GN_CHECK(req->space.b[0] == 1);
     defer(self, &((struct rig *)self)->watch, call);
 }
 
@@ -201,7 +201,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .kv_revision = kv_revision,
                                           .kv_list = kv_list,
                                           .kv_scan = kv_scan,
-                                          .kv_timed_batch = kv_timed_batch,
+                                          .kv_batch = kv_batch,
                                           .kv_count_replicas = kv_count_replicas,
                                           .kv_watch = kv_watch,
                                           .space_audience = space_audience,

@@ -260,7 +260,7 @@ static struct gn_fake_value *find_value(struct gn_fake_api *f, struct gn_slice k
     return spare;
 }
 
-static void op_kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void op_kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_get_request *req)
 {
     struct gn_fake_api *f = node;
     if (taken(f, call))
@@ -274,7 +274,7 @@ static void op_kv_get(void *node, struct gn_api_call *call, const struct gn_api_
         gn_api_fail(call, GN_E_NOT_FOUND, "no such key");
 }
 
-static bool condition_holds(const struct gn_fake_value *v, const struct gn_api_kv_write *req)
+static bool condition_holds(const struct gn_fake_value *v, const struct gn_api_kv_write_request *req)
 {
     bool exists = v && v->used;
     switch (req->cond) {
@@ -290,7 +290,7 @@ static bool condition_holds(const struct gn_fake_value *v, const struct gn_api_k
     return false;
 }
 
-static void op_kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void op_kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     struct gn_fake_api *f = node;
     if (taken(f, call))
@@ -313,7 +313,7 @@ static void op_kv_put(void *node, struct gn_api_call *call, const struct gn_api_
     gn_api_done(call, &value);
 }
 
-static void op_kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void op_kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     struct gn_fake_api *f = node;
     if (taken(f, call))
@@ -328,7 +328,7 @@ static void op_kv_del(void *node, struct gn_api_call *call, const struct gn_api_
     gn_api_done(call, &value);
 }
 
-static void op_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+static void op_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     struct gn_fake_api *f = node;
     struct gn_api_kv_entry items[GN_FAKE_VALUES_MAX];

@@ -202,13 +202,13 @@ static enum gn_err wait_for(struct spaces_world *s, const struct spaces_answer *
 
 enum gn_err spaces_make(struct spaces_world *s, unsigned i, struct spaces_answer *a, bool sealed)
 {
-    gn_spaces_make(s->members[i].spaces, begin(a, on_space), &(struct gn_api_space_new){.is_sealed = sealed});
+    gn_spaces_create(s->members[i].spaces, begin(a, on_space), &(struct gn_api_space_create){.is_sealed = sealed});
     return wait_for(s, a);
 }
 
 enum gn_err spaces_make_public(struct spaces_world *s, unsigned i, struct spaces_answer *a)
 {
-    gn_spaces_make(s->members[i].spaces, begin(a, on_space), &(struct gn_api_space_new){.is_public = true});
+    gn_spaces_create(s->members[i].spaces, begin(a, on_space), &(struct gn_api_space_create){.is_public = true});
     return wait_for(s, a);
 }
 
@@ -223,32 +223,33 @@ enum gn_err spaces_join(struct spaces_world *s, unsigned i, struct spaces_answer
 enum gn_err spaces_invite(struct spaces_world *s, unsigned i, struct spaces_answer *a, const struct gn_id *space,
                           enum gn_api_space_right right)
 {
-    const struct gn_api_space_export req = {.space = *space, .right = right, .name = ""};
-    gn_spaces_export(s->members[i].spaces, begin(a, on_ticket), &req);
+    const struct gn_api_space_export_request req = {.space = *space, .right = right, .name = ""};
+    gn_spaces_export_ticket(s->members[i].spaces, begin(a, on_ticket), &req);
     return wait_for(s, a);
 }
 
 enum gn_err spaces_revoke(struct spaces_world *s, unsigned i, struct spaces_answer *a, const struct gn_id *space,
                           const struct gn_id *writer, bool erase)
 {
-    const struct gn_api_space_revoke req = {.space = *space, .writer = *writer, .erase = erase};
-    gn_spaces_revoke(s->members[i].spaces, begin(a, on_end), &req);
+    const struct gn_api_space_revoke_request req = {.space = *space, .writer = *writer, .erase = erase};
+    gn_spaces_revoke_writer(s->members[i].spaces, begin(a, on_end), &req);
     return wait_for(s, a);
 }
 
 enum gn_err spaces_put(struct spaces_world *s, unsigned i, struct spaces_answer *a, const struct gn_id *space,
                        const char *key, const char *value)
 {
-    const struct gn_api_kv_write req = {.space = *space, .key = gn_slice_str(key), .value = gn_slice_str(value)};
-    gn_spaces_write(s->members[i].spaces, begin(a, on_value), &req, false);
+    const struct gn_api_kv_write_request req = {
+        .space = *space, .key = gn_slice_str(key), .value = gn_slice_str(value)};
+    gn_spaces_write_key(s->members[i].spaces, begin(a, on_value), &req, false);
     return wait_for(s, a);
 }
 
 enum gn_err spaces_get(struct spaces_world *s, unsigned i, struct spaces_answer *a, const struct gn_id *space,
                        const char *key)
 {
-    const struct gn_api_kv_key req = {.space = *space, .key = gn_slice_str(key)};
-    gn_spaces_get(s->members[i].spaces, begin(a, on_value), &req);
+    const struct gn_api_kv_get_request req = {.space = *space, .key = gn_slice_str(key)};
+    gn_spaces_get_key(s->members[i].spaces, begin(a, on_value), &req);
     return wait_for(s, a);
 }
 

@@ -93,11 +93,11 @@ enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *repli
     if (!p)
         return GN_E_NO_MEMORY;
     p->losers = losers;
-    p->keys_left = req->base.limit;
+    p->keys_left = req->limit;
     p->result.items = p->items;
     gn_writer_init(&p->copies, p->bytes, sizeof p->bytes);
-    enum gn_err err = gn_conflict_store_list(losers, is_exact ? req->key : req->base.prefix, is_exact, req->base.after,
-                                             collect_conflict, p);
+    enum gn_err err =
+        gn_conflict_store_list(losers, is_exact ? req->key : req->prefix, is_exact, req->after, collect_conflict, p);
     if (!err)
         err = add_current_versions(p, replica);
     if (!err && is_pending) {

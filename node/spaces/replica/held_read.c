@@ -13,7 +13,7 @@ struct held_read {
     char detail[GN_API_DETAIL_MAX];
     struct gn_api_kv_value result;
     struct gn_buffer value;
-    struct gn_api_kv_key key;
+    struct gn_api_kv_get_request key;
     uint8_t name[];
 };
 
@@ -46,7 +46,8 @@ static void on_read_durable(struct gn_spaces_waiter *w)
 }
 
 struct gn_api_call *gn_held_read_start(struct gn_spaces_store *store, struct gn_api_call *call,
-                                       const struct gn_api_kv_key *key, gn_held_read_retry_fn retry, void *owner)
+                                       const struct gn_api_kv_get_request *key, gn_held_read_retry_fn retry,
+                                       void *owner)
 {
     struct held_read *h = gn_alloc_zeroed(NULL, 1, sizeof *h + key->key.len);
     if (!h) {
@@ -54,7 +55,7 @@ struct gn_api_call *gn_held_read_start(struct gn_spaces_store *store, struct gn_
         return NULL;
     }
     *h = (struct held_read){.call = call, .read.finish = copy_read_result, .retry = retry, .owner = owner};
-    h->key = (struct gn_api_kv_key){.space = key->space, .key = gn_slice_of(h->name, key->key.len)};
+    h->key = (struct gn_api_kv_get_request){.space = key->space, .key = gn_slice_of(h->name, key->key.len)};
     if (key->key.len > 0)
         memcpy(h->name, key->key.data, key->key.len);
     gn_spaces_store_wait(store, &h->waiter, on_read_durable);
@@ -64,14 +65,14 @@ struct gn_api_call *gn_held_read_start(struct gn_spaces_store *store, struct gn_
 void gn_held_read_await(struct gn_spaces_store *store, struct gn_api_call *call)
 {
     if (gn_spaces_store_is_pending(store))
-        (void)gn_held_read_start(store, call, &(struct gn_api_kv_key){0}, NULL, NULL);
+        (void)gn_held_read_start(store, call, &(struct gn_api_kv_get_request){0}, NULL, NULL);
     else
         gn_api_done(call, NULL);
 }
 
 void gn_held_read_fail(struct gn_spaces_store *store, struct gn_api_call *call, enum gn_err err, const char *detail)
 {
-    struct gn_api_call *held = gn_held_read_start(store, call, &(struct gn_api_kv_key){0}, NULL, NULL);
+    struct gn_api_call *held = gn_held_read_start(store, call, &(struct gn_api_kv_get_request){0}, NULL, NULL);
     if (held)
         gn_api_fail(held, err, detail);
 }

@@ -179,7 +179,7 @@ static void on_listing_turn(void *owner)
 }
 
 void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
-                  const struct gn_api_kv_list *req, bool has_values)
+                  const struct gn_api_kv_list_request *req, bool has_values)
 {
     uint64_t mark = 0;
     /* A program that uses the library can pass any limit. */

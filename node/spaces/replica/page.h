@@ -20,7 +20,7 @@ void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env);
 /* Finishes `call`, now or later, with a struct gn_api_kv_entries of at most req->limit keys. With `has_values`, the
  * result is a struct gn_api_kv_page with at most 1 MiB of values. */
 void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
-                  const struct gn_api_kv_list *req, bool has_values);
+                  const struct gn_api_kv_list_request *req, bool has_values);
 /* Fails the waiting listings of `replica`, or all listings if that is NULL. */
 void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica);
 /* Serves the operation `kv_scan`. On failure, returns a database error, and leaves the call unfinished. */

@@ -413,7 +413,7 @@ void gn_watches_report_own(struct gn_watches *all, const struct gn_api_kv_change
 
 /* ---- Starting a watch ---- */
 
-static enum gn_err prepare_replica(struct gn_watches *all, uint64_t *horizon, const struct gn_api_kv_watch *req)
+static enum gn_err prepare_replica(struct gn_watches *all, uint64_t *horizon, const struct gn_api_kv_watch_request *req)
 {
     (void)gn_spaces_store_settle(all->shared->store);
     gn_spaces_store_commit_soon(all->shared->store);
@@ -447,11 +447,10 @@ static bool record_known_key(void *data, const struct gn_space_entry *row)
     return scan->work < GN_RENEWAL_FILTER_MAX;
 }
 
-void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_with *with)
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
-    const struct gn_api_kv_watch *req = &with->base;
     struct gn_watches_shared *shared = all->shared;
-    if (!all->replica && (req->resume || with->marks)) {
+    if (!all->replica && (req->resume || req->marks)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     "this node's own space has no history. Only a replicated space can be watched from a cursor");
         return;
@@ -472,10 +471,10 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
         return;
     }
     *w = (struct watch){
-        .all = all, .call = call, .horizon = horizon, .marks = with->marks, .prefix_len = req->prefix.len};
+        .all = all, .call = call, .horizon = horizon, .marks = req->marks, .prefix_len = req->prefix.len};
     if (req->prefix.len > 0)
         memcpy(w->prefix, req->prefix.data, req->prefix.len);
-    gn_renewal_filter_init(&w->renewals, shared->env->alloc, with->omits_renewals);
+    gn_renewal_filter_init(&w->renewals, shared->env->alloc, req->omits_renewals);
     gn_list_push_back(&all->watches, &w->node);
     shared->len++;
     gn_spaces_store_set_watched(shared->store, true);
@@ -487,11 +486,11 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     w->cursor = req->resume ? req->after : gn_spaces_store_last_durable(shared->store);
     if (w->cursor == 0 && w->prefix_len > 0) /* Without memory, the watch reads all changes. */
         w->initial = gn_prefix_changes_new(shared->env->alloc, shared->store);
-    if (with->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
+    if (req->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
         (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
                                &(struct known_keys){.watch = w});
-    if (with->read_cursor)
-        *with->read_cursor = read_watch_cursor;
+    if (req->read_cursor)
+        *req->read_cursor = read_watch_cursor;
     call->on_room = on_watch_writable;
     fall_behind(w);
 }

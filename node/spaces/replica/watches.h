@@ -29,9 +29,9 @@ struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_re
                                   const struct gn_first_sync *first_sync);
 void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches must have ended. */
 
-/* Starts a watch as gn_spaces_watch describes, and takes ownership of `call`. With `marks`, the watch also
+/* Starts a watch as gn_spaces_watch_keys describes, and takes ownership of `call`. With `marks`, the watch also
  * reports one change with an empty key when it has caught up with a replica that is complete or used offline. */
-void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_with *with);
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *with);
 /* Reports the committed changes of the replica. No write batch may be open in the store. */
 void gn_watches_report(struct gn_watches *all);
 /* Reports a change of the node's own keys. */

@@ -637,7 +637,7 @@ uint64_t gn_announce_published(const struct gn_announce_space *sp)
 }
 
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch_with *req)
+                       const struct gn_api_kv_watch_request *req)
 {
     gn_watches_add(sp ? sp->watches : a->own_watches, call, req);
 }

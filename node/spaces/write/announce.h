@@ -62,7 +62,7 @@ GN_MUST_CHECK enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, co
 
 /* Starts a watch as gn_watches_add does. If `sp` is NULL, the watch is on the node's own space. */
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch_with *req);
+                       const struct gn_api_kv_watch_request *req);
 /* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 

@@ -179,9 +179,8 @@ struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op)
 }
 
 enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], const struct gn_spaces_env *env,
-                         struct gn_replica *replica, const struct gn_api_kv_timed_batch *timed)
+                         struct gn_replica *replica, const struct gn_api_kv_batch_request *req)
 {
-    const struct gn_api_kv_batch *req = &timed->base;
     const struct gn_kv_ticket *ticket = gn_replica_ticket(replica);
     const bool sealed = ticket->seal != GN_KV_SEAL_NONE;
     const bool is_grouped = gn_replica_writes_groups(replica);
@@ -203,16 +202,16 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .seal = ticket->seal,
                            .writer = *gn_replica_identity(replica),
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
-                           .deletes_absent_keys = timed->deletes_absent_keys,
-                           .depends_on_pending = timed->depends_on_pending,
+                           .deletes_absent_keys = req->deletes_absent_keys,
+                           .depends_on_pending = req->depends_on_pending,
                            .is_grouped = is_grouped,
                            .bytes = gn_alloc_resize(NULL, NULL, cap), /* The clients' budget limits the values. */
                            .bytes_cap = cap};
     gn_sodium_crypto_init(&b->crypto, &b->writer);
     err = b->items && b->bytes ? GN_OK : GN_E_NO_MEMORY;
     for (size_t i = 0; i < req->len && !err; i++)
-        err = add_operation(b, replica, &req->items[i],
-                            timed->expiries ? timed->expiries[i] : (struct gn_api_kv_expiry){0});
+        err =
+            add_operation(b, replica, &req->items[i], req->expiries ? req->expiries[i] : (struct gn_api_kv_expiry){0});
     if (!err)
         err = check_unique(b, why);
     if (err)

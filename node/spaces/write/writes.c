@@ -71,7 +71,7 @@ static void fail_call(const struct gn_writes *s, struct gn_api_call *call, enum 
 
 /* This copy uses the default allocator, because the clients' budget has already counted the request. */
 struct queued_key {
-    struct gn_api_kv_write req;
+    struct gn_api_kv_write_request req;
     bool del;
     uint8_t bytes[]; /* The key and the value. */
 };
@@ -325,13 +325,13 @@ static bool admit_lifetime(const struct gn_writes_space *sp, struct gn_api_call 
     return false;
 }
 
-static uint64_t shortest_lifetime(const struct gn_api_kv_timed_batch *timed)
+static uint64_t shortest_lifetime(const struct gn_api_kv_batch_request *req)
 {
     const gn_wall_s now = gn_os_clock_wall();
     uint64_t shortest = UINT64_MAX;
-    for (size_t i = 0; i < timed->base.len; i++) {
-        const struct gn_api_kv_operation *op = &timed->base.items[i];
-        const uint64_t ttl_s = op->ttl_s || !timed->expiries ? op->ttl_s : gn_time_sub(timed->expiries[i].at, now);
+    for (size_t i = 0; i < req->len; i++) {
+        const struct gn_api_kv_operation *op = &req->items[i];
+        const uint64_t ttl_s = op->ttl_s || !req->expiries ? op->ttl_s : gn_time_sub(req->expiries[i].at, now);
         shortest = ttl_s > 0 && !op->del ? gn_time_min(shortest, ttl_s) : shortest;
     }
     return shortest;
@@ -391,8 +391,8 @@ static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, 
     return !err;
 }
 
-static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                      bool is_held)
+static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                      bool del, bool is_held)
 {
     struct gn_writes *s = sp->writes;
     const struct gn_kv_change change = gn_batch_change_of(
@@ -436,7 +436,8 @@ static void queue_write(struct write *w)
     gn_spaces_store_commit_soon(s->store);
 }
 
-static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                      bool del)
 {
     const size_t value_len = del ? 0 : req->value.len;
     struct queued_key *q = gn_alloc_resize(NULL, NULL, sizeof *q + req->key.len + value_len);
@@ -457,8 +458,8 @@ static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struc
     queue_write(w);
 }
 
-void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                     bool is_held)
+void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                     bool del, bool is_held)
 {
     if (!must_queue(sp->writes, 1))
         store_key(sp, call, req, del, is_held);
@@ -468,7 +469,7 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
 
 /* Returns the waiting request. On an error, fails the call and returns NULL. */
 static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_api_call *call,
-                                          const struct gn_api_kv_write *req)
+                                          const struct gn_api_kv_write_request *req)
 {
     struct gn_writes *s = sp->writes;
     if (!admit_write(sp, call, req->wait, false))
@@ -495,7 +496,7 @@ static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_
     return w;
 }
 
-void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req)
+void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
     (void)await_earlier_writes(sp, call, req);
 }
@@ -504,7 +505,7 @@ void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *ca
                               const struct gn_api_kv_count_replicas *req)
 {
     struct write *w =
-        await_earlier_writes(sp, call, &(struct gn_api_kv_write){.wait = req->wait, .timeout_s = WAIT_MAX_S});
+        await_earlier_writes(sp, call, &(struct gn_api_kv_write_request){.wait = req->wait, .timeout_s = WAIT_MAX_S});
     if (!w)
         return;
     w->only_counts = true;
@@ -612,12 +613,12 @@ static void on_batch_signed(void *data)
 }
 
 /* Returns true if a read-only member deletes only keys that it lacks. Such a batch succeeds without any effect. */
-static bool is_void_deletion(const struct gn_writes_space *sp, const struct gn_api_kv_timed_batch *timed)
+static bool is_void_deletion(const struct gn_writes_space *sp, const struct gn_api_kv_batch_request *req)
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
-    bool is_void = timed->deletes_absent_keys && !ticket->can_write && !ticket->is_owner;
-    for (size_t i = 0; i < timed->base.len && is_void; i++) {
-        const struct gn_api_kv_operation *op = &timed->base.items[i];
+    bool is_void = req->deletes_absent_keys && !ticket->can_write && !ticket->is_owner;
+    for (size_t i = 0; i < req->len && is_void; i++) {
+        const struct gn_api_kv_operation *op = &req->items[i];
         struct gn_kv_entry e;
         const enum gn_err err = op->del ? gn_replica_get(sp->replica, &e, op->key) : GN_E_REFUSED;
         is_void = err == GN_E_NOT_FOUND || (!err && !gn_kv_entry_is_live(&e, gn_os_clock_wall()));
@@ -626,22 +627,21 @@ static bool is_void_deletion(const struct gn_writes_space *sp, const struct gn_a
 }
 
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
-                           const struct gn_api_kv_timed_batch *timed)
+                           const struct gn_api_kv_batch_request *req)
 {
-    const struct gn_api_kv_batch *req = &timed->base;
     struct gn_writes *s = sp->writes;
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
-    if (is_void_deletion(sp, timed)) {
-        if (timed->depends_on_pending)
+    if (is_void_deletion(sp, req)) {
+        if (req->depends_on_pending)
             gn_held_read_await(s->store, call);
         else
             gn_api_done(call, &(struct gn_api_kv_batch_result){0});
         return;
     }
-    if (!admit_write(sp, call, req->wait, false) || !admit_lifetime(sp, call, shortest_lifetime(timed)))
+    if (!admit_write(sp, call, req->wait, false) || !admit_lifetime(sp, call, shortest_lifetime(req)))
         return;
-    const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, timed);
+    const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, req);
     struct write *w = err ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *w + req->len * sizeof *w->versions);
     if (!w) {
         gn_batch_free(batch);
@@ -657,7 +657,7 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                         .space_id = req->space,
                         .batch = batch,
                         .versions_len = req->len};
-    if (timed->is_immediate) { /* Entries that were not signed in advance are signed as they are stored. */
+    if (req->is_immediate) { /* Entries that were not signed in advance are signed as they are stored. */
         store_batch(w);
         return;
     }

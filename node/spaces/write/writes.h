@@ -36,13 +36,13 @@ void gn_writes_leave(struct gn_writes_space *sp);
 void gn_writes_remove(struct gn_writes_space *sp); /* Frees `sp`, which may be NULL. */
 
 /* Stores or deletes one key. A write with `is_held` is accepted however many writes are pending. */
-void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                     bool is_held);
-/* Applies a batch of at most GN_API_KV_TIMED_BATCH_MAX operations. */
+void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                     bool del, bool is_held);
+/* Applies a batch of at most GN_API_KV_DIRECT_BATCH_MAX operations. */
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
-                           const struct gn_api_kv_timed_batch *timed);
+                           const struct gn_api_kv_batch_request *timed);
 /* Finishes `call` when req->wait replicas have stored all acknowledged writes. */
-void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req);
+void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req);
 void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
                               const struct gn_api_kv_count_replicas *req);
 /* Pushes all local writes, and calls `done` when the members have confirmed them, or after 1.5 seconds. */

@@ -116,9 +116,10 @@ static void fill(void)
         char key[16];
         (void)snprintf(key, sizeof key, "key-%u", i);
         calls[i] = (struct gn_api_call){.finish = on_written};
-        gn_spaces_write(sw.members[0].spaces, &calls[i],
-                        &(struct gn_api_kv_write){.space = space, .key = gn_slice_str(key), .value = gn_slice_str("x")},
-                        false);
+        gn_spaces_write_key(
+            sw.members[0].spaces, &calls[i],
+            &(struct gn_api_kv_write_request){.space = space, .key = gn_slice_str(key), .value = gn_slice_str("x")},
+            false);
     }
     assert_true(world_run_until(&sw.w, all_written, NULL));
 }

@@ -54,7 +54,7 @@ static uint64_t count_listed(void)
 {
     a = (struct spaces_answer){.call = {.finish = on_listed}};
     gn_spaces_list_conflicts(sw.members[0].spaces, &a.call,
-                             &(struct gn_api_kv_conflict_list){.base = {.space = space, .limit = 1}});
+                             &(struct gn_api_kv_conflict_list){.space = space, .limit = 1});
     return a.version;
 }
 

@@ -61,8 +61,8 @@ static void write_concurrently(unsigned len, struct gn_rng *rng)
     for (unsigned i = 0; i < len; i++) {
         (void)snprintf(key, sizeof key, "k%u", rng ? (unsigned)gn_rng_below(rng, KEYS) : i);
         calls[i] = (struct gn_api_call){.finish = on_written};
-        gn_spaces_write(sw.members[0].spaces, &calls[i],
-                        &(struct gn_api_kv_write){.space = space, .key = gn_slice_str(key)}, false);
+        gn_spaces_write_key(sw.members[0].spaces, &calls[i],
+                            &(struct gn_api_kv_write_request){.space = space, .key = gn_slice_str(key)}, false);
     }
     assert_true(world_run_until(&sw.w, have_finished, &len));
 }
@@ -255,10 +255,11 @@ static void a_read_closes_the_open_group_only_if_its_key_is_in_the_batch(void **
     struct gn_spaces *spaces = sw.members[0].spaces;
     (void)state;
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "old", "1"), GN_OK);
-    gn_spaces_write(spaces, &write, &(struct gn_api_kv_write){.space = space, .key = gn_slice_str("new")}, false);
-    gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("old")});
+    gn_spaces_write_key(spaces, &write, &(struct gn_api_kv_write_request){.space = space, .key = gn_slice_str("new")},
+                        false);
+    gn_spaces_get_key(spaces, &read, &(struct gn_api_kv_get_request){.space = space, .key = gn_slice_str("old")});
     assert_true(gn_spaces_store_is_pending(gn_replica_store(replica(0))));
-    gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("new")});
+    gn_spaces_get_key(spaces, &read, &(struct gn_api_kv_get_request){.space = space, .key = gn_slice_str("new")});
     assert_false(gn_spaces_store_is_pending(gn_replica_store(replica(0))));
 }
 

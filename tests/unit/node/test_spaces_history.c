@@ -94,9 +94,9 @@ static void on_watch_end(struct gn_api_call *call, enum gn_err err, const char *
 static void watch(unsigned member)
 {
     struct watcher *w = &h.watchers[member];
-    const struct gn_api_kv_watch req = {.space = h.space, .resume = true, .after = w->cursor};
+    const struct gn_api_kv_watch_request req = {.space = h.space, .resume = true, .after = w->cursor};
     w->call = (struct gn_api_call){.finish = on_watch_end, .part = on_change, .asker = w};
-    gn_spaces_watch(sw.members[member].spaces, &w->call, &req);
+    gn_spaces_watch_keys(sw.members[member].spaces, &w->call, &req);
 }
 
 /* ---- operations ---- */
@@ -158,10 +158,10 @@ static void revoke_writer(unsigned owner, bool erase, bool force)
 {
     bool done = false;
     struct gn_api_call call = {.finish = on_revoked, .asker = &done};
-    const struct gn_api_space_revocation req = {
-        .base = {.space = h.space, .writer = h.ticket.grant.writer, .erase = erase}, .force = force};
+    const struct gn_api_space_revoke_request req = {
+        .space = h.space, .writer = h.ticket.grant.writer, .erase = erase, .force = force};
     h.erased |= erase;
-    gn_spaces_revoke_with(sw.members[owner].spaces, &call, &req);
+    gn_spaces_revoke_writer(sw.members[owner].spaces, &call, &req);
     assert_true(done || world_run(&sw.w, &done));
 }
 
@@ -372,9 +372,9 @@ static void a_write_that_waits_for_members_is_pushed(void **state)
     (void)state;
     begin_history(2);
     assert_true(world_run_until(&sw.w, is_idle, NULL));
-    const struct gn_api_kv_write req = {.space = h.space, .key = gn_slice_str("A"), .wait = MEMBERS};
+    const struct gn_api_kv_write_request req = {.space = h.space, .key = gn_slice_str("A"), .wait = MEMBERS};
     const struct gn_member *member = gn_members_at(spaces_parts(&sw, OWNER, &h.space).members, 0);
-    gn_spaces_write(sw.members[OWNER].spaces, &call, &req, false);
+    gn_spaces_write_key(sw.members[OWNER].spaces, &call, &req, false);
     while (!done && member->pushes == 0)
         (void)uv_run(&sw.w.loop, UV_RUN_ONCE);
     assert_int_equal(member->pushes, 1);

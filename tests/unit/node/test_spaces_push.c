@@ -77,7 +77,7 @@ static gn_time_us time_unfinished_push(void)
     encode_unfinished_push(&push, &space);
     spaces_member_stop(&sw, 0); /* Member 1 can now receive the entry only from the push. */
     assert_int_equal(spaces_join(&sw, 1, &a, ticket), GN_OK);
-    gn_spaces_watch(sw.members[1].spaces, &watch, &(struct gn_api_kv_watch){.space = space});
+    gn_spaces_watch_keys(sw.members[1].spaces, &watch, &(struct gn_api_kv_watch_request){.space = space});
 
     assert_int_equal(gn_host_listen(sw.w.nodes[1].host, listen), 1);
     const struct gn_contact member = {.id = *gn_host_id(sw.w.nodes[1].host), .addr = listen[0]};

@@ -339,8 +339,8 @@ static void a_renewal_after_a_revocation_becomes_a_conflict(void **state)
     spaces_member_stop(&sw, 1);
     spaces_member_stop(&sw, 2);
     a = (struct spaces_answer){.call = {.finish = spaces_ignore}};
-    gn_spaces_revoke_with(sw.members[0].spaces, &a.call,
-                          &(struct gn_api_space_revocation){.base = {.space = space, .writer = writer}, .force = true});
+    gn_spaces_revoke_writer(sw.members[0].spaces, &a.call,
+                            &(struct gn_api_space_revoke_request){.space = space, .writer = writer, .force = true});
     assert_true(world_run_until(&sw.w, is_frozen, NULL));
     spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 1);
@@ -382,9 +382,9 @@ static void a_sync_does_not_confirm_the_write_of_a_revoked_writer(void **state)
     world_answer_init(&put);
     put.call.finish = world_plain;
     assert_int_equal(gn_replica_end_grant(replica(0), &writer), GN_OK);
-    gn_spaces_write(
+    gn_spaces_write_key(
         sw.members[1].spaces, &put.call,
-        &(struct gn_api_kv_write){
+        &(struct gn_api_kv_write_request){
             .space = space, .key = gn_slice_str("new"), .value = gn_slice_str("3"), .wait = 2, .timeout_s = 1},
         false);
     assert_true(world_run(&sw.w, &put.over));
