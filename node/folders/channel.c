@@ -106,6 +106,8 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
     const size_t received = data.len;
     c->progress_bytes += data.len;
+    if (c->owner.wire_bytes)
+        *c->owner.wire_bytes += data.len;
     while (!err && data.len > 0 && gn_collect_feed(&c->client.in, &data)) {
         struct gn_folder_reply *complete = c->reply;
         c->reply = NULL;
@@ -188,6 +190,11 @@ void gn_folder_channel_close(struct gn_folder_channel *c)
     while (c->client.pending.len > 0)
         deliver(c, NULL, GN_E_UNREACHABLE);
     gn_alloc_free(c->shared->env.alloc, c);
+}
+
+bool gn_folder_channel_is_extended(const struct gn_folder_channel *c)
+{
+    return c->client.is_extended;
 }
 
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c)

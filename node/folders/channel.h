@@ -19,6 +19,7 @@ struct gn_folder_channel_owner {
     void (*replied)(void *token, struct gn_folder_reply *reply, enum gn_err err);
     /* Reports that the channel has opened or failed. */
     void (*changed)(void *data);
+    uint64_t *wire_bytes; /* A counter of the received bytes as they crossed the network, or NULL. */
 };
 
 /* Opens a stream to `peer`. Borrows `shared`. Returns GN_E_NO_MEMORY or an error of gn_links_open. */
@@ -28,6 +29,8 @@ GN_MUST_CHECK enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, 
 /* Fails the unanswered requests, resets the stream and frees `c`, which may be NULL. */
 void gn_folder_channel_close(struct gn_folder_channel *c);
 
+/* Returns true if the member understands the extended protocol. The result is false before the first reply. */
+bool gn_folder_channel_is_extended(const struct gn_folder_channel *c);
 /* Returns true if the channel accepts another request now. */
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c);
 /* Sends a request. The channel must have room, unless the request is MISMATCH. `token` is passed to `replied`. */

@@ -17,6 +17,7 @@ struct gn_transfer_client {
     struct gn_transfer_queue pending; /* The requests whose replies have not been received completely. */
     struct gn_collect in;             /* The part of a reply that is arriving. */
     uint64_t withheld;                /* Received bytes for which the peer has not been given flow-control credit. */
+    bool is_extended;                 /* The peer has accepted the extended protocol. */
 };
 
 /* Gives the peer flow-control credit after `received` more bytes were parsed, but withholds up to `withheld_max` bytes.

@@ -854,7 +854,8 @@ static void on_replies(void *user, struct gn_slice data, bool fin)
     /* A provider that ends its stream with replies outstanding is handled as a stall or as a closed stream. */
     (void)fin;
     const gn_time_us now = gn_os_clock_now();
-    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len});
+    send_channel_event(c, (struct gn_files_channel_event){
+                              .type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len, .wire_bytes = data.len});
     enum gn_err err = receive_bytes(c, data, &consumed);
     give_credit(c, consumed);
     const bool idle = !err && c->client.pending.len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
@@ -941,6 +942,11 @@ void gn_files_channel_close(struct gn_files_channel *c)
 bool gn_files_channel_up(const struct gn_files_channel *c)
 {
     return c->up;
+}
+
+bool gn_files_channel_is_extended(const struct gn_files_channel *c)
+{
+    return c->client.is_extended;
 }
 
 static bool owes_reply(const struct gn_files_channel *c, bool range_only)

@@ -36,6 +36,7 @@ struct gn_files_channel_event {
     /* The numbers by which the caller identified the provider, the file and the range. */
     uint32_t provider, file, range;
     uint64_t bytes;
+    uint64_t wire_bytes; /* For GN_FILES_CHANNEL_ARRIVED: the number of bytes that have crossed the network. */
     enum gn_err err;
     bool moving, idle, ended;
     bool tail; /* For GN_FILES_CHANNEL_RANGE: the request has omitted some missing leaves of the range. */
@@ -68,6 +69,8 @@ void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes the stream. Only RANGE events for data that has already arrived, and the FREED event, can follow. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);
+/* Returns true if the provider understands the extended protocol. The result is false before the first reply. */
+bool gn_files_channel_is_extended(const struct gn_files_channel *c);
 bool gn_files_channel_owes(const struct gn_files_channel *c); /* Returns true if any request awaits its reply. */
 /* Returns true if a request for a range awaits its reply. */
 bool gn_files_channel_owes_data(const struct gn_files_channel *c);
