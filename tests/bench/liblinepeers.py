@@ -1,7 +1,7 @@
 """liblinepeers.py - the programs that lines.py compares. Each serves the file or folder src/data from host "a".
 
 A function prepares the servers and the fetching hosts. It returns a function that copies the data to HOST/data on one host, and that may
-return the time at which the transfer really began."""
+return the time at which the transfer really began. If src/old exists, ghostnet and rsync first put that earlier version at HOST/data."""
 import json
 import os
 import subprocess
@@ -23,16 +23,22 @@ def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False) -> Fetch:
     def start(host: str, *options: str) -> str:
         return lab.start_node(host, lab.folder / f"node-{host}", f"{lab.ip[host]}:4747", "--no-mdns", "--no-portmap", *options).address
 
-    def fetch(host: str) -> None:
-        lab.run(host, program, "fetch", link, "-o", lab.folder / host / "data", *(["--force"] if (lab.folder / host / "data").exists() else []),
+    def share(name: str) -> str:
+        return lab.run("a", program, "share", lab.folder / "src" / name, "--data-dir", lab.folder / "node-a").strip()
+
+    def fetch(link: str, host: str) -> None:
+        target = lab.folder / host / "data"
+        lab.run(host, program, "fetch", link, "-o", target, *(["--force"] if target.exists() else []), *(["--delete"] if target.is_dir() else []),
                 "--timeout", f"{LIMIT_S}s", "--data-dir", lab.folder / f"node-{host}")
 
     provider = start("a")
-    link = lab.run("a", program, "share", lab.folder / "src/data", "--data-dir", lab.folder / "node-a").strip()
+    link = share("data")
     for host in fetchers:
         start(host, *([] if cold else ["--bootstrap", provider]))
+        if (lab.folder / "src/old").exists():
+            fetch(share("old"), host)
     time.sleep(1)
-    return fetch
+    return partial(fetch, link)
 
 
 def https(lab: Lab, fetchers: list[str], congestion: str, large_buffers: bool = False) -> Fetch:
@@ -55,14 +61,16 @@ def https(lab: Lab, fetchers: list[str], congestion: str, large_buffers: bool = 
     return fetch
 
 
-def rsync(lab: Lab, _fetchers: list[str]) -> Fetch:
+def rsync(lab: Lab, fetchers: list[str], options: str = "-a --inplace") -> Fetch:
     config = lab.folder / "rsyncd.conf"
     config.write_text(f"use chroot = no\nreverse lookup = no\nuid = 0\ngid = 0\nlog file = /dev/null\n[src]\npath = {lab.folder}/src\n")
     lab.spawn("a", "rsync", "--daemon", "--no-detach", "--config", config)
     lab.wait_for_port("a", 873)
+    for host in fetchers if (lab.folder / "src/old").exists() else []:
+        lab.run(host, "cp", "-r", lab.folder / "src/old", lab.folder / host / "data")
 
     def fetch(host: str) -> None:
-        lab.run(host, "rsync", "-a", "--inplace", f"--timeout={LIMIT_S}", f"rsync://{lab.ip['a']}/src/data", lab.folder / host)
+        lab.run(host, "rsync", *options.split(), f"--timeout={LIMIT_S}", f"rsync://{lab.ip['a']}/src/data", lab.folder / host)
     return fetch
 
 
@@ -156,7 +164,8 @@ def syncthing(lab: Lab, fetchers: list[str]) -> Fetch:
 
 SYSTEMS: dict[str, Callable[[Lab, list[str]], Fetch]] = {
     "ghostnet": ghostnet, "tcp-cubic": partial(https, congestion="cubic"), "tcp-bbr": partial(https, congestion="bbr"),
-    "tcp-bbr-32MiB": partial(https, congestion="bbr", large_buffers=True), "rsync": rsync, "libtorrent": libtorrent, "syncthing": syncthing}
+    "tcp-bbr-32MiB": partial(https, congestion="bbr", large_buffers=True), "rsync": rsync, "libtorrent": libtorrent, "syncthing": syncthing,
+    "rsync-z": partial(rsync, options="-rlpcz --sparse --delete --no-whole-file")}
 
 if __name__ == "__main__":
     run_torrent_client(*sys.argv[1:])

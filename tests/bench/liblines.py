@@ -19,6 +19,8 @@ PROGRAM = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
 TOOLS = BUILD.parent / "tools"
 LIFE_S = 600  # no command of a laboratory runs for longer
 
+Figures = dict[tuple[str, str], float]  # by metric and unit
+
 
 @dataclass(frozen=True)
 class Line:

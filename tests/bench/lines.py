@@ -18,7 +18,8 @@ from functools import partial
 from typing import Any, Callable
 
 from liblinepeers import SYSTEMS, Fetch, ghostnet
-from liblines import Lab, Line
+from liblines import Figures, Lab, Line
+from librealrows import download, loopback, synced_folder
 from libtable import rows_of, spread
 
 DSL = Line(50, 10, 30)
@@ -33,8 +34,6 @@ OFFICE = Line(100, 100, 10)
 LARGE = [5_592_405] * 3
 SMALL = [34_952] * 480
 MIXED = [6_000_000, 3_000_000] + [1_000_000] * 3 + [100_000] * 30 + [9_000] * 200
-
-Figures = dict[tuple[str, str], float]  # by metric and unit
 
 
 def create_data(lab: Lab, mib: float) -> int:
@@ -169,8 +168,24 @@ ROWS = {
 } | {f"new-{name}": Row(f"2 MiB over a new connection, {name}", partial(transfer, line, 2, cold=True), TCP, name == "satellite")
      for name, line in {"dsl": DSL, "fibre": FIBRE, "far": FAR, "mobile": MOBILE, "satellite": SATELLITE}.items()}
 
+FIRST = {"postgresql": "the PostgreSQL server", "modules": "a node_modules folder", "image": "a sparse disk image of 400 MiB",
+         "random": "32 MiB of random bytes"}
+NEXT = {"postgresql": "the next version of PostgreSQL", "modules": "the next version of node_modules",
+        "tar": "the next version of node_modules as a tar file", "sqlite": "200 changed rows in an SQLite database", "photos": "photos with a new tag"}
+for kind, texts in ("first", FIRST), ("next", NEXT):
+    ROWS |= {f"{kind}-{name}": Row(f"{text}, 50 Mbit/s", partial(download, Line(), [DSL], name, is_update=texts is NEXT), ["rsync-z"], False)
+             for name, text in texts.items()}
+    ROWS |= {f"loopback-{kind}-{name}": Row(f"{text}, on loopback", partial(loopback, name, is_update=texts is NEXT), ["rsync-z"], False)
+             for name, text in texts.items()}
+ROWS |= {
+    "synced-photos": Row("photos with a new tag in a synced folder, 50 Mbit/s", partial(synced_folder, DSL, "photos", is_update=True), []),
+    "synced-image": Row("the sparse disk image in a synced folder, 50 Mbit/s", partial(synced_folder, DSL, "image"), []),
+    "five-postgresql": Row("five fetchers, PostgreSQL, one uplink of 10 Mbit/s", partial(download, DSL, [OFFICE] * 5, "postgresql"),
+                           ["libtorrent", "rsync-z"], False),
+}
 
-def measure_row(name: str, failures: list[str]) -> list[dict[str, Any]]:
+
+def measure_row(name: str, with_peers: bool, failures: list[str]) -> list[dict[str, Any]]:
     def measure(system: str) -> list[dict[str, Any]]:
         try:
             figures = row.measure(system)
@@ -181,7 +196,7 @@ def measure_row(name: str, failures: list[str]) -> list[dict[str, Any]]:
                 for (metric, unit), value in figures.items()]
 
     row = ROWS[name]
-    systems = ["ghostnet", *row.peers]
+    systems = ["ghostnet", *(row.peers if with_peers else [])]
     with ThreadPoolExecutor(len(systems) if row.concurrent else 1) as pool:
         return [figure for figures in pool.map(measure, systems) for figure in figures]
 
@@ -192,18 +207,19 @@ def print_table(figures: list[dict[str, Any]]) -> None:
         width = spread(values)
         return f"{statistics.median(values):.2f}" + ("" if width is None else f" ({width:.0%})")
 
-    print(f"{'':32} {'unit':4} {'ghostnet':>14} {'ratio':>6}  peers")
+    print(f"{'':34} {'unit':4} {'ghostnet':>14} {'ratio':>6}  peers")
     for row in rows_of(figures):
         metric = row["row"].removeprefix("lines ")
         peers = ", ".join(f"{peer} {cell(metric, peer)}" for peer in row.get("peers", []))
-        print(f"{metric:32} {row['unit']:4} {cell(metric, 'ghostnet'):>14} {row['ratio'] or float('nan'):6.2f}  {peers}")
+        print(f"{metric:34} {row['unit']:4} {cell(metric, 'ghostnet'):>14} {row['ratio'] or float('nan'):6.2f}  {peers}")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev bench lines", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="rows:\n" + "\n".join(f"  {name:14} {row.description}" for name, row in ROWS.items()))
+                                     epilog="rows:\n" + "\n".join(f"  {name:26} {row.description}" for name, row in ROWS.items()))
     parser.add_argument("rows", nargs="*", metavar="ROW", help="a row's name, or its beginning (default: all rows)")
     parser.add_argument("--rounds", type=int, default=1, help="how often each row is measured (default: 1)")
+    parser.add_argument("--no-peers", action="store_true", help="measure only ghostnet")
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     for prefix in arguments.rows:
@@ -214,7 +230,7 @@ def main() -> int:
     failures: list[str] = []
     for name in [name for name in ROWS if name.startswith(tuple(arguments.rows or [""]))] * arguments.rounds:
         print(f"{name}: {ROWS[name].description}", file=sys.stderr, flush=True)
-        measured = measure_row(name, failures)
+        measured = measure_row(name, not arguments.no_peers, failures)
         figures += measured
         for figure in measured if arguments.json else []:
             print(json.dumps(figure), flush=True)
