@@ -140,8 +140,8 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX],
         if (errno == EAGAIN || errno == EACCES)
             return explain_lock_holder(d, why);
         return fail_datadir(why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,
-                            "the file system does not support locks, or its lock server is down. Choose a folder on a "
-                            "local disk with --data-dir");
+                            "the file system does not support locks, its lock server is down, or Linux is older than "
+                            "3.17. Choose a folder on a local disk with --data-dir");
     }
     struct stat st = {.st_size = 0};
     (void)fstat(d->lock_fd, &st);

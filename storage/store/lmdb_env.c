@@ -28,8 +28,8 @@
 /* LMDB reports a short write as EIO. A file system can cut a write short while it still reports this many free bytes.
  */
 #define SHORT_WRITE_BELOW (UINT64_C(8) << 20)
-/* Disk space preallocated past the end of the file, because a removal writes new pages before it frees old ones. */
-#define DISK_RESERVE UINT64_C(524288)
+/* Pages that are preallocated past the end of the file, because a removal writes new pages before it frees old ones. */
+#define DISK_RESERVE_PAGES UINT64_C(128)
 #define PATH_LEN_MAX 4000U
 /* The whole file is mapped, so a 32-bit program can use no more than this part of its address space for one store. */
 #define LIMIT_MAX (sizeof(size_t) < 8U ? UINT64_C(1) << 30 : UINT64_MAX)
@@ -95,6 +95,11 @@ enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
     else if (rc == MDB_MAP_FULL)
         (void)snprintf(env->why, sizeof env->why, "%s: the store's limit of %llu bytes is reached", what,
                        (unsigned long long)env->limit);
+    else if (rc == ENODEV)
+        (void)snprintf(
+            env->why, sizeof env->why,
+            "The file system of %.120s does not support mmap. Choose a folder on another file system with --data-dir.",
+            env->path);
     else if (rc != MDB_SUCCESS && rc != MDB_NOTFOUND)
         (void)snprintf(env->why, sizeof env->why, "%s: %s", what, mdb_strerror(rc));
     return e;
@@ -362,11 +367,12 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file, bool con
 static void keep_reserve(struct gn_lmdb_env *env)
 {
     const uint64_t used = gn_lmdb_env_used(env);
+    const uint64_t reserve = DISK_RESERVE_PAGES * env->page_bytes;
     mdb_filehandle_t fd = -1;
-    if (used + DISK_RESERVE / 2U <= env->reserved || mdb_env_get_fd(env->env, &fd) != 0 || disk_is_full(env))
+    if (used + reserve / 2U <= env->reserved || mdb_env_get_fd(env->env, &fd) != 0 || disk_is_full(env))
         return;
-    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)used, (off_t)DISK_RESERVE) == 0)
-        env->reserved = used + DISK_RESERVE;
+    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)used, (off_t)reserve) == 0)
+        env->reserved = used + reserve;
 }
 
 /* Opens the data file, which has been checked. Leaves the environment closed after an error. */

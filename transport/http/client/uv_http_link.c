@@ -46,6 +46,12 @@ enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c
     return err;
 }
 
+const char *gn_http_link_cred_why(enum gn_err err)
+{
+    return err == GN_E_NOT_FOUND ? "no CA certificates were found: install the package ca-certificates"
+                                 : gn_err_text(err);
+}
+
 /* ---- Closing ---- */
 
 static void free_link(struct gn_http_link *l)
@@ -311,7 +317,7 @@ static void open_link(struct gn_http_link *l)
     if (!err)
         err = gn_tls_new(&l->tls, cred, o->tls_name, gn_slice_of(o->ticket, ticket_len));
     if (err) {
-        gn_http_link_close(l, err, gn_err_text(err));
+        gn_http_link_close(l, err, gn_http_link_cred_why(err));
         return;
     }
     read_tls(l, gn_slice_of(NULL, 0));

@@ -223,7 +223,7 @@ static void dial_quic(struct gn_http_link *l)
     if (!err)
         err = get_port(l->client);
     if (err) {
-        gn_http_link_close(l, err, gn_err_text(err));
+        gn_http_link_close(l, err, gn_http_link_cred_why(err));
         return;
     }
     gn_quic_set_foreign(l->client->quic->quic, cred); /* The client certificate may have changed. */

@@ -348,6 +348,8 @@ GN_MUST_CHECK enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN
  * Returns the errors of gn_tls_cred_new. */
 GN_MUST_CHECK enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c,
                                             enum gn_http_version version);
+/* Returns the message for an error of gn_http_link_cred. */
+const char *gn_http_link_cred_why(enum gn_err err);
 /* Creates a connection object, which starts to connect later, from the event loop. `ops` is NULL for TCP and Unix
  * sockets. */
 GN_MUST_CHECK enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_ops *ops,
