@@ -67,6 +67,7 @@ struct space {
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
     struct gn_writes_space *writes;
+    struct gn_alarm progress; /* Continues the pushes and the waiting writes, without the tick of all spaces. */
     struct gn_space_topics *topics;
     struct gn_repair repair;
     gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
@@ -440,6 +441,21 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
         gn_writes_flush(s->writes, done, data);
 }
 
+static bool is_stopping(const struct gn_spaces *s)
+{
+    return gn_departure_has_ended_syncs(s->departure) || gn_group_is_closing(s->env.group);
+}
+
+static void on_write_progress(void *owner)
+{
+    const struct space *sp = owner;
+    gn_writes_check_flush(sp->spaces->writes);
+    if (is_stopping(sp->spaces))
+        return;
+    gn_writes_check_waits(sp->spaces->writes);
+    gn_writes_continue_pushes(sp->writes);
+}
+
 /* ---- Watching ---- */
 
 void gn_spaces_watch_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
@@ -668,6 +684,7 @@ static void free_space(struct space *sp)
     gn_forgetting_free(sp->forgetting);
     gn_rekeying_free(sp->rekeying);
     gn_pushes_free(sp->pushes);
+    gn_alarm_stop(&sp->progress);
     gn_revocations_free(sp->revocations);
     gn_first_sync_free(sp->first_sync);
     gn_members_free(sp->members);
@@ -747,10 +764,11 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->spaces = s;
     sp->replica = replica;
     sp->opened_at = gn_os_clock_now();
+    gn_alarm_init(&sp->progress, &s->group, on_write_progress, sp);
     gn_list_push_back(&s->spaces, &sp->node);
     sp->members = open_replica_modules(replica) ? NULL : gn_members_new(&s->env, gn_replica_writers(replica));
     sp->first_sync = sp->members ? gn_first_sync_new(&s->env, s->store, replica, sp->members) : NULL;
-    sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
+    sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members, &sp->progress) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->rekeying = sp->revocations ? gn_rekeying_new(s->epoch_server, replica, sp->members, on_rekeyed, sp) : NULL;
     if (sp->rekeying)
@@ -758,7 +776,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     if (sp->forgetting)
         sp->sync = gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying, sp->forgetting);
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
-    sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
+    if (sp->announce)
+        sp->writes = gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce, &sp->progress);
     sp->topics = sp->writes ? gn_space_topics_new(&s->env, replica, sp->members) : NULL;
     sp->leaving = sp->topics ? create_leaving(sp) : NULL;
     if (!sp->leaving) {
@@ -1139,7 +1158,7 @@ static void check_space(struct space *sp)
         gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
 }
 
-/* The fingerprint is read at most twice a second, because the tick runs much more often while writes are waiting. */
+/* The fingerprint is read at most twice a second, because the tick runs much more often during syncs. */
 static void note_mark(struct space *sp)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -1197,7 +1216,7 @@ static void on_tick_alarm(void *owner)
     struct gn_spaces *s = owner;
     gn_writes_check_flush(s->writes);
     gn_departure_tick(s->departure);
-    if (gn_list_is_empty(&s->spaces) || gn_departure_has_ended_syncs(s->departure) || gn_group_is_closing(s->env.group))
+    if (gn_list_is_empty(&s->spaces) || is_stopping(s))
         return;
     const bool clock_was_set = llabs(gn_os_clock_step_ms(&s->booted_ms)) >= CLOCK_SET_MS;
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);

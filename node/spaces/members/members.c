@@ -15,6 +15,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 
 #define SUSPECT_INTERVAL GN_SECONDS(60) /* Minimum interval between accepted notices that a member is silent. */
@@ -913,7 +914,7 @@ void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t c
         return;
     m->pushes -= m->pushes > 0;
     if (!err) {
-        gn_members_note_has(ms, id, change);
+        m->has = gn_max(m->has, change);
         return;
     }
     m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH
@@ -1098,7 +1099,7 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
     if (!m || change <= m->has)
         return;
     m->has = change;
-    gn_alarm_soon(ms->env->tick); /* A write may be waiting for this acknowledgement. */
+    gn_alarm_soon(ms->env->tick); /* A write or another operation may be waiting for this sync. */
 }
 
 /* ---- The first sync ---- */

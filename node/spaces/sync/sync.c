@@ -59,7 +59,8 @@ struct gn_sync {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, exchanges;
-    size_t exchanges_len; /* Number of sync streams whose space is known. */
+    struct gn_list recent; /* All spaces, in the order of their last incoming streams. */
+    size_t exchanges_len;  /* Number of sync streams whose space is known. */
     struct gn_link_admission admission;
     struct gn_alarm push; /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
     struct gn_pings pings;
@@ -67,7 +68,7 @@ struct gn_sync {
 };
 
 struct gn_sync_space {
-    struct gn_list_node node;
+    struct gn_list_node node, recent_node;
     struct gn_sync *sync;
     struct gn_replica *replica;
     struct gn_members *members;
@@ -534,11 +535,13 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
  * without a session if the sync is postponed, or is refused as a duplicate of one that this node started. */
 static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_HELLO])
 {
-    GN_LIST_FOR (n, &m->sync->spaces) {
-        struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+    struct gn_list *recent = &m->sync->recent; /* Each attempt costs a hash, so the busy spaces are tried first. */
+    for (struct gn_list_node *n = gn_list_last(recent); n; n = gn_list_prev(recent, n)) {
+        struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, recent_node);
         struct gn_kv_session_config config = config_of(sp, &m->peer.id, false);
         if (sp->leaving || !gn_kv_session_knows(hello, &config))
             continue;
+        gn_list_move_back(recent, n);
         m->is_push = gn_kv_session_is_push(hello);
         if (m->is_push)
             return open_session(m, sp, &config);
@@ -1201,6 +1204,7 @@ struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica,
     sp->rekeying = rekeying;
     sp->forgetting = forgetting;
     gn_list_push_back(&s->spaces, &sp->node);
+    gn_list_push_back(&s->recent, &sp->recent_node);
     return sp;
 }
 
@@ -1224,6 +1228,7 @@ void gn_sync_remove(struct gn_sync_space *sp)
 {
     GN_CHECK(sp->held == 0);
     gn_list_remove(&sp->node);
+    gn_list_remove(&sp->recent_node);
     gn_alloc_free(sp->sync->env->alloc, sp);
 }
 
@@ -1245,6 +1250,7 @@ struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_st
     s->env = env;
     s->store = store;
     gn_list_init(&s->spaces);
+    gn_list_init(&s->recent);
     gn_list_init(&s->exchanges);
     gn_pings_init(&s->pings, env, on_ping_result, s);
     gn_verifier_init(&s->verifier, env, on_batch_verified);

@@ -24,12 +24,13 @@ struct gn_pushes {
     const struct gn_spaces_env *env;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_alarm *progress;
     struct gn_list list;
     bool is_departing;                    /* True if all pushes announce the departure. */
     struct gn_writer handover;            /* The notice that also has the conflicts. */
     uint64_t conflicts_len, handover_len; /* The number of undelivered conflicts, and of those in that notice. */
     bool is_delayed;                      /* True if writes wait for a push that is in flight. */
-    bool ready;                           /* True if the next tick should try to push the waiting writes. */
+    bool ready;                           /* True if the waiting writes should be pushed now. */
 };
 
 struct push {
@@ -56,7 +57,7 @@ struct push {
 static void resume_pushes_after(struct gn_pushes *all, gn_time_us delay)
 {
     all->ready = true;
-    gn_alarm_within(all->env->tick, delay);
+    gn_alarm_within(all->progress, delay);
 }
 
 static void report_push(struct push *p, enum gn_err err)
@@ -69,8 +70,8 @@ static void report_push(struct push *p, enum gn_err err)
     const struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
         gn_members_set_pushed_part(all->members, m, p->change);
-    if (p->partial || all->is_delayed)
-        resume_pushes_after(all, 0);
+    all->ready |= p->partial || all->is_delayed;
+    gn_alarm_soon(all->progress);
 }
 
 static bool is_rolled_back(const struct push *p)
@@ -512,12 +513,13 @@ bool gn_pushes_tick(struct gn_pushes *all)
     return ready;
 }
 
-struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica, struct gn_members *members)
+struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica, struct gn_members *members,
+                                struct gn_alarm *progress)
 {
     struct gn_pushes *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     if (!all)
         return NULL;
-    *all = (struct gn_pushes){.env = env, .replica = replica, .members = members};
+    *all = (struct gn_pushes){.env = env, .replica = replica, .members = members, .progress = progress};
     gn_list_init(&all->list);
     return all;
 }

@@ -23,9 +23,10 @@
 /* The pushes of one space that are in flight. */
 struct gn_pushes;
 
-/* Creates an empty set of pushes that borrows all arguments. Returns NULL if there is no memory. */
-struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica,
-                                struct gn_members *members);
+/* Creates an empty set of pushes that borrows all arguments. The alarm `progress` is set when a member has acknowledged
+ * a push, and when gn_pushes_tick has work. Returns NULL if there is no memory. */
+struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica, struct gn_members *members,
+                                struct gn_alarm *progress);
 /* Aborts the pushes in flight, and forgets which parts the members have received. Later pushes are still possible. */
 void gn_pushes_close(struct gn_pushes *all);
 void gn_pushes_free(struct gn_pushes *all); /* `all` may be NULL. */

@@ -24,6 +24,7 @@ struct gn_writes_space {
     struct gn_members *members;
     struct gn_pushes *pushes;
     struct gn_announce_space *announce;
+    struct gn_alarm *progress;
     bool leaving;
     bool has_undelivered;  /* True if a committed write must still be pushed to the members. */
     uint64_t last_written; /* The last change of a committed local write since the node started, or 0. */
@@ -164,7 +165,7 @@ static void await_members(struct write *w)
     w->space->has_undelivered = true;
     gn_list_push_back(&s->awaiting, &w->waiter.node);
     if (count_holders(w) >= w->wanted)
-        gn_alarm_soon(s->env->tick);
+        gn_alarm_soon(w->space->progress);
     s->awaiting_len++;
     w->call->work = w;
     w->call->cancel = on_write_cancel;
@@ -223,7 +224,7 @@ static void keep_waiting(const struct write *w, gn_time_us now)
     if (w->wanted > GN_MEMBERS_MIN + 1U)
         gn_members_widen(w->space->members);
     if (w->only_counts) /* This timeout is given in milliseconds. */
-        gn_alarm_within(w->space->writes->env->tick, w->until - now);
+        gn_alarm_within(w->space->progress, w->until - now);
 }
 
 /* Finishes the waiting writes that have enough replicas or have timed out. Also fails the writes to the space
@@ -492,7 +493,7 @@ static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_
                         .within_s = req->timeout_s};
     await_members(w);
     deliver_writes(sp, w->first_change, change);
-    gn_alarm_soon(s->env->tick); /* The tick sets the alarm for a short timeout. */
+    gn_alarm_soon(sp->progress); /* keep_waiting then sets the alarm for a short timeout. */
     return w;
 }
 
@@ -723,13 +724,18 @@ void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data)
 /* ---- Startup and shutdown ---- */
 
 struct gn_writes_space *gn_writes_add(struct gn_writes *s, struct gn_replica *replica, struct gn_members *members,
-                                      struct gn_pushes *pushes, struct gn_announce_space *announce)
+                                      struct gn_pushes *pushes, struct gn_announce_space *announce,
+                                      struct gn_alarm *progress)
 {
     struct gn_writes_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
         return NULL;
-    *sp = (struct gn_writes_space){
-        .writes = s, .replica = replica, .members = members, .pushes = pushes, .announce = announce};
+    *sp = (struct gn_writes_space){.writes = s,
+                                   .replica = replica,
+                                   .members = members,
+                                   .pushes = pushes,
+                                   .announce = announce,
+                                   .progress = progress};
     gn_list_push_back(&s->spaces, &sp->node);
     return sp;
 }

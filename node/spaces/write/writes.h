@@ -28,9 +28,11 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
 void gn_writes_close(struct gn_writes *s);
 void gn_writes_free(struct gn_writes *s); /* `s` may be NULL. */
 
-/* Adds a space, and borrows the arguments. Returns NULL if there is no memory. */
+/* Adds a space, and borrows the arguments. The alarm `progress` must call the last three functions of this file.
+ * Returns NULL if there is no memory. */
 struct gn_writes_space *gn_writes_add(struct gn_writes *s, struct gn_replica *replica, struct gn_members *members,
-                                      struct gn_pushes *pushes, struct gn_announce_space *announce);
+                                      struct gn_pushes *pushes, struct gn_announce_space *announce,
+                                      struct gn_alarm *progress);
 /* Finishes the writes that refer to the space. The store must have been committed. */
 void gn_writes_leave(struct gn_writes_space *sp);
 void gn_writes_remove(struct gn_writes_space *sp); /* Frees `sp`, which may be NULL. */
@@ -57,7 +59,7 @@ void gn_writes_submitted(struct gn_writes *s);
  * write. */
 void gn_writes_finish_committed(struct gn_writes *s);
 
-/* ---- Calls for each tick ---- */
+/* ---- Calls for each tick, and for the alarm `progress` of a space ---- */
 
 /* Calls the callback of gn_writes_flush if its wait has ended. */
 void gn_writes_check_flush(struct gn_writes *s);
