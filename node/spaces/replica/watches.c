@@ -375,6 +375,11 @@ static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
     }
 }
 
+bool gn_watches_are_idle(const struct gn_watches *all)
+{
+    return gn_list_is_empty(&all->watches) && !all->buckets;
+}
+
 void gn_watches_report(struct gn_watches *all)
 {
     struct gn_list waiting;

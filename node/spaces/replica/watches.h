@@ -34,6 +34,8 @@ void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches 
 void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *with);
 /* Reports the committed changes of the replica. No write batch may be open in the store. */
 void gn_watches_report(struct gn_watches *all);
+/* Returns true if gn_watches_report has no work until a watch is added. */
+bool gn_watches_are_idle(const struct gn_watches *all);
 /* Reports a change of the node's own keys. */
 void gn_watches_report_own(struct gn_watches *all, const struct gn_api_kv_change *change);
 /* Finishes the calls of all watches successfully. */

@@ -22,7 +22,8 @@ struct gn_announce {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, puts;
-    uint64_t lost; /* The value of gn_spaces_store_lost when the last batch was submitted. */
+    struct gn_list busy; /* The spaces that a commit concerns. They have new writes or watches, or are public. */
+    uint64_t lost;       /* The value of gn_spaces_store_lost when the last batch was submitted. */
     struct gn_watches_shared watches;
     struct gn_watches *own_watches;
     struct gn_alarm push; /* Timer that resumes work that did not fit into one loop iteration. */
@@ -33,7 +34,7 @@ struct gn_announce {
 };
 
 struct gn_announce_space {
-    struct gn_list_node node;
+    struct gn_list_node node, busy_node;
     struct gn_announce *announce;
     struct gn_replica *replica;
     struct gn_members *members;
@@ -59,6 +60,12 @@ struct gn_announce_space {
     gn_wall_s dht_round_began; /* When the current pass that republishes all entries began. */
     bool dht_cursor_unsaved;
 };
+
+static void mark_announce_busy(struct gn_announce_space *sp)
+{
+    if (!gn_list_is_linked(&sp->busy_node))
+        gn_list_push_back(&sp->announce->busy, &sp->busy_node);
+}
 
 /* ---- The gossip topic, in which members find each other and publish new writes ---- */
 
@@ -388,6 +395,7 @@ static void join_topic(struct gn_announce_space *sp)
     static const struct gn_topics_listener listener = {.message = on_topic_message, .neighbour = on_topic_neighbour};
     const struct gn_spaces_env *env = sp->announce->env;
     sp->published = gn_spaces_store_last_change(sp->announce->store);
+    mark_announce_busy(sp); /* That change may be rolled back. */
     if (!env->topics)
         return;
     derive_key(&sp->topic, sp, "ghostnet/1 t");
@@ -423,6 +431,7 @@ void gn_announce_wrote(struct gn_announce_space *sp)
 {
     GN_CHECK(!sp->leaving);
     sp->wrote = true;
+    mark_announce_busy(sp);
 }
 
 void gn_announce_skip_gossip(struct gn_announce_space *sp)
@@ -594,8 +603,8 @@ static void put_space_records(struct gn_announce_space *sp)
 static void put_public_records(struct gn_announce *a)
 {
     retry_record_puts(a);
-    GN_LIST_FOR (n, &a->spaces)
-        put_space_records(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    GN_LIST_FOR (n, &a->busy)
+        put_space_records(GN_CONTAINER_OF(n, struct gn_announce_space, busy_node));
 }
 
 /* Writes the progress of DHT publishing to the open batch, so that publishing resumes after a restart. An error
@@ -623,6 +632,7 @@ enum gn_err gn_announce_make_public(struct gn_announce_space *sp)
 {
     sp->is_public = true;
     sp->dht_round_began = gn_os_clock_wall();
+    mark_announce_busy(sp);
     return save_dht_cursor(sp);
 }
 
@@ -639,6 +649,8 @@ uint64_t gn_announce_published(const struct gn_announce_space *sp)
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
                        const struct gn_api_kv_watch_request *req)
 {
+    if (sp)
+        mark_announce_busy(sp);
     gn_watches_add(sp ? sp->watches : a->own_watches, call, req);
 }
 
@@ -726,23 +738,31 @@ static void on_announce_push(void *owner)
     struct gn_announce *a = owner;
     if (can_read_events(a))
         put_public_records(a);
-    GN_LIST_FOR (n, &a->spaces)
+    GN_LIST_FOR (n, &a->busy)
         if (can_read_events(a))
-            gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
+            gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, busy_node)->watches);
 }
 
 void gn_announce_submitted(struct gn_announce *a)
 {
     a->lost = gn_spaces_store_lost(a->store);
-    GN_LIST_FOR (n, &a->spaces)
-        prepare_gossip(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    GN_LIST_FOR (n, &a->busy)
+        prepare_gossip(GN_CONTAINER_OF(n, struct gn_announce_space, busy_node));
 }
 
 void gn_announce_committed(struct gn_announce *a)
 {
-    GN_LIST_FOR (n, &a->spaces)
-        announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    if (a->lost != gn_spaces_store_lost(a->store)) /* A failed batch concerns every space. */
+        GN_LIST_FOR (n, &a->spaces)
+            mark_announce_busy(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    GN_LIST_FOR (n, &a->busy)
+        announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, busy_node));
     on_announce_push(a);
+    GN_LIST_FOR_SAFE (n, after, &a->busy) {
+        const struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, busy_node);
+        if (!sp->wrote && !sp->is_public && gn_watches_are_idle(sp->watches))
+            gn_list_remove(n);
+    }
 }
 
 void gn_announce_tick(struct gn_announce *a)
@@ -799,6 +819,7 @@ void gn_announce_remove(struct gn_announce_space *sp)
     gn_buffer_fini(&sp->messages, sp->announce->env->alloc);
     gn_watches_free(sp->watches);
     gn_list_remove(&sp->node);
+    gn_list_remove(&sp->busy_node);
     gn_alloc_free(sp->announce->env->alloc, sp);
 }
 
@@ -816,6 +837,7 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
     a->env = env;
     a->store = store;
     gn_list_init(&a->spaces);
+    gn_list_init(&a->busy);
     gn_list_init(&a->puts);
     gn_map_init(&a->own_expiries, env->alloc, sizeof(struct own_key), sizeof(struct own_expiry), OWN_EXPIRIES_MAX);
     a->watches.resume = &a->push;

@@ -484,6 +484,11 @@ bool gn_pushes_announce_departure(struct gn_pushes *all)
 
 /* ---- Progress and life cycle ---- */
 
+bool gn_pushes_are_idle(const struct gn_pushes *all)
+{
+    return gn_list_is_empty(&all->list);
+}
+
 bool gn_pushes_are_sending(const struct gn_pushes *all)
 {
     GN_LIST_FOR (n, &all->list) {

@@ -45,6 +45,7 @@ bool gn_pushes_announce_departure(struct gn_pushes *all);
  * that no member has accepted. */
 uint64_t gn_pushes_unsent_conflicts(const struct gn_pushes *all);
 bool gn_pushes_are_handing_over(const struct gn_pushes *all); /* True if the notices have such conflicts. */
+bool gn_pushes_are_idle(const struct gn_pushes *all);         /* True if no push is in flight. */
 /* Returns true if a push has unsent bytes, or if further writes wait for their push. */
 bool gn_pushes_are_sending(const struct gn_pushes *all);
 /* Aborts pushes that have timed out. Returns true if a member is ready for writes that had to wait for an earlier push.

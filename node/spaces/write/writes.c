@@ -18,7 +18,7 @@
 #define FLUSH_MS 1500U
 
 struct gn_writes_space {
-    struct gn_list_node node;
+    struct gn_list_node node, busy_node;
     struct gn_writes *writes;
     struct gn_replica *replica;
     struct gn_members *members;
@@ -40,6 +40,7 @@ struct gn_writes {
     gn_writes_find_fn find;
     void *owner;
     struct gn_list spaces;
+    struct gn_list busy;    /* The spaces that a commit concerns. They have writes to push, or pushes in flight. */
     size_t writes_len;      /* Number of writes that wait for their commit. */
     size_t unsubmitted_len; /* Number of those writes that have not been submitted. */
     struct gn_list queue;   /* The writes that wait for room in a batch. */
@@ -60,6 +61,18 @@ static void fail_call(const struct gn_writes *s, struct gn_api_call *call, enum 
 {
     const char *why = gn_spaces_store_error(s->store);
     gn_api_fail(call, err, *why ? why : NULL);
+}
+
+static void mark_writes_busy(struct gn_writes_space *sp)
+{
+    if (!gn_list_is_linked(&sp->busy_node))
+        gn_list_push_back(&sp->writes->busy, &sp->busy_node);
+}
+
+static void request_delivery(struct gn_writes_space *sp)
+{
+    sp->has_undelivered = true;
+    mark_writes_busy(sp);
 }
 
 /* ---- Waiting until enough replicas have stored a write ---- */
@@ -162,7 +175,7 @@ static void await_members(struct write *w)
     struct gn_writes *s = w->space->writes;
     const uint64_t within_s = w->within_s ? w->within_s : WAIT_DEFAULT_S;
     w->until = gn_os_clock_now() + GN_SECONDS(within_s < WAIT_MAX_S ? within_s : WAIT_MAX_S);
-    w->space->has_undelivered = true;
+    request_delivery(w->space);
     gn_list_push_back(&s->awaiting, &w->waiter.node);
     if (count_holders(w) >= w->wanted)
         gn_alarm_soon(w->space->progress);
@@ -187,6 +200,7 @@ static void deliver_writes(struct gn_writes_space *sp, uint64_t first, uint64_t 
     if (sp->first_syncing || sp->first_unsubmitted) /* A push also covers the later writes. */
         first = gn_time_min(first, sp->first_syncing ? sp->first_syncing : sp->first_unsubmitted);
     (void)gn_spaces_store_settle(sp->writes->store);
+    mark_writes_busy(sp);
     gn_pushes_deliver(sp->pushes, first, last);
 }
 
@@ -195,15 +209,20 @@ static void deliver_committed_writes(struct gn_writes *s)
 {
     const bool lost = s->lost_delivered != gn_spaces_store_lost(s->store);
     s->lost_delivered = gn_spaces_store_lost(s->store);
-    GN_LIST_FOR (n, &s->spaces) {
-        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+    if (lost)
+        GN_LIST_FOR (n, &s->spaces)
+            request_delivery(GN_CONTAINER_OF(n, struct gn_writes_space, node));
+    GN_LIST_FOR_SAFE (n, after, &s->busy) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, busy_node);
         if (lost) /* The change numbers of a failed batch are reused, so their acknowledgements must not count. */
             gn_pushes_close(sp->pushes);
         sp->first_syncing = 0;
         gn_pushes_committed(sp->pushes);
-        if (sp->has_undelivered || lost)
+        if (sp->has_undelivered)
             deliver_writes(sp, UINT64_MAX, sp->bulk_change);
         sp->has_undelivered = false;
+        if (sp->first_unsubmitted == 0 && gn_pushes_are_idle(sp->pushes))
+            gn_list_remove(n);
     }
     s->is_syncing = false;
 }
@@ -254,7 +273,7 @@ static void on_write_committed(struct gn_spaces_waiter *waiter)
     w->space->last_written = waiter->err ? w->space->last_written : w->change;
     if (w->skips_gossip || s->flushed) {
         w->space->bulk_change = gn_spaces_store_last_durable(s->store);
-        w->space->has_undelivered = true;
+        request_delivery(w->space);
     }
     const bool waits = !waiter->err && w->wanted > 1U;
     if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
@@ -362,6 +381,7 @@ static void await_commit(struct write *w, struct gn_writes_space *sp, size_t ent
     w->first_change = w->change + 1U - entries;
     s->writes_len++;
     s->unsubmitted_len++;
+    mark_writes_busy(sp);
     gn_announce_wrote(sp->announce);
     if (w->wanted > 1U && sp->first_unsubmitted == 0)
         sp->first_unsubmitted = w->first_change;
@@ -582,8 +602,8 @@ void gn_writes_submitted(struct gn_writes *s)
 {
     s->is_syncing = gn_spaces_store_is_pending(s->store);
     s->unsubmitted_len = 0;
-    GN_LIST_FOR (n, &s->spaces) {
-        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+    GN_LIST_FOR (n, &s->busy) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, busy_node);
         sp->first_syncing = sp->first_unsubmitted;
         sp->first_unsubmitted = 0;
         if (sp->first_syncing && s->is_syncing)
@@ -715,7 +735,7 @@ void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data)
     GN_LIST_FOR (n, &s->spaces) {
         struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
         sp->bulk_change = sp->last_written > sp->bulk_change ? sp->last_written : sp->bulk_change;
-        sp->has_undelivered = true;
+        request_delivery(sp);
     }
     gn_spaces_store_commit_soon(s->store);
     gn_writes_check_flush(s);
@@ -752,6 +772,7 @@ void gn_writes_remove(struct gn_writes_space *sp)
     if (!sp)
         return;
     gn_list_remove(&sp->node);
+    gn_list_remove(&sp->busy_node);
     gn_alloc_free(sp->writes->env->alloc, sp);
 }
 
@@ -763,6 +784,7 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
         return NULL;
     *s = (struct gn_writes){.env = env, .store = store, .find = find, .owner = owner};
     gn_list_init(&s->spaces);
+    gn_list_init(&s->busy);
     gn_list_init(&s->awaiting);
     gn_list_init(&s->queue);
     gn_batch_queue_init(&s->turns, env->group, is_sending_writes, store_signed_batch, s);
