@@ -17,6 +17,8 @@
 #define MOMENTS_MAX 256U
 #define GROUP_MAX 6U
 
+enum { DISTURBED_FILE = 3, BASE_FILE, NEXT_FILE };
+
 /* C does not define the order in which arguments are evaluated, so no call in this file has two random arguments. */
 struct generator {
     struct plan *plan;
@@ -272,8 +274,8 @@ static void add_file(struct generator *g, unsigned file)
     unsigned group[GROUP_MAX] = {0};
     const unsigned len = choose_group(g, group), kib = PICK(g, 0, 3, 20, 70, 70, 300, 300, 1200, 3000);
     const unsigned shared_ms = time_for(g, group[0], 0);
-    add(g, shared_ms, "%u share file=%u kib=%u kind=%s", group[0], file, kib,
-        PICK_WORD(g, "file", "file", "folder", "upload"));
+    add(g, shared_ms, "%u share file=%u kib=%u kind=%s data=%s", group[0], file, kib,
+        PICK_WORD(g, "file", "file", "folder", "upload"), g->plan->seed % 3 == 0 ? "mixed" : "random");
     for (unsigned i = 1; i < len && (i < 3 || kib < 1000); i++) {
         const unsigned at_ms = time_for(g, group[i], shared_ms + 400);
         add(g, at_ms, "%u fetch file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
@@ -326,8 +328,9 @@ static void add_edit(struct generator *g, unsigned at_ms, unsigned node, unsigne
 {
     const unsigned bytes = PICK(g, 0, 10, 10, 5000, 70000);
     const char *by = PICK_WORD(g, "rename", "overwrite");
-    add(g, at_ms, "%u edit path=%u bytes=%u by=%s mode=%s", node, path, bytes, by,
-        PICK_WORD(g, "644", "644", "640", "600"));
+    const bool is_shifted = g->plan->seed % 3 == 0 && bytes > 0; /* Only large files are searched for moved data. */
+    add(g, at_ms, "%u edit path=%u bytes=%u by=%s mode=%s data=%s", node, path, is_shifted ? 130000 + bytes : bytes, by,
+        PICK_WORD(g, "644", "644", "640", "600"), is_shifted ? "shifted" : "uniform");
 }
 
 static void add_change(struct generator *g, unsigned at_ms, unsigned node, unsigned path)
@@ -494,12 +497,37 @@ static void add_disturbed_transfer(struct generator *g)
     if (g->site_of[source] == g->site_of[receiver])
         return;
     add(g, at_ms, "* site site=%u nat=port delay-ms=10 kbit=2000 nat-timeout-s=120", g->site_of[receiver]);
-    add(g, at_ms, "%u share file=%u kib=1500", source, FILES_MAX - 1);
-    add(g, at_ms + 500, "%u fetch file=%u", receiver, FILES_MAX - 1);
+    add(g, at_ms, "%u share file=%u kib=1500", source, DISTURBED_FILE);
+    add(g, at_ms + 500, "%u fetch file=%u", receiver, DISTURBED_FILE);
     add_fault(g, fault, at_ms + 2500 + below(g, 4000), node);
 }
 
 /* A stream must survive only a fault that is alone, so the fault often follows the other actions after a pause. */
+/* Up to three nodes fetch a file or a folder, and then its next version, in which data has moved. */
+static void add_next_version(struct generator *g)
+{
+    unsigned group[GROUP_MAX] = {0};
+    const unsigned len = choose_group(g, group), shared_ms = time_for(g, group[0], 0);
+    const bool is_sparse = chance(g, 10);
+    const unsigned kib = is_sparse ? 9000 : PICK(g, 100, 300, 300, 1200, 1200, 4400);
+    const char *data = is_sparse ? "sparse" : PICK_WORD(g, "random", "text", "mixed", "mixed");
+    const unsigned next_ms = shared_ms + 5000 + below(g, 30000);
+    add(g, shared_ms, "%u share file=%u kib=%u kind=%s data=%s", group[0], BASE_FILE, kib,
+        PICK_WORD(g, "file", "folder"), data);
+    add(g, next_ms, "%u share-next file=%u base=%u shift=%u", group[0], NEXT_FILE, BASE_FILE,
+        PICK(g, 1, 100, 16384, 20001));
+    for (unsigned i = 1; i < len && i < (kib < 2000 ? 4U : 2U); i++) {
+        const unsigned at_ms = next_ms + 400 + delay(g, 3000);
+        add(g, shared_ms + 400 + delay(g, 4000), "%u fetch file=%u", group[i], BASE_FILE);
+        add(g, at_ms, "%u fetch file=%u to=%s", group[i], NEXT_FILE, PICK_WORD(g, "path", "base"));
+        if (chance(g, 30)) {
+            const enum fault fault = (enum fault)PICK(g, OUTAGE, LOSS, RESTART, RESTART);
+            const unsigned node = group[chance(g, 70) ? i : 0];
+            add_fault(g, fault, at_ms + delay(g, 2000), node);
+        }
+    }
+}
+
 static void add_stream(struct generator *g)
 {
     const unsigned caller = any_node(g), service = any_node(g), node = chance(g, 50) ? caller : service;
@@ -1152,6 +1180,8 @@ static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, b
         add_losses(g);
     if (chance(g, 15))
         add_small_stores(g);
+    if (!needs_mainline && chance(g, 25)) /* A late fault would disturb the meetings. */
+        add_next_version(g);
 }
 
 void generate_bursts_plan(struct plan *out, uint64_t seed, unsigned nodes)

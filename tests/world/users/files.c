@@ -4,13 +4,14 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "sim/engine/draw.h"
+#include "tests/world/users/contents.h"
 #include "tests/world/users/users.h"
 
 #define FILE_KIB_MAX 32768U
 #define ROOT_MAX 64U
 
 enum kind { KIND_FILE, KIND_FOLDER, KIND_UPLOAD };
+enum target { TO_PATH, TO_DATA_FOLDER, TO_BASE };
 
 /* The content of a shared folder is divided among these files. Each entry holds the end of its part, in percent. */
 static const struct {
@@ -22,10 +23,12 @@ struct download {
     bool requested, to_path;
     bool promised; /* The node has accepted the download, and the user has not withdrawn it. */
     bool withdrawn;
+    bool replaces_base, is_replaced;
 };
 
 struct file {
     struct gn_slice content; /* The data pointer is NULL until a user shares the file. */
+    struct file *base;       /* The previous version, or NULL. */
     enum kind kind;
     unsigned source;
     char *link, root[ROOT_MAX];
@@ -35,10 +38,16 @@ struct file {
 
 static struct file files[FILES_MAX];
 
+static bool is_complete(const struct file *f, unsigned node);
+
+/* A next version has the name of its base, because `reuse` looks for that name. */
 static void path_of(char out[DISK_PATH_MAX], const struct file *f, unsigned node)
 {
-    char name[32];
-    snprintf(name, sizeof name, "file-%u", (unsigned)(f - files));
+    char name[48];
+    if (f->base && !f->downloads[node].replaces_base)
+        snprintf(name, sizeof name, "next-%u/file-%u", (unsigned)(f - files), (unsigned)(f->base - files));
+    else
+        snprintf(name, sizeof name, "file-%u", (unsigned)((f->base ? f->base : f) - files));
     nodes_path(out, node, name);
 }
 
@@ -51,14 +60,6 @@ static struct gn_slice folder_entry(char out[DISK_PATH_MAX], const struct file *
 
 /* ---- Sharing ---- */
 
-static struct gn_slice generate_content(unsigned file, size_t len)
-{
-    uint64_t *words = world_alloc(len + sizeof *words);
-    for (size_t i = 0; i <= len / sizeof *words; i++)
-        words[i] = gn_draw_mix((uint64_t)file << 32U | i);
-    return gn_slice_of(words, len);
-}
-
 static void on_shared(void *context, const struct response *r)
 {
     struct file *f = context;
@@ -68,19 +69,13 @@ static void on_shared(void *context, const struct response *r)
     snprintf(f->root, sizeof f->root, "%s", text_field(r->json, "root"));
 }
 
-static void run_share(struct action *a)
+static void share(struct file *f)
 {
-    struct file *f = &files[a->args[1]];
-    struct call call = {.node = a->args[0], .on_done = on_shared, .context = f};
+    struct call call = {.node = f->source, .on_done = on_shared, .context = f};
     char path[DISK_PATH_MAX], entry[DISK_PATH_MAX];
-    if (f->content.data || !nodes_is_up(call.node))
-        return;
-    f->source = call.node;
-    f->kind = (enum kind)a->args[3];
-    f->content = generate_content(a->args[1], (size_t)a->args[2] * 1024U + a->args[1] + 1U);
     if (f->kind == KIND_UPLOAD) {
         call.bytes = f->content;
-        client_send(&call, "POST /v1/files?name=upload-%u", a->args[1]);
+        client_send(&call, "POST /v1/files?name=upload-%u", (unsigned)(f - files));
         return;
     }
     path_of(path, f, f->source);
@@ -94,6 +89,30 @@ static void run_share(struct action *a)
     client_send(&call, "POST /v1/files");
 }
 
+static void run_share(struct action *a)
+{
+    struct file *f = &files[a->args[1]];
+    if (f->content.data || !nodes_is_up(a->args[0]))
+        return;
+    f->source = a->args[0];
+    f->kind = (enum kind)a->args[3];
+    f->content =
+        contents_generate(a->args[1], (size_t)a->args[2] * 1024U + a->args[1] + 1U, (enum contents_style)a->args[4]);
+    share(f);
+}
+
+static void run_share_next(struct action *a)
+{
+    struct file *f = &files[a->args[1]], *base = &files[a->args[2]];
+    if (f->content.data || !base->content.data || base->base || a->args[3] == 0 || !nodes_is_up(a->args[0]))
+        return;
+    f->source = a->args[0];
+    f->kind = base->kind;
+    f->base = base;
+    f->content = contents_shift(base->content, a->args[3]);
+    share(f);
+}
+
 /* ---- Fetching ---- */
 
 static void on_fetch_accepted(void *context, const struct response *r)
@@ -102,30 +121,49 @@ static void on_fetch_accepted(void *context, const struct response *r)
     d->promised = r->status == 202 && !d->withdrawn;
 }
 
+static void withdraw(struct file *f, unsigned node)
+{
+    f->withdrawn = f->withdrawn || node == f->source;
+    f->downloads[node].withdrawn = true;
+    f->downloads[node].promised = false;
+}
+
+/* Only a complete copy of the base is replaced, so that the two downloads do not compete for their path. */
+static void choose_target(struct file *f, unsigned node, enum target target)
+{
+    struct download *d = &f->downloads[node], *old = f->base ? &f->base->downloads[node] : NULL;
+    *d = (struct download){.requested = true, .to_path = target != TO_DATA_FOLDER || f->kind == KIND_FOLDER};
+    if (target == TO_BASE && old && old->to_path && !old->is_replaced && is_complete(f->base, node)) {
+        d->replaces_base = old->is_replaced = true;
+        withdraw(f->base, node);
+    }
+}
+
 /* A repeated fetch attaches to the existing download, so it keeps the target of the first. */
 static void run_fetch(struct action *a)
 {
     struct file *f = &files[a->args[1]];
     struct download *d = &f->downloads[a->args[0]];
     char path[DISK_PATH_MAX];
-    if (!f->link || a->args[0] == f->source || !nodes_is_up(a->args[0]))
+    if (!f->link || a->args[0] == f->source || !nodes_is_up(a->args[0]) || d->is_replaced)
         return;
     if (!d->requested)
-        *d = (struct download){.requested = true, .to_path = a->args[2] == 0 || f->kind == KIND_FOLDER};
+        choose_target(f, a->args[0], (enum target)a->args[2]);
     d->withdrawn = false;
     path_of(path, f, a->args[0]);
     json_t *body = json_pack("{ssss*}", "link", f->link, "path", d->to_path ? path : NULL);
+    if (d->replaces_base) {
+        json_object_set_new(body, "overwrite", json_true());
+    } else if (f->base && d->to_path) {
+        path_of(path, f->base, a->args[0]);
+        if (f->kind != KIND_FOLDER)
+            *strrchr(path, '/') = '\0';
+        json_object_set_new(body, "reuse", json_string(path));
+    }
     client_send(
         &(struct call){
             .node = a->args[0], .json = body, .on_done = d->promised ? NULL : on_fetch_accepted, .context = d},
         "POST /v1/transfers");
-}
-
-static void withdraw(struct file *f, unsigned node)
-{
-    f->withdrawn = f->withdrawn || node == f->source;
-    f->downloads[node].withdrawn = true;
-    f->downloads[node].promised = false;
 }
 
 /* Transfer ids do not survive a restart, so the user looks the transfer up first. */
@@ -182,19 +220,23 @@ static void run_manage(struct action *a)
 
 /* ---- Checks ---- */
 
-/* A file appears under its name only when it is complete, so wrong bytes end the run immediately. */
-static bool has_arrived(const char *path, struct gn_slice content)
+/* A file appears under its name only when it is complete, so wrong bytes end the run immediately. Until
+ * then, the path may have the content `previous`. */
+static bool has_arrived(const char *path, struct gn_slice content, struct gn_slice previous)
 {
     if (access(path, F_OK) != 0)
         return false;
-    if (!disk_equals(path, content))
+    if (disk_equals(path, content))
+        return true;
+    if (!disk_equals(path, previous))
         world_fail("content", "the fetched file %s has the wrong bytes", strrchr(path, '/') + 1);
-    return true;
+    return false;
 }
 
 static bool is_complete(const struct file *f, unsigned node)
 {
     char path[DISK_PATH_MAX], entry[DISK_PATH_MAX];
+    const struct file *previous = f->downloads[node].replaces_base ? f->base : f;
     path_of(path, f, node);
     if (!f->downloads[node].to_path) {
         const struct response *r = client_wait(&(struct call){.node = node}, "GET /v1/files/%s", f->root);
@@ -204,10 +246,10 @@ static bool is_complete(const struct file *f, unsigned node)
     }
     for (size_t i = 0; f->kind == KIND_FOLDER && i < GN_ARRAY_LEN(folder_entries); i++) {
         const struct gn_slice part = folder_entry(entry, f, path, i);
-        if (!has_arrived(entry, part))
+        if (!has_arrived(entry, part, folder_entry(entry, previous, path, i)))
             return false;
     }
-    return f->kind == KIND_FOLDER || has_arrived(path, f->content);
+    return f->kind == KIND_FOLDER || has_arrived(path, f->content, previous->content);
 }
 
 static bool report_unfinished(struct problem *out, const struct file *f, unsigned node)
@@ -253,8 +295,15 @@ static void forget_files(unsigned node, gn_time_us backup_at)
 static const struct verb verbs[] = {
     {"share",
      run_share,
-     {NODE_PARAMETER, FILE_PARAMETER, {"kib", FILE_KIB_MAX, NULL}, {"kind", 0, "file|folder|upload"}}},
-    {"fetch", run_fetch, {NODE_PARAMETER, FILE_PARAMETER, {"to", 0, "path|data-folder"}}},
+     {NODE_PARAMETER,
+      FILE_PARAMETER,
+      {"kib", FILE_KIB_MAX, NULL},
+      {"kind", 0, "file|folder|upload"},
+      {"data", 0, CONTENTS_STYLES}}},
+    {"share-next",
+     run_share_next,
+     {NODE_PARAMETER, FILE_PARAMETER, {"base", FILES_MAX - 1, NULL}, {"shift", 1U << 23U, NULL}}},
+    {"fetch", run_fetch, {NODE_PARAMETER, FILE_PARAMETER, {"to", 0, "path|data-folder|base"}}},
     {"manage",
      run_manage,
      {NODE_PARAMETER, FILE_PARAMETER, {"task", 0, "pin|public|verify|read|unshare|cancel|clean"}}},

@@ -11,8 +11,10 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "sim/world/system/volume.h"
+#include "tests/world/users/contents.h"
 
 #define CONTENT_MAX 200000U
+#define SHIFT_MAX 20000U
 #define HEADER_MAX 16U
 #define ENTRIES_MAX 256U
 #define ENTRY_NAME_MAX 160U
@@ -28,6 +30,7 @@ struct audience {
 
 struct version {
     unsigned author, size;
+    bool is_shifted; /* The version is an excerpt of the same mixed data as other versions, from a different offset. */
     unsigned overwritten; /* The version that a power cut can bring back in the same inode, or 0. */
     bool is_retired;      /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
     bool is_private;      /* The author's user had made the file private, and no user has made a copy readable. */
@@ -74,8 +77,14 @@ static void path_of(char out[DISK_PATH_MAX], unsigned node, const char *name)
 static struct gn_slice content_of(unsigned version)
 {
     static char content[CONTENT_MAX + HEADER_MAX];
+    static struct gn_slice mixed;
     const size_t header = (size_t)snprintf(content, HEADER_MAX, "%08u\n", version);
     memset(content + header, 'x', versions[version].size + 1);
+    if (versions[version].is_shifted) {
+        if (!mixed.data)
+            mixed = contents_generate(FILES_MAX, CONTENT_MAX + SHIFT_MAX, CONTENTS_MIXED);
+        memcpy(content + header + 1, mixed.data + version * 7919U % SHIFT_MAX, versions[version].size);
+    }
     return gn_slice_of(content, header + versions[version].size + 1);
 }
 
@@ -437,6 +446,7 @@ static void run_edit(struct action *a)
         (struct version){.author = node,
                          .audience = audiences[node],
                          .size = a->args[2],
+                         .is_shifted = a->args[5] == 1,
                          .overwritten = old && a->args[3] == 1 ? old->version : 0,
                          .is_private = was_asked && !(mode & READABLE) && volume_stores_modes(machine_at(node))};
     may_widen[file] = may_widen[file] || (!old && was_created[file]);
@@ -653,7 +663,12 @@ static void forget_index(unsigned node, gn_time_us backup_at)
 static const struct verb verbs[] = {
     {"edit",
      run_edit,
-     {NODE_PARAMETER, PATH_PARAMETER, {"bytes", CONTENT_MAX, NULL}, {"by", 0, "rename|overwrite"}, MODE_PARAMETER}},
+     {NODE_PARAMETER,
+      PATH_PARAMETER,
+      {"bytes", CONTENT_MAX, NULL},
+      {"by", 0, "rename|overwrite"},
+      MODE_PARAMETER,
+      {"data", 0, "uniform|shifted"}}},
     {"remove", run_remove, {NODE_PARAMETER, PATH_PARAMETER}},
     {"discard", run_discard, {NODE_PARAMETER}},
     {"rename", run_rename, {NODE_PARAMETER, PATH_PARAMETER, {"to", TREE_FILES - 1, NULL}}},

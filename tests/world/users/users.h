@@ -10,7 +10,7 @@
 #define SPACES_MAX 3U
 #define KEYS_MAX 8U
 #define TOPICS_MAX 2U
-#define FILES_MAX 4U
+#define FILES_MAX 6U
 #define RECORDS_MAX 4U
 #define HOLDERS_MAX 4U
 
