@@ -28,6 +28,7 @@ struct receiving;
 struct slot {
     struct receiving *receiving;
     const struct gn_file_link *link; /* NULL if the slot is free. */
+    struct gn_target *target;
     struct gn_api_call call;
     uint64_t transfer, have;
     bool is_lie; /* The content is not the one that the offer describes. */
@@ -226,6 +227,8 @@ static void on_transfer_ended(struct gn_api_call *call, enum gn_err err, const c
         s->is_lie = true;
         fail_slot(s, "", false);
     } else {
+        s->target->reused = t->reused;
+        s->target->transferred = t->transferred;
         s->receiving->finished++;
         s->receiving->finished_bytes += s->link->size;
     }
@@ -261,6 +264,7 @@ static void start_item(struct receiving *r, struct slot *s)
     struct gn_files *files = r->temp.node->files;
     const size_t i = r->started++;
     if (r->targets[i].is_complete) {
+        r->targets[i].reused = r->offer.links[i].size;
         r->finished++;
         r->finished_bytes += r->offer.links[i].size;
         return;
@@ -269,7 +273,7 @@ static void start_item(struct receiving *r, struct slot *s)
     r->code = r->code ? r->code : code;
     if (r->code)
         return;
-    *s = (struct slot){.receiving = r, .link = &r->offer.links[i]};
+    *s = (struct slot){.receiving = r, .link = &r->offer.links[i], .target = &r->targets[i]};
     gn_file_link_print(text, s->link);
     /* The operation finishes its call before it returns. */
     s->call = (struct gn_api_call){.finish = on_transfer_started, .asker = s};
@@ -365,10 +369,27 @@ static int print_text(const struct gn_cli *cli, json_t *text)
                : gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", strerror(errno));
 }
 
+static void print_totals(const struct receiving *r)
+{
+    char size[GN_UNITS_TEXT_MAX], reused[GN_UNITS_TEXT_MAX], transferred[GN_UNITS_TEXT_MAX];
+    uint64_t reused_bytes = 0, transferred_bytes = 0;
+    for (size_t i = 0; i < r->offer.len; i++) {
+        reused_bytes += r->targets[i].reused;
+        transferred_bytes += r->targets[i].transferred;
+    }
+    gn_units_show_size(size, r->offer.total);
+    gn_units_show_size(reused, reused_bytes);
+    gn_units_show_size(transferred, transferred_bytes);
+    if (reused_bytes > 0 && transferred_bytes < r->offer.total)
+        gn_cli_say(r->temp.cli, "%s received and verified, of which only %s had to be transferred (%s reused)", size,
+                   transferred, reused);
+    else
+        gn_cli_say(r->temp.cli, "%s received and verified: %s reused, %s transferred", size, reused, transferred);
+}
+
 static void print_received(const struct receiving *r)
 {
-    char target[TARGET_MAX], shown[TARGET_MAX], size[GN_UNITS_TEXT_MAX], fetched[GN_UNITS_TEXT_MAX];
-    struct gn_files_stats stats;
+    char target[TARGET_MAX], shown[TARGET_MAX];
     for (size_t i = 0; i < r->offer.len && !r->to_stdout; i++) {
         const struct gn_file_link *link = &r->offer.links[i];
         target_of(target, r, link);
@@ -377,19 +398,15 @@ static void print_received(const struct receiving *r)
             (void)printf("%s\n", shown);
             continue;
         }
-        json_t *item = json_pack("{s:o,s:s,s:I}", "path", gn_json_text(target), "kind",
-                                 link->folder ? "folder" : "file", "size", (json_int_t)link->size);
+        json_t *item =
+            json_pack("{s:o,s:s,s:I,s:I,s:I}", "path", gn_json_text(target), "kind", link->folder ? "folder" : "file",
+                      "size", (json_int_t)link->size, "reused", (json_int_t)r->targets[i].reused, "transferred",
+                      (json_int_t)r->targets[i].transferred);
         gn_cli_print_json(item);
         json_decref(item);
     }
     (void)fflush(stdout);
-    gn_files_stats(r->temp.node->files, &stats);
-    gn_units_show_size(size, r->offer.total);
-    gn_units_show_size(fetched, stats.fetched_bytes);
-    if (stats.fetched_bytes < r->offer.total)
-        gn_cli_say(r->temp.cli, "%s received and verified, of which only %s had to be transferred", size, fetched);
-    else
-        gn_cli_say(r->temp.cli, "%s received and verified", size);
+    print_totals(r);
 }
 
 static int receive_files(struct receiving *r)

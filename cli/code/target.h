@@ -24,6 +24,7 @@ struct gn_target {
     bool is_checked;  /* Something exists at `path`, and has been accepted. */
     bool is_resumed;  /* An unfinished transfer has created `path`. */
     bool is_complete; /* The user already has the item, so nothing is written. */
+    uint64_t reused, transferred; /* The caller copies these fields from the result of the download. */
 };
 
 /* Loads the journal. Sets `*is_related` to true if the item shares a file with the unfinished transfer. */

@@ -64,7 +64,7 @@ void gn_api_export_ticket(void *node, struct gn_api_call *call, const struct gn_
 void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
 /* Joins the space of a ticket or invitation, and adopts the ticket's name for the space if that name is free. */
 void gn_api_join_unnamed(struct gn_node *n, struct gn_api_call *call, const char *ticket);
-void gn_api_transfers(void *node, struct gn_api_call *call);
+void gn_api_list_transfers(void *node, struct gn_api_call *call);
 void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_api_publish *req);
 void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct gn_slice *topic);
 

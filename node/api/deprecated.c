@@ -1,6 +1,8 @@
 /* node/api/deprecated.c - adapts the released functions of the control API to the current requests. */
 #include "node/api/deprecated.h"
 
+#include <string.h>
+
 #include "node/api/api.h"
 
 extern const struct gn_api_ops gn_api_connect_ops;
@@ -9,6 +11,35 @@ extern const struct gn_api_ops gn_api_limits_ops;
 void gn_api_files(void *node, struct gn_api_call *call)
 {
     gn_files_api_files(gn_api_files_of(node), call);
+}
+
+struct transfer_listing {
+    const struct gn_alloc *alloc;
+    struct gn_api_call *call;
+};
+
+/* Released programs index an array whose elements end before the field `reused`. */
+static void shorten_transfers(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    const struct transfer_listing *listing = call->asker;
+    const struct gn_api_transfers *all = result;
+    const size_t size = offsetof(struct gn_api_transfer, reused);
+    void *items = err ? NULL : gn_alloc_zeroed(listing->alloc, all->len + 1U, size);
+    if (!items) {
+        gn_api_fail(listing->call, err ? err : GN_E_NO_MEMORY, detail);
+        return;
+    }
+    for (size_t i = 0; i < all->len; i++)
+        memcpy((uint8_t *)items + i * size, &all->items[i], size);
+    gn_api_done(listing->call, &(struct gn_api_transfers){.items = items, .len = all->len});
+    gn_alloc_free(listing->alloc, items);
+}
+
+void gn_api_transfers(void *node, struct gn_api_call *call)
+{
+    struct transfer_listing listing = {.alloc = ((struct gn_node *)node)->alloc, .call = call};
+    /* The operation finishes its call before it returns. */
+    gn_api_list_transfers(node, &(struct gn_api_call){.finish = shorten_transfers, .asker = &listing});
 }
 
 void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req)

@@ -33,6 +33,7 @@ struct gn_api_record_put {
     uint64_t seq;
 };
 
+void gn_api_transfers(void *node, struct gn_api_call *call);
 void gn_api_files(void *node, struct gn_api_call *call);
 void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req);

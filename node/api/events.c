@@ -29,7 +29,7 @@ enum gn_err gn_api_open_events(struct gn_node *n)
                                             .list_peers = list_peers,
                                             .table_peers = table_peers,
                                             .node_info = gn_api_node_info,
-                                            .transfers = gn_api_transfers,
+                                            .transfers = gn_api_list_transfers,
                                             .reachability = reachability,
                                             .owner = n};
     return gn_events_new(&n->events, &config);

@@ -28,7 +28,7 @@ void *gn_api_files_of(void *node)
     return n->files;
 }
 
-void gn_api_transfers(void *node, struct gn_api_call *call)
+void gn_api_list_transfers(void *node, struct gn_api_call *call)
 {
     gn_files_api_transfers(gn_api_files_of(node), call);
 }

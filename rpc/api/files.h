@@ -191,6 +191,8 @@ struct gn_api_transfer {
     uint32_t dropped;   /* Providers that were dropped because they stalled or sent invalid data. */
     enum gn_err err;    /* The error of a failed transfer. */
     const char *detail; /* Why the transfer failed, is waiting or is only partial, a report of its changes, or NULL. */
+    uint64_t reused;    /* The part of `have` that no provider had to send. */
+    uint64_t transferred; /* Bytes that the providers have sent, after compression and including hashes. */
 };
 struct gn_api_transfers {
     const struct gn_api_transfer *items;

@@ -124,9 +124,13 @@ function fetchForm() {
 function wordsOf(t) {
   if (t.up) return `${bytes(t.done)} of ${bytes(t.total)}`;
   if (t.state === "failed") return sentence(t.error?.detail ?? "the download failed");
+  if (t.state === "done") {
+    const result = t.detail ? sentence(t.detail) : t.path ? `saved as ${t.path}` : "downloaded";
+    return `${result} (${bytes(t.reused)} reused, ${bytes(t.transferred)} transferred)`;
+  }
   if (t.detail) return sentence(t.detail);
   if (t.state === "searching") return "searching for providers";
-  if (t.state !== "fetching") return { done: t.path ? `saved as ${t.path}` : "downloaded", cancelled: "cancelled", verifying: "verifying" }[t.state];
+  if (t.state !== "fetching") return t.state;
   const left = t.rate > 0 && t.size > 0 ? `, ${Math.ceil((t.size - t.have) / t.rate)} s left` : "";
   return `${bytes(t.have)} of ${t.size ? bytes(t.size) : "?"} from ${count(t.providers, "peer")}, ${bytes(t.rate)}/s${left}`;
 }

@@ -29,7 +29,8 @@ GN_JSON_TABLE(gn_rpc_transfer_json, struct gn_api_transfer, "Transfer", GN_FIELD
               GN_FIELD_COMPUTED("detail", GN_TYPE_STRING, GN_NULLABLE, .write = write_detail), GN_FIELD(size),
               GN_FIELD(have), GN_FIELD(rate), GN_FIELD(providers), GN_FIELD(dropped),
               GN_FIELD_COMPUTED("error", GN_TYPE_OBJECT, GN_NULLABLE, .table = gn_rpc_problem_json,
-                                .write = write_error));
+                                .write = write_error),
+              GN_FIELD(reused), GN_FIELD(transferred));
 
 static GN_JSON_TABLE(transfers_json, struct gn_api_transfers, NULL,
                      GN_FIELD_LIST("transfers", items, len, gn_rpc_transfer_json));

@@ -238,6 +238,7 @@ async function filesGoInAndOut() {
   await page.getByLabel("Fetch by link").fill(fileLink);
   await button("Fetch").click();
   await row("theirs.txt").filter({ hasText: "downloaded, sharing" }).waitFor();
+  await page.getByText(/^downloaded \(0\sB reused, [1-9].* transferred\)$/).first().waitFor();
   await page.getByLabel("Fetch by link").fill(folderLink);
   await button("Fetch").click();
   await button("Save", row("album/")).waitFor();

@@ -217,7 +217,8 @@ def an_update_downloads_only_the_changed_files():
         for version, options in enumerate([["-o", "app"], ["-o", "app", "--force"], ["-o", "next", "--reuse", "app"]]):
             for name in "*a [1]\\ ", "caf\udce9", *(f"{i:0250}" for i in range(40 if version == 2 else 0)):
                 (source / name).write_text(f"{version} {name!r}")
-            m.member("fetch", m.other.json("POST", "/v1/files", {"path": str(source)})["link"], *options)
+            done = json.loads(m.member("fetch", m.other.json("POST", "/v1/files", {"path": str(source)})["link"], "--json", *options))
+            check(done["reused"] == (1 << 20 if version else 0) and (done["transferred"] > 1 << 20) == (version == 0), f"the command reports {done}")
             check(subprocess.run(["diff", "-r", source, f"{m.home}/{options[1]}"]).returncode == 0, f"version {version} differs")
             check(not m.member("files"), "the node keeps a copy")
         served = max(file["served"] for file in m.other.json("GET", "/v1/files")["files"])

@@ -13,7 +13,7 @@ FIXED = """gn_api_call gn_api_kv_change gn_api_kv_entry gn_api_kv_operation gn_a
     gn_api_writer gn_spaces_config gn_spaces_parts""".split()
 # These results and enums may grow at the end.
 EXTENSIBLE = """gn_api_kv_batch_result gn_api_kv_entries gn_api_kv_if gn_api_kv_page gn_api_kv_value gn_api_space_revoked
-    gn_api_space_right gn_api_spaces gn_api_ticket gn_api_writers""".split()
+    gn_api_space_right gn_api_spaces gn_api_ticket gn_api_transfer gn_api_transfers gn_api_writers""".split()
 
 Types = dict[str, list[str]]
 

@@ -264,7 +264,11 @@ class FolderEntry:
 
 @dataclass(frozen=True)
 class Transfer:
-    """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting or partial."""
+    """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting or partial.
+
+    `reused` is the part of `have` that no provider had to send, and `transferred` counts the bytes that have crossed the network.
+    Both are None if the node runs 0.5.0 or an earlier release.
+    """
     id: int
     root: str
     name: str | None
@@ -277,6 +281,8 @@ class Transfer:
     providers: int
     dropped: int
     error: dict[str, Any] | None
+    reused: int | None = None
+    transferred: int | None = None
 
 
 @dataclass(frozen=True)

@@ -51,6 +51,7 @@ struct copy {
     bool *present;                     /* For each selected entry, whether its target already has the right content. */
     bool by_name;                      /* Only the missing files are downloaded, and the node lists each of them. */
     uint64_t total, written;
+    uint64_t downloaded, transferred; /* The sums of `have` less `reused`, and of `transferred`, in all transfers. */
     struct gn_save save;
     enum gn_err write_err;
     struct gn_progress bar;
@@ -192,6 +193,8 @@ static int download(struct copy *c, json_t *patterns)
     json_t *body = json_pack("{s:s,s:O*}", "link", c->link_text, "only", patterns);
     code = gn_cli_transfer_post(c->cli, "/v1/transfers", patterns ? body : gn_cli_transfer_with_only(c->cli, body),
                                 &c->done);
+    c->downloaded += (uint64_t)(gn_cli_number(c->done, "have") - gn_cli_number(c->done, "reused"));
+    c->transferred += (uint64_t)gn_cli_number(c->done, "transferred");
     c->cli->bar = &c->bar;
     if (code == GN_EXIT_REFUSED)
         gn_cli_say(c->cli, "the node runs as another user, so it stores every download in its data folder first");
@@ -479,6 +482,11 @@ static json_t *describe(const struct copy *c)
                              (json_int_t)c->total, "rate", 0, "providers", 0, "dropped", 0, "error");
     (void)json_object_del(c->done, "path");
     (void)json_object_update(done, c->done);
+    if (!c->done || json_object_get(c->done, "transferred")) { /* An earlier release does not count these bytes. */
+        const uint64_t reused = c->total > c->downloaded ? c->total - c->downloaded : 0;
+        (void)json_object_set_new(done, "reused", json_integer((json_int_t)reused));
+        (void)json_object_set_new(done, "transferred", json_integer((json_int_t)c->transferred));
+    }
     if (c->update.message[0])
         (void)json_object_set_new(done, "detail", json_string(c->update.message));
     return done;

@@ -297,9 +297,24 @@ static int check_fetch_options(const struct gn_cli *cli, const struct gn_file_li
     return link->folder ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "--delete requires the complete link of a folder");
 }
 
+static void print_fetched(struct gn_cli *cli, const json_t *done)
+{
+    char size[GN_UNITS_TEXT_MAX], reused[GN_UNITS_TEXT_MAX], transferred[GN_UNITS_TEXT_MAX];
+    const char *part = gn_cli_value(cli, "only") ? " (only the selected entries)" : "";
+    gn_units_show_size(size, (uint64_t)gn_cli_number(done, "size"));
+    gn_units_show_size(reused, (uint64_t)gn_cli_number(done, "reused"));
+    gn_units_show_size(transferred, (uint64_t)gn_cli_number(done, "transferred"));
+    (void)printf("%s\n", gn_cli_text(done, "path"));
+    if (json_object_get(done, "transferred"))
+        gn_cli_say(cli, "%s fetched and verified%s: %s reused, %s transferred", size, part, reused, transferred);
+    else /* The node runs an earlier release. */
+        gn_cli_say(cli, "%s fetched and verified%s", size, part);
+    if (*gn_cli_text(done, "detail"))
+        gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
+}
+
 static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
 {
-    char size[GN_UNITS_TEXT_MAX];
     json_t *done = NULL;
     if (!f->path[0])
         return gn_cli_fetch_stdout(cli, &f->link, f->text);
@@ -309,14 +324,8 @@ static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
                                                        : fetch_in_place(cli, &done, f->text, f->path);
     if (!code && cli->json)
         gn_cli_print_json(done);
-    else if (!code) {
-        gn_units_show_size(size, (uint64_t)gn_cli_number(done, "size"));
-        (void)printf("%s\n", gn_cli_text(done, "path"));
-        gn_cli_say(cli, "%s fetched and verified%s", size,
-                   gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
-        if (*gn_cli_text(done, "detail"))
-            gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
-    }
+    else if (!code)
+        print_fetched(cli, done);
     json_decref(done);
     return code;
 }

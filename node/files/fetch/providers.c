@@ -436,7 +436,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
         break;
     case GN_FILES_CHANNEL_ARRIVED:
         gn_fetch_progress(all->fetch, ev->provider, ev->bytes, gn_os_clock_now());
-        return;
+        break;
     case GN_FILES_CHANNEL_READ:
         note_read(all, ev);
         break;

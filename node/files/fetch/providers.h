@@ -20,7 +20,7 @@ struct gn_files_providers_config {
     struct gn_files_channels *channels;
     const struct gn_crypto *crypto;
     const struct gn_file_link *link;
-    /* Receives the events of all channels, except ARRIVED, MAP and the replies to this module's own requests. */
+    /* Receives the events of all channels, except MAP and the replies to this module's own requests. */
     gn_files_channel_fn event;
     void (*wake)(void *owner); /* Called when a lookup has found a provider or has ended. */
     void *owner;

@@ -82,8 +82,10 @@ struct gn_files_transfer {
 
     struct gn_files_progress progress;
     struct gn_files_active active;
-    uint64_t total; /* Total size of all files, or 0 if it is not known. */
-    uint64_t have;  /* Total size of the finished files. */
+    uint64_t total;       /* Total size of all files, or 0 if it is not known. */
+    uint64_t have;        /* Total size of the finished files. */
+    uint64_t written;     /* Bytes of the files that providers have sent, after decompression. */
+    uint64_t transferred; /* All bytes that have arrived on the channels, before decompression. */
 };
 
 static void complete_transfer(struct gn_files_transfer *t);
@@ -794,6 +796,8 @@ static void note_written(struct gn_files_transfer *t, uint32_t file, uint64_t by
 {
     mark_started(t, find_file(t, file));
     t->shared->fetched_bytes += bytes;
+    if (t->phase >= PHASE_FILES)
+        t->written += bytes;
     if (!t->announced && spreads(t) && t->fetch && !t->shared->closing) {
         t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
         gn_files_provide(t->shared->catalog, &t->link.root, true);
@@ -890,6 +894,9 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
 {
     struct gn_files_transfer *t = owner;
     switch (ev->type) {
+    case GN_FILES_CHANNEL_ARRIVED:
+        t->transferred += ev->wire_bytes;
+        return;
     case GN_FILES_CHANNEL_READ:
         /* Data that arrives in the middle of a range counts as progress, so a slow provider is not reported as
          * stalled. */
@@ -915,7 +922,6 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
         break;
     case GN_FILES_CHANNEL_UP:
     case GN_FILES_CHANNEL_MAP:
-    case GN_FILES_CHANNEL_ARRIVED:
     case GN_FILES_CHANNEL_LOST:
     case GN_FILES_CHANNEL_FREED:
         break;
@@ -1320,6 +1326,8 @@ void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_tr
 {
     t->id = t->status.transfer = old->id;
     t->announced |= old->announced;
+    t->written += old->written;
+    t->transferred += old->transferred;
     if (old->overwrite && !has_lost_folder(t, old)) { /* A refusal of the new request would end the update too. */
         t->overwrite = true;
         t->reuses_target = old->reuses_target;
@@ -1494,7 +1502,9 @@ void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api
                                     .providers = stats.connected,
                                     .dropped = t->dropped,
                                     .err = t->err,
-                                    .detail = t->status.detail[0] ? t->status.detail : NULL};
+                                    .detail = t->status.detail[0] ? t->status.detail : NULL,
+                                    .transferred = t->transferred};
+    out->reused = out->have > t->written ? out->have - t->written : 0;
 }
 
 void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now)
