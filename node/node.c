@@ -484,6 +484,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .names = n->names,
                                      .never = n->dir.path,
                                      .guard = n->guard,
+                                     .no_compression = !gn_config_bool(n->config, GN_CONF_COMPRESSION),
                                      .is_temporary = n->is_temporary,
                                      .alloc = n->alloc,
                                      .log = &n->log};
@@ -565,6 +566,7 @@ static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
                                              .data_dir = n->dir.path,
                                              .guard = n->guard,
                                              .names = n->names,
+                                             .no_compression = !gn_config_bool(n->config, GN_CONF_COMPRESSION),
                                              .warn = warn_about_synced_path,
                                              .owner = n};
     const enum gn_err err = gn_folders_new(&n->folders, &config);

@@ -20,8 +20,9 @@ static const enum gn_config_key network_keys[] = {GN_CONF_NETWORK, GN_CONF_NETWO
                                                   GN_CONF_BOOTSTRAP};
 /* The other settings that a temporary node inherits. */
 static const enum gn_config_key machine_keys[] = {
-    GN_CONF_PRIVATE,    GN_CONF_CONGESTION, GN_CONF_MDNS,     GN_CONF_PORTMAP,    GN_CONF_TURN,
-    GN_CONF_TURN_LOGIN, GN_CONF_STUN,       GN_CONF_LIMIT_UP, GN_CONF_LIMIT_DOWN, GN_CONF_MAINLINE_BOOTSTRAP};
+    GN_CONF_PRIVATE,    GN_CONF_CONGESTION,         GN_CONF_MDNS,       GN_CONF_PORTMAP,
+    GN_CONF_TURN,       GN_CONF_TURN_LOGIN,         GN_CONF_STUN,       GN_CONF_LIMIT_UP,
+    GN_CONF_LIMIT_DOWN, GN_CONF_MAINLINE_BOOTSTRAP, GN_CONF_COMPRESSION};
 /* The settings that are read from a running node, but are not inherited. */
 static const enum gn_config_key own_keys[] = {GN_CONF_LISTEN, GN_CONF_MAINLINE, GN_CONF_PUBLIC};
 

@@ -46,7 +46,8 @@ struct gn_files_env {
     struct gn_blob_guard *guard;            /* The node's own files, or NULL. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    bool is_temporary; /* The node ends with its command. */
+    bool no_compression; /* File contents are neither sent nor requested in compressed form. */
+    bool is_temporary;   /* The node ends with its command. */
 };
 
 /* Starts the periodic work of the modules, which continues while any module asks for another tick. */

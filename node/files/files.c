@@ -255,6 +255,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
                                    .names = config->names,
                                    .never = config->never,
                                    .guard = config->guard,
+                                   .no_compression = config->no_compression,
                                    .is_temporary = config->is_temporary,
                                    .alloc = config->alloc,
                                    .log = config->log};

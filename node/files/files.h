@@ -44,7 +44,8 @@ struct gn_files_config {
     const struct gn_names *names;           /* Lists the removed devices. May be NULL. */
     /* If a transfer receives no data for this long, its status explains why it has stalled. 0 means five seconds. */
     gn_time_us stuck_after;
-    bool is_temporary; /* The node ends with its command. */
+    bool no_compression; /* File contents are neither sent nor requested in compressed form. */
+    bool is_temporary;   /* The node ends with its command. */
 };
 
 /* Opens the folder, serves the files that were shared before, and resumes interrupted transfers. */

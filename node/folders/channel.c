@@ -60,7 +60,7 @@ static void deliver(struct gn_folder_channel *c, struct gn_folder_reply *reply, 
     c->owner.replied(p.token, reply, err);
 }
 
-static enum gn_err parse_header(struct gn_folder_channel *c)
+static enum gn_err parse_header(struct gn_folder_channel *c, bool was_compressed)
 {
     const struct pending *oldest = gn_transfer_queue_at(&c->client.pending, 0);
     const struct gn_folder_wire_request *r = &oldest->request;
@@ -82,6 +82,8 @@ static enum gn_err parse_header(struct gn_folder_channel *c)
         deliver(c, NULL, GN_E_IO);
         break;
     case GN_FOLDER_WIRE_WAIT:
+        if (was_compressed) /* One packet could otherwise hold a million of these messages. */
+            return GN_E_MALFORMED;
         if (gn_time_sub(now, c->front_at) > WAIT_MAX + r->length / SLOWEST_HASHING)
             return GN_E_TIMEOUT;
         note_progress(c, now);
@@ -90,9 +92,14 @@ static enum gn_err parse_header(struct gn_folder_channel *c)
     return GN_OK;
 }
 
+static bool is_backlog_full(struct gn_transfer_client *client)
+{
+    return GN_CONTAINER_OF(client, struct gn_folder_channel, client)->shared->backlog > BACKLOG_MAX;
+}
+
 static void give_credit(struct gn_folder_channel *c, uint64_t received)
 {
-    gn_transfer_client_credit(&c->client, received, c->shared->backlog > BACKLOG_MAX ? UINT64_MAX : 0);
+    gn_transfer_client_credit(&c->client, received, is_backlog_full(&c->client) ? UINT64_MAX : 0);
 }
 
 void gn_folder_channel_resume(struct gn_folder_channel *c)
@@ -100,29 +107,48 @@ void gn_folder_channel_resume(struct gn_folder_channel *c)
     give_credit(c, 0);
 }
 
-static void on_data(void *user, struct gn_slice data, bool fin)
+static enum gn_err parse_replies(struct gn_transfer_client *client, struct gn_slice data, bool was_compressed)
 {
-    struct gn_folder_channel *c = user;
+    struct gn_folder_channel *c = GN_CONTAINER_OF(client, struct gn_folder_channel, client);
     enum gn_err err = GN_OK;
-    const size_t received = data.len;
-    c->progress_bytes += data.len;
-    if (c->owner.wire_bytes)
-        *c->owner.wire_bytes += data.len;
     while (!err && data.len > 0 && gn_collect_feed(&c->client.in, &data)) {
         struct gn_folder_reply *complete = c->reply;
         c->reply = NULL;
         if (complete)
             deliver(c, complete, GN_OK);
         else
-            err = parse_header(c);
+            err = parse_header(c, was_compressed);
         if (c->reply)
             gn_collect_begin(&c->client.in, c->reply->body, c->reply->len);
         else
             gn_collect_begin(&c->client.in, c->header, sizeof c->header);
     }
-    if (err || fin)
+    return err;
+}
+
+static bool is_wait(const uint8_t *header)
+{
+    return header[0] == GN_FOLDER_WIRE_WAIT;
+}
+
+static const struct gn_transfer_parser parser = {
+    .parse = parse_replies, .is_backlog_full = is_backlog_full, .is_interim = is_wait};
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct gn_folder_channel *c = user;
+    c->progress_bytes += data.len;
+    if (c->owner.wire_bytes)
+        *c->owner.wire_bytes += data.len;
+    if (gn_transfer_client_receive(&c->client, data) || fin)
         gn_link_abort(c->client.link, GN_LINK_BAD_REQUEST);
-    give_credit(c, received);
+    give_credit(c, data.len);
+}
+
+static void on_resume(void *user)
+{
+    if (is_open(user))
+        on_data(user, gn_slice_of(NULL, 0), false);
 }
 
 static void on_writable(void *user)
@@ -145,6 +171,15 @@ static void write_or_abort(struct gn_folder_channel *c, const uint8_t *bytes, si
         gn_link_abort(c->client.link, GN_LINK_INTERNAL);
 }
 
+static void send_offer(struct gn_folder_channel *c)
+{
+    uint8_t bytes[GN_FOLDER_WIRE_REQUEST];
+    struct gn_folder_wire_request r = {.op = GN_FOLDER_WIRE_DATA, .count = 1, .length = 1};
+    gn_transfer_client_offer(&c->client, r.root, !c->shared->env.no_compression);
+    gn_folder_wire_request_write(bytes, &c->session, &r);
+    write_or_abort(c, bytes, sizeof bytes);
+}
+
 enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_folder_shared *shared,
                                   const struct gn_contact *peer, const uint8_t seal_key[32],
                                   const struct gn_folder_channel_owner *owner)
@@ -161,6 +196,8 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     if (!c)
         return GN_E_NO_MEMORY;
     c->client = (struct gn_transfer_client){
+        .parser = &parser,
+        .alloc = env->alloc,
         .budget = env->budget,
         .pending = {.items = c->ring, .item_size = sizeof c->ring[0], .cap = GN_ARRAY_LEN(c->ring)}};
     const enum gn_err err = gn_links_open(env->links, &c->client.link, peer, GN_LINK_FOLDER, &ops, c);
@@ -176,6 +213,8 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     gn_collect_begin(&c->client.in, c->header, sizeof c->header);
     gn_folder_wire_greet(greeting, &c->session, &parties, nonce);
     write_or_abort(c, greeting, sizeof greeting);
+    gn_alarm_init(&c->client.resume, &shared->group, on_resume, c);
+    send_offer(c);
     *out = c;
     return GN_OK;
 }
@@ -189,6 +228,7 @@ void gn_folder_channel_close(struct gn_folder_channel *c)
     gn_folder_reply_free(c->shared, c->reply);
     while (c->client.pending.len > 0)
         deliver(c, NULL, GN_E_UNREACHABLE);
+    gn_transfer_client_fini(&c->client);
     gn_alloc_free(c->shared->env.alloc, c);
 }
 
@@ -203,7 +243,9 @@ bool gn_folder_channel_has_room(const struct gn_folder_channel *c)
         return c->client.pending.len ==
                0; /* The request then fails, which reports the end of the stream to the owner. */
     return c->outstanding < WINDOW &&
-           c->client.pending.len < (gn_link_stands(c->client.link) ? GN_FOLDER_WIRE_PENDING_MAX : EARLY_REQUESTS_MAX);
+           c->client.pending.len < (gn_link_stands(c->client.link)
+                                        ? GN_FOLDER_WIRE_PENDING_MAX - c->client.is_negotiating
+                                        : EARLY_REQUESTS_MAX);
 }
 
 void gn_folder_channel_send(struct gn_folder_channel *c, const struct gn_folder_wire_request *r, void *token)

@@ -34,6 +34,7 @@ struct gn_folder_transfer_env {
     struct gn_id self;
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     const struct gn_log *log;
+    bool no_compression;     /* File contents are neither sent nor requested in compressed form. */
     gn_time_us silent_after; /* Time after which a member counts as silent, or 0 for the default. */
 };
 

@@ -46,6 +46,7 @@ struct gn_folders {
     struct gn_folders_env env;
     struct gn_workers *workers;
     struct gn_budget *budget;
+    bool no_compression;
     struct gn_list slots;
     struct gn_group group; /* Each folder holds the group, and so do the server and the puller while they close. */
     struct gn_alarm delivered;
@@ -83,6 +84,7 @@ static enum gn_err start_services(struct gn_folders *all)
                                                     .workers = all->workers,
                                                     .links = gn_host_links(env->host),
                                                     .budget = all->budget,
+                                                    .no_compression = all->no_compression,
                                                     .group_cache = env->group_cache,
                                                     .self = *gn_host_id(env->host),
                                                     .alloc = env->alloc,
@@ -756,6 +758,7 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
                                        .owner = config->owner};
     all->workers = config->workers;
     all->budget = config->budget;
+    all->no_compression = config->no_compression;
     gn_group_init(&all->group, config->loop, NULL, destroy_folders, all);
     gn_list_init(&all->slots);
     for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {

@@ -30,6 +30,7 @@ struct gn_folders_config {
     struct gn_spaces *spaces;
     const struct gn_names *names;
     struct gn_budget *budget;
+    bool no_compression; /* File contents are neither sent nor requested in compressed form. */
     const char *data_dir;
     struct gn_blob_guard *guard; /* The node's secret files, or NULL. */
     /* Writes a warning about private files under `root`, or leaves `out` empty. May be NULL. */

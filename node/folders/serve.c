@@ -15,7 +15,7 @@
 #include "transport/link/link_admission.h"
 
 #define STREAMS_MAX 128U /* Maximum number of admitted streams. */
-#define BLOCK_BYTES GN_QUIC_WRITE_MAX
+#define BLOCK_BYTES (GN_QUIC_WRITE_MAX - GN_FRAMES_HEADER)
 #define BLOCKS_MAX 64U           /* Maximum number of blocks of all streams. */
 #define COPY_MAX ((size_t)65536) /* Replies up to this total size are copied to QUIC, which frees their block. */
 #define BATCH_MAX 256U           /* Maximum number of requests that one job answers. */
@@ -292,9 +292,9 @@ static void send_wait(struct gn_transfer_stream *base, gn_time_us now)
     if ((!base->done && !gn_list_is_linked(&base->starved)) ||
         gn_time_sub(now, gn_time_max(base->active_at, s->waited_at)) < WAIT_INTERVAL)
         return;
-    GN_CHECK(base->queue.len > 0);
+    GN_CHECK(base->queue.len > 0 || base->bufs_len > 0);
     gn_folder_wire_reply_write(bytes, GN_FOLDER_WIRE_WAIT, 0);
-    if (gn_link_write(base->link, gn_slice_of(bytes, sizeof bytes), false) == GN_OK)
+    if (gn_transfer_stream_write(base, gn_slice_of(bytes, sizeof bytes)) == GN_OK)
         s->waited_at = now;
 }
 
@@ -306,6 +306,8 @@ static enum gn_link_code queue_request(struct gn_transfer_stream *base, const ui
     struct gn_folder_wire_request r;
     if (gn_folder_wire_request_read(&r, &s->session, bytes))
         return GN_LINK_BAD_REQUEST;
+    if (gn_transfer_stream_accept_offer(base, r.root))
+        return GN_LINK_DONE;
     if (r.op == GN_FOLDER_WIRE_MISMATCH) {
         char path[GN_FOLDER_COPY_PATH_MAX + 1U];
         for (unsigned nth = 0; locate_copy(s, path, &r, nth); nth++)
@@ -389,6 +391,7 @@ enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_
                                                .buffers = &server->blocks,
                                                .alloc = env->alloc,
                                                .log = env->log,
+                                               .no_compression = env->no_compression,
                                                .budget = env->budget};
     gn_group_init(&server->group, env->loop, env->workers, destroy_server, server);
     gn_transfer_buffers_init(&server->blocks, &server->group, env->alloc, BLOCK_BYTES);

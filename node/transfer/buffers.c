@@ -1,6 +1,8 @@
 /* node/transfer/buffers.c - allocates, reuses and frees the buffers of transfers. */
 #include "node/transfer/buffers.h"
 
+#include "node/transfer/frames.h"
+
 #define ALIGNMENT 4096U
 #define IDLE_FOR GN_SECONDS(1)
 
@@ -10,12 +12,12 @@ struct gn_transfer_buf *gn_transfer_buf_take(struct gn_transfer_buffers *p)
     GN_CHECK((n != NULL) == (p->kept > 0));
     /* The buffer is not zeroed, because it is always filled before it is read. */
     struct gn_transfer_buf *b = n ? GN_CONTAINER_OF(n, struct gn_transfer_buf, node)
-                                  : gn_alloc_resize(p->alloc, NULL, sizeof *b + ALIGNMENT + p->size);
+                                  : gn_alloc_resize(p->alloc, NULL, sizeof *b + GN_FRAMES_HEADER + ALIGNMENT + p->size);
     if (!b)
         return NULL;
     if (n && --p->kept < p->idle)
         p->idle = p->kept;
-    uint8_t *end = (uint8_t *)(b + 1);
+    uint8_t *end = (uint8_t *)(b + 1) + GN_FRAMES_HEADER;
     *b = (struct gn_transfer_buf){.alloc = p->alloc, .data = end + (ALIGNMENT - (uintptr_t)end % ALIGNMENT)};
     p->used++;
     return b;

@@ -20,8 +20,9 @@ struct gn_transfer_buf {
     struct gn_link_lend lend;
     const struct gn_alloc *alloc;
     void *owner;   /* The stream that has passed this buffer to QUIC for sending without a copy. */
-    uint8_t *data; /* The bytes, aligned to a page. */
+    uint8_t *data; /* The bytes, aligned to a page. Space for a frame header precedes them. */
     size_t len;
+    size_t framed_len; /* Length of the frames that start in that space and replace the bytes, or 0. */
 };
 
 /* Other modules may read `size` and `used`. */

@@ -254,6 +254,95 @@ void gn_transfer_server_close(struct gn_transfer_server *server)
         free_stream_if_over(GN_CONTAINER_OF(n, struct gn_transfer_stream, node));
 }
 
+/* ---- frames ---- */
+
+bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32])
+{
+    if (s->has_requested || memcmp(name, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) != 0)
+        return false;
+    s->is_framed = true;
+    s->allows_compression = !s->server->no_compression && (name[GN_FRAMES_OFFER_FLAGS_AT] & GN_FRAMES_OFFER_ZSTD);
+    if (gn_link_write(s->link, gn_slice_str(GN_FRAMES_ACCEPT), false))
+        gn_link_abort(s->link, GN_LINK_INTERNAL);
+    return true;
+}
+
+enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes)
+{
+    if (!s->is_framed)
+        return gn_link_write(s->link, bytes, false);
+    /* The frame needs a single write, because the header alone could fill the send buffer. */
+    uint8_t *frame = gn_alloc_resize(s->server->alloc, NULL, GN_FRAMES_HEADER + bytes.len);
+    if (!frame)
+        return GN_E_NO_MEMORY;
+    gn_frames_write_header(frame, bytes.len, bytes.len);
+    memcpy(frame + GN_FRAMES_HEADER, bytes.data, bytes.len);
+    const enum gn_err err = gn_link_write(s->link, gn_slice_of(frame, GN_FRAMES_HEADER + bytes.len), false);
+    gn_alloc_free(s->server->alloc, frame);
+    return err;
+}
+
+static void run_compression(struct gn_job *job)
+{
+    const struct gn_transfer_stream *s = GN_CONTAINER_OF(job, struct gn_transfer_stream, job);
+    for (unsigned i = 0; i < s->bufs_len; i++) {
+        struct gn_transfer_buf *b = s->bufs[i];
+        b->framed_len = gn_frames_compress(b->data - GN_FRAMES_HEADER, b->framed_len, &s->cuts, s->server->alloc);
+    }
+}
+
+static void on_compressed(struct gn_transfer_stream *s)
+{
+    uint64_t in_flight = 0;
+    const uint64_t unacked = gn_link_unacked(s->link, &in_flight);
+    struct gn_transfer_backoff_sample job = {.started_at = s->compress_at,
+                                             .ended_at = gn_os_clock_now(),
+                                             .acked = s->compress_unacked > unacked ? s->compress_unacked - unacked : 0,
+                                             .unsent = unacked - in_flight};
+    for (unsigned i = 0; i < s->bufs_len; i++) {
+        const size_t saved = GN_FRAMES_HEADER + s->bufs[i]->len - s->bufs[i]->framed_len;
+        job.input += s->bufs[i]->len;
+        s->server->saved_bytes += saved;
+        s->has_shrunk = s->has_shrunk || saved > 0;
+    }
+    gn_transfer_backoff_record(&s->backoff, &job);
+}
+
+/* Returns true if the peer runs on this machine and no upload limit applies. Only the processor limits such a stream.
+ */
+static bool is_local_and_unlimited(const struct gn_transfer_stream *s)
+{
+    const struct gn_budget *budget = s->server->budget;
+    const struct gn_addr addr = gn_link_addr(s->link);
+    return gn_addr_is_loopback(&addr) && !(budget && gn_budget_window(budget, GN_BUDGET_UP) != UINT64_MAX);
+}
+
+/* Turns newly filled buffers into frames. Returns false if the stream must wait for their compression. */
+static bool frame_bufs(struct gn_transfer_stream *s)
+{
+    if (!s->is_framed || s->bufs_len == 0 || s->bufs[0]->len == 0 || s->bufs[0]->framed_len > 0)
+        return true;
+    const bool may_compress = s->allows_compression && !is_local_and_unlimited(s);
+    bool may_shrink = false;
+    uint64_t bytes = 0, in_flight = 0;
+    for (unsigned i = 0; i < s->bufs_len; i++) {
+        struct gn_transfer_buf *b = s->bufs[i];
+        gn_frames_write_header(b->data - GN_FRAMES_HEADER, b->len, b->len);
+        b->framed_len = GN_FRAMES_HEADER + b->len;
+        bytes += b->len;
+        /* A sample across a cut would let one file decide whether another file is compressed. */
+        may_shrink =
+            may_shrink || (may_compress && (s->cuts.len > 0 || gn_frames_may_shrink(gn_slice_of(b->data, b->len))));
+    }
+    s->has_shrunk = false;
+    if (!gn_transfer_backoff_admit(&s->backoff, bytes) || !may_shrink)
+        return true;
+    s->compress_at = gn_os_clock_now();
+    s->compress_unacked = gn_link_unacked(s->link, &in_flight);
+    gn_transfer_stream_start_job(s, GN_JOB_NORMAL, run_compression, on_compressed);
+    return false;
+}
+
 /* ---- replies ---- */
 
 static void on_released(struct gn_link_lend *lend)
@@ -275,7 +364,8 @@ static void on_released(struct gn_link_lend *lend)
 static enum gn_err send_first_buf(struct gn_transfer_stream *s)
 {
     struct gn_transfer_buf *b = s->bufs[0];
-    const struct gn_slice bytes = gn_slice_of(b->data, b->len);
+    const struct gn_slice bytes =
+        b->framed_len > 0 ? gn_slice_of(b->data - GN_FRAMES_HEADER, b->framed_len) : gn_slice_of(b->data, b->len);
     const bool copy = b->len <= s->server->protocol->copy_max;
     b->owner = s;
     b->lend.released = on_released;
@@ -295,11 +385,14 @@ static enum gn_err send_first_buf(struct gn_transfer_stream *s)
     return GN_OK;
 }
 
-/* Passes the head and the buffers to QUIC. Returns false if the stream has failed, or must wait for space in its send
- * buffer. */
+/* Passes the head and the buffers to QUIC. Returns false if the stream has failed, or must wait for compression or
+ * for space in its send buffer. */
 static bool send_replies(struct gn_transfer_stream *s)
 {
-    enum gn_err err = s->head.len > 0 ? gn_link_write(s->link, s->head, false) : GN_OK;
+    if (!frame_bufs(s))
+        return false;
+    s->cuts.len = 0;
+    enum gn_err err = s->head.len > 0 ? gn_transfer_stream_write(s, s->head) : GN_OK;
     if (!err)
         s->head.len = 0;
     while (!err && s->bufs_len > 0)
@@ -355,6 +448,7 @@ static void on_requests(void *user, struct gn_slice data, bool fin)
     gn_link_consume(s->link, data.len);
     while (code == GN_LINK_DONE && data.len > 0 && protocol->collect(&s->in, &data)) {
         code = protocol->parse(s, s->in_bytes);
+        s->has_requested = true;
         gn_collect_begin(&s->in, s->in_bytes, protocol->encoded_size);
     }
     if (count_unread(s) == 0)

@@ -10,7 +10,9 @@
 
 #include "base/collect.h"
 #include "base/log.h"
+#include "node/transfer/backoff.h"
 #include "node/transfer/buffers.h"
+#include "node/transfer/frames.h"
 #include "node/transfer/queue.h"
 
 #define GN_TRANSFER_READ_BUFS 4U    /* Maximum number of buffers that one job fills. */
@@ -49,11 +51,13 @@ struct gn_transfer_server {
     struct gn_transfer_buffers *buffers;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
+    bool no_compression;
     const struct gn_budget *budget; /* The bandwidth limits of the connections, or NULL. */
     struct gn_list streams;         /* All streams, with the least recently active stream first. */
     struct gn_list starved;         /* The streams that wait for any buffer to be released. */
     struct gn_list held_back;       /* The streams that wait because their peer has its share of the buffers. */
     size_t bufs_lent;               /* Number of buffers that are being filled or that QUIC is still sending. */
+    uint64_t saved_bytes;           /* Number of bytes that compression has saved. */
     struct gn_alarm tick;
 };
 
@@ -61,6 +65,7 @@ struct gn_transfer_server {
 struct gn_transfer_stream {
     struct gn_transfer_queue queue;
     struct gn_slice head;        /* Bytes that are copied to QUIC before the buffers. */
+    struct gn_frames_cuts cuts;  /* Applies to the next buffer, which must be the only buffer of its job. */
     bool working;                /* A request that has left the queue is not answered completely. */
     struct gn_list_node node;    /* The node in server->streams. */
     struct gn_list_node starved; /* The node in server->starved or server->held_back. */
@@ -87,7 +92,14 @@ struct gn_transfer_stream {
     /* Time at which the peer last read fast enough. Unlike for active_at, reads count only once they add up to PACE
      * bytes for each buffer that is waiting to be sent. */
     gn_time_us paced_at;
-    uint64_t read; /* Bytes that the peer has read since paced_at. */
+    uint64_t read;      /* Bytes that the peer has read since paced_at. */
+    bool has_requested; /* A request has been parsed, so an offer is no longer possible. */
+    bool is_framed, allows_compression;
+    bool has_shrunk; /* The most recent buffers were compressed. */
+    struct gn_transfer_backoff backoff;
+    /* The start of the running compression job, and the bytes that were unacknowledged at that time. */
+    gn_time_us compress_at;
+    uint64_t compress_unacked;
     struct gn_collect in;
     uint8_t in_bytes[GN_TRANSFER_REQUEST_MAX];
 };
@@ -103,6 +115,10 @@ void gn_transfer_server_close(struct gn_transfer_server *server);
 
 /* Returns false if the stream was reset or has closed. Its job and its lent buffers may still be outstanding. */
 bool gn_transfer_stream_is_open(const struct gn_transfer_stream *s);
+/* Returns true if a request for the content `name` is an offer of frames, which this function then answers. */
+bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32]);
+/* Copies `bytes` to QUIC, ahead of any unsent buffers. Returns GN_E_NO_MEMORY or an error of gn_link_write. */
+GN_MUST_CHECK enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes);
 /* Takes buffers for up to `left` bytes into s->bufs, and sets their lengths. Returns false if the stream was queued to
  * wait for a buffer. */
 bool gn_transfer_stream_take_bufs(struct gn_transfer_stream *s, uint64_t left);

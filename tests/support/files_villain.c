@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "node/transfer/frames.h"
 #include "overlay/files/wire.h"
 
 struct stream {
@@ -31,7 +32,7 @@ static void flush(struct stream *s)
     s->out_len = s->out_at = s->out_cap = 0;
 }
 
-static void say(struct stream *s, const void *data, size_t len)
+static void append(struct stream *s, const void *data, size_t len)
 {
     if (s->out_len + len >= s->out_cap) {
         s->out_cap = 2U * (s->out_len + len) + 1U;
@@ -40,6 +41,33 @@ static void say(struct stream *s, const void *data, size_t len)
     GN_CHECK(s->out != NULL);
     memcpy(s->out + s->out_len, data, len);
     s->out_len += len;
+}
+
+static void say(struct stream *s, const void *data, size_t len)
+{
+    const size_t start = s->out_len;
+    const bool is_framed = s->villain->how >= VILLAIN_COMPRESSING;
+    uint8_t header[GN_FRAMES_HEADER];
+    gn_frames_write_header(header, len, len);
+    append(s, header, is_framed && len > 0 ? sizeof header : 0);
+    append(s, data, len);
+    if (is_framed && len > 0)
+        s->out_len = start + gn_frames_compress(s->out + start, s->out_len - start, &(struct gn_frames_cuts){0}, NULL);
+}
+
+static void answer_offer(struct stream *s)
+{
+    uint8_t refusal[GN_FILE_WIRE_REPLY];
+    gn_file_wire_reply_write(
+        refusal, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_INFO, .status = GN_FILE_WIRE_NOT_FOUND});
+    append(s, s->villain->how >= VILLAIN_COMPRESSING ? (const uint8_t *)GN_FRAMES_ACCEPT : refusal, sizeof refusal);
+}
+
+static void send_bad_frame(struct stream *s, size_t content_len)
+{
+    uint8_t frame[GN_FRAMES_HEADER + 32U] = {0};
+    gn_frames_write_header(frame, 32, content_len);
+    append(s, frame, sizeof frame);
 }
 
 static void say_info(struct stream *s)
@@ -114,6 +142,8 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
     v->requests++;
     if (v->how == VILLAIN_GARBAGE)
         say(s, garbage, sizeof garbage);
+    else if (v->how > VILLAIN_COMPRESSING)
+        send_bad_frame(s, v->how == VILLAIN_HUGE_FRAME ? UINT32_MAX : 1000U);
     else if (v->how == VILLAIN_WRONG_LENGTH)
         say_not_here(s);
     else if (v->how != VILLAIN_SILENT)
@@ -128,7 +158,10 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     while (gn_file_wire_collect_request(&s->part, &data)) {
         struct gn_file_wire_request r;
         GN_CHECK(gn_file_wire_blind_read(&r, s->in) == GN_OK);
-        answer(s, &r);
+        if (memcmp(r.content.b, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) == 0)
+            answer_offer(s);
+        else
+            answer(s, &r);
         gn_collect_begin(&s->part, s->in, sizeof s->in);
     }
     gn_link_consume(s->stream, len);

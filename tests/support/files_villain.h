@@ -21,6 +21,10 @@ enum villainy {
     VILLAIN_GARBAGE,      /* answers with bytes that are no reply */
     VILLAIN_LATE_INFO,    /* replies to INFO only when a request for a range has followed it */
     VILLAIN_EAGER,        /* answers what was not asked */
+    /* The following providers accept the offer of frames. */
+    VILLAIN_COMPRESSING,  /* Compresses all replies correctly. */
+    VILLAIN_HUGE_FRAME,   /* Announces a frame with 4 GiB of content in place of a range. */
+    VILLAIN_BROKEN_FRAME, /* Sends an invalid zstd payload in place of a range. */
 };
 
 struct villain {

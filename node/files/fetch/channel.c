@@ -110,6 +110,7 @@ struct gn_files_channel {
     unsigned ranges; /* Number of ranges that are still being received or written. */
     /* `up` is true once the connection is established. `closed` is true once gn_files_channel_close has been called. */
     bool up, closed;
+    bool has_offered; /* True once the offer of frames has been sent. */
     bool reveal;      /* True if requests carry the content id itself instead of its hash (the discovery key). */
     uint64_t backlog; /* Received bytes that wait for worker threads. */
     enum step step;
@@ -153,6 +154,7 @@ static void free_channel_if_over(struct gn_files_channel *c)
     GN_CHECK(all->len > 0 && c->backlog == 0 && !c->range);
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_FREED});
     all->len--;
+    gn_transfer_client_fini(&c->client);
     gn_transfer_buf_give(all->env->buffers, c->buf);
     gn_alloc_free(all->env->alloc, take_prefetch(c).bytes);
     gn_alloc_free(all->env->alloc, c->info);
@@ -187,13 +189,18 @@ static void check_range(struct range *r, uint64_t bytes)
     free_channel_if_over(c);
 }
 
-/* Gives the provider flow-control credit after `received` bytes were parsed. The withheld credit never exceeds the
+static uint64_t excess_backlog(const struct gn_files_channel *c)
+{
+    const uint64_t allowed = c->all->backlog > BACKLOG_ALL ? 0 : BACKLOG_FREE;
+    return c->backlog > allowed ? c->backlog - allowed : 0;
+}
+
+/* Gives the provider flow-control credit after `received` bytes have arrived. Credit is withheld only for the
  * backlog of the worker threads, so it is returned without further input. Downloads that share a connection
  * therefore cannot block each other. */
 static void give_credit(struct gn_files_channel *c, uint64_t received)
 {
-    const uint64_t free = c->all->backlog > BACKLOG_ALL ? 0 : BACKLOG_FREE;
-    gn_transfer_client_credit(&c->client, received, c->backlog > free ? c->backlog - free : 0);
+    gn_transfer_client_credit(&c->client, received, excess_backlog(c));
 }
 
 static void free_piece(struct piece *p)
@@ -597,7 +604,7 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
 
 /* Copies leaves into a buffer, and submits the buffer when it is full. Bytes in a partly filled buffer do not count
  * as backlog, because they wait for the provider and not for a worker thread. */
-static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *data, uint64_t *consumed)
+static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *data)
 {
     if (!c->buf && !(c->buf = gn_transfer_buf_take(c->all->env->buffers)))
         return GN_E_NO_MEMORY;
@@ -607,7 +614,6 @@ static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *d
     c->buf->len += n;
     c->left -= n;
     *data = gn_slice_of(data->data + n, data->len - n);
-    *consumed += n;
     if (c->buf->len < GN_TRANSFER_BUF && c->left > 0)
         return GN_OK;
     struct gn_transfer_buf *buf = c->buf;
@@ -622,11 +628,10 @@ static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *d
     return GN_OK;
 }
 
-static void skip_leaves(struct gn_files_channel *c, struct gn_slice *data, uint64_t *consumed)
+static void skip_leaves(struct gn_files_channel *c, struct gn_slice *data)
 {
     size_t n = c->left < data->len ? (size_t)c->left : data->len;
     *data = gn_slice_of(data->data + n, data->len - n);
-    *consumed += n;
     c->left -= n;
     if (c->left == 0)
         await_next_reply(c);
@@ -655,34 +660,28 @@ static enum gn_err receive_part(struct gn_files_channel *c)
     return GN_OK;
 }
 
-static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data, uint64_t *consumed)
+static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data)
 {
     if (data.len > p->cap - p->len)
         return GN_E_MALFORMED;
     memcpy(p->bytes + p->len, data.data, data.len);
     p->len += data.len;
-    *consumed += data.len;
     return GN_OK;
 }
 
-/* Parses `data`, and adds the number of parsed bytes to *consumed. An error of class GN_ERR_CLASS_PEER means that
- * the provider has violated the protocol. */
-static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data, uint64_t *consumed)
+/* Parses `data`. An error of class GN_ERR_CLASS_PEER means that the provider has violated the protocol. */
+static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data)
 {
     enum gn_err err = GN_OK;
     while (!err && data.len > 0 && !gn_link_is_over(c->client.link)) {
         if (c->prefetch.bytes && c->client.pending.len == 1U)
-            return buffer_prefetched(&c->prefetch, data, consumed);
+            return buffer_prefetched(&c->prefetch, data);
         if (c->step == STEP_DATA) {
-            err = receive_leaves(c, &data, consumed);
+            err = receive_leaves(c, &data);
         } else if (c->step == STEP_SKIP) {
-            skip_leaves(c, &data, consumed);
-        } else {
-            size_t before = data.len;
-            bool whole = gn_collect_feed(&c->client.in, &data);
-            *consumed += before - data.len;
-            if (whole)
-                err = receive_part(c);
+            skip_leaves(c, &data);
+        } else if (gn_collect_feed(&c->client.in, &data)) {
+            err = receive_part(c);
         }
     }
     return err;
@@ -691,10 +690,11 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
 /* Sends the READ event. An error that is not the provider's fault also aborts the stream. */
 static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
 {
+    const bool moving = c->range || gn_frames_expects_compressed(&c->client.decoder);
     if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
         gn_link_abort(c->client.link, GN_LINK_INTERNAL);
-    send_channel_event(c, (struct gn_files_channel_event){
-                              .type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL, .idle = idle});
+    send_channel_event(
+        c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_READ, .err = err, .moving = moving, .idle = idle});
 }
 
 /* Parses the buffered reply to the prefetch request like any other reply. The data is skipped if the download has
@@ -702,14 +702,25 @@ static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
 static void replay_prefetched(struct gn_files_channel *c)
 {
     const struct prefetch prefetch = take_prefetch(c);
-    /* This count is ignored, because the flow control window was already extended when the bytes were buffered. */
-    uint64_t credited = 0;
     if (prefetch.bytes && prefetch.len > 0)
-        report_read(c, receive_bytes(c, gn_slice_of(prefetch.bytes, prefetch.len), &credited), false);
+        report_read(c, receive_bytes(c, gn_slice_of(prefetch.bytes, prefetch.len)), false);
     gn_alloc_free(c->all->env->alloc, prefetch.bytes);
 }
 
 /* ---- requests ---- */
+
+/* The offer is a blind request without a proof, to which a provider without frames replies NOT_FOUND. */
+static enum gn_err send_offer(struct gn_files_channel *c)
+{
+    uint8_t bytes[GN_FILE_WIRE_BLIND] = {0};
+    struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_INFO};
+    gn_transfer_client_offer(&c->client, r.content.b, !c->all->env->no_compression);
+    gn_file_wire_request_write(bytes, &r);
+    bytes[0] = GN_FILE_WIRE_BLIND_VERSION;
+    const enum gn_err err = gn_link_write(c->client.link, gn_slice_of(bytes, sizeof bytes), false);
+    c->has_offered = !err;
+    return err;
+}
 
 static enum gn_err send_request(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content,
                                 uint8_t flags)
@@ -725,7 +736,9 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
     else
         gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->client.link)->id);
     const size_t len = c->reveal ? GN_FILE_WIRE_REQUEST : GN_FILE_WIRE_BLIND;
-    enum gn_err err = gn_link_write(c->client.link, gn_slice_of(bytes, len), false);
+    enum gn_err err = c->reveal || c->has_offered ? GN_OK : send_offer(c);
+    if (!err)
+        err = gn_link_write(c->client.link, gn_slice_of(bytes, len), false);
     if (err)
         return err;
     struct expect sent = *e;
@@ -846,22 +859,50 @@ void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_pat
 
 /* ---- the stream ---- */
 
+static enum gn_err parse_replies(struct gn_transfer_client *client, struct gn_slice data, bool was_compressed)
+{
+    (void)was_compressed;
+    return receive_bytes(GN_CONTAINER_OF(client, struct gn_files_channel, client), data);
+}
+
+static bool is_backlog_full(struct gn_transfer_client *client)
+{
+    return excess_backlog(GN_CONTAINER_OF(client, struct gn_files_channel, client)) > 0;
+}
+
+/* The scheduler compares a provider's rate with the sizes of ranges, so the rate must count decoded bytes. */
+static void report_saved(struct gn_transfer_client *client, size_t bytes)
+{
+    send_channel_event(GN_CONTAINER_OF(client, struct gn_files_channel, client),
+                       (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = bytes});
+}
+
+static const struct gn_transfer_parser parser = {
+    .parse = parse_replies, .is_backlog_full = is_backlog_full, .saved = report_saved};
+
 static void on_replies(void *user, struct gn_slice data, bool fin)
 {
     struct gn_files_channel *c = user;
-    uint64_t consumed = 0;
     const unsigned pending_before = c->client.pending.len;
     /* A provider that ends its stream with replies outstanding is handled as a stall or as a closed stream. */
     (void)fin;
     const gn_time_us now = gn_os_clock_now();
-    send_channel_event(c, (struct gn_files_channel_event){
-                              .type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len, .wire_bytes = data.len});
-    enum gn_err err = receive_bytes(c, data, &consumed);
-    give_credit(c, consumed);
+    if (data.len > 0)
+        send_channel_event(c, (struct gn_files_channel_event){
+                                  .type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len, .wire_bytes = data.len});
+    enum gn_err err = gn_transfer_client_receive(&c->client, data);
+    give_credit(c, err ? 0 : data.len);
     const bool idle = !err && c->client.pending.len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
     if (!idle)
         c->pumped_at = now;
     report_read(c, err, idle);
+}
+
+static void on_resume(void *user)
+{
+    struct gn_files_channel *c = user;
+    if (c->client.link && !gn_link_is_over(c->client.link))
+        on_replies(c, gn_slice_of(NULL, 0), false);
 }
 
 static void on_channel_writable(void *user)
@@ -912,6 +953,8 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
     c->fn = fn;
     c->owner = owner;
     c->client = (struct gn_transfer_client){
+        .parser = &parser,
+        .alloc = all->env->alloc,
         .budget = all->env->budget,
         .pending = {.items = c->expects, .item_size = sizeof c->expects[0], .cap = GN_ARRAY_LEN(c->expects)}};
     gn_collect_begin(&c->client.in, c->small, GN_FILE_WIRE_REPLY);
@@ -920,6 +963,7 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
         gn_alloc_free(all->env->alloc, c);
         return err;
     }
+    gn_alarm_init(&c->client.resume, all->env->group, on_resume, c);
     c->up = gn_link_stands(c->client.link);
     all->len++;
     gn_group_hold(all->env->group);

@@ -36,6 +36,8 @@ struct bundle {
     bool proofs[BUNDLE_MAX];
 };
 
+_Static_assert(BUNDLE_MAX <= GN_FRAMES_CUTS_MAX, "each bundled file may need its own frame");
+
 struct stream {
     struct gn_transfer_stream base;
     /* True if the next request must be handled by itself instead of being batched with other requests for small
@@ -93,11 +95,20 @@ static struct gn_files_server *server_of(const struct stream *s)
 
 _Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
 
+/* Compressed buffers take little space in the send buffer, so a slow peer could otherwise occupy many of them. */
+static bool has_compressed_enough(const struct stream *s)
+{
+    uint64_t in_flight = 0;
+    const uint64_t unacked = s->base.has_shrunk ? gn_link_unacked(s->base.link, &in_flight) : 0;
+    return unacked > 3U * in_flight;
+}
+
 /* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
 static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
 {
     return s->base.lent + bufs <= LENT_ALWAYS ||
-           (s->base.lent + bufs <= LENT_MAX && gn_link_room(s->base.link) > bytes + HEADS_ROOM);
+           (s->base.lent + bufs <= LENT_MAX && gn_link_room(s->base.link) > bytes + HEADS_ROOM &&
+            !has_compressed_enough(s));
 }
 
 _Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
@@ -144,7 +155,7 @@ static uint8_t status_of(enum gn_err err)
 static void send_reply(struct stream *s, const uint8_t *bytes, size_t len)
 {
     end_served_request(s);
-    if (gn_transfer_stream_is_open(&s->base) && gn_link_write(s->base.link, gn_slice_of(bytes, len), false))
+    if (gn_transfer_stream_is_open(&s->base) && gn_transfer_stream_write(&s->base, gn_slice_of(bytes, len)))
         gn_link_abort(s->base.link, GN_LINK_INTERNAL);
 }
 
@@ -369,7 +380,8 @@ static bool has_upload_slot(const struct stream *s)
         unacked += gn_link_unacked(each->base.link, &in_flight);
         busy += gn_id_eq(&each->swarm, &s->swarm) && (each != s || each->base.lent > 0);
     }
-    const uint64_t delivered = server->served_bytes > unacked ? server->served_bytes - unacked : 0;
+    const uint64_t undelivered = unacked + server->base.saved_bytes; /* The slots depend on the bytes on the wire. */
+    const uint64_t delivered = server->served_bytes > undelivered ? server->served_bytes - undelivered : 0;
     return gn_upload_slots_admit(&server->slots, busy, delivered, gn_os_clock_now());
 }
 
@@ -549,13 +561,21 @@ static enum gn_err read_bundled(struct gn_blob_dir *dir, const struct gn_blob_en
     return GN_OK;
 }
 
+static bool needs_own_frame(const struct gn_blob_entry *entry)
+{
+    return (entry->flags & (GN_BLOB_PRIVATE | GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)) != 0;
+}
+
 static void run_read_bundle(struct gn_job *w)
 {
-    const struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
-    struct bundle *b = s->bundle;
-    while (b->done < b->len &&
-           !read_bundled(server_of(s)->env->dir, &b->entries[b->done], b->proofs[b->done], s->base.bufs[0]))
-        b->done++;
+    struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
+    for (struct bundle *b = s->bundle; b->done < b->len; b->done++) {
+        const struct gn_blob_entry *entry = &b->entries[b->done];
+        if (b->done > 0 && (needs_own_frame(entry - 1) || needs_own_frame(entry)))
+            s->base.cuts.at[s->base.cuts.len++] = s->base.bufs[0]->len;
+        if (read_bundled(server_of(s)->env->dir, entry, b->proofs[b->done], s->base.bufs[0]))
+            return;
+    }
 }
 
 static void on_bundle_read(struct gn_transfer_stream *base)
@@ -651,6 +671,8 @@ static enum gn_link_code queue_request(struct gn_transfer_stream *base, const ui
 {
     struct gn_file_wire_request r;
     const bool blind = bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
+    if (blind && bytes[1] == GN_FILE_WIRE_OP_INFO && gn_transfer_stream_accept_offer(base, bytes + 4))
+        return GN_LINK_DONE;
     /* If the queue is full and the request has a hashed content id, send BUSY. BAD_REQUEST would make the peer assume
      * that this node runs an earlier release. */
     if (base->queue.len >= (blind ? GN_FILE_WIRE_BLIND_PENDING_MAX : GN_FILE_WIRE_PENDING_MAX))
@@ -689,6 +711,7 @@ enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_fi
                                                .buffers = env->buffers,
                                                .alloc = env->alloc,
                                                .log = env->log,
+                                               .no_compression = env->no_compression,
                                                .budget = env->budget};
     gn_transfer_server_init(&server->base);
     return GN_OK;

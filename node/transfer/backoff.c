@@ -1,0 +1,34 @@
+/* node/transfer/backoff.c - compares compression jobs with the network, and lengthens or shortens the pauses. */
+#include "node/transfer/backoff.h"
+
+#include "base/minmax.h"
+
+#define PAUSE_MIN (UINT64_C(256) * 1024U)
+#define PAUSE_MAX (UINT64_C(256) * 1024U * 1024U)
+#define PAUSE_GROWTH 4U
+#define ACKED_MIN (UINT64_C(128) * 1024U) /* Even a slow network can acknowledge this many bytes in one burst. */
+#define IDLE_MAX GN_MS(25)
+/* A network that delivers fewer bytes per microsecond is slower than compression on any processor. A job that loses
+ * against such a network was only delayed, for example by the scheduler. */
+#define SLOW_RATE 12U
+
+bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes)
+{
+    const bool is_paused = b->pause_left > 0;
+    b->pause_left -= gn_min(b->pause_left, bytes);
+    return !is_paused;
+}
+
+void gn_transfer_backoff_record(struct gn_transfer_backoff *b, const struct gn_transfer_backoff_sample *job)
+{
+    const gn_time_us duration = gn_time_sub(job->ended_at, job->started_at);
+    const gn_time_us earlier = job->unsent > 0 ? 0 : gn_time_sub(b->idle, gn_time_sub(job->started_at, b->ended_at));
+    const bool is_fast = job->acked > gn_max(job->input / 2U, ACKED_MIN) && job->acked > duration * SLOW_RATE;
+    /* One delayed job must not start a pause, so a job counts for at most half of the limit. */
+    b->idle = job->unsent > 0 ? 0 : gn_time_min(earlier, IDLE_MAX) + gn_time_min(duration, IDLE_MAX / 2U);
+    b->ended_at = job->ended_at;
+    if (is_fast || b->idle > IDLE_MAX)
+        b->pause = b->pause_left = gn_min(gn_max(PAUSE_GROWTH * b->pause, PAUSE_MIN), PAUSE_MAX);
+    else if (earlier == 0)
+        b->pause /= 2U;
+}

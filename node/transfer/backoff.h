@@ -1,0 +1,29 @@
+/* node/transfer/backoff.h - suspends compression while the processor, and not the network, limits a stream. */
+#ifndef GN_NODE_TRANSFER_BACKOFF_H
+#define GN_NODE_TRANSFER_BACKOFF_H
+
+#include <stdbool.h>
+
+#include "base/time.h"
+
+/* A zeroed struct allows compression. */
+struct gn_transfer_backoff {
+    uint64_t pause, pause_left; /* The length of the last pause and the rest of that pause, in bytes. */
+    gn_time_us idle;            /* Time that the network has waited for jobs, minus the time between those jobs. */
+    gn_time_us ended_at;        /* End of the last job. */
+};
+
+/* The observations during one compression job. */
+struct gn_transfer_backoff_sample {
+    gn_time_us started_at, ended_at;
+    uint64_t input;  /* Bytes that the job has processed. */
+    uint64_t acked;  /* Earlier bytes that the peer has acknowledged during the job. */
+    uint64_t unsent; /* Earlier bytes that still wait for the network. */
+};
+
+/* Returns true if the next `bytes` should be compressed. Otherwise the bytes count towards the pause. */
+bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes);
+/* Starts a pause if the network is at least half as fast as the job, or mostly waits for jobs. */
+void gn_transfer_backoff_record(struct gn_transfer_backoff *b, const struct gn_transfer_backoff_sample *job);
+
+#endif
