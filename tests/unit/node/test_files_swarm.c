@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/files/state.h"
 #include "overlay/files/link.h"
 #include "tests/support/files_villain.h"
 #include "tests/support/gn_cmocka.h"
@@ -196,6 +197,53 @@ static void a_provider_is_not_blamed_for_our_own_slow_threads(void **state)
     uv_sem_destroy(&gate);
 }
 
+static bool has_large_window(void *data)
+{
+    (void)data;
+    return villain.requests >= 10U;
+}
+
+static void frames_are_not_decoded_while_the_threads_are_busy(void **state)
+{
+    static const unsigned peers[] = {2};
+    uv_work_t blockers[POOL_THREADS];
+    (void)state;
+    FILE *file = fopen(src, "w");
+    assert_non_null(file);
+    for (unsigned i = 0; i < LENGTH / 4096U; i++)
+        assert_int_equal(fprintf(file, "%4096u", i), 4096);
+    assert_int_equal(fclose(file), 0);
+    start_villain(VILLAIN_COMPRESSING);
+    link_to(&villain.entry.id, peers, 1);
+    assert_int_equal(uv_sem_init(&gate, 0), 0);
+    assert_int_equal(world_fetch(&w, 1, &a, uri, dst), GN_OK);
+    const uint64_t transfer = a.id;
+    assert_true(world_run_until(&w, has_large_window, NULL));
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        assert_int_equal(uv_queue_work(&w.loop, &blockers[i], stand_still, NULL), 0);
+    world_run_for(&w, 300);
+    const size_t buffers = w.nodes[1].files->env.buffers->used;
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        uv_sem_post(&gate);
+    assert_int_equal(world_wait(&w, 1, &a, transfer), GN_OK);
+    assert_in_range(buffers, 0, 12); /* The backlog of 2 MiB needs eight buffers. */
+    assert_true(world_same(src, dst));
+    assert_int_equal(a.dropped, 0);
+    uv_sem_destroy(&gate);
+}
+
+static void a_provider_of_an_oversized_frame_is_dropped(void **state)
+{
+    (void)state;
+    fetch_after(VILLAIN_HUGE_FRAME);
+}
+
+static void a_provider_of_an_invalid_frame_is_dropped(void **state)
+{
+    (void)state;
+    fetch_after(VILLAIN_BROKEN_FRAME);
+}
+
 static void wrong_bytes_are_noticed_and_the_malicious_node_is_dropped(void **state)
 {
     (void)state;
@@ -371,6 +419,9 @@ int main(void)
         T(wrong_proofs_are_noticed),
         T(a_wrong_root_is_noticed),
         T(a_file_that_becomes_longer_is_noticed),
+        T(frames_are_not_decoded_while_the_threads_are_busy),
+        T(a_provider_of_an_oversized_frame_is_dropped),
+        T(a_provider_of_an_invalid_frame_is_dropped),
         T(garbage_from_a_provider_is_noticed),
         T(an_answer_without_a_request_is_noticed),
         T(a_silent_provider_costs_seconds_not_the_transfer),
