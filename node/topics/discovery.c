@@ -93,6 +93,12 @@ static bool has_neighbour(const struct gn_topic_discovery *d, const struct gn_id
     return gn_gossip_neighbours(d->config.gossip, target, NULL, 0) > 0;
 }
 
+static void schedule_announcement(struct gn_topic_listing *l, gn_time_us at)
+{
+    l->announce_at = at;
+    l->discovery->config.on_deadline(l->discovery->config.owner, &l->target);
+}
+
 /* ---- The members that a search has found ---- */
 
 static void note_found(struct gn_topic_listing *l, const struct gn_contact *found, size_t len, enum gn_err err)
@@ -168,8 +174,7 @@ static void resume_listing(struct gn_topic_discovery *d, struct gn_topic_listing
     if (!l->is_unlisted || current_role(d, l) == GN_TOPICS_RESTING)
         return;
     l->is_unlisted = false;
-    l->announce_at = gn_os_clock_now();
-    d->config.on_deadline(d->config.owner, &l->target);
+    schedule_announcement(l, gn_os_clock_now());
 }
 
 void gn_topic_listing_set_role(struct gn_topic_listing *l, enum gn_topics_role role)
@@ -259,7 +264,6 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
     struct gn_topic_discovery *d = op->discovery;
     struct gn_topic_listing *l = listing_of(op);
     const struct gn_addr addr = op->found[0].addr;
-    const struct gn_id target = op->target;
     end_op(op);
     if (!d || event->err || is_known_own_addr(d, &addr))
         return;
@@ -268,9 +272,8 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
      * also logs a warning. */
     if (l) {
         l->role = GN_TOPICS_SEEKER;
-        l->announce_at = gn_time_add(d->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
+        schedule_announcement(l, gn_time_add(d->duplicate_at, DUPLICATE_ANNOUNCE_DELAY));
     }
-    d->config.on_deadline(d->config.owner, &target);
 }
 
 /* Checks whether a different node is using this node's identity. `own` is a DHT announcement that was signed with
@@ -325,8 +328,7 @@ static void on_announced(void *data, const struct gn_op_event *ev)
     l->announced_on_lan = done && !reached_beyond_lan(d, ev);
     l->announce_failed = done ? 0 : l->announce_failed + 1U;
     const gn_time_us every = current_role(d, l) == GN_TOPICS_DELEGATE ? DELEGATE_ANNOUNCE_EVERY : ANNOUNCE_EVERY;
-    l->announce_at = gn_time_add(gn_os_clock_now(), done ? every : retry);
-    d->config.on_deadline(d->config.owner, &l->target);
+    schedule_announcement(l, gn_time_add(gn_os_clock_now(), done ? every : retry));
 }
 
 static void announce_member(struct gn_topic_discovery *d, struct gn_topic_listing *l)
@@ -336,17 +338,17 @@ static void announce_member(struct gn_topic_discovery *d, struct gn_topic_listin
                                  .target = l->target,
                                  .ttl_s = ANNOUNCE_FOR_S};
     l->announcement = ANNOUNCED_AS_MEMBER;
-    l->announce_at = GN_TIME_NEVER;
+    schedule_announcement(l, GN_TIME_NEVER);
     l->announced_on_lan = false;
     note_addrs(d);
     if (begin_op(d, &command, on_announced))
-        l->announce_at = gn_time_add(gn_os_clock_now(), RETRY_FIRST);
+        schedule_announcement(l, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
 }
 
 static void defer_announcement(struct gn_topic_listing *l, gn_time_us delay)
 {
     l->announcement = ANNOUNCED_DEFERRED;
-    l->announce_at = gn_time_add(gn_os_clock_now(), delay);
+    schedule_announcement(l, gn_time_add(gn_os_clock_now(), delay));
 }
 
 void gn_topic_listing_become_member(struct gn_topic_listing *l, bool defer)
@@ -373,7 +375,7 @@ void gn_topic_listing_network_changed(struct gn_topic_listing *l)
         return;
     l->role = GN_TOPICS_SEEKER;
     l->announce_failed = 0;
-    l->announce_at = gn_time_min(l->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
+    schedule_announcement(l, gn_time_min(l->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST)));
 }
 
 /* ---- Searching ---- */
@@ -437,9 +439,10 @@ static void finish_search(struct gn_topic_listing *l, struct gn_topics_op *op, c
     if (op->found_len == 0 || !reached_beyond_lan(d, ev))
         add_listed_members(d, op);
     note_found(l, op->found, op->found_len, ev->err);
+    d->config.on_deadline(d->config.owner, &l->target);
     /* Members elsewhere cannot read a record that is stored only on this LAN, so announce again once that can help. */
     if (l->announced_on_lan && reached_beyond_lan(d, ev))
-        l->announce_at = gn_time_min(l->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
+        schedule_announcement(l, gn_time_min(l->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST)));
 }
 
 static void on_found(void *data, const struct gn_op_event *ev)
@@ -525,7 +528,7 @@ void gn_topic_listing_renew(struct gn_topic_listing *l, enum gn_gossip_pace pace
         if (is_search_due(d, role))
             (void)start_search(d, l);
         l->is_unlisted = true;
-        l->announce_at = gn_time_add(gn_os_clock_now(), ANNOUNCE_EVERY);
+        schedule_announcement(l, gn_time_add(gn_os_clock_now(), ANNOUNCE_EVERY));
     } else if (gn_topics_skips_announcement(pace, gn_gossip_neighbours(d->config.gossip, &l->target, NULL, 0),
                                             d->config.env.rng)) {
         defer_announcement(l, gn_rng_jitter(d->config.env.rng, ANNOUNCE_EVERY, 50));

@@ -1,8 +1,7 @@
 /* node/topics/discovery.h - announces this node in the DHT as a member of its topics, and finds the other members.
  *
  * The topics service has one struct gn_topic_discovery, and each joined topic has one struct gn_topic_listing. The
- * module has no timer. The owner must read a listing's deadline again after a call that modifies the listing, and in
- * the callbacks `step` and `on_deadline`. docs/design/spaces-and-topics.md shows the states of a listing.
+ * module has no timer. docs/design/spaces-and-topics.md shows the states of a listing.
  */
 #ifndef GN_NODE_TOPICS_DISCOVERY_H
 #define GN_NODE_TOPICS_DISCOVERY_H
@@ -25,7 +24,7 @@ struct gn_topic_discovery_config {
     struct gn_topic_listing *(*find)(void *owner, const struct gn_id *target);
     /* Passes the members of `in->topic` to the gossip engine. The node may have left that topic. */
     enum gn_err (*step)(void *owner, struct gn_gossip_input *in);
-    /* Reports that the deadline of a topic's listing may have changed. The node may have left that topic. */
+    /* Reports that the deadline or the search result of a topic's listing may have changed. */
     void (*on_deadline)(void *owner, const struct gn_id *target);
     void *owner;
 };

@@ -7,11 +7,13 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/list.h"
+#include "base/map.h"
 #include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
 #include "base/rng.h"
+#include "base/timer.h"
 #include "node/limits/memory.h"
 #include "node/loop/loop.h"
 #include "node/topics/discovery.h"
@@ -28,6 +30,7 @@
 /* Maximum number of joined topics. It leaves room for the topics of spaces, and for topics whose subscriptions have
  * just ended. */
 #define JOINED_MAX 1024U
+#define TAG_BYTES 8U /* The tag is the start of a target. The engine joins only one topic with each tag. */
 /* Rate and burst limits for signed frames. Receivers drop a publisher's frames above 1,000 per second, and earlier
  * releases permit a burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive
  * together. */
@@ -38,6 +41,7 @@
 
 struct gn_topics_topic {
     struct gn_list_node node;
+    struct gn_timer timer;
     struct gn_id target;
     struct gn_list subscriptions;
     size_t subscribers; /* Number of subscriptions, including those of posts. */
@@ -76,6 +80,8 @@ struct gn_topics {
     struct gn_env env;
     struct gn_rng rng;
     struct gn_list topics;
+    struct gn_map by_tag; /* Maps the tag of each topic in `topics` to a pointer to that topic. */
+    struct gn_timers topic_timers;
     struct gn_topic_discovery *discovery;
     struct gn_topic_posts *posts;
     struct gn_topics_counters counters;
@@ -96,6 +102,7 @@ struct gn_topics {
 };
 
 static void topics_arm(struct gn_topics *t);
+static void schedule_topic(struct gn_topics *t, struct gn_topics_topic *topic);
 static struct gn_topics_topic *topics_find(const struct gn_topics *t, const struct gn_id *target);
 
 /* Lengthens a timeout according to the round-trip times that the DHT has measured. */
@@ -122,8 +129,9 @@ static struct gn_topic_listing *find_listing(void *owner, const struct gn_id *ta
 
 static void on_listing_deadline(void *owner, const struct gn_id *target)
 {
-    (void)target;
-    topics_arm(owner);
+    struct gn_topics_topic *topic = topics_find(owner, target);
+    if (topic)
+        schedule_topic(owner, topic);
 }
 
 static bool has_found_members(const struct gn_topics_topic *topic)
@@ -219,6 +227,8 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
         topic->alone = GN_TOPICS_NOT_ALONE;
     if (fx->type == GN_GOSSIP_FX_DOWN)
         topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
+    if (fx->type != GN_GOSSIP_FX_DELIVER)
+        schedule_topic(t, topic);
     GN_LIST_FOR (n, &topic->subscriptions) {
         const struct gn_topics_subscription *s = GN_CONTAINER_OF(n, struct gn_topics_subscription, node);
         if (s->topic && fx->type == GN_GOSSIP_FX_DELIVER && s->listener->message)
@@ -302,13 +312,20 @@ static bool has_backlog(const struct gn_topics *t, const struct gn_topics_topic 
            gn_gossip_is_sending(t->gossip, &topic->target);
 }
 
+static void unlink_topic(struct gn_topics *t, struct gn_topics_topic *topic)
+{
+    gn_list_remove(&topic->node);
+    (void)gn_map_remove(&t->by_tag, topic->target.b);
+    gn_timer_cancel(&t->topic_timers, &topic->timer);
+}
+
 static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_LEAVE, .topic = topic->target};
     if (owes_messages(topic) && has_found_members(topic))
         GN_LOG(t->config.log, GN_LOG_WARN, "topics.undelivered", GN_F_ID("topic", &topic->target),
                GN_F_U64("messages", topic->unheard));
-    gn_list_remove(&topic->node);
+    unlink_topic(t, topic);
     (void)topics_step(t, &in);
     GN_CHECK(topic->subscribers == 0);
     free_ended(t, topic);
@@ -341,6 +358,20 @@ static void check_isolation(struct gn_topics *t, struct gn_topics_topic *topic)
     deliver_notifications(t);
 }
 
+static void on_topic_timer(struct gn_topics *t, struct gn_topics_topic *topic, gn_time_us now)
+{
+    if (gn_topic_listing_deadline(topic->listing) <= now)
+        gn_topic_listing_renew(topic->listing, topic->pace);
+    if (topic->check_at <= now)
+        check_isolation(t, topic);
+    if (topic->subscribers == 0 && leave_time(topic) <= now && has_backlog(t, topic))
+        topic->keep_until = gn_time_add(now, LINGER);
+    if (topic->subscribers == 0 && leave_time(topic) <= now)
+        topic_leave(t, topic);
+    else
+        schedule_topic(t, topic);
+}
+
 static void on_timer(void *data)
 {
     struct gn_topics *t = data;
@@ -349,43 +380,31 @@ static void on_timer(void *data)
     if (gn_gossip_deadline(t->gossip) <= now)
         (void)topics_step(t, &in);
     gn_topic_posts_run(t->posts);
-    GN_LIST_FOR_SAFE (n, after, &t->topics) {
-        struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        if (gn_topic_listing_deadline(topic->listing) <= now)
-            gn_topic_listing_renew(topic->listing, topic->pace);
-        if (topic->check_at <= now)
-            check_isolation(t, topic);
-        if (topic->subscribers == 0 && leave_time(topic) <= now && has_backlog(t, topic))
-            topic->keep_until = gn_time_add(now, LINGER);
-        if (topic->subscribers == 0 && leave_time(topic) <= now)
-            topic_leave(t, topic);
-    }
+    for (struct gn_timer *due; (due = gn_timer_pop(&t->topic_timers, now));)
+        on_topic_timer(t, GN_CONTAINER_OF(due, struct gn_topics_topic, timer), now);
     topics_arm(t);
 }
 
 static void topics_arm(struct gn_topics *t)
 {
-    gn_time_us due = gn_gossip_deadline(t->gossip);
-    GN_LIST_FOR (n, &t->topics) {
-        const struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        due = gn_time_min(due, gn_time_min(gn_topic_listing_deadline(topic->listing), topic->check_at));
-        if (topic->subscribers == 0)
-            due = gn_time_min(due, leave_time(topic));
-    }
-    due = gn_time_min(due, gn_topic_posts_deadline(t->posts));
-    gn_alarm_at(&t->timer, due);
+    const gn_time_us due = gn_time_min(gn_gossip_deadline(t->gossip), gn_timer_next(&t->topic_timers));
+    gn_alarm_at(&t->timer, gn_time_min(due, gn_topic_posts_deadline(t->posts)));
+}
+
+/* Must be called when a deadline of the topic may have become earlier. A timer that fires too early is set again. */
+static void schedule_topic(struct gn_topics *t, struct gn_topics_topic *topic)
+{
+    const gn_time_us due = gn_time_min(gn_topic_listing_deadline(topic->listing), topic->check_at);
+    gn_timer_set(&t->topic_timers, &topic->timer, topic->subscribers > 0 ? due : gn_time_min(due, leave_time(topic)));
+    topics_arm(t);
 }
 
 /* ---- Topics and subscribers ------------------------------------------------------------------------------------ */
 
 static struct gn_topics_topic *topics_find(const struct gn_topics *t, const struct gn_id *target)
 {
-    GN_LIST_FOR (n, &t->topics) {
-        struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        if (gn_id_eq(&topic->target, target))
-            return topic;
-    }
-    return NULL;
+    struct gn_topics_topic **topic = gn_map_get(&t->by_tag, target->b);
+    return topic && gn_id_eq(&(*topic)->target, target) ? *topic : NULL;
 }
 
 void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_slice name)
@@ -451,6 +470,8 @@ static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **ou
         return GN_E_CLOSED;
     if (name.len > GN_TOPICS_NAME_MAX)
         return GN_E_LIMIT;
+    if (gn_map_get(&t->by_tag, target->b))
+        return GN_E_EXISTS;
     struct gn_topics_topic *topic = gn_alloc_zeroed(t->config.alloc, 1, sizeof *topic);
     if (!topic)
         return GN_E_NO_MEMORY;
@@ -467,13 +488,16 @@ static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **ou
         memcpy(topic->name, name.data, name.len);
     gn_list_init(&topic->subscriptions);
     gn_list_push_back(&t->topics, &topic->node);
-    err = topics_step(t, &in);
+    err = gn_map_set(&t->by_tag, target->b, &topic);
+    if (!err)
+        err = topics_step(t, &in);
     if (err) {
-        gn_list_remove(&topic->node);
+        unlink_topic(t, topic);
         gn_topic_listing_free(topic->listing);
         gn_alloc_free(t->config.alloc, topic);
         return err;
     }
+    schedule_topic(t, topic);
     *out = topic;
     return GN_OK;
 }
@@ -511,7 +535,7 @@ static enum gn_err add_subscription(struct gn_topics *t, struct gn_topics_subscr
         topic->alone = GN_TOPICS_NOT_ALONE; /* Reset the reason, so that it is reported to the new subscriber too. */
         topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
     }
-    topics_arm(t);
+    schedule_topic(t, topic);
     return GN_OK;
 }
 
@@ -573,42 +597,45 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     s->topic = NULL;
     if (!t->notifying)
         free_ended(t, topic);
-    topics_arm(t);
+    schedule_topic(t, topic);
 }
 
-static enum gn_err publish_data(struct gn_topics *t, const struct gn_id *target, struct gn_slice data,
+static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data,
                                 enum gn_gossip_input_type type, size_t following)
 {
     const bool is_for_user = type != GN_GOSSIP_IN_PUBLISH;
-    struct gn_gossip_input in = {.type = type, .topic = *target, .data = data};
+    struct gn_gossip_input in = {.type = type, .topic = topic->target, .data = data};
     const gn_time_us now = gn_os_clock_now();
     if (gn_ratelimit_level(&t->published, now) <= following)
         return GN_E_AGAIN;
-    const bool is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
+    const bool is_alone = gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
     if (err)
         return err;
     t->counters.published += is_for_user;
     t->counters.unheard += is_for_user && is_alone;
-    struct gn_topics_topic *topic = is_for_user ? topics_find(t, target) : NULL;
-    if (topic) {
+    if (is_for_user) {
         topic->unheard += is_alone;
         topic->published_at = t->message_at = now;
     }
     return GN_OK;
 }
 
+static enum gn_err publish_to_topic(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data)
+{
+    return publish_data(t, topic, data, topic->name[0] ? GN_GOSSIP_IN_POST : GN_GOSSIP_IN_PUBLISH, 0);
+}
+
 enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
 {
-    const struct gn_topics_topic *topic = topics_find(t, target);
-    return publish_data(t, target, data, topic && topic->name[0] ? GN_GOSSIP_IN_POST : GN_GOSSIP_IN_PUBLISH, 0);
+    struct gn_topics_topic *topic = topics_find(t, target);
+    return topic ? publish_to_topic(t, topic, data) : GN_E_NOT_FOUND;
 }
 
 enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data, bool is_prompt,
                                        size_t following)
 {
-    return publish_data(s->topics, &s->topic->target, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST,
-                        following);
+    return publish_data(s->topics, s->topic, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST, following);
 }
 
 bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s)
@@ -670,7 +697,7 @@ static enum gn_err publish_post(struct gn_topics *t, struct gn_topics_topic *top
         gn_topic_listing_announce_briefly(topic->listing);
     topic->has_published = true;
     topic->keep_until = gn_time_add(now, LINGER);
-    return gn_topics_publish(t, &topic->target, data);
+    return publish_to_topic(t, topic, data);
 }
 
 static enum gn_err publish_waiting_post(struct gn_topics_subscription *s, struct gn_slice data)
@@ -795,6 +822,7 @@ static void free_topics(struct gn_topics *t)
     gn_gossip_outbox_free(t->outboxes[0]);
     gn_gossip_outbox_free(t->outboxes[1]);
     gn_gossip_free(t->gossip);
+    gn_map_fini(&t->by_tag);
     gn_rng_wipe(&t->rng);
     gn_alloc_free(t->config.alloc, t);
 }
@@ -833,6 +861,8 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     t->config = *config;
     t->env = (struct gn_env){.alloc = config->alloc, .crypto = config->crypto, .rng = &t->rng, .log = config->log};
     gn_list_init(&t->topics);
+    gn_map_init(&t->by_tag, config->alloc, TAG_BYTES, sizeof(struct gn_topics_topic *), JOINED_MAX);
+    gn_timer_queue_init(&t->topic_timers);
     gn_ratelimit_init(&t->published, PUBLISH_PER_S, PUBLISH_BURST, gn_os_clock_now());
     const struct gn_gossip_config gossip = {.self = *gn_host_id(config->host),
                                             .allow_private = config->allow_private,

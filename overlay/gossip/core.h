@@ -20,6 +20,7 @@
 #ifndef GN_OVERLAY_GOSSIP_CORE_H
 #define GN_OVERLAY_GOSSIP_CORE_H
 
+#include "base/list.h"
 #include "base/timer.h"
 #include "overlay/gossip/frame.h"
 
@@ -37,6 +38,7 @@ struct gn_gossip_core {
     struct gn_gossip_config config;
     const struct gn_env *env;
     struct gn_timers timers;
+    struct gn_list blocked; /* The trees in which a frame waits for a neighbour. Only tree.c uses this list. */
     struct gn_gossip_counters counters;
     struct gn_gossip_outbox *out; /* Outbox of the current step. NULL between steps. */
     gn_time_us now;

@@ -29,18 +29,31 @@ struct gn_gossip {
     struct gn_gossip_core core;
     struct gn_gossip_peers *peers;
     struct gn_ratelimit_table costly_frames;
-    struct topic *topics;
+    struct topic *topics; /* The array is sorted by tag. */
     size_t topics_len;
+    size_t largest; /* The index that find_largest_tree tries first. It may be out of date. */
 };
 
 /* ---- Topics ---- */
 
+/* Returns the index of the first topic whose tag is not less than `tag`. */
+static size_t position_of_tag(const struct gn_gossip *g, uint64_t tag)
+{
+    size_t low = 0;
+    for (size_t high = g->topics_len; low < high;) {
+        const size_t middle = (low + high) / 2U;
+        if (g->topics[middle].tag < tag)
+            low = middle + 1U;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static struct topic *find_tag(const struct gn_gossip *g, uint64_t tag)
 {
-    for (size_t i = 0; i < g->topics_len; i++)
-        if (g->topics[i].tag == tag)
-            return &g->topics[i];
-    return NULL;
+    const size_t at = position_of_tag(g, tag);
+    return at < g->topics_len && g->topics[at].tag == tag ? &g->topics[at] : NULL;
 }
 
 static struct topic *find_topic(const struct gn_gossip *g, const struct gn_id *target)
@@ -69,7 +82,10 @@ static enum gn_err join_gossip_topic(struct gn_gossip *g, const struct gn_id *ta
     enum gn_err err = gn_gossip_view_new(&t.view, &g->core, g->peers, target);
     if (err)
         return err;
-    g->topics[g->topics_len++] = t;
+    const size_t at = position_of_tag(g, t.tag);
+    memmove(topics + at + 1, topics + at, (g->topics_len - at) * sizeof t);
+    topics[at] = t;
+    g->topics_len++;
     emit_topic_announce(g, target, true);
     gn_gossip_view_schedule(t.view);
     return GN_OK;
@@ -84,7 +100,8 @@ static enum gn_err leave_gossip_topic(struct gn_gossip *g, const struct gn_id *t
     GN_CHECK(gn_gossip_view_links(t->view) == 0);
     emit_topic_announce(g, target, false);
     gn_gossip_view_free(t->view);
-    *t = g->topics[--g->topics_len];
+    g->topics_len--;
+    memmove(t, t + 1, (g->topics_len - (size_t)(t - g->topics)) * sizeof *t);
     return GN_OK;
 }
 
@@ -185,12 +202,22 @@ static void on_net_changed(struct gn_gossip *g)
         gn_gossip_view_net_changed(g->topics[i].view);
 }
 
-/* A random topic starts, because the first topic with a backlog fills the stream again. */
-static void resume_sending(struct gn_gossip *g, const struct gn_id *peer)
+/* Returns the tree with the largest cache. The search ends when the remaining trees together cache less. */
+static struct gn_gossip_tree *find_largest_tree(struct gn_gossip *g)
 {
-    const size_t first = (size_t)gn_rng_below(g->core.env->rng, g->topics_len);
-    for (size_t i = 0; i < g->topics_len; i++)
-        gn_gossip_view_writable(g->topics[(first + i) % g->topics_len].view, peer);
+    const size_t first = g->largest;
+    size_t most = 0, remaining = g->core.cached_bytes;
+    for (size_t i = 0; i < g->topics_len && remaining > most; i++) {
+        const size_t at = (first + i) % g->topics_len;
+        const size_t cost = gn_gossip_tree_cost(gn_gossip_view_tree(g->topics[at].view));
+        remaining -= cost;
+        if (cost > most) {
+            most = cost;
+            g->largest = at;
+        }
+    }
+    GN_CHECK(most > 0);
+    return gn_gossip_view_tree(g->topics[g->largest].view);
 }
 
 /* An eviction can cause deliveries, so a large excess is spread over several steps. */
@@ -199,13 +226,8 @@ static void enforce_budget(struct gn_gossip *g)
     const struct gn_gossip_core *c = &g->core;
     const size_t effects_max = gn_gossip_outbox_len(c->out) + EVICTION_EFFECTS;
     while (c->cached_bytes > 0 && c->cached_bytes + c->announced_bytes > c->budget &&
-           gn_gossip_outbox_len(c->out) < effects_max) {
-        struct gn_gossip_tree *largest = gn_gossip_view_tree(g->topics[0].view);
-        for (size_t i = 1; i < g->topics_len; i++)
-            if (gn_gossip_tree_cost(gn_gossip_view_tree(g->topics[i].view)) > gn_gossip_tree_cost(largest))
-                largest = gn_gossip_view_tree(g->topics[i].view);
-        gn_gossip_tree_shrink(largest);
-    }
+           gn_gossip_outbox_len(c->out) < effects_max)
+        gn_gossip_tree_shrink(find_largest_tree(g));
 }
 
 static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_gossip_input *in)
@@ -236,7 +258,7 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
         if (p)
             gn_gossip_peer_set_full(p, in->type == GN_GOSSIP_IN_FULL);
         if (p && in->type == GN_GOSSIP_IN_ROOM)
-            resume_sending(g, &in->peer.id);
+            gn_gossip_tree_resume_all(&g->core, p);
         return GN_OK;
     case GN_GOSSIP_IN_MEMBERS:
         t = find_topic(g, &in->topic);
@@ -387,6 +409,7 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
     if (g->core.config.topics_max > TOPICS_LIMIT)
         g->core.config.topics_max = TOPICS_LIMIT;
     gn_timer_queue_init(&g->core.timers);
+    gn_list_init(&g->core.blocked);
     enum gn_err err = gn_gossip_peers_new(&g->peers, &g->core, on_peer_event, g);
     if (err) {
         gn_alloc_free(env->alloc, g);

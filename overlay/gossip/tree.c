@@ -49,6 +49,7 @@ struct branch {
 };
 
 struct gn_gossip_tree {
+    struct gn_list_node blocked; /* The entry in the list of the core. */
     struct gn_gossip_core *core;
     struct gn_gossip_peers *peers;
     struct gn_timer *timer;
@@ -86,6 +87,7 @@ static struct branch *branch_at(struct gn_gossip_tree *t, unsigned link)
 static void advance_tree(struct gn_gossip_tree *t)
 {
     gn_time_us due = gn_time_min(gn_gossip_repair_due(t->repair), gn_gossip_order_due(t->order));
+    bool is_blocked = false;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct gn_gossip_sender *s = &t->branches[i].sender;
         if (!s->peer)
@@ -95,7 +97,11 @@ static void advance_tree(struct gn_gossip_tree *t)
         if (s->announce.next && t->ihave_at == GN_TIME_NEVER)
             t->ihave_at = gn_time_add(t->core->now, IHAVE_EVERY);
         due = gn_time_min(due, s->due);
+        is_blocked = is_blocked || s->is_blocked;
     }
+    gn_list_remove(&t->blocked);
+    if (is_blocked)
+        gn_list_push_back(&t->core->blocked, &t->blocked);
     gn_timer_set(&t->core->timers, t->timer, gn_time_min(due, gn_time_min(t->ihave_at, t->batch_due)));
 }
 
@@ -125,10 +131,34 @@ static struct gn_slice signed_bytes(uint8_t out[44], const struct gn_id *id)
     return gn_slice_of(out, 44);
 }
 
-void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link)
+static void resume_link(struct gn_gossip_tree *t, unsigned link)
 {
     gn_gossip_sender_flush(&branch_at(t, link)->sender);
     advance_tree(t);
+}
+
+static struct gn_gossip_tree *rotate_blocked_trees(struct gn_gossip_core *core)
+{
+    struct gn_list_node *n = gn_list_pop_front(&core->blocked);
+    GN_CHECK(n != NULL);
+    gn_list_push_back(&core->blocked, n);
+    return GN_CONTAINER_OF(n, struct gn_gossip_tree, blocked);
+}
+
+/* A random topic starts, because the first topic with a backlog fills the stream again. */
+void gn_gossip_tree_resume_all(struct gn_gossip_core *core, const struct gn_gossip_peer *peer)
+{
+    size_t len = 0;
+    GN_LIST_FOR (n, &core->blocked)
+        len++;
+    for (uint64_t skipped = len > 1U ? gn_rng_below(core->env->rng, len) : 0; skipped > 0; skipped--)
+        (void)rotate_blocked_trees(core);
+    for (; len > 0; len--) {
+        struct gn_gossip_tree *t = rotate_blocked_trees(core);
+        for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
+            if (t->branches[i].sender.peer == peer)
+                resume_link(t, i);
+    }
 }
 
 void gn_gossip_tree_begin(struct gn_gossip_tree *t, unsigned link)
@@ -435,7 +465,7 @@ void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool rea
     gn_gossip_sender_set_format(&b->sender, reads_batches);
     if (reads_batches) /* The first comparison has omitted the batches. */
         compare_windows(t, b, &b->window, true);
-    gn_gossip_tree_writable(t, link);
+    resume_link(t, link);
 }
 
 void gn_gossip_tree_catch_up(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w)
@@ -606,10 +636,7 @@ size_t gn_gossip_tree_cost(const struct gn_gossip_tree *t)
 
 bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t)
 {
-    for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
-        if (t->branches[i].sender.is_blocked)
-            return true;
-    return t->batch_len > 0;
+    return gn_list_is_linked(&t->blocked) || t->batch_len > 0;
 }
 
 uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
@@ -692,6 +719,7 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t)
     if (t->number > 0 && choose_session(t->core) <= t->session)
         t->core->spent_session = t->session;
     gn_timer_cancel(&t->core->timers, t->timer);
+    gn_list_remove(&t->blocked);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         if (t->branches[i].sender.peer)
             gn_gossip_sender_close(&t->branches[i].sender);

@@ -27,8 +27,8 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link);
 /* Records that a former neighbour has left the topic, so that it counts as a new member if it returns. */
 void gn_gossip_tree_on_left(struct gn_gossip_tree *t, const struct gn_id *peer);
 
-/* The neighbour's stream accepts data again. Sends the cached messages that were held back. */
-void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);
+/* Sends the messages of all topics that were held back while the stream to `peer` was full. */
+void gn_gossip_tree_resume_all(struct gn_gossip_core *core, const struct gn_gossip_peer *peer);
 
 /* Records whether the neighbour reads batches. */
 void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool reads_batches);

@@ -892,13 +892,6 @@ void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer)
         end_link(v, l, true);
 }
 
-void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer)
-{
-    const struct link *l = find_link(v, peer);
-    if (l && l->state == LINK_UP)
-        gn_gossip_tree_writable(v->tree, index_of(v, l));
-}
-
 void gn_gossip_view_net_changed(struct gn_gossip_view *v)
 {
     v->rescue = true;

@@ -30,8 +30,6 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
 void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer);
 /* Removes a neighbour from the active view and sends it DISCONNECT. */
 void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
-/* Sends the messages that were held back while the peer's stream was full. */
-void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member);
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest);

@@ -137,6 +137,33 @@ static void pause_subscriber_until_it_is_lost(void)
         gossip_bus_run(&bus, GN_MS(100));
 }
 
+static void a_drained_stream_resumes_each_topic_that_is_still_joined(void **state)
+{
+    static const uint8_t tags[] = {9, 200, 3, 120, 60};
+    (void)state;
+    join_two_members();
+    set_stream(0, 1, GN_GOSSIP_IN_FULL);
+    for (size_t i = 0; i < sizeof tags; i++) {
+        bus.topic.b[0] = tags[i];
+        assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
+        assert_int_equal(gossip_bus_join(&bus, 1), GN_OK);
+        gossip_bus_run(&bus, GN_SECONDS(1));
+    }
+    for (size_t i = 0; i < sizeof tags; i++) {
+        bus.topic.b[0] = tags[i];
+        assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    }
+    assert_int_equal(gossip_bus_step(&bus, 0, (struct gn_gossip_input){.type = GN_GOSSIP_IN_LEAVE}), GN_OK);
+    assert_int_equal(bus.members[1].heard_len, 0);
+    set_stream(0, 1, GN_GOSSIP_IN_ROOM);
+    assert_int_equal(bus.members[1].heard_len, sizeof tags - 1U);
+    for (size_t i = 0; i < sizeof tags; i++) {
+        bus.topic.b[0] = tags[i];
+        assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), i + 1U < sizeof tags ? GN_OK : GN_E_NOT_FOUND);
+    }
+    gossip_bus_fini(&bus);
+}
+
 #define BURST 20000U /* These messages exceed the burst that a receiver permits. */
 
 /* Returns the number of messages that member 0 accepts. */
@@ -282,6 +309,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_not_forever),
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
+        cmocka_unit_test(a_drained_stream_resumes_each_topic_that_is_still_joined),
         cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
         cmocka_unit_test(the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause),
         cmocka_unit_test(frames_above_the_rate_limit_are_dropped_without_a_ban),
