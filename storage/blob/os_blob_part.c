@@ -21,6 +21,7 @@
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/os_compat_watch.h"
+#include "storage/blob/os_sparse.h"
 
 #define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* Number of 64-bit bitmap words in a page (511). */
 
@@ -46,7 +47,6 @@ struct gn_blob_part {
     _Atomic uint32_t losses;
     _Atomic uint32_t lost_in_a_row;
     _Atomic int lost_err;    /* The error of the last failed sync. */
-    atomic_bool no_holes;    /* True if the file system cannot punch holes. */
     atomic_bool was_damaged; /* True if stored leaves or hashes have turned out to be wrong. */
     atomic_bool is_cancelled;
     int watch; /* Detects that another program opens the part file, or is -1. */
@@ -207,41 +207,6 @@ static enum gn_err verify_leaves(const struct gn_blob_part *p, uint64_t *bad, ui
     return e;
 }
 
-static bool is_zero(const uint8_t *data, size_t len)
-{
-    return data[0] == 0 && memcmp(data, data + 1, len - 1U) == 0;
-}
-
-/* Punches a hole into the preallocated file, so that a sparse file stays sparse. Returns false if that is not
- * possible. */
-static bool make_hole(struct gn_blob_part *p, uint64_t offset, size_t len)
-{
-    if (atomic_load(&p->no_holes))
-        return false;
-    const bool made = fallocate(p->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)len) == 0;
-    if (!made)
-        atomic_store(&p->no_holes, true);
-    return made;
-}
-
-/* Writes `data` at `offset`. Leaves that contain only zeros become holes if the file system supports them. */
-static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, uint64_t offset)
-{
-    enum gn_err e = GN_OK;
-    for (size_t at = 0, end; e == GN_OK && at < data.len; at = end) {
-        const bool zero = data.len - at >= GN_MERKLE_LEAF && is_zero(data.data + at, GN_MERKLE_LEAF);
-        for (end = at; end < data.len; end += GN_MERKLE_LEAF) {
-            const bool whole = data.len - end >= GN_MERKLE_LEAF;
-            if ((whole && is_zero(data.data + end, GN_MERKLE_LEAF)) != zero)
-                break;
-        }
-        end = end < data.len ? end : data.len;
-        if (!zero || !make_hole(p, offset + at, end - at))
-            e = gn_os_io_write_at(p->fd, data.data + at, end - at, offset + at);
-    }
-    return e;
-}
-
 /* Restores the length of the temporary download file if another program has changed it, and marks the truncated
  * leaves as missing. This cannot be left to the later search for holes, because some file systems do not report
  * holes. */
@@ -257,6 +222,27 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     for (uint64_t leaf = (uint64_t)st.st_size / GN_MERKLE_LEAF; leaf < p->leaves; leaf++)
         blob_part_unmark(p, leaf);
     return ftruncate(p->fd, (off_t)p->what.length) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_blob_part_store(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                               const struct gn_merkle_hash *leaves, const uint8_t *data)
+{
+    GN_CHECK(!p->small && first + count <= p->leaves);
+    const size_t len = (size_t)gn_merkle_range_len(p->what.length, first, count);
+    enum gn_err e = gn_blob_part_is_broken(p) ? (enum gn_err)atomic_load(&p->lost_err) : repair_truncation(p);
+    const uint32_t losses = atomic_load(&p->losses);
+    /* A proof is accepted only once, but the event that made leaves missing again may have destroyed their hashes.
+     * The hashes of zeros may come from an uncle, and are then not stored yet. */
+    if (e == GN_OK && leaves && (!data || losses > 0 || atomic_load(&p->was_damaged)))
+        e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
+    if (e == GN_OK)
+        e = data ? gn_os_sparse_write(p->fd, first, gn_slice_of(data, len)) : gn_os_sparse_clear(p->fd, first, count);
+    for (uint64_t i = 0; e == GN_OK && i < count; i++)
+        (void)blob_part_mark(p, first + i);
+    /* A concurrent sync failure or truncation may have affected these leaves, so mark them as missing again. */
+    for (uint64_t i = 0; e == GN_OK && atomic_load(&p->losses) != losses && i < count; i++)
+        blob_part_unmark(p, first + i);
+    return e;
 }
 
 enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
@@ -277,20 +263,7 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
             keep_small_leaves(p, first, count, data.data);
         return e;
     }
-    if (e == GN_OK)
-        e = repair_truncation(p);
-    const uint32_t losses = atomic_load(&p->losses);
-    /* A proof is accepted only once, but the event that made leaves missing again may have destroyed their hashes. */
-    if (e == GN_OK && leaves && (losses > 0 || atomic_load(&p->was_damaged)))
-        e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
-    if (e == GN_OK)
-        e = write_leaves(p, data, first * GN_MERKLE_LEAF);
-    for (uint64_t i = 0; e == GN_OK && i < count; i++)
-        (void)blob_part_mark(p, first + i);
-    /* A concurrent sync failure or truncation may have affected these leaves, so mark them as missing again. */
-    for (uint64_t i = 0; e == GN_OK && atomic_load(&p->losses) != losses && i < count; i++)
-        blob_part_unmark(p, first + i);
-    return e;
+    return e == GN_OK ? gn_blob_part_store(p, first, count, leaves, data.data) : e;
 }
 
 enum gn_err gn_blob_part_read(struct gn_blob_part *p, uint8_t *buf, uint64_t offset, size_t len)

@@ -1,0 +1,154 @@
+/* storage/blob/os_delta.c - samples the old file for one leaf that has moved, and then follows that leaf's neighbours.
+ *
+ * Within a run of moved data, any 16,384 consecutive offsets include the start of a leaf. The search therefore tests
+ * samples of that many offsets, and leaves gaps that grow with the distance from the last match. Only a match that its
+ * hash confirms changes the course of the search, so a provider cannot test guesses with false checksums.
+ */
+#include "storage/blob/os_delta.h"
+
+#include <stdlib.h>
+
+#include "base/minmax.h"
+#include "storage/blob/os_blob_tree.h"
+
+#define BATCH_LEAVES 16U /* Maximum number of leaves that are read and hashed together. */
+#define GAP_MAX (UINT64_C(256) * 1024U)
+#define GAP_DIVISOR 8U   /* A gap is this fraction of the distance from the last match. */
+#define MOVED_RUN_MIN 3U /* An edit in place that is smaller than a leaf changes at most two leaves. */
+#define FRUITLESS_MAX (UINT64_C(2) * GN_MERKLE_GROUP_LEAVES)
+#define RETRY_EVERY 16U
+
+struct delta_search {
+    const struct gn_delta *d;
+    size_t copied;
+    struct gn_rolling_table table;
+    uint8_t sample[2U * GN_MERKLE_LEAF - 1U];
+    uint8_t batch[BATCH_LEAVES * GN_MERKLE_LEAF];
+};
+
+static size_t bytes_of_leaves(const struct gn_delta *d, size_t index, size_t count)
+{
+    return (size_t)gn_merkle_range_len(d->group.length, d->group.first + index, count);
+}
+
+/* Compares up to `count` leaves from `index` on with the old bytes at `offset`. Returns the number of copied leaves. */
+static size_t copy_batch(struct delta_search *s, size_t index, size_t count, uint64_t offset)
+{
+    const struct gn_delta *d = s->d;
+    const size_t before = s->copied;
+    struct gn_merkle_hash found[BATCH_LEAVES];
+    while (count > 0 && (index + count > d->group.count || !d->missing[index + count - 1U] ||
+                         offset + bytes_of_leaves(d, index, count) > d->old_length))
+        count--;
+    if (count == 0 || gn_blob_tree_pread(d->old_fd, s->batch, bytes_of_leaves(d, index, count), offset))
+        return 0;
+    gn_merkle_leaf_hashes(found, gn_slice_of(s->batch, bytes_of_leaves(d, index, count)), d->sha256);
+    for (size_t i = 0, end = 0; i < count; i = ++end) {
+        while (end < count && d->missing[index + end] && gn_merkle_hash_eq(&found[end], &d->hashes[index + end]))
+            end++;
+        if (end == i ||
+            d->write(d, index + i, gn_slice_of(s->batch + i * GN_MERKLE_LEAF, bytes_of_leaves(d, index + i, end - i))))
+            continue;
+        memset(&d->missing[index + i], false, end - i);
+        s->copied += end - i;
+    }
+    return s->copied - before;
+}
+
+/* Copies the leaves from `index` on while they match the old bytes from `offset` on. Returns their number. */
+static size_t copy_forwards(struct delta_search *s, size_t index, uint64_t offset)
+{
+    for (size_t done = 0;;) {
+        const size_t count = (size_t)gn_min(done + 1U, BATCH_LEAVES);
+        const size_t copied = copy_batch(s, index + done, count, offset + done * GN_MERKLE_LEAF);
+        done += copied;
+        if (copied < count)
+            return done;
+    }
+}
+
+/* Copies the leaves before `index` while they match the old bytes before `offset`. */
+static void copy_backwards(struct delta_search *s, size_t index, uint64_t offset)
+{
+    const uint64_t most = gn_min(index, offset / GN_MERKLE_LEAF);
+    for (size_t done = 0; done < most;) {
+        const size_t count = (size_t)gn_min(gn_min(done + 1U, BATCH_LEAVES), most - done);
+        done += count;
+        if (copy_batch(s, index - done, count, offset - done * GN_MERKLE_LEAF) < count)
+            return;
+    }
+}
+
+/* Copies the first run that has a leaf in the sample at `offset`. Returns the run's end in the old file, or 0. */
+static uint64_t search_sample(struct delta_search *s, uint64_t offset)
+{
+    const size_t len = (size_t)gn_min(sizeof s->sample, s->d->old_length - offset);
+    if (gn_blob_tree_pread(s->d->old_fd, s->sample, len, offset))
+        return 0;
+    for (size_t at = 0, leaf = 0; gn_rolling_find(&s->table, &leaf, &at, gn_slice_of(s->sample, len)); at++) {
+        const size_t run = copy_forwards(s, leaf, offset + at);
+        if (run == 0)
+            continue;
+        copy_backwards(s, leaf, offset + at);
+        return offset + at + run * GN_MERKLE_LEAF;
+    }
+    return 0;
+}
+
+static void search_old_file(struct delta_search *s, const uint8_t *sums)
+{
+    const struct gn_delta *d = s->d;
+    const uint64_t start = d->group.first * GN_MERKLE_LEAF;
+    const uint64_t end = gn_min(d->old_length, start + d->group.count * GN_MERKLE_LEAF + GN_DELTA_REACH);
+    size_t missing = 0;
+    for (size_t i = (size_t)d->group.count; i-- > 0;) { /* The first of several equal leaves stays in the table. */
+        if (d->missing[i])
+            gn_rolling_add(&s->table, i, sums + i * GN_ROLLING_SUM);
+        missing += d->missing[i];
+    }
+    for (uint64_t at = start - gn_min(start, GN_DELTA_REACH), matched_at = 0; at < end && s->copied < missing;) {
+        const uint64_t run_end = search_sample(s, at);
+        if (run_end > 0)
+            at = matched_at = run_end;
+        else
+            at += GN_MERKLE_LEAF + gn_min((at - matched_at) / GAP_DIVISOR, GAP_MAX);
+    }
+}
+
+size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums)
+{
+    struct delta_search *s = calloc(1, sizeof *s);
+    if (!s)
+        return 0;
+    s->d = d;
+    if (sums)
+        search_old_file(s, sums);
+    for (size_t i = 0; !sums && i < d->group.count; i += BATCH_LEAVES)
+        (void)copy_batch(s, i, BATCH_LEAVES, (d->group.first + i) * GN_MERKLE_LEAF);
+    const size_t copied = s->copied;
+    free(s);
+    return copied;
+}
+
+bool gn_os_delta_may_have_moved(struct gn_merkle_range group, const bool *missing, uint64_t old_length)
+{
+    for (size_t i = 0, run = 0; i < group.count; i++) {
+        /* A run at the group's start may continue data that an insertion has pushed beyond the old end. A probe may
+         * already have fetched the first leaf. */
+        const uint64_t reach = group.first > 0 && i <= MOVED_RUN_MIN ? GN_DELTA_REACH : 0;
+        run = missing[i] ? run + 1U : 0;
+        if (run == MOVED_RUN_MIN)
+            return (group.first + i) * GN_MERKLE_LEAF < old_length + reach;
+    }
+    return false;
+}
+
+bool gn_os_delta_backoff_allows(struct gn_delta_backoff *b)
+{
+    return b->fruitless < FRUITLESS_MAX || ++b->skipped % RETRY_EVERY == 0;
+}
+
+void gn_os_delta_backoff_record(struct gn_delta_backoff *b, uint64_t searched, size_t found)
+{
+    b->fruitless = found > 0 ? 0 : b->fruitless + searched;
+}
