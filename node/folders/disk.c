@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/minmax.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "node/system/own_files.h"
@@ -287,14 +288,31 @@ static enum gn_err disk_write(void *ctx, const char *path, struct gn_slice bytes
     return close_written(fd, err);
 }
 
+/* If `from` has a hole at `*offset`, extends `to` by that hole, and moves both files and `*offset` to its end. Returns
+ * the offset of the next hole, but at most 64 MiB after `*offset`. */
+static uint64_t skip_hole(int from, int to, uint64_t *offset, uint64_t length)
+{
+    off_t data = lseek(from, (off_t)*offset, SEEK_DATA);
+    if (data < 0 && errno == ENXIO)
+        data = lseek(from, 0, SEEK_END);
+    if (data > (off_t)*offset && ftruncate(to, data) == 0)
+        *offset = (uint64_t)data;
+    const off_t hole = lseek(from, (off_t)*offset, SEEK_HOLE);
+    (void)lseek(from, (off_t)*offset, SEEK_SET);
+    (void)lseek(to, (off_t)*offset, SEEK_SET);
+    return *offset + gn_min(hole > (off_t)*offset ? (uint64_t)hole - *offset : length, UINT64_C(1) << 26U);
+}
+
 static enum gn_err copy_bytes(struct gn_folders_disk *d, int from, int to, uint64_t length)
 {
     /* copy_file_range shares blocks where the file system can. After any failure, plain reads and writes continue. */
     bool shares = true;
-    for (uint64_t done = 0; done < length;) {
+    for (uint64_t done = 0, run_end = 0; done < length;) {
         if (atomic_load(d->cancel))
             return GN_E_CANCELLED;
-        const ssize_t copied = shares ? copy_file_range(from, NULL, to, NULL, (size_t)1 << 26U, 0) : 0;
+        if (done >= run_end)
+            run_end = skip_hole(from, to, &done, length);
+        const ssize_t copied = shares ? copy_file_range(from, NULL, to, NULL, (size_t)(run_end - done), 0) : 0;
         size_t len = copied > 0 ? (size_t)copied : 0;
         shares = copied > 0;
         enum gn_err err = shares ? GN_OK : read_fully(from, d->buffer, sizeof d->buffer, &len);

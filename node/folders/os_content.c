@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
-#include "base/os_io.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
+#include "storage/blob/os_sparse.h"
 
 #define READ_LEAVES 8U  /* Number of leaves in one read, whose buffer is on the stack. */
 #define STEP_GROUPS 16U /* Number of groups that one call hashes, so that other jobs can run in between. */
@@ -92,8 +92,9 @@ enum gn_err gn_folder_content_reserve(int fd, uint64_t *size, uint64_t length)
     *size = (uint64_t)st.st_size < length ? (uint64_t)st.st_size : length;
     if ((uint64_t)st.st_size > length && ftruncate(fd, (off_t)length) != 0)
         return gn_err_from_errno(errno);
-    /* The size stays unchanged, because it shows the progress of an interrupted transfer. */
-    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)length) == 0)
+    /* The size stays unchanged, because it shows the progress of an interrupted transfer. The holes that
+     * such a transfer has made stay unallocated. */
+    if (*size == length || fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)*size, (off_t)(length - *size)) == 0)
         return GN_OK;
     if (errno != ENOSPC && errno != EDQUOT && errno != EFBIG)
         return GN_OK; /* The file system cannot reserve space, so the writes will report a full disk. */
@@ -126,7 +127,7 @@ enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *sourc
             return err;
         gn_merkle_leaf_hashes(out + done, gn_slice_of(buf, len), source->sha256);
         if (source->copy_fd >= 0)
-            source->copy_err = gn_os_io_write_at(source->copy_fd, buf, len, offset);
+            source->copy_err = gn_os_sparse_write(source->copy_fd, first + done, gn_slice_of(buf, len));
         if (source->copy_err)
             return source->copy_err;
     }

@@ -26,7 +26,8 @@
 #define MISSES_MAX 3U     /* The author is asked after this many other members. */
 #define RELIEF_TIMEOUT GN_SECONDS(2) /* A member that only relieves the author may send no packet for this long. */
 #define UNKNOWN_RTT GN_MS(100)
-#define SPEED_PERIOD GN_SECONDS(4) /* A speed is the average of about this much time of transfer. */
+#define SPEED_PERIOD GN_SECONDS(4)                  /* A speed is the average of about this much time of transfer. */
+#define FAST_BYTES_PER_SECOND (UINT64_C(20) << 20U) /* Above this speed, fruitless searches delay a download. */
 #define SPEED_LASTS GN_MINUTES(1)
 /* A large file requests data for about this time, and then checks whether another member is twice as fast. */
 #define COMMIT_FOR GN_SECONDS(2)
@@ -261,6 +262,7 @@ static bool open_channel(struct lane *lane)
 {
     struct gn_folder_pull *pull = lane->member->pull;
     const struct gn_folder_channel_owner owner = {.data = pull->puller, .replied = on_replied, .changed = wake};
+    pull->puller->shared.backoff = (struct gn_delta_backoff){0}; /* Earlier changes do not predict the new ones. */
     return gn_folder_channel_new(&lane->channel, &pull->puller->shared, &lane->member->contact, pull->copies.seal_key,
                                  &owner) == GN_OK;
 }
@@ -281,7 +283,10 @@ static void feed_lane(struct lane *lane, gn_time_us now)
         struct want *w = GN_CONTAINER_OF(n, struct want, queued);
         struct gn_folder_wire_request r;
         enum gn_err err;
-        if (!may_request(w) || !gn_folder_staging_next(w->staging, &r)) {
+        const struct gn_folder_staging_source source = {
+            .has_sums = lane->channel && gn_folder_channel_is_extended(lane->channel),
+            .is_fast = time_to_send(lane->member, FAST_BYTES_PER_SECOND) < GN_SECONDS(1)};
+        if (!may_request(w) || !gn_folder_staging_next(w->staging, &r, source)) {
             gn_list_remove(&w->queued);
             if (gn_folder_staging_state(w->staging, &err) != GN_FOLDER_STAGING_RUNNING)
                 touch(w);

@@ -12,6 +12,7 @@
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/os_sha256.h"
+#include "storage/blob/rolling.h"
 #include "transport/link/link_admission.h"
 
 #define STREAMS_MAX 128U /* Maximum number of admitted streams. */
@@ -116,10 +117,17 @@ static bool locate_copy(const struct stream *s, char *path, const struct gn_fold
 
 /* ---- jobs ---- */
 
+static enum gn_err read_descriptor(void *fd, uint8_t *out, size_t len, uint64_t offset)
+{
+    return gn_blob_tree_pread(*(int *)fd, out, len, offset);
+}
+
 static enum gn_err read_body(const struct stream *s, uint8_t *out, const struct gn_folder_wire_request *r, int fd)
 {
     if (r->op == GN_FOLDER_WIRE_DATA)
         return gn_blob_tree_pread(fd, out, gn_folder_wire_body_len(r), (uint64_t)r->first * GN_MERKLE_LEAF);
+    if (r->op == GN_FOLDER_WIRE_SUMS)
+        return gn_rolling_sums(out, gn_merkle_range_of(r->length, r->first, r->count), read_descriptor, &fd);
     struct gn_folder_content_source source = {
         .fd = fd, .copy_fd = -1, .length = r->length, .sha256 = server_of(s)->sha256};
     return gn_folder_content_hash_leaves(&source, (struct gn_merkle_hash *)out, r->first, r->count);
@@ -257,7 +265,7 @@ static void serve_groups(struct stream *s, const struct gn_folder_wire_request *
 static void serve_batch(struct stream *s)
 {
     size_t paths_len = strlen(s->paths) + 1U, bytes = gn_folder_wire_body_len(request_at(s, 0));
-    /* A LEAVES request is answered alone, because it needs far more work than its size suggests. */
+    /* A LEAVES or SUMS request is answered alone, because it needs far more work than its size suggests. */
     const unsigned most = request_at(s, 0)->op == GN_FOLDER_WIRE_DATA ? BATCH_MAX : 1U;
     for (s->batch_len = 1; s->batch_len < s->base.queue.len && s->batch_len < most; s->batch_len++) {
         const struct gn_folder_wire_request *r = request_at(s, s->batch_len);

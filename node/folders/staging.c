@@ -5,6 +5,8 @@
  * show which leaves must be fetched. A group records the hashes of the bytes that were actually written, and counts
  * only when they produce its hash. A staging file may therefore hold wrong bytes, but never when it is DONE.
  *
+ * Missing leaves that are zero, or that have moved within the old version, are filled in before any data is requested.
+ *
  * No descriptor stays open between jobs, because thousands of files are built concurrently.
  */
 #include "node/folders/staging.h"
@@ -12,10 +14,10 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 
-#include "base/os_io.h"
 #include "node/folders/group_cache.h"
 #include "node/folders/os_content.h"
 #include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_sparse.h"
 
 #define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
 #define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
@@ -28,6 +30,9 @@ enum group_step {
     GROUP_PREFILLING,
     GROUP_NEEDS_LEAVES, /* The prefilled bytes differ, and the leaf hashes have not been requested yet. */
     GROUP_AWAITS_LEAVES,
+    GROUP_COMPARED, /* The missing leaves are known. */
+    GROUP_AWAITS_SUMS,
+    GROUP_FILLING,
     GROUP_FETCHING,
 };
 
@@ -42,7 +47,11 @@ struct group {
     size_t next;      /* Leaves below this index are present or have been requested. */
     size_t unwritten; /* Number of missing leaves that have not been written yet. */
     bool missing[GN_MERKLE_GROUP_LEAVES];
-    struct gn_merkle_hash leaves[]; /* The hashes of the bytes in the staging file, or zeros if there are none. */
+    struct gn_folder_reply *sums; /* The checksums for the job that fills the group, or NULL. */
+    size_t moved;                 /* Number of leaves that this job has found with the checksums. */
+    /* The hashes of the bytes in the staging file. A missing leaf has its expected hash, or zeros if that is unknown.
+     */
+    struct gn_merkle_hash leaves[];
 };
 
 /* A reply that must be written. */
@@ -79,6 +88,7 @@ struct gn_folder_staging {
     enum gn_err work_err;
     uint64_t staged_size, old_size;
     uint64_t groups_len;
+    uint64_t zero_groups;          /* Number of groups that have only zeros. */
     struct gn_merkle_hash *groups; /* The hashes of all groups. For a file of one group, it points to the root. */
     /* Numbers of group hashes that were requested, and that are stored. The hashes are verified once all are stored. */
     uint64_t hashes_requested, hashes_len;
@@ -265,6 +275,95 @@ static void on_prefilled(struct gn_job *w)
         g->step = GROUP_NEEDS_LEAVES;
 }
 
+static struct gn_merkle_range range_of_group(const struct group *g)
+{
+    return gn_merkle_range_of(g->staging->config.length, g->number * GN_MERKLE_GROUP_LEAVES, g->count);
+}
+
+static bool may_have_moved(const struct group *g)
+{
+    return gn_os_delta_may_have_moved(range_of_group(g), g->missing, g->staging->old_size);
+}
+
+static enum gn_err write_moved_leaves(const struct gn_delta *d, size_t index, struct gn_slice bytes)
+{
+    return gn_os_sparse_write(*(int *)d->data, d->group.first + index, bytes);
+}
+
+static void run_fill(struct gn_job *w)
+{
+    struct group *g = GN_CONTAINER_OF(w, struct group, work);
+    struct gn_folder_staging *s = g->staging;
+    int fd;
+    struct gn_delta d = {.group = range_of_group(g),
+                         .hashes = g->leaves,
+                         .missing = g->missing,
+                         .sha256 = s->shared->sha256,
+                         .write = write_moved_leaves,
+                         .data = &fd};
+    enum gn_err err = open_staging(s, &fd, O_WRONLY);
+    for (size_t i = 0, run; !err && i < g->count; i += run + 1U) {
+        run = g->missing[i] ? gn_os_sparse_run(d.group, g->leaves, i) : 0;
+        err = run > 0 ? gn_os_sparse_clear(fd, d.group.first + i, run) : GN_OK;
+        memset(&g->missing[i], false, run);
+    }
+    if (!err && g->sums && !gn_folder_content_open(&d.old_fd, &d.old_length, s->config.folder, s->config.old)) {
+        g->moved = gn_os_delta_copy(&d, g->sums->body);
+        (void)!gn_folder_content_close(d.old_fd, GN_OK);
+    }
+    g->err = gn_folder_content_close(fd, err);
+}
+
+static void begin_fetching(struct group *g)
+{
+    g->step = GROUP_FETCHING;
+    for (size_t i = 0; i < g->count; i++)
+        g->unwritten += g->missing[i];
+}
+
+static void on_filled(struct gn_job *w)
+{
+    struct group *g = GN_CONTAINER_OF(w, struct group, work);
+    struct gn_folder_staging *s = g->staging;
+    if (g->sums)
+        gn_os_delta_backoff_record(&s->shared->backoff, g->count, g->moved);
+    gn_folder_reply_free(s->shared, g->sums);
+    g->sums = NULL;
+    if (!end_job(s, g->err))
+        return;
+    begin_fetching(g);
+    if (g->unwritten == 0)
+        complete_group(g);
+}
+
+/* Fills in the missing leaves that need no download. g->leaves must have the verified hashes. Takes `sums`, which may
+ * be NULL. */
+static void fill_group(struct group *g, struct gn_folder_reply *sums)
+{
+    bool has_work = sums != NULL;
+    for (size_t i = 0; !has_work && i < g->count; i++)
+        has_work = g->missing[i] && gn_os_sparse_run(range_of_group(g), g->leaves, i) > 0;
+    if (!has_work) {
+        begin_fetching(g);
+        return;
+    }
+    g->step = GROUP_FILLING;
+    g->sums = sums;
+    g->staging->jobs++;
+    gn_job_start(&g->work, &g->staging->shared->group, GN_JOB_NORMAL, run_fill, on_filled);
+}
+
+/* Returns the number of full groups of zeros from group `first` up to `end`. */
+static uint64_t count_zero_groups(const struct gn_folder_staging *s, uint64_t first, uint64_t end)
+{
+    struct gn_merkle_hash zero;
+    uint64_t count = 0;
+    gn_os_sparse_hash(&zero, GN_MERKLE_GROUP_LEVEL);
+    for (uint64_t i = first; i < end && i < s->config.length / GN_FOLDER_CONTENT_GROUP; i++)
+        count += gn_merkle_hash_eq(&s->groups[i], &zero);
+    return count;
+}
+
 /* Adds the next group to the unfinished groups. Returns false if no group can be started now. */
 static bool start_group(struct gn_folder_staging *s)
 {
@@ -281,15 +380,20 @@ static bool start_group(struct gn_folder_staging *s)
     g->count = count;
     gn_list_push_back(&s->open, &g->node);
     s->open_len++;
-    if (leaves_within(g, s->staged_size) > 0 || leaves_within(g, s->old_size) > 0) {
+    memset(g->missing, true, count);
+    if (count_zero_groups(s, g->number, g->number + 1U) > 0) {
+        for (size_t i = 0; i < count; i++)
+            gn_merkle_zero_leaf_hash(&g->leaves[i]);
+        fill_group(g, NULL);
+    } else if (leaves_within(g, s->staged_size) > 0 || leaves_within(g, s->old_size) > 0) {
         s->jobs++;
         s->prefills++;
         gn_job_start(&g->work, &s->shared->group, GN_JOB_HEAVY, run_prefill, on_prefilled);
-        return true;
+    } else if (s->zero_groups * GN_SPARSE_RATIO >= s->groups_len || may_have_moved(g)) {
+        g->step = GROUP_NEEDS_LEAVES;
+    } else {
+        begin_fetching(g);
     }
-    g->step = GROUP_FETCHING;
-    g->unwritten = count;
-    memset(g->missing, true, count);
     return true;
 }
 
@@ -304,12 +408,19 @@ static bool make_request(const struct gn_folder_staging *s, struct gn_folder_wir
     return true;
 }
 
-static bool next_of_group(struct group *g, struct gn_folder_wire_request *out)
+static bool next_of_group(struct group *g, struct gn_folder_wire_request *out, struct gn_folder_staging_source source)
 {
     const uint64_t base = g->number * GN_MERKLE_GROUP_LEAVES;
     if (g->step == GROUP_NEEDS_LEAVES) {
         g->step = GROUP_AWAITS_LEAVES;
         return make_request(g->staging, out, GN_FOLDER_WIRE_LEAVES, base, g->count);
+    }
+    if (g->step == GROUP_COMPARED) {
+        g->step = GROUP_AWAITS_SUMS;
+        if (source.has_sums && may_have_moved(g) &&
+            (!source.is_fast || gn_os_delta_backoff_allows(&g->staging->shared->backoff)))
+            return make_request(g->staging, out, GN_FOLDER_WIRE_SUMS, base, g->count);
+        fill_group(g, NULL);
     }
     if (g->step != GROUP_FETCHING)
         return false;
@@ -321,7 +432,8 @@ static bool next_of_group(struct group *g, struct gn_folder_wire_request *out)
     return g->next > first && make_request(g->staging, out, GN_FOLDER_WIRE_DATA, base + first, g->next - first);
 }
 
-static bool next_of_groups(struct gn_folder_staging *s, struct gn_folder_wire_request *out)
+static bool next_of_groups(struct gn_folder_staging *s, struct gn_folder_wire_request *out,
+                           struct gn_folder_staging_source source)
 {
     if (s->hashes_requested < s->groups_len) {
         const uint64_t first = s->hashes_requested, left = s->groups_len - first;
@@ -332,13 +444,14 @@ static bool next_of_groups(struct gn_folder_staging *s, struct gn_folder_wire_re
         return false;
     do {
         GN_LIST_FOR (n, &s->open)
-            if (next_of_group(GN_CONTAINER_OF(n, struct group, node), out))
+            if (next_of_group(GN_CONTAINER_OF(n, struct group, node), out, source))
                 return true;
     } while (start_group(s));
     return false;
 }
 
-bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out)
+bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out,
+                            struct gn_folder_staging_source source)
 {
     if (s->state != GN_FOLDER_STAGING_RUNNING)
         return false;
@@ -355,7 +468,7 @@ bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_r
         s->jobs++;
         gn_job_start(&s->work, &s->shared->group, GN_JOB_SHORT, run_open, on_opened);
     }
-    return s->step == STEP_GROUPS && next_of_groups(s, out);
+    return s->step == STEP_GROUPS && next_of_groups(s, out, source);
 }
 
 void gn_folder_staging_start(struct gn_folder_staging *s)
@@ -389,7 +502,7 @@ static enum gn_err write_piece(const struct piece *p, const struct gn_merkle_has
     int fd;
     enum gn_err err = open_staging(s, &fd, O_WRONLY | (p->group ? 0 : O_CREAT | O_TRUNC));
     if (!err)
-        err = gn_os_io_write_at(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
+        err = gn_os_sparse_write(fd, r->first, gn_slice_of(p->reply.body, p->reply.len));
     if (!err && p->group && (r->first + r->count) % GN_MERKLE_GROUP_LEAVES == 0)
         gn_folder_content_start_writeback(fd, p->group->number);
     return gn_folder_content_close(fd, err);
@@ -484,6 +597,7 @@ static void receive_group_hashes(struct gn_folder_staging *s, const struct gn_fo
     if (s->hashes_len < s->groups_len)
         return;
     if (gn_folder_content_has_root(&s->config.root, s->config.length, s->groups)) {
+        s->zero_groups = count_zero_groups(s, 0, s->groups_len);
         gn_group_cache_put(s->shared->env.group_cache, &s->config.root, s->config.length, s->groups);
     } else {
         s->hashes_len = 0;
@@ -500,10 +614,10 @@ static void receive_leaf_hashes(struct gn_folder_staging *s, const struct gn_fol
         end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
         return;
     }
-    g->step = GROUP_FETCHING;
+    g->step = GROUP_COMPARED;
     for (size_t i = 0; i < g->count; i++) {
         g->missing[i] = !gn_merkle_hash_eq(&leaves[i], &g->leaves[i]);
-        g->unwritten += g->missing[i];
+        g->leaves[i] = leaves[i];
     }
 }
 
@@ -517,6 +631,12 @@ void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_rep
         GN_CHECK(p->group ? p->group->step == GROUP_FETCHING : s->step == STEP_AWAITS_ALL);
         s->jobs++;
         queue_piece(s->shared, p);
+        return;
+    }
+    if (running && reply->request.op == GN_FOLDER_WIRE_SUMS) {
+        struct group *g = find_group(s, reply->request.first);
+        GN_CHECK(g && g->step == GROUP_AWAITS_SUMS);
+        fill_group(g, reply);
         return;
     }
     if (s->step == STEP_AWAITS_SAMPLE)

@@ -9,6 +9,7 @@
 #include "node/folders/content.h"
 #include "node/transfer/buffers.h"
 #include "overlay/folder/wire.h"
+#include "storage/blob/os_delta.h"
 
 /* The resources that all staging files and channels of a node share. */
 struct gn_folder_shared {
@@ -19,6 +20,7 @@ struct gn_folder_shared {
     size_t backlog;           /* Received bytes that wait for worker threads. */
     struct gn_list unflushed; /* The received data that has no job yet. */
     size_t unflushed_leaves;
+    struct gn_delta_backoff backoff;
 };
 
 struct gn_folder_staging;
@@ -67,9 +69,16 @@ void gn_folder_staging_start(struct gn_folder_staging *s);
 /* Ends a running attempt. Jobs that have not started yet do nothing, and later replies are discarded. */
 void gn_folder_staging_stop(struct gn_folder_staging *s);
 
+/* The properties of the attempt's member that decide whether the old version is searched for moved data. */
+struct gn_folder_staging_source {
+    bool has_sums; /* The member understands SUMS requests. */
+    bool is_fast;
+};
+
 /* Returns true and fills `out` if there is a request to send. Otherwise the owner calls again after the next reply or
  * `changed`. May start jobs. */
-bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out);
+bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out,
+                            struct gn_folder_staging_source source);
 /* Processes the reply to a request of gn_folder_staging_next. Takes `reply`. */
 void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_reply *reply);
 /* Starts the job for the data that all staging files have received. The owner must call this function soon after

@@ -63,10 +63,14 @@ enum gn_err gn_file_wire_blind_read(struct gn_file_wire_request *out, const uint
     plain[0] = in[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_VERSION : 0U;
     const uint8_t extra = GN_FILE_WIRE_IN_BLOCKS | (in[1] == GN_FILE_WIRE_OP_RANGE ? GN_FILE_WIRE_MAY_REFER : 0U);
     plain[2] &= (uint8_t)~extra;
+    if (in[1] == GN_FILE_WIRE_OP_SUMS && in[2] == 0)
+        plain[1] = GN_FILE_WIRE_OP_RANGE; /* Both operations allow the same ranges. */
     const enum gn_err err = gn_file_wire_request_read(out, plain);
-    if (!err)
-        out->flags = in[2];
-    return err;
+    if (err)
+        return err;
+    out->op = in[1];
+    out->flags = in[2];
+    return GN_OK;
 }
 
 /* ---- replies ---- */
@@ -84,12 +88,15 @@ static bool reply_ok(const struct gn_file_wire_reply *r)
 {
     if (r->status > GN_FILE_WIRE_STATUS_LAST)
         return false;
-    if (r->op != GN_FILE_WIRE_OP_INFO && r->op != GN_FILE_WIRE_OP_RANGE)
+    if (r->op != GN_FILE_WIRE_OP_INFO && r->op != GN_FILE_WIRE_OP_RANGE && r->op != GN_FILE_WIRE_OP_SUMS)
         return false;
     if (r->status == GN_FILE_WIRE_ELSEWHERE)
         return r->op == GN_FILE_WIRE_OP_RANGE && r->flags == 0 && r->len > 0 && r->len <= GN_FILE_WIRE_CONTACT_MAX;
     if (r->status != GN_FILE_WIRE_OK)
         return r->flags == 0 && r->len == 0;
+    if (r->op == GN_FILE_WIRE_OP_SUMS)
+        return r->flags == 0 && r->len > 0 && r->len % GN_FILE_WIRE_SUM == 0 &&
+               r->len <= GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM;
     if (r->op == GN_FILE_WIRE_OP_INFO) {
         if ((r->flags & ~(unsigned)GN_FILE_WIRE_PROMISED) == GN_FILE_WIRE_ALL)
             return r->len == GN_FILE_WIRE_INFO;

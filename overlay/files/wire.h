@@ -12,6 +12,7 @@
  *
  *   INFO OK    length u64 | root 32 | availability bitmap, which is omitted with the flag ALL
  *   RANGE OK   with the flag HAS_PROOF: uncles u8 | leaves u16 | uncles * 32 | leaves * 32; then the data
+ *   SUMS OK    a rolling checksum u64 for each requested leaf. The request must be blind.
  *   ELSEWHERE  the contact of another downloader, as ID@HOST:PORT
  *
  * The bitmap has one bit for each group of 256 leaves, or for each block with the flag BY_BLOCK. It starts with the
@@ -42,6 +43,7 @@
 #define GN_FILE_WIRE_REPLY 8U
 #define GN_FILE_WIRE_INFO 40U /* Size of an INFO reply's body without the availability bitmap. */
 #define GN_FILE_WIRE_PROOF 3U /* Size in bytes of the header of a Merkle proof, which precedes the hashes. */
+#define GN_FILE_WIRE_SUM 8U   /* Size in bytes of the rolling checksum of a leaf. */
 #define GN_FILE_WIRE_GROUP 256U
 #define GN_FILE_WIRE_LEAF 16384U
 #define GN_FILE_WIRE_UNCLES_MAX 30U
@@ -63,7 +65,7 @@
 /* The state of an entry in a progress map. */
 enum gn_file_wire_progress { GN_FILE_WIRE_STARTED = 1U, GN_FILE_WIRE_COMPLETE = 2U };
 
-enum gn_file_wire_op { GN_FILE_WIRE_OP_INFO = 1, GN_FILE_WIRE_OP_RANGE = 2 };
+enum gn_file_wire_op { GN_FILE_WIRE_OP_INFO = 1, GN_FILE_WIRE_OP_RANGE = 2, GN_FILE_WIRE_OP_SUMS = 3 };
 enum gn_file_wire_request_flag {
     GN_FILE_WIRE_WANT_PROOF = 1U,
     GN_FILE_WIRE_WANT_PROMISE = 2U,

@@ -74,6 +74,7 @@ static bool is_valid(const struct gn_folder_wire_request *r)
     case GN_FOLDER_WIRE_DATA:
         return r->count > 0 && r->count <= GN_FOLDER_WIRE_DATA_LEAVES && end <= leaves;
     case GN_FOLDER_WIRE_LEAVES:
+    case GN_FOLDER_WIRE_SUMS:
         return r->count > 0 && r->count <= GN_FILE_WIRE_GROUP && end <= leaves;
     case GN_FOLDER_WIRE_GROUPS:
         return r->count > 0 && r->count <= GN_FOLDER_WIRE_GROUPS_MAX && end <= groups && groups > 1U;
@@ -101,7 +102,7 @@ enum gn_err gn_folder_wire_request_read(struct gn_folder_wire_request *out, stru
 size_t gn_folder_wire_body_len(const struct gn_folder_wire_request *r)
 {
     if (r->op != GN_FOLDER_WIRE_DATA)
-        return (size_t)r->count * HASH_BYTES;
+        return (size_t)r->count * (r->op == GN_FOLDER_WIRE_SUMS ? GN_FILE_WIRE_SUM : HASH_BYTES);
     const uint64_t left = r->length - (uint64_t)r->first * GN_FILE_WIRE_LEAF;
     const size_t full = (size_t)r->count * GN_FILE_WIRE_LEAF;
     return left < full ? (size_t)left : full;

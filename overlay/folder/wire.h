@@ -32,6 +32,7 @@ enum gn_folder_wire_op {
     GN_FOLDER_WIRE_GROUPS = 3,
     /* Reports that the peer's replies did not match the root. `first` and `count` are 0, and there is no reply. */
     GN_FOLDER_WIRE_MISMATCH = 4,
+    GN_FOLDER_WIRE_SUMS = 5, /* Requests the rolling checksums of up to 256 leaves, starting at leaf `first`. */
 };
 
 enum gn_folder_wire_status {

@@ -232,7 +232,7 @@ enum gn_err gn_blob_part_store(struct gn_blob_part *p, uint64_t first, uint64_t 
     enum gn_err e = gn_blob_part_is_broken(p) ? (enum gn_err)atomic_load(&p->lost_err) : repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
     /* A proof is accepted only once, but the event that made leaves missing again may have destroyed their hashes.
-     * The hashes of zeros may come from an uncle, and are then not stored yet. */
+     * The hashes of zeros may be derived from an uncle, and are then not stored yet. */
     if (e == GN_OK && leaves && (!data || losses > 0 || atomic_load(&p->was_damaged)))
         e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
     if (e == GN_OK)

@@ -46,6 +46,7 @@ static void check_reply(struct gn_slice in)
         return;
     gn_file_wire_reply_write(again, &r);
     GN_CHECK(memcmp(in.data, again, sizeof again) == 0);
+    GN_CHECK(r.op != GN_FILE_WIRE_OP_SUMS || r.len <= GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM);
     struct gn_slice body = gn_slice_of(in.data + GN_FILE_WIRE_REPLY, in.len - GN_FILE_WIRE_REPLY);
     if (r.op == GN_FILE_WIRE_OP_INFO && gn_file_wire_info_read(&info, body, r.flags) == GN_OK) {
         GN_CHECK(info.all == (info.bits.len == 0) && info.length <= UINT64_C(1) << 44U);

@@ -14,6 +14,7 @@
 #include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
+#include "storage/blob/os_sparse.h"
 
 static uint32_t flags_of(const struct gn_save_target *t)
 {
@@ -109,7 +110,9 @@ enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *targ
 
 enum gn_err gn_os_save_write(struct gn_save *s, struct gn_slice bytes)
 {
-    const enum gn_err err = gn_os_io_write_at(s->fd, bytes.data, bytes.len, s->length);
+    /* The bytes are appended, so extending the file turns zeros into a hole. */
+    const bool is_hole = gn_os_sparse_is_zero(bytes) && ftruncate(s->fd, (off_t)(s->length + bytes.len)) == 0;
+    const enum gn_err err = is_hole ? GN_OK : gn_os_io_write_at(s->fd, bytes.data, bytes.len, s->length);
     s->length += err ? 0U : bytes.len;
     return err;
 }

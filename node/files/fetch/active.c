@@ -112,7 +112,8 @@ bool gn_files_active_expects_data(const struct gn_files_active *a)
 {
     for (size_t i = 0; i < a->len; i++) {
         const enum gn_files_part_state state = gn_files_part_state(a->files[i].part);
-        if (state == GN_FILES_PART_WAITING || state == GN_FILES_PART_RUNNING)
+        if (state == GN_FILES_PART_WAITING ||
+            (state == GN_FILES_PART_RUNNING && gn_files_part_pass(a->files[i].part) != GN_FILES_PASS_IDENTIFY))
             return true;
     }
     return false;

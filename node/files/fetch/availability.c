@@ -8,7 +8,6 @@ void gn_files_availability_local(struct gn_fetch *fetch, uint32_t file, const st
     const struct gn_blob_part *part = gn_files_part_blob(g);
     const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
     const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
-    const uint64_t probed = gn_files_part_probed_leaves(g);
     uint64_t at, run; /* `at` is the next missing leaf. It is kept across ranges to avoid a search for each range. */
     (void)gn_blob_part_missing(part, &at, &run, 0, 1);
     for (uint32_t r = 0; r < ranges; r++) {
@@ -16,7 +15,7 @@ void gn_files_availability_local(struct gn_fetch *fetch, uint32_t file, const st
         uint64_t end = leaves - first < size ? leaves : first + size;
         if (at < first)
             (void)gn_blob_part_missing(part, &at, &run, first, 1);
-        if (at >= end || (probed > 0 && first >= probed))
+        if (at >= end || !gn_files_part_pass_covers(g, first))
             gn_fetch_file_mark(fetch, file, r);
     }
 }

@@ -22,6 +22,12 @@
 #define CROWDED_BUFS 64U
 /* Maximum memory, over all channels, for prefetched data that the download has not asked for yet. */
 #define PREFETCH_ALL ((size_t)16 * 1024U * 1024U)
+/* The search for moved data precedes the download, so only the round-trip time can suggest that a connection is fast.
+ */
+#define FAST_RTT GN_MS(5)
+/* A provider is not asked for checksums after this many consecutive refusals. The search then ends even if no provider
+ * has a complete group. */
+#define SUMS_REFUSALS_MAX 16U
 
 struct gn_files_channels {
     const struct gn_files_env *env;
@@ -39,6 +45,7 @@ enum step {
     STEP_REFERRAL,
     STEP_PROOF,  /* The parser expects the fixed-size header of a Merkle proof. */
     STEP_HASHES, /* The parser expects the hashes of a Merkle proof. */
+    STEP_SUMS,   /* The parser expects the rolling checksums of a group. */
     STEP_DATA,
     STEP_SKIP, /* The bytes of a range that is no longer needed are being skipped. */
 };
@@ -101,6 +108,13 @@ struct range {
     struct gn_merkle_hash hashes[];
 };
 
+/* A SUMS reply that is arriving, or whose leaves are being searched for. */
+struct sums {
+    struct gn_files_search search;
+    struct gn_files_channel *channel;
+    struct expect request;
+};
+
 struct gn_files_channel {
     struct gn_files_channels *all;
     gn_files_channel_fn fn;
@@ -128,6 +142,9 @@ struct gn_files_channel {
     struct group requested, proved;
     struct gn_merkle_hash *proof; /* The Merkle proof for the group of leaves in `proved`, or NULL. */
     bool is_proof_verified;
+    struct sums *sums; /* The SUMS reply that is arriving, or NULL. */
+    struct gn_delta_backoff backoff;
+    unsigned sums_refusals;
     bool has_folder; /* The reply to a request for a progress map has shown that the provider has the folder. */
 };
 
@@ -159,6 +176,7 @@ static void free_channel_if_over(struct gn_files_channel *c)
     gn_alloc_free(all->env->alloc, take_prefetch(c).bytes);
     gn_alloc_free(all->env->alloc, c->info);
     gn_alloc_free(all->env->alloc, c->proof);
+    gn_alloc_free(all->env->alloc, c->sums);
     gn_alloc_free(all->env->alloc, c);
     gn_files_ended(all->env);
 }
@@ -437,6 +455,7 @@ static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_co
     const struct expect e = *expected_reply(c);
     if ((e.flags & GN_FILE_WIRE_WANT_PROOF) && is_same_group(&c->requested, &e))
         c->requested.serial = 0;
+    c->sums_refusals += e.op == GN_FILE_WIRE_OP_SUMS;
     await_next_reply(c);
     if (e.unclaimed)
         return;
@@ -579,6 +598,54 @@ static enum gn_err begin_hashes(struct gn_files_channel *c)
     return GN_OK;
 }
 
+static void on_group_searched(struct gn_files_search *search)
+{
+    struct sums *sums = GN_CONTAINER_OF(search, struct sums, search);
+    struct gn_files_channel *c = sums->channel;
+    const struct expect e = sums->request;
+    gn_os_delta_backoff_record(&c->backoff, e.count, search->found);
+    c->backlog -= sizeof *sums;
+    give_credit(c, 0);
+    gn_alloc_free(c->all->env->alloc, sums);
+    send_channel_event(c, (struct gn_files_channel_event){
+                              .type = GN_FILES_CHANNEL_RANGE, .file = e.file, .range = e.range, .ended = true});
+    c->ranges--;
+    free_channel_if_over(c);
+}
+
+static enum gn_err begin_sums(struct gn_files_channel *c)
+{
+    if (c->reply.len != expected_reply(c)->count * GN_FILE_WIRE_SUM)
+        return GN_E_MALFORMED;
+    c->sums = gn_alloc_zeroed(c->all->env->alloc, 1, sizeof *c->sums);
+    if (!c->sums)
+        return GN_E_NO_MEMORY;
+    c->step = STEP_SUMS;
+    gn_collect_begin(&c->client.in, c->sums->search.sums, c->reply.len);
+    return GN_OK;
+}
+
+static enum gn_err receive_sums(struct gn_files_channel *c)
+{
+    struct sums *sums = c->sums;
+    sums->channel = c;
+    sums->request = *expected_reply(c);
+    sums->search.first = sums->request.first;
+    sums->search.done = on_group_searched;
+    c->sums = NULL;
+    c->sums_refusals = 0;
+    await_next_reply(c);
+    struct gn_files_part *g = gn_files_part_find(c->all->parts, sums->request.serial);
+    if (!g) {
+        gn_alloc_free(c->all->env->alloc, sums);
+        return GN_OK;
+    }
+    c->ranges++;
+    c->backlog += sizeof *sums; /* The provider does not count as stalled during the search. */
+    gn_files_part_search(g, &sums->search);
+    return GN_OK;
+}
+
 static enum gn_err begin_reply(struct gn_files_channel *c)
 {
     if (c->client.pending.len == 0)
@@ -599,6 +666,8 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
         receive_refusal_reply(c, NULL);
         return GN_OK;
     }
+    if (c->reply.op == GN_FILE_WIRE_OP_SUMS)
+        return begin_sums(c);
     return c->reply.op == GN_FILE_WIRE_OP_INFO ? begin_info(c) : begin_range_reply(c);
 }
 
@@ -653,6 +722,8 @@ static enum gn_err receive_part(struct gn_files_channel *c)
         remember_proof(c);
         accept_proof(c->range);
         return GN_OK;
+    case STEP_SUMS:
+        return receive_sums(c);
     case STEP_DATA:
     case STEP_SKIP:
         break;
@@ -810,6 +881,22 @@ static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expec
     return GN_OK;
 }
 
+/* Requests the checksums of a group. Returns GN_E_EXISTS if the group is not searched. */
+static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_files_part *g,
+                                const struct gn_fetch_act *act, uint64_t count)
+{
+    const struct expect e = {.op = GN_FILE_WIRE_OP_SUMS,
+                             .file = act->file,
+                             .range = act->range,
+                             .first = act->range * GN_MERKLE_GROUP_LEAVES,
+                             .count = (uint32_t)count,
+                             .serial = gn_files_part_serial(g)};
+    if (!gn_files_channel_is_extended(c) || c->sums_refusals >= SUMS_REFUSALS_MAX ||
+        (gn_link_rtt(c->client.link) < FAST_RTT && !gn_os_delta_backoff_allows(&c->backoff)))
+        return GN_E_EXISTS;
+    return send_request(c, &e, &gn_files_part_target(g)->id, 0);
+}
+
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes, const struct gn_files_part *g,
                                      const struct gn_fetch_act *act)
 {
@@ -821,17 +908,20 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
     uint64_t first = 0, needed = 0, run = 0;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
-    const bool is_probe = gn_files_part_probed_leaves(g) > 0;
+    if (gn_files_part_pass(g) == GN_FILES_PASS_SEARCH)
+        return request_sums(c, g, act, end - start);
+    const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
+    const bool needs_hashes = is_probe || gn_files_part_expects_zeros(g, first);
     const bool skips = start + act->skip / GN_MERKLE_LEAF > first &&
                        gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
     if (skips)
         first = needed;
     uint64_t last = first + 1U;
-    while (!is_probe && last < end && !gn_blob_part_have(part, last))
+    while (!needs_hashes && last < end && !gn_blob_part_have(part, last))
         last++;
     const bool tail = !is_probe && (skips || (gn_blob_part_missing(part, &needed, &run, last, 1) && needed < end));
-    /* A probe counts as a whole group, so that the window also limits the copying. */
-    *bytes = (is_probe ? size : last - first) * GN_MERKLE_LEAF;
+    /* A request for hashes counts as a whole range, so that the window also limits the copying. */
+    *bytes = (needs_hashes ? size : last - first) * GN_MERKLE_LEAF;
     struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
                        .tail = tail,
                        .file = act->file,
@@ -997,7 +1087,7 @@ static bool owes_reply(const struct gn_files_channel *c, bool range_only)
 {
     for (unsigned i = 0; i < c->client.pending.len; i++) {
         const struct expect *e = gn_transfer_queue_at(&c->client.pending, i);
-        if (!e->unclaimed && !e->is_map && (!range_only || e->op == GN_FILE_WIRE_OP_RANGE))
+        if (!e->unclaimed && !e->is_map && (!range_only || e->op != GN_FILE_WIRE_OP_INFO))
             return true;
     }
     return false;

@@ -98,8 +98,9 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query_map(struct gn_files_channel *c,
 void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length);
 /* Carries out a GN_FETCH_REQUEST action by requesting the first run of missing leaves of its range, and sets
  * *bytes to the size of that run. If the leaves were prefetched, events can be reported before this function
- * returns. Returns GN_E_EXISTS if no leaf is missing. Returns GN_E_CANCELLED if other leaves were prefetched; the
- * caller should then replace the channel, which cancels the prefetch. */
+ * returns. The search pass requests checksums instead.
+ * Returns GN_E_EXISTS if the range needs no request in this pass. Returns GN_E_CANCELLED if other leaves were
+ * prefetched; the caller should then replace the channel, which cancels the prefetch. */
 GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes,
                                                    const struct gn_files_part *g, const struct gn_fetch_act *act);
 /* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */

@@ -214,13 +214,23 @@ static enum gn_err index_target(struct gn_os_part *g)
     return GN_OK;
 }
 
+static void note_older(struct gn_files_older *older, const struct stat *st)
+{
+    older->ino = (uint64_t)st->st_ino;
+    older->mtime = st->st_mtim;
+    older->id = (struct gn_id){{0}};
+}
+
 /* Indexes the file that was already at the target. Returns GN_E_EXISTS if its content differs. */
-static enum gn_err hash_target(struct gn_os_part *g, int folder)
+static enum gn_err hash_target(struct gn_os_part *g, int folder, const struct stat *st)
 {
     struct gn_id id;
     enum gn_err err = gn_place_identify(&id, folder, gn_blob_folder_name(g->what.target), NULL, NULL);
-    if (!err)
-        err = gn_id_eq(&id, &g->what.id) ? index_target(g) : GN_E_EXISTS;
+    if (err)
+        return err;
+    note_older(&g->replaced, st);
+    g->replaced.id = id;
+    err = gn_id_eq(&id, &g->what.id) ? index_target(g) : GN_E_EXISTS;
     /* The manifest's author may know only the hash of this file. */
     if (!err && g->what.root_len > 0 && gn_files_reuse_is_synced(folder))
         g->entry.flags |= GN_BLOB_RESTRICTED;
@@ -237,7 +247,7 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
     if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
         return GN_E_EXISTS;
     if (!g->copied)
-        return hash_target(g, folder);
+        return hash_target(g, folder, &st);
     /* Size and time do not reveal damage, so the file is hashed, unless this transfer verified it before it was
      * interrupted. */
     if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
@@ -393,30 +403,33 @@ static bool is_part_cancelled(void *data)
     return atomic_load(&g->is_cancelled);
 }
 
+bool gn_os_part_identify(struct gn_os_part *g, struct gn_files_older *older)
+{
+    return !gn_id_is_zero(&older->id) ||
+           gn_place_identify(&older->id, AT_FDCWD, older->path, is_part_cancelled, g) == GN_OK;
+}
+
 static void measure_older(struct gn_os_part *g, struct gn_files_older *older)
 {
     struct stat st;
     const int fd = gn_files_reuse_open(&older->length, g->dir, older, &g->what);
-    if (fd >= 0 && fstat(fd, &st) == 0 &&
-        (!g->identifies_older || gn_place_identify(&older->id, AT_FDCWD, older->path, is_part_cancelled, g) == GN_OK))
-        older->ino = (uint64_t)st.st_ino;
-    else
+    const bool exists = fd >= 0 && fstat(fd, &st) == 0;
+    if (exists && !gn_files_reuse_is_unchanged(older, &st))
+        note_older(older, &st);
+    if (!exists || (g->identifies_older && !gn_os_part_identify(g, older)))
         *older = (struct gn_files_older){0};
     if (fd >= 0)
         (void)close(fd);
 }
 
-void gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, uint64_t count, const struct gn_merkle_hash *hashes)
+size_t gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, const struct gn_merkle_hash *hashes,
+                        const uint8_t *sums)
 {
     const struct gn_files_older *olders[] = {&g->replaced, &g->named};
-    uint64_t length = 0;
-    for (size_t i = 0; i < 2U && !atomic_load(&g->is_cancelled); i++) {
-        const int fd = gn_files_reuse_open(&length, g->dir, olders[i], &g->what);
-        if (fd < 0)
-            continue;
-        gn_files_reuse_leaves(g->part, fd, first, count, hashes);
-        (void)close(fd);
-    }
+    size_t copied = 0;
+    for (size_t i = 0; i < 2U && !atomic_load(&g->is_cancelled); i++)
+        copied += gn_files_reuse_leaves(g->part, g->dir, olders[i], first, hashes, sums);
+    return copied;
 }
 
 /* ---- starting or resuming a download ---- */

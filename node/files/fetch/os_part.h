@@ -56,8 +56,11 @@ struct gn_os_part {
  * file is at the target, or an error of storage/blob/os_blob_part.h. Returns GN_E_REFUSED and sets g->guarded if the
  * target is one of the node's own files. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
-/* Copies the leaves of the older versions that match these accepted hashes. Threads may call this concurrently. */
-void gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, uint64_t count, const struct gn_merkle_hash *hashes);
+/* Calls gn_files_reuse_leaves for both older versions. Threads may call this function concurrently. */
+size_t gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, const struct gn_merkle_hash *hashes,
+                        const uint8_t *sums);
+/* Sets older->id unless the id is known. Returns false if the examined file cannot be hashed. */
+bool gn_os_part_identify(struct gn_os_part *g, struct gn_files_older *older);
 /* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
  * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);

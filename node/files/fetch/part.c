@@ -3,14 +3,19 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
+#include "node/files/fetch/zeros.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/files/wire.h"
+#include "storage/blob/os_sparse.h"
 
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
 #define AWAITED_FOR GN_SECONDS(1)
+/* The replaced file is hashed for a search only if at least one in this many of its leaves has not been reused. */
+#define IDENTIFY_RATIO 128U
 #define TRIES_MAX 60U
 /* Maximum number of small files that are downloaded concurrently. They are held in memory and need no descriptor. */
 #define SHORT_MAX 1024U
@@ -62,7 +67,8 @@ struct gn_files_part {
      * been reported yet. */
     bool placed;
     bool checkpointing;
-    bool is_probing;
+    enum gn_files_part_pass pass;
+    uint64_t zeros;         /* Number of leaves that were not downloaded because they are zero. */
     bool has_foreign_bytes; /* A peer that does not provide the folder has sent data. */
     bool is_interrupted;    /* The part was ended during a job, which may still replace the target. */
     struct gn_merkle_hash *proofs[PROOFS_MAX];
@@ -131,6 +137,7 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     if (!g)
         return GN_E_NO_MEMORY;
     g->all = all;
+    g->pass = GN_FILES_PASS_DATA;
     g->config = *config;
     gn_discovery_key(&g->key, &config->what.id);
     g->serial = all->next_serial++;
@@ -144,7 +151,8 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     if (config->reuses_target)
         g->disk.replaced = (struct gn_files_older){.path = g->config.what.target, .root_len = config->what.root_len};
     if (config->reuse && snprintf(g->named, named_size, "%s/%s", config->reuse, below) <= (int)GN_BLOB_PATH_MAX)
-        g->disk.named = (struct gn_files_older){.path = g->named, .root_len = strlen(config->reuse)};
+        g->disk.named =
+            (struct gn_files_older){.path = g->named, .root_len = strlen(config->reuse), .is_searchable = true};
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
     all->waiting++;
@@ -225,7 +233,7 @@ static uint32_t block_leaves(const struct gn_files_part *g)
 
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
 {
-    return g->is_probing ? GN_MERKLE_GROUP_LEAVES : block_leaves(g);
+    return g->pass == GN_FILES_PASS_DATA ? block_leaves(g) : GN_MERKLE_GROUP_LEAVES;
 }
 
 static uint64_t older_length(const struct gn_files_part *g)
@@ -233,14 +241,30 @@ static uint64_t older_length(const struct gn_files_part *g)
     return g->disk.replaced.length > g->disk.named.length ? g->disk.replaced.length : g->disk.named.length;
 }
 
-uint64_t gn_files_part_probed_leaves(const struct gn_files_part *g)
+enum gn_files_part_pass gn_files_part_pass(const struct gn_files_part *g)
 {
-    return g->is_probing ? gn_merkle_leaves(older_length(g)) : 0;
+    return g->pass;
 }
 
-void gn_files_part_end_probing(struct gn_files_part *g)
+bool gn_files_part_pass_covers(const struct gn_files_part *g, uint64_t first)
 {
-    g->is_probing = false;
+    bool missing[GN_MERKLE_GROUP_LEAVES];
+    if (g->pass == GN_FILES_PASS_SEARCH)
+        return gn_os_delta_may_have_moved(gn_files_reuse_missing(missing, g->disk.part, first), missing,
+                                          older_length(g));
+    return g->pass == GN_FILES_PASS_DATA || first * GN_MERKLE_LEAF < older_length(g) + GN_DELTA_REACH;
+}
+
+bool gn_files_part_expects_zeros(const struct gn_files_part *g, uint64_t leaf)
+{
+    const uint64_t first = leaf - leaf % GN_MERKLE_GROUP_LEAVES;
+    if (g->zeros * GN_SPARSE_RATIO <= gn_blob_part_leaves_done(g->disk.part) || gn_files_part_is_awaited(g))
+        return false;
+    for (size_t i = 0; i < GN_MERKLE_GROUP_LEAVES; i++) {
+        if (gn_blob_part_have(g->disk.part, first + i))
+            return false; /* The group's hashes have arrived with that leaf. */
+    }
+    return true;
 }
 
 bool gn_files_part_unrestricts(const struct gn_files_part *g)
@@ -339,10 +363,15 @@ static void search_other_copy(struct gn_files_part *g)
     gn_files_part_retry(g, 0);
 }
 
+static bool is_forbidden_source(const struct gn_files_part *g, const struct gn_files_item *item)
+{
+    return (item->flags & GN_BLOB_RESTRICTED) && !(g->config.what.flags & GN_BLOB_RESTRICTED);
+}
+
 static void drop_if_restricted(const struct gn_files_part *g, struct gn_files_older *older)
 {
     const struct gn_files_item *item = older->length > 0 ? gn_files_item_get(g->all->catalog, &older->id) : NULL;
-    if (item && (item->flags & GN_BLOB_RESTRICTED))
+    if (item && is_forbidden_source(g, item))
         *older = (struct gn_files_older){0};
 }
 
@@ -366,7 +395,7 @@ static void on_part_opened(struct gn_job *w)
     if (!g->err && g->disk.part) {
         drop_if_restricted(g, &g->disk.replaced);
         drop_if_restricted(g, &g->disk.named);
-        g->is_probing = older_length(g) > 0;
+        g->pass = older_length(g) > 0 ? GN_FILES_PASS_PROBE : GN_FILES_PASS_DATA;
         g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
     } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
@@ -464,8 +493,13 @@ static void run_accept(struct gn_job *w)
 {
     struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
     accept_now(a);
-    if (!a->err && a->is_probe)
-        gn_os_part_reuse(&a->part->disk, a->first, a->count, a->leaves);
+    if (a->err)
+        return;
+    const struct gn_os_part *disk = &a->part->disk;
+    a->zeros =
+        gn_files_zeros_fill(disk, gn_merkle_range_of(disk->what.length, a->first, a->count), a->leaves, a->uncles);
+    if (a->is_probe)
+        (void)gn_os_part_reuse(disk, a->first, a->leaves, NULL);
 }
 
 const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf)
@@ -492,6 +526,7 @@ static void on_range_accepted(struct gn_job *w)
     struct gn_files_part *g = a->part;
     if (!a->err)
         keep_proof(g, a);
+    g->zeros = g->zeros - a->claimed_zeros + a->zeros;
     a->done(a);
     end_work(g);
 }
@@ -500,7 +535,10 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
 {
     GN_CHECK(g->state == GN_FILES_PART_RUNNING);
     a->part = g;
-    a->is_probe = g->is_probing;
+    a->is_probe = g->pass == GN_FILES_PASS_PROBE;
+    /* The unverified zeros count until the job ends, because many more blocks could be requested meanwhile. */
+    a->claimed_zeros = gn_files_zeros_count(gn_merkle_range_of(g->config.what.length, a->first, a->count), a->leaves);
+    g->zeros += a->claimed_zeros;
     g->works++;
     gn_job_start(&a->work, g->all->env->group, GN_JOB_NORMAL, run_accept, on_range_accepted);
 }
@@ -573,6 +611,73 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
         start_write(w);
     else
         gn_list_push_back(&g->writes, &w->node);
+}
+
+/* ---- searching for moved data ---- */
+
+static void begin_search(struct gn_files_part *g)
+{
+    const struct gn_files_item *item = gn_files_item_get(g->all->catalog, &g->disk.replaced.id);
+    g->disk.replaced.is_searchable = item && (item->flags & GN_BLOB_FETCHED) && !is_forbidden_source(g, item);
+    g->pass = g->disk.replaced.is_searchable || g->disk.named.is_searchable ? GN_FILES_PASS_SEARCH : GN_FILES_PASS_DATA;
+    g->config.opened(g->config.owner, g, GN_OK);
+}
+
+static void run_identify(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    (void)gn_os_part_identify(&g->disk, &g->disk.replaced);
+}
+
+static void on_identified(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    if (g->state == GN_FILES_PART_RUNNING)
+        begin_search(g);
+    end_work(g);
+}
+
+void gn_files_part_next_pass(struct gn_files_part *g)
+{
+    const uint64_t common = gn_min(gn_merkle_leaves(g->disk.replaced.length), gn_blob_part_leaves(g->disk.part));
+    if (g->pass == GN_FILES_PASS_SEARCH || gn_files_part_is_awaited(g)) {
+        g->pass = GN_FILES_PASS_DATA;
+        g->config.opened(g->config.owner, g, GN_OK);
+    } else if (gn_blob_part_leaves_done(g->disk.part) + common / IDENTIFY_RATIO < common) {
+        g->pass = GN_FILES_PASS_IDENTIFY;
+        g->works++;
+        gn_job_start(&g->work, g->all->env->group, GN_JOB_HEAVY, run_identify, on_identified);
+    } else {
+        begin_search(g);
+    }
+}
+
+static void run_search(struct gn_job *w)
+{
+    struct gn_files_search *s = GN_CONTAINER_OF(w, struct gn_files_search, work);
+    const struct gn_os_part *disk = &s->part->disk;
+    const uint64_t count = gn_min(gn_blob_part_leaves(disk->part) - s->first, GN_MERKLE_GROUP_LEAVES);
+    struct gn_merkle_hash leaves[GN_MERKLE_GROUP_LEAVES], uncles[GN_MERKLE_UNCLES_MAX];
+    size_t uncles_len = 0;
+    if (gn_blob_part_prove(disk->part, leaves, uncles, &uncles_len, s->first, count) == GN_OK)
+        s->found = gn_os_part_reuse(disk, s->first, leaves, s->sums);
+}
+
+static void on_searched(struct gn_job *w)
+{
+    struct gn_files_search *s = GN_CONTAINER_OF(w, struct gn_files_search, work);
+    struct gn_files_part *g = s->part;
+    g->unsaved += s->found * GN_MERKLE_LEAF;
+    s->done(s);
+    end_work(g);
+}
+
+void gn_files_part_search(struct gn_files_part *g, struct gn_files_search *s)
+{
+    GN_CHECK(g->state == GN_FILES_PART_RUNNING);
+    s->part = g;
+    g->works++;
+    gn_job_start(&s->work, g->all->env->group, GN_JOB_NORMAL, run_search, on_searched);
 }
 
 /* ---- checkpoints ---- */

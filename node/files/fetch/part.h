@@ -91,11 +91,21 @@ const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
  * NULL. */
 void *gn_files_part_blocker(const struct gn_files_part *g);
 
-/* A file with an older version is fetched in two passes. The first pass probes each group, by requesting one leaf with
- * the hashes of all leaves, and copies the leaves that match. Returns the number of leaves that this pass covers, or 0
- * outside that pass. */
-uint64_t gn_files_part_probed_leaves(const struct gn_files_part *g);
-void gn_files_part_end_probing(struct gn_files_part *g);
+/* A file with an older version is fetched in up to three passes. Any other file has only the last pass. */
+enum gn_files_part_pass {
+    /* Requests one leaf of each group with the hashes of all leaves, and copies the leaves at equal offsets. */
+    GN_FILES_PASS_PROBE,
+    GN_FILES_PASS_IDENTIFY, /* Between two passes, a job hashes the replaced file to decide if it may be searched. */
+    GN_FILES_PASS_SEARCH,   /* Requests the rolling checksums of groups, and copies the leaves that have moved. */
+    GN_FILES_PASS_DATA,
+};
+enum gn_files_part_pass gn_files_part_pass(const struct gn_files_part *g);
+/* Returns true if the current pass concerns the range that starts at leaf `first`. */
+bool gn_files_part_pass_covers(const struct gn_files_part *g, uint64_t first);
+/* Ends a pass before the last pass. Calls `opened` again, now or after a job. */
+void gn_files_part_next_pass(struct gn_files_part *g);
+/* Returns true if the file appears to be sparse, and the hashes of the group of `leaf` are still unknown. */
+bool gn_files_part_expects_zeros(const struct gn_files_part *g, uint64_t leaf);
 /* Returns true if a restricted file may now be served, because providers of the folder have sent all of its bytes. */
 bool gn_files_part_unrestricts(const struct gn_files_part *g);
 
@@ -121,6 +131,8 @@ struct gn_files_accept {
     size_t uncles_len;
     enum gn_err err;
     bool is_probe;
+    uint64_t claimed_zeros; /* Number of leaves in long runs of zeros, according to the unverified hashes. */
+    uint64_t zeros;         /* Number of leaves that the job has stored because the proof shows that they are zero. */
     void (*done)(struct gn_files_accept *a);
 };
 void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
@@ -131,6 +143,17 @@ const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, 
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g);
 /* Returns true if the file is so small that one worker job verifies its Merkle proof and writes its data. */
 bool gn_files_part_is_short(const struct gn_files_part *g);
+
+/* A worker job that searches the older versions for the missing leaves of the group at leaf `first`. */
+struct gn_files_search {
+    struct gn_job work;
+    struct gn_files_part *part;
+    uint64_t first;
+    size_t found; /* Number of leaves that the job has copied. */
+    void (*done)(struct gn_files_search *s);
+    uint8_t sums[GN_DELTA_SUMS_MAX];
+};
+void gn_files_part_search(struct gn_files_part *g, struct gn_files_search *s);
 
 #define GN_FILES_WRITE_BUFS \
     4U /* Maximum number of buffers that one job writes, 1 MiB in total. They are batched because waking a thread \

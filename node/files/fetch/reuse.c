@@ -2,17 +2,16 @@
 #include "node/files/fetch/reuse.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <unistd.h>
 
+#include "base/minmax.h"
 #include "base/os_compat_file.h"
 #include "base/path.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/plan.h"
 #include "overlay/folder/disk.h"
 #include "storage/blob/os_blob_folder.h"
-
-#define RUN_LEAVES 16U /* Number of leaves that are read and verified together. */
+#include "storage/blob/os_blob_tree.h"
 
 bool gn_files_reuse_is_restricted(struct gn_files_catalog *catalog, const char *path)
 {
@@ -72,23 +71,45 @@ int gn_files_reuse_open(uint64_t *length, const struct gn_blob_dir *dir, const s
     return fd;
 }
 
-void gn_files_reuse_leaves(struct gn_blob_part *part, int fd, uint64_t first, uint64_t count,
-                           const struct gn_merkle_hash *hashes)
+struct gn_merkle_range gn_files_reuse_missing(bool out[GN_MERKLE_GROUP_LEAVES], const struct gn_blob_part *part,
+                                              uint64_t first)
 {
-    const uint64_t length = gn_blob_part_what(part)->length, end = first + count;
-    uint8_t *buf = calloc(RUN_LEAVES, GN_MERKLE_LEAF);
-    for (uint64_t at = first, run = 0; buf && gn_blob_part_missing(part, &at, &run, at, RUN_LEAVES) && at < end;
-         at += run) {
-        run = run < end - at ? run : end - at;
-        const size_t len = (size_t)gn_merkle_range_len(length, at, run);
-        if (pread(fd, buf, len, (off_t)(at * GN_MERKLE_LEAF)) <= 0)
-            break;
-        /* Each write verifies its data, so the rest of the buffer after a short read does no harm. */
-        if (gn_blob_part_write(part, NULL, at, run, &hashes[at - first], gn_slice_of(buf, len)) != GN_E_AUTH)
-            continue;
-        for (uint64_t i = 0; i < run; i++)
-            (void)!gn_blob_part_write(part, NULL, at + i, 1, &hashes[at + i - first],
-                                      gn_slice_of(buf + i * GN_MERKLE_LEAF, gn_merkle_leaf_len(length, at + i)));
-    }
-    free(buf);
+    const uint64_t count = gn_min(gn_blob_part_leaves(part) - first, GN_MERKLE_GROUP_LEAVES);
+    for (size_t i = 0; i < GN_MERKLE_GROUP_LEAVES; i++)
+        out[i] = i < count && !gn_blob_part_have(part, first + i);
+    return gn_merkle_range_of(gn_blob_part_what(part)->length, first, count);
+}
+
+static enum gn_err store_reused_leaves(const struct gn_delta *d, size_t index, struct gn_slice bytes)
+{
+    return gn_blob_part_store(d->data, d->group.first + index, gn_merkle_leaves(bytes.len), &d->hashes[index],
+                              bytes.data);
+}
+
+bool gn_files_reuse_is_unchanged(const struct gn_files_older *older, const struct stat *st)
+{
+    return (uint64_t)st->st_ino == older->ino && st->st_mtim.tv_sec == older->mtime.tv_sec &&
+           st->st_mtim.tv_nsec == older->mtime.tv_nsec;
+}
+
+size_t gn_files_reuse_leaves(struct gn_blob_part *part, const struct gn_blob_dir *dir,
+                             const struct gn_files_older *older, uint64_t first, const struct gn_merkle_hash *hashes,
+                             const uint8_t *sums)
+{
+    bool missing[GN_MERKLE_GROUP_LEAVES];
+    struct gn_delta d = {.group = gn_files_reuse_missing(missing, part, first),
+                         .hashes = hashes,
+                         .missing = missing,
+                         .sha256 = dir->sha256,
+                         .write = store_reused_leaves,
+                         .data = part};
+    d.old_fd = gn_files_reuse_open(&d.old_length, dir, older, gn_blob_part_what(part));
+    if (d.old_fd < 0)
+        return 0;
+    struct stat st;
+    const bool is_allowed =
+        !sums || (older->is_searchable && fstat(d.old_fd, &st) == 0 && gn_files_reuse_is_unchanged(older, &st));
+    const size_t copied = is_allowed ? gn_os_delta_copy(&d, sums) : 0;
+    (void)close(d.old_fd);
+    return copied;
 }

@@ -879,6 +879,7 @@ static void end_range(struct gn_files_transfer *t, const struct gn_files_channel
     if (!ev->err && ev->tail) {
         gn_fetch_tail_done(t->fetch, ev->provider, ev->file, ev->range);
     } else if (!ev->err) {
+        t->status.progress_at = now; /* A search is progress even if it finds nothing. */
         gn_fetch_done(t->fetch, ev->provider, ev->file, ev->range, now);
     } else if (gn_err_class(ev->err) == GN_ERR_CLASS_PEER) {
         GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.range.wrong",
@@ -974,6 +975,8 @@ static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
     else if (g && c)
         err = gn_files_channel_request(c, &bytes, g, act);
+    if (err == GN_E_EXISTS && g && gn_files_part_pass(g) != GN_FILES_PASS_SEARCH)
+        gn_files_availability_local(t->fetch, act->file, g); /* One proof can complete many ranges of zeros. */
     if (!err && bytes > 0 && t->fetch)
         gn_fetch_request_shrink(t->fetch, act, bytes);
     if (!err && act->file == t->info_file && is_worth_prefetching(t, act->provider))
@@ -1004,12 +1007,10 @@ static void end_scheduled_file(struct gn_files_transfer *t, uint32_t file)
         begin_wanted_files(t);
     } else if (g) {
         gn_files_active_entry(&t->active, g)->number = UINT32_MAX;
-        if (gn_files_part_probed_leaves(g) == 0) {
+        if (gn_files_part_pass(g) == GN_FILES_PASS_DATA)
             gn_files_part_finish(g);
-            return;
-        }
-        gn_files_part_end_probing(g);
-        schedule_ranges(t, g);
+        else
+            gn_files_part_next_pass(g);
     }
 }
 

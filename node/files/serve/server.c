@@ -13,6 +13,7 @@
 #include "node/transfer/server.h"
 #include "overlay/files/upload_slots.h"
 #include "overlay/files/wire.h"
+#include "storage/blob/rolling.h"
 
 #define READ_BUFS GN_TRANSFER_READ_BUFS /* Number of buffers that one job fills, 1 MiB in total. */
 
@@ -248,6 +249,13 @@ static enum gn_err write_proof(uint8_t *out, size_t *len, struct gn_blob *blob, 
     return GN_OK;
 }
 
+static enum gn_err read_served_bytes(void *stream, uint8_t *out, size_t len, uint64_t offset)
+{
+    const struct stream *s = stream;
+    return s->open ? gn_blob_read(gn_files_open_blob(s->open), out, offset, len)
+                   : gn_blob_part_read(s->part, out, offset, len);
+}
+
 static void run_read_bufs(struct gn_job *w)
 {
     struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
@@ -261,8 +269,7 @@ static void run_read_bufs(struct gn_job *w)
     uint64_t at = s->at;
     for (unsigned i = 0; i < s->base.bufs_len && !s->err; i++) {
         const struct gn_transfer_buf *b = s->base.bufs[i];
-        s->err = s->open ? gn_blob_read(gn_files_open_blob(s->open), b->data, at, b->len)
-                         : gn_blob_part_read(s->part, b->data, at, b->len);
+        s->err = read_served_bytes(s, b->data, b->len, at);
         at += b->len;
     }
 }
@@ -313,6 +320,26 @@ static void on_bufs_read(struct gn_transfer_stream *base)
     }
     if (s->at == s->end)
         end_served_request(s);
+}
+
+_Static_assert(GN_FILE_WIRE_SUM == GN_ROLLING_SUM, "a SUMS reply carries rolling checksums");
+
+static void run_sum_leaves(struct gn_job *w)
+{
+    struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
+    s->err = gn_rolling_sums(s->head + GN_FILE_WIRE_REPLY, gn_merkle_range_of(s->length, s->now.first, s->now.count),
+                             read_served_bytes, s);
+}
+
+static void on_leaves_summed(struct gn_transfer_stream *base)
+{
+    struct stream *s = stream_of(base);
+    const struct gn_file_wire_reply r = {.op = s->now.op, .len = s->now.count * GN_FILE_WIRE_SUM};
+    gn_file_wire_reply_write(s->head, &r);
+    if (s->err)
+        fail_read(s);
+    else
+        send_reply(s, s->head, GN_FILE_WIRE_REPLY + r.len);
 }
 
 /* ---- dividing the uplink among the downloaders of a swarm ---- */
@@ -635,8 +662,12 @@ static bool serve_stream(struct gn_transfer_stream *base)
 {
     struct stream *s = stream_of(base);
     if (base->working) {
-        if (!gn_list_is_linked(&s->waiter.node) && can_lend(s, READ_BUFS, READ_BUFS * GN_TRANSFER_BUF) &&
-            gn_transfer_stream_take_bufs(base, s->end - s->at))
+        if (gn_list_is_linked(&s->waiter.node))
+            return false;
+        if (s->now.op == GN_FILE_WIRE_OP_SUMS)
+            gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_sum_leaves, on_leaves_summed);
+        else if (can_lend(s, READ_BUFS, READ_BUFS * GN_TRANSFER_BUF) &&
+                 gn_transfer_stream_take_bufs(base, s->end - s->at))
             gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_read_bufs, on_bufs_read);
         return false;
     }

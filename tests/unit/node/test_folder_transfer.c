@@ -340,6 +340,18 @@ static void a_transfer_resumes_and_distrusts_the_staging_file(void **state)
     assert_all_staged_like(1);
 }
 
+static void zeros_are_not_sent_and_replace_stale_bytes(void **state)
+{
+    (void)state;
+    (void)add_file(100, false);
+    t.files[0].length = 13 * MIB;
+    assert_int_equal(truncate(path_of(1, "file", 0), (off_t)t.files[0].length), 0);
+    hash_file(1, 0);
+    world_file(path_of(0, "staged", 0), 5 * MIB, 7);
+    assert_in_range(fetch_all(false), 16384, 32768);
+    assert_all_staged_like(1);
+}
+
 static bool has_three_changes(void *member)
 {
     return ((struct member *)member)->changed >= 3;
@@ -648,6 +660,7 @@ int main(void)
         TEST(the_start_of_a_file_that_has_grown_is_served),
         TEST(only_the_leaves_that_differ_from_the_old_version_are_sent),
         TEST(a_transfer_resumes_and_distrusts_the_staging_file),
+        TEST(zeros_are_not_sent_and_replace_stale_bytes),
         TEST(a_modified_file_is_reported_and_fetched_from_another_member),
         TEST(a_file_that_changes_after_it_was_hashed_never_yields_a_mixture),
         TEST(a_scan_finds_the_root_on_one_thread_and_on_two),

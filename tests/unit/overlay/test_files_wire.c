@@ -112,7 +112,11 @@ static void replies_have_bounds(void **state)
         {{range, GN_FILE_WIRE_NOT_HERE, 0, 1}, GN_E_MALFORMED},
         {{range, GN_FILE_WIRE_STATUS_LAST + 1, 0, 0}, GN_E_MALFORMED},
         {{0, 0, 0, 0}, GN_E_MALFORMED},
-        {{3, 1, 0, 0}, GN_E_MALFORMED},
+        {{4, 1, 0, 0}, GN_E_MALFORMED},
+        {{GN_FILE_WIRE_OP_SUMS, 0, 0, 2048}, GN_OK},
+        {{GN_FILE_WIRE_OP_SUMS, 0, 0, 2056}, GN_E_MALFORMED},
+        {{GN_FILE_WIRE_OP_SUMS, 0, 0, 7}, GN_E_MALFORMED},
+        {{GN_FILE_WIRE_OP_SUMS, 0, 0, 0}, GN_E_MALFORMED},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)

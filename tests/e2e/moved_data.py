@@ -1,0 +1,89 @@
+"""Downloads and synced folders reuse data that has moved within a file, and do not transfer zeros."""
+import os
+import pathlib
+
+import folders
+from libswarm import Swarm, check, extended, main
+from releases import differences, expect, make, nodes, share
+from updates import KIB, MIB, changed, cost, crash, noise, outcome, served, speed_up, start_slowly
+
+
+def write_sparse(path: pathlib.Path, size: int, pieces: dict[int, bytes]) -> pathlib.Path:
+    with path.open("wb") as file:
+        file.truncate(size)
+        for offset, data in pieces.items():
+            os.pwrite(file.fileno(), data, offset)
+    return path
+
+
+def check_sparse_copy(source: pathlib.Path, copy: pathlib.Path) -> None:
+    check(source.read_bytes() == copy.read_bytes(), f"{copy} is wrong")
+    extra = (copy.stat().st_blocks - source.stat().st_blocks) * 512
+    check(extra < MIB, f"{copy} occupies {extra} bytes more than its source")
+
+
+def moved_data_is_reused_with_several_providers() -> None:
+    old = {"grows": noise(8 * MIB), "shrinks": noise(MIB, 1), "rotates": noise(MIB, 2)}
+    new = {"grows": noise(300_001, 3) + old["grows"], "shrinks": old["shrinks"][7:], "rotates": old["rotates"][9:] + bytes(9)}
+    with nodes(3) as (top, publisher, mirror, node):
+        expect(node.cli("fetch", share(publisher, top / "v1", old), "-o", top / "copy"))
+        link = share(publisher, top / "v2", new)
+        sent = cost(publisher, mirror, link, "-o", top / "mirror", "--reuse", top / "v1")
+        check(sent < 450 * KIB and not differences(top / "v2", top / "mirror"), f"--reuse cost {sent} bytes")
+        sent = cost(publisher, node, f"{link}&peer={mirror.address}", "-o", top / "copy", "--force") + served(mirror)
+        check(sent < MIB and not differences(top / "v2", top / "copy"), f"--force cost {sent} bytes")
+
+
+def own_edited_and_restricted_files_are_not_searched() -> None:
+    data = {name: noise(200 * KIB, i) for i, name in enumerate(["own", "shared", "edited", "restricted"])}
+    with nodes(2) as (top, publisher, node):
+        share(node, top / "shared", {"a": data["shared"]})
+        expect(node.cli("fetch", share(publisher, top / "v1", {"a": changed(data["edited"], 0)}), "-o", top / "edited"))
+        private = expect(publisher.cli("share", make(top / "private", {"a": data["restricted"]}), "--to", node.id))
+        expect(node.cli("fetch", private, "-o", top / "got"))
+        for name, content in data.items():
+            if name != "shared":
+                (top / name).mkdir(exist_ok=True)
+                (top / name / "a").write_bytes(content)
+            link = share(publisher, top / f"guess-{name}", {"a": b"!" + content})
+            check(cost(publisher, node, link, "-o", top / name, "--force") > len(content), f"the {name} file was searched")
+
+
+def a_download_does_not_request_zeros() -> None:
+    with nodes(2) as (top, publisher, node):
+        image = write_sparse(top / "image", 40 * MIB + 5, {0: b"boot", 21 * MIB: noise(100 * KIB)})
+        sent = cost(publisher, node, expect(publisher.cli("share", image)), "-o", top / "copy")
+        check(sent < 10 * MIB, f"the image cost {sent} bytes")
+        check_sparse_copy(image, top / "copy")
+
+
+@extended
+def a_resumed_download_clears_stale_bytes_where_zeros_belong() -> None:
+    with nodes(2) as (top, publisher, node):
+        image = write_sparse(top / "image", 17 * MIB, {0: noise(3 * MIB)})
+        number = start_slowly(publisher, node, expect(publisher.cli("share", image)), top / "copy")
+        crash(node)
+        next(top.glob(".copy.*")).write_bytes(b"stale..." * (17 * MIB // 8))
+        speed_up(publisher)
+        node.start().wait_ready()
+        check(outcome(node, number) == "done", "the download has failed")
+        check_sparse_copy(image, top / "copy")
+
+
+def a_synced_folder_reuses_moved_data_and_keeps_holes() -> None:
+    with Swarm() as swarm:
+        a, b = folders.start(swarm, "write")
+        draft, data = pathlib.Path(f"{a.root}-draft"), noise(MIB)
+        b.reach("synced")
+        for name, offset, most in ("image", 3 * MIB, 1100 * KIB), ("image", 3 * MIB + 200_001, 100 * KIB), ("copy", 3 * MIB + 200_001, 1100 * KIB):
+            before = b.status()["received_bytes"]
+            write_sparse(draft, 13 * MIB, {offset: data}).rename(a.root / name)
+            folders.settle(a, b)
+            sent = b.status()["received_bytes"] - before
+            check(sent < most, f"data at offset {offset} cost {sent} bytes")
+            check_sparse_copy(a.root / name, b.root / name)
+
+
+if __name__ == "__main__":
+    main(moved_data_is_reused_with_several_providers, own_edited_and_restricted_files_are_not_searched, a_download_does_not_request_zeros,
+         a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes)
