@@ -3,12 +3,14 @@
 (tests/bench/sim.sh) also what PeerSim needs for the same job. The row `whole` is an hour of 200 whole nodes with a space."""
 import json
 import os
+import statistics
 import subprocess
 import sys
 
 import peersim
 
 VIRTUAL = {100: "1h", 1000: "20m", 10000: "2m", 100000: "1m"}
+RATIO_MIN = 0.8  # This bound leaves a margin for the noise of a shared machine.
 
 
 def run(nodes):
@@ -31,6 +33,24 @@ def run_whole():
     return doc, doc, cpu_s
 
 
+def speed_of(program: str) -> float:
+    command = [program, "-q", "--json", "sim", "run", "lookup", "--nodes", "1000", "--duration", "5m", "--warm"]
+    part = json.loads(subprocess.check_output(command))["measured"]
+    return part["virtual_s"] / peersim.took_s(part)
+
+
+def speed_ratio(old_program: str) -> float:
+    """The programs run alternately, so that a change in the machine's load affects both."""
+    return statistics.median(speed_of(os.environ["GN_PROGRAM"]) / speed_of(old_program) for _ in range(5))
+
+
+def print_ratio(metric: str, ratio: float) -> None:
+    if as_json:
+        print(json.dumps({"bench": "sim", "system": "ghostnet", "metric": metric, "value": round(ratio, 3), "unit": ""}))
+    else:
+        print(f"{metric:>50} {ratio:8.2f}", flush=True)
+
+
 as_json = "--json" in sys.argv[1:]
 sizes = [a for a in sys.argv[1:] if a.isdigit() or a == "whole"] or ["100", "1000", "whole"]
 if not as_json:
@@ -47,7 +67,9 @@ for nodes in sizes:
     else:
         print(f"{nodes:>8} " + " ".join(f"{value:12}" for _, value, _ in rows), flush=True)
 for metric, ratio in peersim.compare() if "GN_PEERSIM" in os.environ else []:
-    if as_json:
-        print(json.dumps({"bench": "sim", "system": "ghostnet", "metric": f"{metric}, PeerSim = 1", "value": round(ratio, 3), "unit": ""}))
-    else:
-        print(f"{metric + ', PeerSim = 1':>50} {ratio:8.2f}", flush=True)
+    print_ratio(f"{metric}, PeerSim = 1", ratio)
+if "1000" in sizes and os.environ.get("GN_OLD_PROGRAM"):
+    ratio = speed_ratio(os.environ["GN_OLD_PROGRAM"])
+    print_ratio("speed_1000, previous release = 1", ratio)
+    if ratio < RATIO_MIN:
+        sys.exit(f"bench: the simulator is too slow: expected at least {RATIO_MIN} times the previous release's speed, got {ratio:.2f}")

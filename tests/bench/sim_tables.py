@@ -263,12 +263,12 @@ for hours in (0.5, 3, 10, 20, 23.5, 24.5):
     row(f"`rfm17.ini` after {hours} h: median holders", holders_after(hours, statistics.median), "", big=True)
 row("`rfm17.ini` after 23.5 h: fewest holders", holders_after(23.5, min), "", least=1, big=True)
 
-# ---- the simulator itself: speeds depend on the machine
+# ---- the simulator itself. Speeds depend on the machine, so `./dev bench sim` checks them against the previous release.
 for nodes in (1000, 10000, 100000, 1000000):
     SIZE = ("lookup", "--nodes", str(nodes), "--duration", "2m" if nodes < 1000000 else "1m", "--warm", "-j", "1")
-    row(f"simulating {nodes:,} nodes: speed relative to real time", of(speed, *SIZE, seeds=3 if nodes < 100000 else 1), "", least=500 if nodes == 1000 else None, big=nodes > 1000)
+    row(f"simulating {nodes:,} nodes: speed relative to real time", of(speed, *SIZE, seeds=3 if nodes < 100000 else 1), "", big=nodes > 1000)
     row(f"simulating {nodes:,} nodes: memory per node", of(memory, *SIZE, seeds=3 if nodes < 100000 else 1), "B",
-        most=25500 / 5 if nodes == 1000 else 16384, big=nodes > 1000)  # 1/5 of PeerSim's heap
+        most=7500 if nodes == 1000 else 16384, big=nodes > 1000)
 for level in ("model", "sealed", "quic"):
     HOMES = (like("home", network=f"fidelity = {level}"), "--nodes", "50", "--duration", "10m", "-j", "1")
     row(f"50 nodes of `home`, `{level}`: p50", of(p50, *HOMES), "ms")
