@@ -17,6 +17,7 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 #include "node/system/os_datadir.h"
+#include "rpc/server/os_swarm_ids.h"
 
 static bool lock_swarm_file(int fd)
 {
@@ -45,6 +46,11 @@ void gn_swarm_folder_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_sw
                           const char *suffix)
 {
     (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/node%u%.16s", f->path, node, suffix);
+}
+
+void gn_swarm_folder_ids_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f)
+{
+    (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/" GN_SWARM_IDS_FILE, f->path);
 }
 
 /* Sets f->option, with the path quoted for a shell if necessary. */
@@ -311,6 +317,9 @@ int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
         if (code)
             return code;
     }
+    gn_swarm_folder_ids_path(path, f);
+    if (unlink(path) != 0 && errno != ENOENT)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot delete %s: %s", path, strerror(errno));
     /* The record is deleted last, so that an interrupted `swarm down` can be repeated. */
     record_path(path, f);
     if (unlink(path) != 0)

@@ -2,6 +2,7 @@
  *
  *   swarm       One line with the number of nodes and the network name (record.h). A command that changes the swarm
  *               locks this file.
+ *   ids-v1      The ids of the nodes, from which the dashboards learn the numbers (rpc/server/os_swarm_ids.h).
  *   nodeN/      The data folder of node N, counted from 0.
  *   nodeN.log   The node's log.
  *   nodeN.lock  An empty file on which the node's process holds a POSIX write lock.
@@ -51,6 +52,8 @@ int gn_swarm_folder_remove(const struct gn_swarm_folder *f);
 /* Writes the path of a node's data folder, followed by `suffix`, to `out`. */
 void gn_swarm_folder_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f, unsigned node,
                           const char *suffix);
+/* Writes the path of the file with the nodes' ids to `out`. */
+void gn_swarm_folder_ids_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f);
 /* Marks the calling process as the given node until the process ends. Returns false and sets errno on failure. */
 bool gn_swarm_folder_claim(const struct gn_swarm_folder *f, unsigned node);
 /* Returns the node's process id, or 0 if the node is not running. Returns -1 if the process cannot be identified, for

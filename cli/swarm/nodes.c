@@ -18,6 +18,7 @@
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
+#include "rpc/server/os_swarm_ids.h"
 
 #define BATCH_MAX 16U /* Number of nodes that start concurrently. */
 #define JOIN_TIMEOUT GN_SECONDS(60)
@@ -125,8 +126,11 @@ static bool detach_member(const void *data)
     const struct swarm_member *m = data;
     const int null = open("/dev/null", O_RDONLY);
     const bool detached = null >= 0 && dup2(null, STDIN_FILENO) >= 0 && setsid() >= 0 && chdir("/") == 0;
+    char ids[GN_SWARM_FOLDER_PATH_MAX];
 
     close_inherited_fds();
+    gn_swarm_folder_ids_path(ids, m->folder);
+    (void)setenv(GN_SWARM_IDS_VARIABLE, ids, 1);
     (void)unsetenv("NOTIFY_SOCKET");
     /* If the command was killed before this claim, `swarm down` may already have looked for the node. */
     if (detached && gn_swarm_folder_claim(m->folder, m->node))
@@ -155,6 +159,20 @@ static int report_failed_start(const struct gn_swarm_folder *f, unsigned node, e
                        *last ? last : "none");
 }
 
+/* A failure is only reported, because the node also works without a number in the dashboards. */
+static void record_member_id(const struct gn_swarm_folder *f, unsigned node, const char *text)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+    struct gn_id id;
+
+    gn_swarm_folder_ids_path(path, f);
+    enum gn_err err = gn_id_parse(&id, text, strlen(text));
+    if (!err)
+        err = gn_os_swarm_ids_record(path, node, &id);
+    if (err)
+        (void)gn_cli_fail(GN_EXIT_FAILED, "cannot record the id of node %u in %s: %s", node, path, gn_err_text(err));
+}
+
 /* Starts up to BATCH_MAX nodes. If `contact` is empty, they found the network, and `contact` is set to the first. */
 static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count,
                        char contact[GN_CONTACT_TEXT_MAX])
@@ -179,6 +197,8 @@ static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, u
             code = report_failed_start(f, nodes[i], err);
         if (code)
             gn_process_kill(&batch[i]);
+        else
+            record_member_id(f, nodes[i], batch[i].id);
         gn_process_release(&batch[i]);
     }
     if (!code && !*contact)

@@ -1,5 +1,8 @@
-/* rpc/routes/names.c - routes for the local names of peers and spaces. */
+/* rpc/routes/names.c - routes for the local names of peers and spaces, and for the numbers of a local swarm. */
+#include <stdlib.h>
+
 #include "rpc/routes/common.h"
+#include "rpc/server/os_swarm_ids.h"
 
 #define KIND_FIELD GN_FIELD(kind, .choices = "peer|space")
 
@@ -33,6 +36,41 @@ void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, r->status ? r->status : 200, doc, NULL, 0);
 }
 
+struct swarm_number {
+    uint64_t node;
+    struct gn_id id;
+    bool replaced;
+};
+struct swarm_numbers {
+    struct swarm_number *items;
+    size_t len;
+};
+
+static GN_JSON_TABLE(swarm_number_json, struct swarm_number, NULL, GN_FIELD(node), GN_FIELD(id), GN_FIELD(replaced));
+static GN_JSON_TABLE(swarm_json, struct swarm_numbers, NULL, GN_FIELD_LIST("nodes", items, len, swarm_number_json));
+
+static void begin_swarm(struct gn_rpc_task *t, void *request)
+{
+    struct gn_swarm_ids *nodes;
+    size_t len;
+    (void)request;
+    const enum gn_err err = gn_os_swarm_ids_read(gn_alloc_default(), &nodes, &len);
+    if (err) {
+        gn_rpc_task_fail(t, err, "cannot read the file " GN_SWARM_IDS_FILE " in the swarm's folder");
+        return;
+    }
+    struct swarm_numbers list = {.items = calloc(len * GN_SWARM_IDS_KEPT + 1U, sizeof *list.items)};
+    for (size_t node = 0; list.items && node < len; node++)
+        for (size_t i = 0; i < GN_SWARM_IDS_KEPT && !gn_id_is_zero(&nodes[node].ids[i]); i++)
+            list.items[list.len++] = (struct swarm_number){.node = node, .id = nodes[node].ids[i], .replaced = i > 0};
+    if (list.items)
+        gn_rpc_respond(t, &list);
+    else
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    free(list.items);
+    gn_alloc_free(gn_alloc_default(), nodes);
+}
+
 const struct gn_rpc_route gn_rpc_names_routes[] = {
     {GN_HTTP_GET, "/v1/names", "listNames", "List the local names of peers and spaces", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(names, gn_json_none, names_json)},
@@ -40,5 +78,7 @@ const struct gn_rpc_route gn_rpc_names_routes[] = {
      GN_RPC_PLAIN(name_set, set_json, name_json)},
     {GN_HTTP_DELETE, "/v1/names/{name}", "removeName", "Remove a local name",
      GN_RPC_PLAIN(name_remove, remove_json, gn_json_none), .status = 204},
+    {GN_HTTP_GET, "/v1/swarm", "listSwarmNodes", "List the nodes' numbers, if 'ghostnet swarm' has started this node",
+     .right = GN_RPC_RIGHT_READ, .response = swarm_json, .begin = begin_swarm},
     {.pattern = NULL},
 };

@@ -144,6 +144,7 @@ def ask_about_spaces(api):
     api.ask("PUT", "/v1/names/{name}", {"kind": "space", "id": space}, name="team")
     check(api.ask("GET", "/v1/spaces")["spaces"][0]["name"] == api.ask("GET", "/v1/names")["names"][0]["name"], "no name")
     api.ask("DELETE", "/v1/names/{name}", name="team")
+    check(api.ask("GET", "/v1/swarm")["nodes"] == [], "a node outside a swarm lists numbers")
     api.ask("DELETE", "/v1/spaces/{space}", space=space)
 
 

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import tempfile
 
-from libswarm import PATIENCE, PROGRAM, check, extended, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, Unix, check, extended, main, run, wait_for
 
 
 def processes_of(folder):
@@ -55,6 +55,12 @@ def crawled_ids(folder):
     return {node["id"] for node in swarm(folder, "exec", "0", "crawl")["nodes"] if node["reachable"]}
 
 
+def get_from_first_node(folder, route):
+    with contextlib.closing(Unix(f"{folder}/node0/api.sock", 10 * PATIENCE)) as connection:
+        connection.request("GET", route)
+        return json.load(connection.getresponse())
+
+
 def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
     with swarm_folder() as folder:
         swarm(folder, "up", "5")
@@ -81,6 +87,10 @@ def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
         swarm(folder, "grow", "1")
         old, new = after["nodes"][2], swarm(folder, "status")["nodes"][2]
         check(old["id"] == new["id"] and old["pid"] != new["pid"], f"the node was not restarted: {new}")
+        numbers = sorted((n["node"], n["id"], n["replaced"]) for n in get_from_first_node(folder, "/v1/swarm")["nodes"])
+        current = [(n["node"], n["id"], False) for n in swarm(folder, "status")["nodes"]]
+        check(numbers == sorted(current + [(n, before[n]["id"], True) for n in replaced]), f"wrong numbers: {numbers}")
+        check(get_from_first_node(folder, "/v1/access")["devices"] == [], "a number has made a node a device")
         check(swarm(folder, "down")["stopped"] == 6, "not all nodes were stopped")
         check_removed(folder)
         check(swarm(folder, "down")["stopped"] == 0, "a second down stopped a node")
