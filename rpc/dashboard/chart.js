@@ -74,7 +74,7 @@ export class Chart {
 
   tell(row, when) {
     const words = row ? [this.show(row.values)].flat() : ["–"];
-    keyed(this.now, words.map((word, i) => ({ word, i })), (w) => w.i, (w) => h("span", { class: words.length > 1 && `s${w.i}` }), (span, w) => text(span, w.word));
+    keyed(this.now, words.map((word, i) => ({ word, i })), (w) => w.i, (w) => h("span", { class: this.series.length > 1 && `s${w.i}` }), (span, w) => text(span, w.word));
     text(this.when, when);
   }
 

@@ -5,7 +5,7 @@ import * as api from "./api.js";
 import { h, act, actionButton, attribute, confirm, field, sentence, toast } from "./dom.js";
 import { codeInput, exchangeList, reachOptions, startExchange } from "./exchanges.js";
 import { ago, short } from "./format.js";
-import { namedPeers, renameButton } from "./names.js";
+import { namedPeers, renameButton, swarmLabel } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
 import { describe, planRemoval } from "./removal.js";
@@ -43,7 +43,7 @@ export function listDevices() {
   const reached = new Set(members.filter((m) => m.reached).map((m) => m.id)), offers = state.access?.tickets.filter((t) => t.offered_to) ?? [];
   return devices.filter(({ id }) => id !== state.node?.id).map((d) => {
     const [status, words] = presenceOf(d, state.peers.get(d.id));
-    const label = d.name ?? short(d.id) + (d.label && !d.id.startsWith(d.label) ? ` (${d.label})` : "");
+    const label = d.name ?? swarmLabel(d.id) ?? short(d.id) + (d.label && !d.id.startsWith(d.label) ? ` (${d.label})` : "");
     const offered = offers.filter((t) => t.offered_to === d.id && !d.removed).map((t) => ({ ...t.for, right: t.right, invitation: t.id }));
     return { ...d, label, status, words, permissions: [...d.permissions ?? [], ...offered], order: `${d.removed ? 2 : d.name ? 0 : 1}${label.toLowerCase()}`,
       address: state.peers.get(d.id)?.address, silence: state.peers.get(d.id)?.connected || reached.has(d.id) ? 0 : contacts.get(d.id) ?? Infinity };

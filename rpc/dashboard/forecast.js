@@ -1,4 +1,4 @@
-// forecast.js - the section of the Peers page that exports the observed network as a simulator scenario.
+// forecast.js - the section of the Network page that exports the observed network as a simulator scenario.
 
 import * as api from "./api.js";
 import { h, act } from "./dom.js";

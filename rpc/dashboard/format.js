@@ -31,6 +31,8 @@ export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
 export const date = (second) => new Date(second * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString("en")} ${n === 1 ? one : many}`;
 export const short = (id) => `${id.slice(0, 8)}…`;
+// Pads the numbers in a text, so that "pod-9" is sorted before "pod-10".
+export const padded = (words) => (words ?? "").replace(/\d+/g, (digits) => digits.padStart(9, "0"));
 
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
 export const isId = (text) => /^[a-z2-7]{51}[aq]$/.test(text);

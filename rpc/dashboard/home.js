@@ -1,4 +1,4 @@
-// home.js - the first page, which shows the problems, the synced folders, the devices and the running transfers.
+// home.js - the first page, which shows the problems, peers, traffic, transfers, spaces, folders and devices.
 
 import { collectProblems } from "./attention.js";
 import { listDevices, pollDevices, resourceName } from "./devices.js";
@@ -6,12 +6,15 @@ import { h, text, attribute, keyed } from "./dom.js";
 import { exchangeList, isOpen } from "./exchanges.js";
 import { transferList } from "./files.js";
 import { folderName, folderState, folderUrl } from "./folders.js";
-import { bytes, clock, count } from "./format.js";
+import { bytes, clock, count, ms, padded, short } from "./format.js";
+import { nameOf } from "./names.js";
 import { offerList } from "./offers.js";
-import { addressToShare } from "./overview.js";
-import { state, watch, repeat } from "./state.js";
+import { addressToShare, trafficChart } from "./overview.js";
+import { PeerRing, wordOf } from "./peers.js";
+import { ROLES } from "./spaces.js";
+import { state, watch, poll, repeat, loadSpaces } from "./state.js";
 
-const DEVICES_SHOWN = 10;
+const ITEMS_SHOWN = 10; // This limit applies to the peers, the spaces and the devices.
 const ERRANDS = [
   ["#/folders", "Sync a folder", "Keep a directory equal on several devices."],
   ["#/send", "Send or receive", "Copy files once, with a short code."],
@@ -20,14 +23,18 @@ const ERRANDS = [
 ];
 
 const mark = () => h("span", { class: "mark", "aria-hidden": "true" });
+const heading = (title, href) => h("h2", {}, href ? h("a", { href }, title) : title);
 
 // Creates a section with a list of {id, status, title, href, words, note}. The result's `show` function updates the list.
-function panel(title, empty) {
-  const list = h("ul", { class: "summary" }), none = h("p", { class: "empty" }, empty);
-  const element = h("section", { "aria-label": title }, h("h2", {}, title), list, none);
+// The heading links to the page `href`, which also has the items beyond the first `most`.
+function panel(title, href, empty, most = Infinity) {
+  const list = h("ul", { class: "summary" }), none = h("p", { class: "empty" }, empty), more = h("a", { class: "more", href });
+  const body = h("div", {}, list, none, more), element = h("section", { "aria-label": title }, heading(title, href), body);
   function show(items) {
     none.hidden = items.length > 0;
-    keyed(list, items, (item) => item.id, () => h("li", {}, mark(), h("a"), h("span"), h("small")), (li, item) => {
+    more.hidden = items.length <= most;
+    text(more, `Show all ${items.length.toLocaleString("en")}`);
+    keyed(list, items.slice(0, most), (item) => item.id, () => h("li", {}, mark(), h("a"), h("span"), h("small")), (li, item) => {
       const [, link, words, note] = li.children;
       attribute(li, "data-status", item.status);
       attribute(link, "href", item.href);
@@ -36,8 +43,47 @@ function panel(title, empty) {
       text(note, item.note);
     });
   }
+  return { element, body, show };
+}
+
+function peerItem(peer) {
+  const responds = peer.connected || peer.state === "good", title = nameOf(peer.id);
+  return { id: peer.id, status: responds ? "ok" : "gone", title, href: "#/peers", words: responds ? ms(peer.rtt_ms) : wordOf(peer),
+    order: `${Number(!responds)}${Number(title === short(peer.id))}${padded(title)}` }; // Responsive peers with a name are first.
+}
+
+// Shows the peers that the node already knows, so the section causes no traffic in the network.
+function peerPanel() {
+  const { element, body, show } = panel("Peers", "#/peers", "No peer is known yet.", ITEMS_SHOWN), ring = new PeerRing("The key space with this node and its peers");
+  element.append(h("div", { class: "ring-and-list" }, h("div", {}, ring.element, ring.legend), body));
+  return { element, stop: watch("node peers names", () => {
+    ring.update();
+    show([...state.peers.values()].map(peerItem).sort((a, b) => a.order.localeCompare(b.order)));
+  }) };
+}
+
+function trafficPanel() {
+  const chart = trafficChart("All peers");
+  return { element: h("section", { class: "traffic", "aria-label": "Traffic" }, heading("Traffic", "#/overview"), chart.element),
+    stop: watch("samples", () => chart.update(state.samples)) };
+}
+
+function transferPanel() {
+  const { element, update } = transferList(0), none = h("p", { class: "empty" });
+  element.firstChild.replaceWith(heading("Transfers", "#/files"));
+  element.append(none);
+  function show() {
+    update();
+    none.hidden = !element.hidden; // The list hides itself if it is empty.
+    element.hidden = false;
+    text(none, `No download is running.${state.files?.length ? ` This node has ${count(state.files.length, "shared or downloaded item")}.` : ""}`);
+  }
   return { element, show };
 }
+
+const spaceItem = (space) => ({ id: space.id, status: space.trouble ? "warn" : "ok", title: space.name ?? short(space.id), href: `#/spaces?id=${space.id}`,
+  words: count(space.entries, "entry", "entries"),
+  note: space.trouble ?? `${ROLES[space.role]}${space.members ? `, ${count(space.members, "other member")}, ${space.reached} reached` : ""}` });
 
 function folderItem(folder) {
   const [status, words] = folderState(folder), reached = folder.members.filter((member) => member.reached).length;
@@ -49,12 +95,12 @@ function folderItem(folder) {
 const deviceItem = (device) => ({ ...device, title: device.label, href: "#/devices",
   note: device.permissions.filter((p) => p.kind !== "network" && !p.invitation).map(resourceName).join(", ") });
 
-const isUnused = (devices) => (state.folders?.length ?? 0) + devices.length + (state.files?.length ?? 0) === 0;
+const isUnused = (devices) => state.peers.size + state.transfers.size === 0 && [devices, state.spaces, state.folders, state.files].every((list) => !list?.length);
 
 // Returns the status, the heading and the sentence under the heading.
 function headlineOf(problems, devices) {
   const folders = state.folders ?? [], online = devices.filter((device) => device.status === "ok").length;
-  const lead = devices.length ? `${count(devices.length, "device")}, ${online} connected.` : "";
+  const lead = `This node knows ${count(state.peers.size, "peer")}${devices.length ? `, and is connected to ${online} of ${count(devices.length, "device")}` : ""}.`;
   if (state.live === false)
     return ["gone", "The node does not respond", `This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`];
   if (problems.length > 0)
@@ -71,34 +117,38 @@ export default {
   title: "Home",
   show(main) {
     const dot = mark(), title = h("h1", {}, "…"), lead = h("p", { class: "lead" });
-    const attention = panel("Needs attention"), folders = panel("Folders", "No folder is synced yet."), devices = panel("Devices", "No device is paired yet.");
-    const transfers = transferList(0), exchanges = exchangeList("Running exchanges", isOpen), offers = offerList();
+    const attention = panel("Needs attention"), folders = panel("Folders", "#/folders", "No folder is synced yet.");
+    const spaces = panel("Spaces", "#/spaces", "This node is in no space yet.", ITEMS_SHOWN), devices = panel("Devices", "#/devices", "No device is paired yet.", ITEMS_SHOWN);
+    const peers = peerPanel(), traffic = trafficPanel(), transfers = transferPanel();
+    const activity = h("div", { class: "panels" }, h("div", { class: "halves" }, peers.element, h("div", { class: "panels" }, traffic.element, transfers.element)),
+      h("div", { class: "thirds" }, spaces.element, folders.element, devices.element));
+    const exchanges = exchangeList("Running exchanges", isOpen), offers = offerList();
     let problems = [];
     attention.element.classList.add("attention");
     function show() {
-      const known = listDevices().filter((device) => !device.removed), [status, heading, words] = headlineOf(problems, known);
+      const known = listDevices().filter((device) => !device.removed), [status, headline, words] = headlineOf(problems, known);
       attention.element.hidden = problems.length === 0;
       attention.show(problems.map((p) => ({ ...p, id: p.href + p.subject + p.words, title: p.subject })));
       folders.element.hidden = state.folders === null; // A read-only token cannot list the folders.
-      folders.element.parentElement.hidden = isUnused(known);
+      activity.hidden = isUnused(known);
+      spaces.show(state.spaces.map(spaceItem));
       folders.show((state.folders ?? []).map(folderItem));
-      devices.show(known.slice(0, DEVICES_SHOWN).map(deviceItem));
-      transfers.update();
+      devices.show(known.map(deviceItem));
+      transfers.show();
       if (!state.node && state.live !== false) return;
       attribute(dot, "data-status", status);
-      text(title, heading);
+      text(title, headline);
       text(lead, words);
     }
     async function check() {
       problems = await collectProblems();
       show();
     }
-    const stops = [];
-    main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element,
-      h("div", { class: "halves" }, folders.element, devices.element), transfers.element, exchanges.element,
+    const stops = [peers.stop, traffic.stop, poll(loadSpaces, 3000)];
+    main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element, exchanges.element, activity,
       h("ul", { class: "errands", "aria-label": "Tasks" }, ERRANDS.map(([href, name, words]) => h("li", {}, h("a", { href }, h("b", {}, name), h("span", {}, words))))),
       h("section", { "aria-label": "This device" }, h("h2", {}, "This device"), ...addressToShare(stops)));
-    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers access offers", show), watch("folders files nat codes", check), repeat(check, 5000));
+    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers access offers spaces", show), watch("folders files nat codes", check), repeat(check, 5000));
     return () => stops.forEach((stop) => stop());
   },
 };

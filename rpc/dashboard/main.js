@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { h, text, attribute, field, act, sentence, clearToasts } from "./dom.js";
 import { keepFocusIn } from "./focus.js";
-import { loadNames } from "./names.js";
+import { loadNames, swarmLabel } from "./names.js";
 import { buildNavigation, selectPage } from "./nav.js";
 import { state, watch, follow, repeat } from "./state.js";
 
@@ -11,8 +11,9 @@ const main = document.getElementById("main"), nav = document.getElementById("nav
 let leave = null, title = null;
 
 function showHost() {
-  text(document.getElementById("host"), state.node?.host);
-  document.title = [title, state.node?.host, "ghostnet"].filter(Boolean).join(" – ");
+  const host = swarmLabel(state.node?.id) ?? state.node?.host;
+  text(document.getElementById("host"), host);
+  document.title = [title, host, "ghostnet"].filter(Boolean).join(" – ");
 }
 
 function show() {
@@ -72,9 +73,9 @@ async function start() {
   if (started) return;
   started = true;
   watch("live", showState);
-  watch("node", showHost);
+  watch("node names", showHost);
   follow();
-  repeat(loadNames, 5000); // No event reports a change of names.
+  repeat(loadNames, 2000); // No event reports a change of names.
 }
 
 async function begin() {

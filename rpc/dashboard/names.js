@@ -1,19 +1,24 @@
-// names.js - shows peers by their local names, and provides the button that changes a name.
+// names.js - shows peers by their local names or their numbers in a local swarm, and provides the button that changes a name.
 
 import * as api from "./api.js";
 import { h, text, act } from "./dom.js";
 import { short } from "./format.js";
+import { change } from "./state.js";
 
 let names = new Map(), peers = [];
+let numbers = null; // Maps the ids of a local swarm to labels such as "node 7". The map is empty outside a swarm.
 
 // Returns {id, name} for each peer that has a local name.
 export const namedPeers = () => peers;
 
-// Returns the local name of a peer or space, or the start of its id.
-export const nameOf = (id) => names.get(id) ?? short(id);
+// Returns the label of a node that `ghostnet swarm` has started, or undefined.
+export const swarmLabel = (id) => numbers?.get(id);
+
+// Returns the local name of a peer or space, its label in the swarm, or the start of its id.
+export const nameOf = (id) => names.get(id) ?? swarmLabel(id) ?? short(id);
 
 // Returns the local name of the id that starts with `prefix`, or undefined.
-export const nameOfPrefix = (prefix) => (/^[a-z2-7]{8,52}$/.test(prefix) ? [...names].find(([id]) => id.startsWith(prefix))?.[1] : undefined);
+export const nameOfPrefix = (prefix) => (/^[a-z2-7]{8,52}$/.test(prefix) ? [...names, ...numbers ?? []].find(([id]) => id.startsWith(prefix))?.[1] : undefined);
 
 // Replaces the short ids in a sentence of the node with the names of devices, and of the given folders.
 export const withNames = (words, folders) => words.replace(/\b(folder|member) ([a-z2-7]{8})\b/g, (all, kind, id) => {
@@ -24,11 +29,17 @@ export const withNames = (words, folders) => words.replace(/\b(folder|member) ([
 // Creates an element that shows nameOf(id) and follows later changes of the name.
 export const peerName = (id) => h("code", { class: "name", title: id, "data-peer": id }, nameOf(id));
 
+async function loadNumbers() {
+  if (numbers?.size === 0) return; // A running node cannot become part of a swarm.
+  numbers = new Map((await api.get("/v1/swarm")).nodes.map(({ id, node, replaced }) => [id, `${replaced ? "former " : ""}node ${node}`]));
+}
+
 export async function loadNames() {
-  const entries = (await api.get("/v1/names")).names;
+  const [{ names: entries }] = await Promise.all([api.get("/v1/names"), loadNumbers().catch(() => {})]);
   names = new Map(entries.map((entry) => [entry.id, entry.name]));
   peers = entries.filter((entry) => entry.kind === "peer");
   for (const element of document.querySelectorAll("[data-peer]")) text(element, nameOf(element.dataset.peer));
+  change("names");
 }
 
 // `kind` is "peer" or "space", and `item` is {id, name}. `onChanged` is called after the name has changed.

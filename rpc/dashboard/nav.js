@@ -19,32 +19,40 @@ import topics from "./topics.js";
 import values from "./values.js";
 
 // A page is {path, title, needs, show}. show(main) returns a cleanup function. A page is hidden if the API lacks the route `needs`.
-const ROW = [home, folders, files, send, devices]; // A phone has room for five pages beside the menu.
+// The menu omits the pages that are in the row.
+const ROW = [home, peers, spaces, folders, files, send, devices];
+const PHONE_ROW = ROW.slice(0, 5); // A phone has room for five pages beside the menu.
 const MENU = {
-  Data: [spaces, topics, streams],
-  DHT: [overview, peers, swarm, lookup, values],
-  Node: [limits, tokens, logs],
+  Data: [send, topics, streams],
+  DHT: [overview, swarm, lookup, values],
+  Node: [devices, limits, tokens, logs],
 };
 
 const nav = document.getElementById("nav"), summary = h("summary", {}, "More"), menu = h("details", { class: "menu" }, summary);
-let pages = [];
+const phone = matchMedia("(max-width: 520px)");
+const links = new Map(); // Maps each available page to its link.
+
+function arrangeLinks() {
+  const row = phone.matches ? PHONE_ROW : ROW, linksOf = (pages) => pages.flatMap((page) => links.get(page) ?? []);
+  menu.replaceChildren(summary, h("div", { class: "groups" }, Object.entries(MENU).map(([title, pages]) =>
+    h("div", { role: "group", "aria-label": title }, h("b", { "aria-hidden": "true" }, title), linksOf(pages.filter((page) => !row.includes(page)))))));
+  nav.replaceChildren(...linksOf(row), menu);
+}
 
 // Creates the links. `routes` is the field "paths" of the API's OpenAPI document.
 export function buildNavigation(routes) {
-  const exists = (page) => !page.needs || routes[page.needs];
-  const links = (list) => list.filter(exists).map((page) => h("a", { href: `#${page.path}` }, page.title));
-  pages = [ROW, ...Object.values(MENU)].flat().filter(exists);
-  menu.replaceChildren(summary, h("div", { class: "groups" }, Object.entries(MENU).map(([title, list]) =>
-    h("div", { role: "group", "aria-label": title }, h("b", { "aria-hidden": "true" }, title), links(list)))));
-  nav.replaceChildren(...links(ROW), menu);
+  for (const page of [ROW, ...Object.values(MENU)].flat())
+    if (!page.needs || routes[page.needs]) links.set(page, h("a", { href: `#${page.path}` }, page.title));
+  arrangeLinks();
+  phone.addEventListener("change", arrangeLinks);
 }
 
 // Marks the page at `path` as the current one, and returns it. An unknown path selects the first page.
 export function selectPage(path) {
-  const page = pages.find((p) => p.path === path) ?? home;
-  for (const link of nav.querySelectorAll("a")) attribute(link, "aria-current", link.hash === `#${page.path}` ? "page" : null);
+  const current = [...links.keys()].find((page) => page.path === path) ?? home;
+  for (const [page, link] of links) attribute(link, "aria-current", page === current ? "page" : null);
   menu.open = false;
-  return page;
+  return current;
 }
 
 addEventListener("click", ({ target }) => {

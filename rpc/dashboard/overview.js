@@ -148,9 +148,12 @@ function findings(stop) {
 
 const rate = (name) => (now, before) => Math.max(0, (now[name] - before[name]) / (now.at - before.at || 1));
 
+export const trafficChart = (title) => new Chart(title, [{ of: rate("bytes_in") }, { of: rate("bytes_out") }],
+  ([i, o]) => [`${bytes(i)}/s in`, `${bytes(o)}/s out`], (v) => `${bytes(v).replace(".0", "")}/s`, 100);
+
 function charts(stop) {
   const all = [
-    new Chart("Traffic", [{ of: rate("bytes_in") }, { of: rate("bytes_out") }], ([i, o]) => [`${bytes(i)}/s in`, `${bytes(o)}/s out`], (v) => `${bytes(v).replace(".0", "")}/s`, 100),
+    trafficChart("Traffic"),
     new Chart("Round trip to peers", [{ of: (s) => s.rtt_ms }], ([v]) => ms(v), (v) => `${v.toLocaleString("en")} ms`),
     new Chart("Lookups", [{ of: (s, b) => Math.max(0, s.lookups - b.lookups) / (s.at - b.at || 1) * 60 }],
       ([v]) => `${v < 10 && v % 1 ? v.toFixed(1) : Math.round(v)} per minute`, (v) => v.toLocaleString("en")),

@@ -1,9 +1,9 @@
-// peers.js - the Peers page, which shows the known peers on the key space ring and in a table.
+// peers.js - the Network page, which shows the known peers on the key space ring and in a table.
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { forecastSection } from "./forecast.js";
-import { ago, count, ms } from "./format.js";
+import { ago, count, ms, padded } from "./format.js";
 import { nameOf, peerName, renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
@@ -13,9 +13,29 @@ const STATES = {
   good: "responsive", spare: "spare", silent: "unresponsive", questionable: "not seen recently", connecting: "connecting",
 };
 const kindOf = (peer) => (peer.connected ? "connected" : peer.state);
-const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
+export const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
 
 const pathOf = (peer) => (!peer.connected ? "–" : peer.relay ? `relayed by ${nameOf(peer.relay.id)}` : peer.path);
+
+// Draws this node and its known peers, with their number in the middle.
+export class PeerRing extends Ring {
+  constructor(label) {
+    super(label);
+    this.middle.append(h("strong"), h("span"));
+    this.legend = legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" });
+  }
+
+  // `onPoint` is optional, and receives the id of the peer under the pointer, or null.
+  update(onPoint) {
+    if (!state.node) return;
+    const peers = [...state.peers.values()], [total, unit] = this.middle.children;
+    this.setOwn(state.node.id);
+    this.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), onPoint);
+    this.setBows(peers.length <= 80 ? peers.filter((p) => p.state === "good") : peers.filter((p) => p.connected));
+    text(total, peers.length.toLocaleString("en"));
+    text(unit, peers.length === 1 ? "peer" : "peers");
+  }
+}
 
 function actions(peer) {
   const ping = h("button", { type: "button", class: "quiet" }, "Ping");
@@ -43,12 +63,11 @@ function connectForm() {
 
 export default {
   path: "/peers",
-  title: "Peers",
+  title: "Network",
   show(main) {
-    const ring = new Ring("The key space with this node and its peers. The table lists the same peers."), total = h("strong"), under = h("span");
-    ring.middle.append(total, under);
+    const ring = new PeerRing("The key space with this node and its peers. The table lists the same peers.");
     const table = new Table("Known peers", [
-      { name: "Peer", sort: (p) => nameOf(p.id), kind: "wrap", cell: (p) => h("span", {}, peerName(p.id), h("span", { class: "label" }, p.address)), stamp: (p) => p.id + p.address },
+      { name: "Peer", sort: (p) => padded(nameOf(p.id)), kind: "wrap", cell: (p) => h("span", {}, peerName(p.id), h("span", { class: "label" }, p.address)), stamp: (p) => p.id + p.address },
       { name: "State", sort: wordOf, cell: wordOf },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
       { name: "Path", kind: "path", sort: pathOf, cell: pathOf },
@@ -70,21 +89,16 @@ export default {
     function show() {
       const peers = [...state.peers.values()], wanted = filter.value.trim().toLowerCase();
       const found = peers.filter((p) => `${p.id} ${nameOf(p.id).toLowerCase()} ${p.address} ${wordOf(p)} ${pathOf(p)}`.includes(wanted));
-      if (state.node) ring.setOwn(state.node.id);
-      ring.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), point);
-      ring.setBows(peers.length <= 80 ? peers.filter((p) => p.state === "good") : peers.filter((p) => p.connected));
+      ring.update(point);
       table.show(found);
-      text(total, peers.length.toLocaleString("en"));
-      text(under, peers.length === 1 ? "peer" : "peers");
       attribute(none, "hidden", found.length > 0);
       attribute(table.element, "hidden", found.length === 0);
       text(none, peers.length ? `None of ${count(peers.length, "peer")} matches “${filter.value}”.`
         : "No peers are known yet. Start a second node with --bootstrap and this node's address, or enter a peer's address above.");
     }
-    main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table compact" }, h("section", { "aria-label": "Key space" }, ring.element,
-      legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" })),
+    main.append(h("h1", {}, "Network"), h("div", { class: "ring-and-table compact" }, h("section", { "aria-label": "Key space" }, ring.element, ring.legend),
       h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)), forecastSection());
-    const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // No event reports when a peer was last seen, so poll.
+    const end = watch("peers node names", show), stop = repeat(loadPeers, 5000); // No event reports when a peer was last seen, so poll.
     return () => {
       end();
       stop();

@@ -3,11 +3,12 @@
 import * as api from "./api.js";
 import { h, act, confirm, field, keyed, sentence, text } from "./dom.js";
 import { ago, short } from "./format.js";
+import { nameOf } from "./names.js";
 
 const PLAN = { member: "gets the new key", unconfirmed: "gets no key, because it may be the thief", removed: "is locked out" };
 const OUTCOME = { member: "has the current key", pending: "has not learned of the rekey yet", unconfirmed: "got no key", removed: "is locked out" };
 
-const label = (member) => (member.name ? `${member.name} (${short(member.id)})` : short(member.id));
+const label = (member) => (member.name ? `${member.name} (${short(member.id)})` : nameOf(member.id));
 
 function describe(member, states) {
   const notes = [member.first_seen ? `first seen ${ago(Date.now() - member.first_seen * 1000)}` : "never seen by this node",

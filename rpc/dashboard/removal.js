@@ -12,7 +12,7 @@ export const describe = (item) => [item.kind, item.name || (item.id && short(ite
 
 const STATES = { planned: "Planned", done: "Done", failed: "Failed", impossible: "Not possible", "needs-rotation": "Needs a new network key" };
 const isRecipient = (member) => member.state === "member" || member.state === "pending";
-const labelOf = (device) => (device.name ? `${device.name} (${short(device.id)})` : short(device.id));
+const labelOf = (device) => (device.name ? `${device.name} (${short(device.id)})` : nameOf(device.id));
 
 // In a plan, `step.chosen` collects the members that get the new key.
 function memberLine(step, member) {

@@ -1,43 +1,51 @@
-// spaces.js - the Spaces page, which creates, joins and edits replicated spaces.
+// spaces.js - the Keys page, which creates, joins and edits replicated spaces.
 
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { conflicts } from "./conflicts.js";
 import { h, text, attribute, act, field, toast, confirm, showDialog } from "./dom.js";
-import { ago, short, span } from "./format.js";
+import { ago, padded, short, span } from "./format.js";
 import { keys } from "./keys.js";
-import { renameButton } from "./names.js";
+import { renameButton, swarmLabel } from "./names.js";
 import { rekeySection } from "./rekey.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 import { ticketButton } from "./ticket.js";
 
-const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
+export const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
 
-function newForms(onNew) {
-  const make = h("button", { type: "button" }, "New space");
-  const name = h("input", { type: "text", spellcheck: "false", autocomplete: "off" });
-  async function add(request) {
-    const space = await api.ask("POST", "/v1/spaces", { ...request, ...(name.value.trim() && { name: name.value.trim() }) });
-    onNew(space);
-    name.value = "";
-    return space;
-  }
+const textInput = (attributes) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...attributes });
+
+// Creates or joins a space under the local name in the input `name`, and clears that input.
+async function addSpace(request, name) {
+  const space = await api.ask("POST", "/v1/spaces", { ...request, ...(name.value.trim() && { name: name.value.trim() }) });
+  name.value = "";
+  return space;
+}
+
+const spaceForm = (title, button, submit, ...fields) => h("form", { class: "space-form", "aria-label": title, onsubmit: act(button, submit) },
+  h("h2", {}, title), h("div", { class: "invite" }, fields, button));
+
+function createForm(onNew) {
+  const name = textInput();
   const kind = h("select", {}, h("option", { value: "" }, "Members only"), h("option", { value: "public" }, "Anyone can read"),
     h("option", { value: "sealed" }, "Members only, hidden from storage-only members"));
   const size = h("select", {}, h("option", { value: "" }, "64 KiB"), h("option", { value: "large" }, "1 MiB"));
-  make.addEventListener("click", act(make, async () => {
-    await add({ ...(kind.value && { [kind.value]: true }), large_values: size.value === "large" });
+  return spaceForm("Create a space", h("button", {}, "New space"), async () => {
+    onNew(await addSpace({ ...(kind.value && { [kind.value]: true }), large_values: size.value === "large" }, name));
     toast("Created a space. Create a ticket to invite other nodes.");
-  }));
-  const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostspace:…" });
-  const join = h("button", {}, "Join");
-  return h("div", { class: "tools" }, field("Local name (optional)", name), h("form", { class: "line", onsubmit: act(join, async () => {
-    const space = await add({ ticket: ticket.value.trim() }), suggested = /[,&]name=([\w.-]+)/.exec(ticket.value)?.[1];
+  }, field("Local name (optional)", name), field("Access", kind), field("Size limit per value", size));
+}
+
+function joinForm(onNew) {
+  const name = textInput(), ticket = textInput({ required: true, placeholder: "ghostspace:…" });
+  return spaceForm("Join a space", h("button", {}, "Join"), async () => {
+    const space = await addSpace({ ticket: ticket.value.trim() }, name), suggested = /[,&]name=([\w.-]+)/.exec(ticket.value)?.[1];
     const unnamed = suggested && !space.name ? ` The space has no name here, because “${suggested}” has another meaning on this node.` : "";
+    onNew(space);
     ticket.value = "";
     toast(`Joined the space. Its keys will arrive when a member responds.${unnamed}`);
-  }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), field("Size limit", size), make));
+  }, field("Ticket", ticket), field("Local name (optional)", name));
 }
 
 // Creates the list of a space's writers. The owner also gets buttons that revoke a writer.
@@ -72,13 +80,12 @@ function writers(space) {
 }
 
 const isDown = (member) => ["unreachable", "refusing"].includes(member.state);
-// Pads the numbers in a text, so that "pod-9" is sorted before "pod-10".
-const padded = (words) => (words ?? "").replace(/\d+/g, (digits) => digits.padStart(9, "0"));
+const memberLabel = (member) => swarmLabel(member.id) ?? member.host ?? member.name ?? short(member.id);
 
 // Returns an item of "Needs attention" for each space with a member that is down.
 export async function ofDownMembers() {
   return (await api.get("/v1/replicas")).replicas.map((replica) => {
-    const names = replica.members.filter(isDown).map((m) => m.host ?? m.name ?? short(m.id));
+    const names = replica.members.filter(isDown).map(memberLabel);
     return names.length > 0 && { status: "warn", subject: replica.name ?? short(replica.id), href: "#/spaces",
       words: `This node cannot sync with ${names.join(", ")}.` };
   });
@@ -87,7 +94,7 @@ export async function ofDownMembers() {
 // Creates the table of a space's other members. The node lists the members with a problem first.
 function members(space, isLeaving) {
   const table = new Table("Members", [
-    { name: "Host", kind: "most", sort: (m) => padded(m.host), cell: (m) => m.host ?? "unknown" },
+    { name: "Host", kind: "most", sort: (m) => padded(swarmLabel(m.id) ?? m.host), cell: (m) => swarmLabel(m.id) ?? m.host ?? "unknown" },
     { name: "Member", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("span", {}, h("code", { title: m.id }, short(m.id)), " ", m.name ?? "") },
     { name: "Address", sort: (m) => padded(m.address), cell: (m) => m.address ?? "unknown" },
     { name: "Version", sort: (m) => padded(m.version), cell: (m) => m.version ?? "unknown" },
@@ -95,7 +102,7 @@ function members(space, isLeaving) {
     { name: "Last contact", kind: "number", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
     { name: "Lag", kind: "number", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
     { name: "", stamp: (m) => m.state, cell: (member) => {
-      const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.host ?? member.name ?? short(member.id)}` }, "Forget");
+      const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${memberLabel(member)}` }, "Forget");
       forget.addEventListener("click", act(forget, async () => {
         await api.ask("DELETE", `/v1/spaces/${space.id}/members/${member.id}`);
         await load();
@@ -161,10 +168,10 @@ class View {
 export default {
   path: "/spaces",
   needs: "/v1/spaces",
-  title: "Spaces",
+  title: "Keys",
   show(main) {
-    let spaces = [], chosen = null;
-    const view = new View(() => load(null));
+    let spaces = [], chosen = new URLSearchParams(location.hash.split("?")[1]).get("id");
+    const view = new View(() => load(null)), onNew = (space) => load(space.id).catch(() => {});
     const table = new Table("Spaces", [
       { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, s.name ?? short(s.id))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
@@ -189,7 +196,8 @@ export default {
       const wanted = spaces.some((s) => s.id === id) ? id : spaces[0]?.id ?? null;
       if (wanted !== chosen || (wanted && !view.space)) choose(wanted);
     }
-    main.append(h("h1", {}, "Spaces"), newForms((space) => load(space.id).catch(() => {})), h("div", {}, table.element, none), view.element);
+    main.append(h("div", { class: "title" }, h("h1", {}, "Keys"), h("a", { href: "#/values" }, "Public values in the DHT")),
+      h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none), view.element);
     load().catch((error) => toast(error.message, true));
     const stop = repeat(load, 5000);
     return () => {

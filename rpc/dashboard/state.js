@@ -17,6 +17,7 @@ export const state = {
   access: null, // The devices, permissions and tickets, which loadAccess updates.
   offers: [], // The folders that other devices have offered, which loadOffers updates.
   replicas: [],
+  spaces: [],
   codes: [], // The exchanges with a code, oldest first, which loadCodes updates.
   samples: [],
   lookups: [], // Newest first. Each element is {number, id, kind, target, at, hops: [], done}
@@ -38,7 +39,7 @@ export function watch(parts, callback) {
 
 // Changes within 30 ms are combined into one page update.
 const changed = new Set();
-function change(part) {
+export function change(part) {
   if (changed.size === 0) setTimeout(() => {
     const callbacks = new Set([...changed].flatMap((p) => [...(watchers.get(p) ?? [])]));
     changed.clear();
@@ -74,6 +75,7 @@ export const loadFolders = async () => set("folders", (await api.get("/v1/folder
 export const loadAccess = async () => set("access", await api.get("/v1/access"));
 export const loadOffers = async () => set("offers", (await api.get("/v1/offers")).offers);
 export const loadReplicas = async () => set("replicas", (await api.get("/v1/replicas")).replicas);
+export const loadSpaces = async () => set("spaces", (await api.get("/v1/spaces")).spaces);
 export const loadCodes = async () => set("codes", (await api.get("/v1/codes")).codes);
 export const loadPeers = async () => set("peers", new Map((await api.get("/v1/peers")).peers.map((p) => [p.id, { ...p, asked: Date.now() }])));
 

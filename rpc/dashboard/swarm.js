@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { h, svg, text, attribute, act, field } from "./dom.js";
-import { clock, count, ms } from "./format.js";
+import { clock, count, ms, padded } from "./format.js";
 import { nameOf, peerName } from "./names.js";
 import { legend, point } from "./ring.js";
 import { Table } from "./table.js";
@@ -59,7 +59,7 @@ export default {
     const status = h("p", { role: "status" }), drawing = h("div", { class: "ring swarm" }), more = h("p", { class: "note" });
     const filter = h("input", { type: "search", spellcheck: "false", oninput: () => list() });
     const table = new Table("Crawled nodes", [
-      { name: "Node", sort: (n) => nameOf(n.id), cell: (n) => peerName(n.id), stamp: (n) => n.id },
+      { name: "Node", sort: (n) => padded(nameOf(n.id)), cell: (n) => peerName(n.id), stamp: (n) => n.id },
       { name: "Address", kind: "wrap", sort: (n) => n.address ?? "", cell: (n) => (n.self ? "this node" : n.address ?? "–") },
       { name: "Round trip", kind: "number", sort: (n) => n.rtt_ms ?? 1e9, cell: (n) => (n.reachable ? ms(n.rtt_ms) : "no response") },
       { name: "Found through", kind: "extra wrap", cell: (n) => (n.via ? nameOf(n.via) : "–") },

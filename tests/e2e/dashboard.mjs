@@ -52,7 +52,7 @@ async function theLinkLogsIn() {
 }
 
 async function peersAreOnRingAndTable() {
-  await open("Peers");
+  await open("Network");
   await page.locator("tbody tr").first().waitFor();
   const [dots, rows] = await page.evaluate(() => [".ring .dot", "tbody tr"].map((s) => document.querySelectorAll(s).length));
   assert.equal(dots, rows);
@@ -135,7 +135,7 @@ async function valuesAreSetChangedAndDeleted() {
 }
 
 async function aSpaceIsMadeAndFilled() {
-  await open("Spaces");
+  await open("Keys");
   await sees(/^No spaces yet/);
   await page.getByLabel("Size limit").selectOption("1 MiB");
   await button("New space").click();
@@ -390,7 +390,7 @@ async function aDeviceIsRemovedAndAnInvitationRevoked() {
 }
 
 async function aSpaceIsRenamed() {
-  await open("Spaces");
+  await open("Keys");
   await page.getByRole("button", { name: "Rename" }).first().click();
   await page.getByRole("button", { name: "kitchen" }).waitFor();
 }

@@ -6,7 +6,8 @@ import os
 import shutil
 import subprocess
 
-from libswarm import PATIENCE, Swarm, check, extended, main
+import swarm_commands
+from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main
 
 SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 TOOLS = os.path.abspath(os.path.join(SOURCE, "build/tools"))
@@ -74,6 +75,19 @@ def people_click_through_the_dashboard():
         swarm.drain()
 
 
+@extended
+def home_shows_a_swarm_by_its_numbers():
+    if missing():
+        return f"SKIPPED: {missing()} (./dev test --all installs it)"
+    with swarm_commands.swarm_folder() as folder:
+        swarm_commands.swarm(folder, "up", "3")
+        env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"), GN_PROGRAM=PROGRAM)
+        run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard_home.mjs"), folder],
+                             env=env, stderr=subprocess.PIPE, timeout=100 * PATIENCE)
+        check(run.returncode == 0, run.stderr.decode()[-2000:])
+        swarm_commands.swarm(folder, "down")
+
+
 def files_come_compressed_and_are_not_sent_twice():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -88,4 +102,4 @@ def files_come_compressed_and_are_not_sent_twice():
 
 
 if __name__ == "__main__":
-    main(people_click_through_the_dashboard, files_come_compressed_and_are_not_sent_twice)
+    main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, files_come_compressed_and_are_not_sent_twice)

@@ -1,0 +1,44 @@
+// dashboard_home.mjs FOLDER - checks the first page of node 1 in a swarm of three nodes. dashboard.py starts this script.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createRequire } from "node:module";
+import { axeProblems, layoutProblems } from "./dashboard_layout.mjs";
+
+const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
+const swarm = (action, ...words) => execFileSync(process.env.GN_PROGRAM, ["-q", "swarm", action, "--dir", process.argv[2], ...words], { encoding: "utf8" }).trim();
+const browser = await chromium.launch({ executablePath: process.env.GN_CHROMIUM, args: ["--disable-gpu", "--disable-background-networking"] });
+const page = await browser.newPage(), problems = [];
+const region = (name) => page.getByRole("region", { name, exact: true }), link = (place, name) => place.getByRole("link", { name, exact: true });
+page.on("pageerror", (error) => problems.push(error.stack));
+page.on("request", (request) => request.url().includes("/v1/dht/") && problems.push(`the page has requested ${request.url()}`));
+
+// A read-only token is enough for the peers, the traffic and the spaces.
+await page.goto(new URL(swarm("exec", "1", "dashboard")).origin);
+await page.getByLabel("Or paste the token").fill(swarm("exec", "1", "token", "new", "viewer", "--read-only"));
+await page.getByRole("button", { name: "Open the dashboard" }).click();
+await link(region("Peers"), "node 2").waitFor();
+await page.waitForFunction(() => document.title === "node 1 – ghostnet");
+await region("Traffic").getByText(/B\/s in$/).waitFor();
+
+const replaced = swarm("exec", "2", "id").slice(0, 52), names = await page.evaluateHandle(() => import("/ui/names.js"));
+swarm("churn", "--protect", "2");
+await page.waitForFunction(([{ nameOf }, id]) => nameOf(id) === "former node 2", [names, replaced]);
+await link(region("Peers"), "node 2").waitFor();
+await region("Devices").getByText("No device is paired yet.").waitFor();
+
+const spaces = ["first", "second"];
+for (const name of spaces) swarm("exec", "1", "kv", "space", "new", "--name", name);
+for (const name of spaces) {
+  await link(region("Spaces"), name).click();
+  await page.getByRole("heading", { name: `Keys of ${name}` }).waitFor();
+  await page.goBack();
+}
+
+for (const width of [1280, 530, 360]) {
+  await page.setViewportSize({ width, height: 800 });
+  await page.locator("nav > a").getByText("Devices").waitFor({ state: width > 360 ? "visible" : "detached" });
+  for (const name of ["Network", "Keys"]) await link(page.locator("nav"), name).waitFor();
+  problems.push(...await layoutProblems(page));
+}
+assert.deepEqual([...problems, ...await axeProblems(page)], []);
+await browser.close();
