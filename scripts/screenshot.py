@@ -1,66 +1,51 @@
 #!/usr/bin/env python3
-"""screenshot.py [PROGRAM] - recreates docs/images/dashboard.png from three real nodes on loopback.
+"""screenshot.py [PROGRAM] - recreates docs/images/dashboard.png, the first page of node 7 in the README's swarm.
 
-Requires Chromium, Node.js and playwright-core, which `./dev deps` installs. PROGRAM defaults to build/dev/ghostnet."""
-import contextlib
+The script needs five minutes, in which the traffic chart fills. It requires Chromium, Node.js and playwright-core, which `./dev deps`
+installs. PROGRAM defaults to build/dev/ghostnet."""
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PICTURE = ROOT / "docs/images/dashboard.png"
-DEVICES = ["desk", "laptop", "nas"]
-FOLDERS = ["Documents", "Photos", "Projects"]
+WRITES, WRITE_INTERVAL_S = 25, 12
 BROWSER = """
 const { chromium } = require("playwright-core");
 const [, executablePath, url, path] = process.argv;
 (async () => {
   const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-background-networking"] });
-  const page = await browser.newPage({ viewport: { width: 1200, height: 530 } });
+  const page = await browser.newPage({ viewport: { width: 1200, height: 680 } });
   await page.goto(url);
-  await page.getByRole("link", { name: "Devices", exact: true }).click();
-  await page.getByText("offers the folder").waitFor();
-  await page.getByRole("row", { name: /nas .*Connected.*Projects .read only/ }).waitFor();
+  for (const text of ["node 9", "B/s in", "entries", "No folder", "space app"]) await page.getByText(text).last().waitFor();
   await page.screenshot({ path });
   await browser.close();
 })();
 """
 
 
-def start_node(stack: contextlib.ExitStack, program: str, folder: str, options: list[str]) -> None:
-    node = stack.enter_context(subprocess.Popen([program, "run", "-q", "--data-dir", folder, "--listen", "127.0.0.1:0", *options],
-                                                stdout=subprocess.PIPE))
-    stack.callback(node.terminate)
-    if node.stdout is None or not node.stdout.readline():
-        sys.exit("screenshot.py: a node did not start")
-
-
 def main() -> None:
     program = sys.argv[1] if len(sys.argv) > 1 else str(ROOT / "build/dev/ghostnet")
     chromium = shutil.which("chromium") or sys.exit("screenshot.py: chromium is not installed. Run ./dev deps")
-    with tempfile.TemporaryDirectory() as top, contextlib.ExitStack() as stack:
-        def first_line(device: str, *command: str) -> str:
-            output = subprocess.check_output([program, *command, "-q", "--data-dir", f"{top}/{device}"], text=True)
-            return output.partition("\n")[0]
+    with tempfile.TemporaryDirectory() as top:
+        def swarm(action: str, *words: str) -> str:
+            return subprocess.check_output([program, "-q", "swarm", action, "--dir", f"{top}/swarm", *words], text=True).partition("\n")[0]
 
-        desk, *others = DEVICES
-        start_node(stack, program, f"{top}/{desk}", [])
-        for device in others:
-            start_node(stack, program, f"{top}/{device}", ["--bootstrap", first_line(desk, "id")])
-            first_line(desk, "peers", "name", device, first_line(device, "id")[:52])
-            first_line(device, "peers", "name", desk, first_line(desk, "id")[:52])
-        for index, name in enumerate(FOLDERS):
-            directory = pathlib.Path(top, name)
-            directory.mkdir()
-            folder = first_line(desk, "folder", "add", str(directory))
-            for device in others[index % 2:]:
-                first_line(desk, "folder", "offer", folder, device, *(["--write"] if device == others[0] else []))
-                first_line(device, "folder", "accept", name, f"{top}/{device}-{name}")
-        pathlib.Path(top, "Music").mkdir()
-        first_line(others[0], "folder", "offer", first_line(others[0], "folder", "add", f"{top}/Music"), desk, "--write")
-        subprocess.run(["node", "-e", BROWSER, chromium, first_line(desk, "dashboard"), PICTURE], cwd=ROOT / "build/tools", check=True)
+        swarm("up", "10")
+        try:
+            swarm("exec", "1", "kv", "space", "new", "--name", "app")
+            swarm("exec", "7", "kv", "space", "join", swarm("exec", "1", "kv", "space", "invite", "app", "--write"))
+            for index in range(WRITES):
+                swarm("exec", "7", "kv", "put", f"app/job/{index}", "done", "--wait", "2")
+                if index == WRITES // 2:
+                    swarm("exec", "7", "fetch", swarm("exec", "3", "share", program), "-o", f"{top}/copy")
+                time.sleep(WRITE_INTERVAL_S)
+            subprocess.run(["node", "-e", BROWSER, chromium, swarm("exec", "7", "dashboard"), PICTURE], cwd=ROOT / "build/tools", check=True)
+        finally:
+            swarm("down")
     print(f"wrote {PICTURE.relative_to(ROOT)}")
 
 
