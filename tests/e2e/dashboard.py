@@ -83,7 +83,7 @@ def home_shows_a_swarm_by_its_numbers():
         swarm_commands.swarm(folder, "up", "3")
         env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"), GN_PROGRAM=PROGRAM)
         run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard_home.mjs"), folder],
-                             env=env, stderr=subprocess.PIPE, timeout=100 * PATIENCE)
+                             env=env, stderr=subprocess.PIPE, timeout=200 * PATIENCE)
         check(run.returncode == 0, run.stderr.decode()[-2000:])
         swarm_commands.swarm(folder, "down")
 

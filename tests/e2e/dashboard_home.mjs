@@ -19,6 +19,10 @@ await page.getByRole("button", { name: "Open the dashboard" }).click();
 await link(region("Peers"), "node 2").waitFor();
 await page.waitForFunction(() => document.title === "node 1 – ghostnet");
 await region("Traffic").getByText(/B\/s in$/).waitFor();
+await link(region("Traffic"), "Traffic").click();
+await region("Health checks").getByText(/checks? passed$/).waitFor();
+assert.doesNotMatch(await region("Health checks").textContent(), /No IPv6 socket/);
+await page.goBack();
 
 const replaced = swarm("exec", "2", "id").slice(0, 52), names = await page.evaluateHandle(() => import("/ui/names.js"));
 swarm("churn", "--protect", "2");
