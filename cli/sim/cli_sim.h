@@ -13,6 +13,7 @@
  *   raw_data.c      --operations and --copies
  *   report.c        --report and --baseline, with report_json.c
  *   pass.c          the pass criteria of a scenario
+ *   groups.c        prints the metrics of each group of nodes
  *   figures.c       prints the metrics of one run
  *   threads.c       the thread pool for the shards
  *   timeline.c      collects the events of whole nodes for the report
@@ -98,12 +99,13 @@ enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err
 struct gn_cli_sim_raw_data {
     struct gn_cli_sim_output operations, copies;
     enum gn_err operations_err, copies_err; /* The first write error of each file. */
+    bool has_groups;                        /* True if the operations have the column "group". */
     struct gn_observer observer; /* Writes the rows. It points to this struct, which therefore must not be moved. */
 };
 
 /* Opens the requested files. Returns -1 on success, or prints an error and returns the exit code. Call
  * gn_cli_sim_close_raw_data in either case. */
-int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out);
+int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out, bool has_groups);
 /* Closes the files, and discards them unless `has_run` is true. Returns -1 on success, or prints an error and returns
  * the exit code. */
 int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run);
@@ -146,10 +148,10 @@ struct gn_cli_sim_outcome {
     struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
-    bool has_one_way_churn;       /* The scenario has sessions, but no node returns or is replaced. */
-    bool is_debugged;             /* A program has reached a breakpoint, so the terminal is in use. */
-    bool aborted;                 /* An exception or a crash has ended a run of whole nodes. */
-    struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */
+    bool has_one_way_churn;             /* The scenario has sessions, but no node returns or is replaced. */
+    bool is_debugged;                   /* A program has reached a breakpoint, so the terminal is in use. */
+    bool aborted;                       /* An exception or a crash has ended a run of whole nodes. */
+    const struct gn_scenario *scenario; /* The borrowed scenario with the pass criteria, or NULL for a replay. */
     /* The distinct warnings of a run of whole nodes. gn_cli_sim_figures_json adds those that follow from `report`. */
     char warnings[GN_CLI_SIM_WARNINGS][GN_SIM_FAILURE_TEXT];
     size_t warnings_len;
@@ -185,9 +187,10 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
 
 /* ---- pass.c ---- */
 
-#define GN_CLI_SIM_DEMANDS 9U
+#define GN_CLI_SIM_DEMANDS (9U * GN_POPULATION_MAX)
 struct gn_cli_sim_demand {
-    const char *name, *unit;
+    char name[GN_POPULATION_NAME_MAX + 16U]; /* A group's criterion has the form "GROUP.NAME". */
+    const char *unit;
     double limit, value;
     bool at_least; /* True if `limit` is a minimum, and false if it is a maximum. */
     bool met;
@@ -204,6 +207,12 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
 const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d);
 json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d);
 void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d);
+
+/* ---- groups.c ---- */
+
+void gn_cli_sim_print_groups(const struct gn_sim_report *r);
+/* Adds the field "groups" to the result of a run that has groups. Returns false if allocation fails. */
+bool gn_cli_sim_add_groups(json_t *document, const struct gn_sim_report *r);
 
 /* ---- figures.c ---- */
 

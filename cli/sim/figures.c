@@ -39,6 +39,12 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
     } else if (r->nodes_up < r->nodes / 10U && !gn_cli_sim_ended_early(o)) {
         (void)json_array_append_new(list, json_string("fewer than 10% of the nodes were running at the end"));
     }
+    for (const struct gn_group_result *g = r->groups.list; o->scenario && g < r->groups.list + r->groups.len; g++) {
+        if (g->node_seconds == 0 && !gn_cli_sim_ended_early(o)) {
+            (void)json_array_append_new(list,
+                                        json_sprintf("no node of the group %s ran during the measurement", g->name));
+        }
+    }
     if (r->not_started > 0) {
         (void)json_array_append_new(
             list, json_sprintf("%" PRIu64 " operations of a burst or on keys never started: their node had stopped, "
@@ -275,6 +281,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_streams(r);
     print_workload(r);
     print_quantities(o);
+    gn_cli_sim_print_groups(r);
     print_warnings(o);
     if (gn_cli_sim_ended_early(o)) {
         (void)printf("  incomplete  the run has ended early: %s\n", gn_cli_sim_ended_early(o));
@@ -459,7 +466,7 @@ json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o)
         (double)o->measured.took_us / 1e6, "cpu_s", (double)o->measured.cpu_us / 1e6, "events",
         (json_int_t)o->measured.events, "threads", (int)r->shards);
     bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o) &&
-                 json_object_set_new(doc, "warnings", list_warnings(o)) == 0 &&
+                 gn_cli_sim_add_groups(doc, r) && json_object_set_new(doc, "warnings", list_warnings(o)) == 0 &&
                  (r->fidelity != GN_TESTBED_WHOLE || add_workload(doc, o));
     json_decref(more);
     if (!whole) {

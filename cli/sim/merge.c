@@ -52,7 +52,7 @@ static int summarize(const struct gn_cli *cli, const struct gn_study *study, con
         for (size_t i = 0; i < study->points[0].len; i++) {
             gn_summary_print_row(&study->points[0].runs[i]);
         }
-        gn_summary_print_ranges(&study->points[0]);
+        gn_summary_print_ranges(study, &study->points[0]);
     }
     (void)fflush(stdout);
     if (folder && !gn_summary_is_requested(cli)) {

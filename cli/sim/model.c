@@ -108,7 +108,7 @@ int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model
 {
     struct gn_cli_sim_raw_data raw = {0};
     bool has_run = false;
-    int code = gn_cli_sim_open_raw_data(cli, &raw);
+    int code = gn_cli_sim_open_raw_data(cli, &raw, false);
     options.observer = raw.observer;
     code = code < 0 ? run_and_print(cli, model, &options, &has_run) : code;
     const int closed = gn_cli_sim_close_raw_data(&raw, has_run);

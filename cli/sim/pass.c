@@ -3,10 +3,11 @@
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/sim/cli_sim.h"
 
-#define NO_LATENCY 1e12 /* The latency of a run without lookups, which fails every criterion. */
+#define NOT_MEASURED 1e12 /* The value of a metric without samples, which exceeds every maximum. */
 
 static double share_of(uint64_t part, uint64_t whole)
 {
@@ -17,13 +18,13 @@ static void add_demand(struct gn_cli_sim_demands *d, const char *name, double li
                        bool at_least)
 {
     if (limit > 0) {
-        d->list[d->len++] = (struct gn_cli_sim_demand){.name = name,
-                                                       .unit = unit,
-                                                       .limit = limit,
-                                                       .value = value,
-                                                       .at_least = at_least,
-                                                       .measured = value < NO_LATENCY,
-                                                       .met = at_least ? value >= limit : value <= limit};
+        d->list[d->len] = (struct gn_cli_sim_demand){.unit = unit,
+                                                     .limit = limit,
+                                                     .value = value,
+                                                     .at_least = at_least,
+                                                     .measured = value < NOT_MEASURED,
+                                                     .met = at_least ? value >= limit : value <= limit};
+        (void)snprintf(d->list[d->len++].name, sizeof d->list[0].name, "%s", name);
     }
 }
 
@@ -39,15 +40,13 @@ static void add_share_demand(struct gn_cli_sim_demands *d, const char *name, uin
     }
 }
 
-void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o)
+static void add_network_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_pass *p,
+                                const struct gn_sim_report *r)
 {
-    const struct gn_scenario_pass *p = &o->pass;
-    const struct gn_sim_report *r = &o->report;
     uint64_t gone = r->values_lost + r->values_orphaned;
-    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : NO_LATENCY;
-    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : NO_LATENCY;
+    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : NOT_MEASURED;
+    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : NOT_MEASURED;
 
-    d->len = 0;
     add_share_demand(d, "lookups_right", p->lookups_right, r->lookups_succeeded, r->lookups_judged, "scored lookups");
     add_demand(d, "lookup_p50", (double)p->lookup_p50 / 1e3, p50, "ms", false);
     add_demand(d, "lookup_p95", (double)p->lookup_p95 / 1e3, p95, "ms", false);
@@ -59,7 +58,51 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
     add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
     add_share_demand(d, "operations_ok", p->operations_ok, r->measured.ok, r->measured.count, "operations");
     add_demand(d, "operation_p95", (double)p->operation_p95 / 1e3,
-               r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : NO_LATENCY, "ms", false);
+               r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : NOT_MEASURED, "ms", false);
+}
+
+static void add_latency_demand(struct gn_cli_sim_demands *d, const char *name, gn_time_us limit, gn_time_us value,
+                               uint64_t samples)
+{
+    add_demand(d, name, (double)limit / 1e3, samples > 0 ? (double)value / 1e3 : NOT_MEASURED, "ms", false);
+}
+
+static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_group *group,
+                              const struct gn_group_results *results)
+{
+    const struct gn_scenario_pass *p = &group->pass;
+    const size_t first = d->len;
+    struct gn_group_result g = {0};
+    const struct gn_group_metric *lookups = &g.ops[GN_GROUP_LOOKUP], *gets = &g.ops[GN_GROUP_GET],
+                                 *measured = &g.ops[GN_GROUP_MEASURED];
+    char name[sizeof d->list[0].name];
+
+    for (size_t i = 0; i < results->len; i++) {
+        g = strcmp(results->list[i].name, group->name) == 0 ? results->list[i] : g;
+    }
+    add_share_demand(d, "lookups_right", p->lookups_right, lookups->ok, lookups->count, "scored lookups");
+    add_latency_demand(d, "lookup_p50", p->lookup_p50, lookups->p50_us, lookups->timed);
+    add_latency_demand(d, "lookup_p95", p->lookup_p95, lookups->p95_us, lookups->timed);
+    add_share_demand(d, "reads_found", p->reads_found, gets->ok, gets->count, "reads whose node stayed up");
+    add_demand(d, "traffic", (double)p->traffic, g.node_seconds > 0 ? (double)gn_group_stats_traffic(&g) : NOT_MEASURED,
+               "B/s", false);
+    add_share_demand(d, "operations_ok", p->operations_ok, measured->ok, measured->count, "operations");
+    add_latency_demand(d, "operation_p95", p->operation_p95, measured->p95_us, measured->timed);
+    for (size_t i = first; i < d->len; i++) {
+        (void)snprintf(name, sizeof name, "%.31s.%.15s", group->name, d->list[i].name);
+        memcpy(d->list[i].name, name, sizeof name);
+    }
+}
+
+void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o)
+{
+    d->len = 0;
+    if (o->scenario) {
+        add_network_demands(d, &o->scenario->pass, &o->report);
+        for (uint32_t i = 0; i < o->scenario->groups_len; i++) {
+            add_group_demands(d, &o->scenario->groups[i], &o->report.groups);
+        }
+    }
 }
 
 const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d)

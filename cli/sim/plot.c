@@ -24,20 +24,36 @@
           */
 #define NUMBER_MAX 1e15
 
-const char *gn_plot_name(char out[GN_PLOT_NAME_MAX], size_t metric)
+static const char *join_label(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric,
+                              const char *separator)
 {
-    (void)snprintf(out, GN_PLOT_NAME_MAX, "%s", gn_cli_sim_figures[metric].label);
+    const size_t group = metric / GN_CLI_SIM_FIGURES;
+
+    (void)snprintf(out, GN_PLOT_NAME_MAX, "%.31s%s%s", group > 0 ? s->groups[group - 1U] : "",
+                   group > 0 ? separator : "", gn_study_figure(metric)->label);
+    return out;
+}
+
+const char *gn_plot_label(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric)
+{
+    return join_label(out, s, metric, ": ");
+}
+
+const char *gn_plot_name(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric)
+{
+    (void)join_label(out, s, metric, ".");
     for (char *space = strchr(out, ' '); space; space = strchr(space, ' ')) {
         *space = '-';
     }
     return out;
 }
 
-const char *gn_plot_title(char out[GN_PLOT_NAME_MAX], size_t metric)
+const char *gn_plot_title(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric)
 {
-    const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[metric];
+    const char *unit = gn_study_figure(metric)->unit;
+    const size_t len = strlen(gn_plot_label(out, s, metric));
 
-    (void)snprintf(out, GN_PLOT_NAME_MAX, f->unit[0] ? "%s (%s)" : "%s%s", f->label, f->unit);
+    (void)snprintf(out + len, GN_PLOT_NAME_MAX - len, unit[0] ? " (%s)" : "%s", unit);
     return out;
 }
 
@@ -104,7 +120,7 @@ static void fit_axis(struct axis *a, size_t len)
 /* Fills an axis with a metric. The intervals are limited to the values that the metric can have. */
 static void measure_metric(struct axis *a, const struct gn_study *s, size_t metric)
 {
-    const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[metric];
+    const struct gn_cli_sim_figure *f = gn_study_figure(metric);
     const bool is_share = f->whole || f->better == GN_CLI_SIM_MORE;
 
     for (size_t i = 0; i < s->len; i++) {
@@ -352,10 +368,12 @@ static void put_axes(const struct picture *p, const char *setting)
         put_metric_ticks(p, &p->x);
     }
     (void)fprintf(p->file, "<path d=\"M%g,%gV%gH%g\" fill=\"none\" stroke=\"#222\"/>\n", LEFT, TOP, BOTTOM, RIGHT);
-    (void)snprintf(text, sizeof text, "%s%s", p->plot.x == GN_PLOT_SETTING ? setting : gn_plot_title(title, p->plot.x),
+    (void)snprintf(text, sizeof text, "%s%s",
+                   p->plot.x == GN_PLOT_SETTING ? setting : gn_plot_title(title, p->study, p->plot.x),
                    p->x.is_log ? ", logarithmic" : "");
     put_text(p->file, (LEFT + RIGHT) / 2, BOTTOM + 36, "middle", text);
-    (void)snprintf(text, sizeof text, "%s%s", gn_plot_title(title, p->plot.y), p->y.is_log ? ", logarithmic" : "");
+    (void)snprintf(text, sizeof text, "%s%s", gn_plot_title(title, p->study, p->plot.y),
+                   p->y.is_log ? ", logarithmic" : "");
     (void)fputs("<g transform=\"rotate(-90)\">", p->file);
     put_text(p->file, -(TOP + BOTTOM) / 2, 16, "middle", text);
     (void)fputs("</g>\n", p->file);
@@ -508,7 +526,7 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%g\" height=\"%g\" viewBox=\"0 0 %g %g\" role=\"img\" "
         "font-family=\"sans-serif\" font-size=\"12\" fill=\"#222\">\n<title>%s</title>"
         "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
-        WIDTH, height, WIDTH, height, gn_cli_sim_figures[plot.y].label);
+        WIDTH, height, WIDTH, height, gn_plot_label(text, s, plot.y));
     put_axes(&p, setting);
     put_category_names(&p, names);
     for (size_t i = 0; i < p.series_len; i++) {
@@ -627,9 +645,9 @@ void gn_plot_write_page(FILE *file, const struct gn_study *s, const struct gn_pl
     put_warnings(file, s);
     (void)fputs("<main>\n", file);
     for (size_t i = 0; i < len; i++) {
-        (void)fprintf(file, "<section><h2>%s", gn_plot_title(title, plots[i].y));
+        (void)fprintf(file, "<section><h2>%s", gn_plot_title(title, s, plots[i].y));
         if (plots[i].x != GN_PLOT_SETTING) {
-            (void)fprintf(file, " against %s", gn_plot_title(title, plots[i].x));
+            (void)fprintf(file, " against %s", gn_plot_title(title, s, plots[i].x));
         }
         (void)fputs("</h2>\n", file);
         gn_plot_write_svg(file, s, plots[i]);

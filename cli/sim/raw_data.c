@@ -6,6 +6,8 @@
 #include "base/units.h"
 #include "cli/sim/cli_sim.h"
 
+#define COLUMNS "start_s,duration_ms,node,operation,item,result,measured,queries,timeouts,hops,copies,region"
+
 /* ---- Rows ---- */
 
 static void note_write_error(FILE *file, enum gn_err *err)
@@ -36,7 +38,8 @@ static void write_operation_row(void *ctx, const struct gn_observer_op *op)
     write_optional_cell(file, op->timeouts);
     write_optional_cell(file, op->hops);
     write_optional_cell(file, op->copies);
-    (void)fprintf(file, ",%s\n", op->region ? op->region : "");
+    (void)fprintf(file, ",%s", op->region ? op->region : "");
+    (void)(d->has_groups ? fprintf(file, ",%s\n", op->group) : fputc('\n', file));
     note_write_error(file, &d->operations_err);
 }
 
@@ -61,13 +64,14 @@ static int open_csv(struct gn_cli_sim_output *to, const char *path, const char *
     return code;
 }
 
-int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out)
+int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out, bool has_groups)
 {
     const char *operations = gn_cli_value(cli, "operations"), *copies = gn_cli_value(cli, "copies");
     const char *every = gn_cli_value(cli, "copies-every");
     struct gn_observer *o = &out->observer;
 
-    *out = (struct gn_cli_sim_raw_data){.observer = {.ctx = out,
+    *out = (struct gn_cli_sim_raw_data){.has_groups = has_groups,
+                                        .observer = {.ctx = out,
                                                      .op = operations ? write_operation_row : NULL,
                                                      .copies = copies ? write_copies_row : NULL}};
     if (every && !copies) {
@@ -77,11 +81,7 @@ int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_dat
                   o->copies_every < GN_SECONDS(1) || o->copies_every > GN_SIM_DURATION_MAX)) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --copies-every '%.40s': expected a time from 1s to 744h", every);
     }
-    int code =
-        operations
-            ? open_csv(&out->operations, operations,
-                       "start_s,duration_ms,node,operation,item,result,measured,queries,timeouts,hops,copies,region\n")
-            : -1;
+    int code = operations ? open_csv(&out->operations, operations, has_groups ? COLUMNS ",group\n" : COLUMNS "\n") : -1;
     return code < 0 && copies ? open_csv(&out->copies, copies, "time_s,value,age_s,copies\n") : code;
 }
 

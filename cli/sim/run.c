@@ -167,6 +167,17 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     return code > 0 ? code : written;
 }
 
+static bool has_one_way_churn(const struct gn_scenario *s)
+{
+    bool found = false;
+
+    for (uint32_t i = 0; i <= s->groups_len; i++) {
+        const struct gn_churn *c = i < s->groups_len ? &s->groups[i].churn : &s->churn;
+        found |= c->session.kind != GN_DISTRIBUTION_NEVER && c->offline.kind == GN_DISTRIBUTION_NEVER;
+    }
+    return found && !s->trace_file[0];
+}
+
 int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
                        struct gn_cli_sim_outcome *out)
 {
@@ -176,14 +187,13 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     struct gn_cli_sim_raw_data raw = {0};
 
     memset(out, 0, sizeof *out);
-    out->pass = options->plan ? out->pass : options->scenario->pass;
-    out->has_one_way_churn = !options->plan && !options->scenario->trace_file[0] &&
-                             options->scenario->churn.session.kind != GN_DISTRIBUTION_NEVER &&
-                             options->scenario->churn.offline.kind == GN_DISTRIBUTION_NEVER;
+    out->scenario = options->plan ? NULL : options->scenario;
+    out->has_one_way_churn = !options->plan && has_one_way_churn(options->scenario);
+    const uint32_t groups = options->plan ? options->plan->head.population.len : options->scenario->groups_len;
     int code = gn_cli_sim_report_open(&report, cli);
     int other = gn_cli_sim_open_digest(cli, &digest);
     code = code < 0 ? other : code;
-    code = code < 0 ? gn_cli_sim_open_raw_data(cli, &raw) : code;
+    code = code < 0 ? gn_cli_sim_open_raw_data(cli, &raw, groups > 0) : code;
     watched.observer = raw.observer;
     watched.watch = digest.to.path ? &digest.digest.watch : NULL;
     if (code < 0) {

@@ -12,6 +12,7 @@
 #include "sim/models/gossip/trial.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
+#include "sim/scenario/group.h"
 #include "sim/scenario/parse.h"
 #include "sim/testbed/cities.h"
 
@@ -175,6 +176,17 @@ static int check_sites(const struct gn_cli_sim_input *in)
     return -1;
 }
 
+static int check_group_sizes(const struct gn_cli *cli, const struct gn_scenario *s, const char *path)
+{
+    uint64_t nodes = s->nodes;
+    struct gn_text_error e;
+
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, gn_sim_nodes_min(s), GN_TESTBED_PLACES_MAX)) {
+        return GN_EXIT_USAGE;
+    }
+    return gn_group_find_excess(s, &e, (uint32_t)nodes) ? fail_scenario_text(GN_EXIT_USAGE, path, &e) : -1;
+}
+
 void gn_cli_sim_print_warnings(json_t *warnings)
 {
     for (void *at = json_object_iter(warnings); at; at = json_object_iter_next(warnings, at)) {
@@ -219,7 +231,8 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
     }
     int code = load_named(cli, in, path);
     code = code < 0 ? check_sites(in) : code;
-    return code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
+    code = code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
+    return code < 0 && in->scenario.groups_len > 0 ? check_group_sizes(cli, &in->scenario, path) : code;
 }
 
 static int load_file(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path)
@@ -341,7 +354,7 @@ int gn_cli_sim_show(struct gn_cli *cli)
     if (code >= 0) {
         return code;
     }
-    /* The buffer is three times as large as the longest scenario. */
+    /* The parser has checked that the text fits. */
     (void)gn_scenario_print(text, sizeof text, &in.scenario);
     (void)fputs(text, stdout);
     return GN_EXIT_DONE;

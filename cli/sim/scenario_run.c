@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
+#include "sim/scenario/group.h"
 
 /* ---- Options ---- */
 
@@ -78,12 +79,22 @@ const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *c
     return NULL;
 }
 
+/* Returns true if the first nodes are kept public in spite of their settings, because every group has NATs. */
+static bool keeps_nodes_public(const struct gn_scenario *s)
+{
+    struct gn_population population;
+
+    gn_group_populate(&population, s, s->nodes);
+    const uint32_t first = gn_group_find(s, gn_slice_str(population.names[0]));
+    return first < s->groups_len ? gn_group_has_nats(&s->groups[first]) : gn_scenario_has_nats(s);
+}
+
 /* Refuses a fault that does not fit into a run of whole nodes, because the run would pass without testing it. */
 static int check_whole_faults(const struct gn_scenario *s, const char *name)
 {
     struct gn_text_error late;
     const char *why = gn_scenario_find_late(s, &late) ? late.why
-                      : gn_scenario_has_nats(s) && s->nodes <= GN_SIM_PUBLIC_NODES_MIN
+                      : keeps_nodes_public(s) && s->nodes <= GN_SIM_PUBLIC_NODES_MIN
                           ? "[nat] requires at least 5 nodes, because the first 4 are never behind a NAT"
                       : s->cluster_percent > 0 && s->nodes * s->cluster_percent < 100U
                           ? "[churn] crowd is less than one node"
@@ -117,10 +128,14 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
         gn_cli_sim_add_warning(in, "%s: [partition] for is shortened to %g s, so that the run includes the recovery",
                                name, (double)cut / 1e6);
     }
+    if (s->groups_len > 0 && keeps_nodes_public(s)) {
+        gn_cli_sim_add_warning(in, "%s: every group has NATs, so one node in 16, and at least 4, are kept public",
+                               name);
+    }
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
     }
-    gn_cli_sim_demands(&demands, &(struct gn_cli_sim_outcome){.pass = s->pass});
+    gn_cli_sim_demands(&demands, &(struct gn_cli_sim_outcome){.scenario = s});
     if (demands.len > 0) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s: %s, so the [pass] criteria would not test that event", name, late.why);
     }

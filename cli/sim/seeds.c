@@ -177,6 +177,13 @@ void gn_cli_sim_read_result(struct gn_cli_sim_result *out, const json_t *doc)
     }
 }
 
+void gn_cli_sim_read_group(struct gn_cli_sim_group_metrics *out, const json_t *group)
+{
+    for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
+        out->has[i] = get_figure(group, &gn_cli_sim_figures[i], &out->values[i]);
+    }
+}
+
 /* ---- Means ---- */
 
 void gn_cli_sim_add_sample(struct gn_cli_sim_samples *s, double x)

@@ -34,6 +34,12 @@ enum gn_cli_sim_state {
     GN_CLI_SIM_MISSING, /* The run was interrupted, or has not started. */
 };
 
+/* The metrics of one group of nodes in one run. */
+struct gn_cli_sim_group_metrics {
+    bool has[GN_CLI_SIM_FIGURES];
+    double values[GN_CLI_SIM_FIGURES];
+};
+
 /* The result of one run. Only a complete run has a trace hash and metrics. */
 struct gn_cli_sim_result {
     uint64_t seed;
@@ -47,6 +53,9 @@ struct gn_cli_sim_result {
     double lost;      /* The number of lost values, including those whose holders all crashed. */
     char *json;       /* The complete result, if the study that owns this struct keeps it. */
     json_t *warnings; /* The run's array of warnings, or NULL. Only a study sets this field, and owns it. */
+    struct gn_cli_sim_group_metrics
+        *groups; /* The metrics for the study's first `groups_len` groups. The study owns them. */
+    size_t groups_len;
 };
 
 static inline bool gn_cli_sim_is_complete(const struct gn_cli_sim_result *r)
@@ -59,6 +68,8 @@ static inline bool gn_cli_sim_has_failed(const struct gn_cli_sim_result *r)
 }
 /* Fills `out` from the JSON output of `sim run` or `sim sweep`. */
 void gn_cli_sim_read_result(struct gn_cli_sim_result *out, const json_t *doc);
+/* Fills `out` from one element of a result's "groups", which may be NULL. */
+void gn_cli_sim_read_group(struct gn_cli_sim_group_metrics *out, const json_t *group);
 /* Returns the string in the field `name`, or "" if `object` has no such string. */
 const char *gn_cli_sim_text_at(const json_t *object, const char *name);
 

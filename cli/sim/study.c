@@ -16,6 +16,7 @@
 static void free_result(struct gn_cli_sim_result *r)
 {
     free(r->json);
+    free(r->groups);
     json_decref(r->warnings);
 }
 
@@ -102,6 +103,40 @@ static const char *merge_hashes(json_t *known, json_t *hashes)
     return NULL;
 }
 
+size_t gn_study_find_group(const struct gn_study *s, struct gn_slice name)
+{
+    size_t i = 0;
+
+    while (i < s->groups_len && !gn_text_is(name, s->groups[i])) {
+        i++;
+    }
+    return i;
+}
+
+/* Keeps the metrics of a complete result's groups. The names are checked, because they become parts of paths. */
+static int add_group_metrics(struct gn_study *s, struct gn_cli_sim_result *r, json_t *groups)
+{
+    for (void *at = json_object_iter(groups); at; at = json_object_iter_next(groups, at)) {
+        const struct gn_slice name = gn_slice_str(json_object_iter_key(at));
+        const size_t i = gn_study_find_group(s, name);
+        if (i == GN_POPULATION_MAX || !gn_plan_is_group_name(name)) {
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "the result of seed %" PRIu64 " has too many groups, or a group with an invalid name",
+                               r->seed);
+        }
+        memcpy(s->groups[i], name.data, name.len);
+        s->groups_len += i == s->groups_len;
+    }
+    if (s->groups_len == 0 || !gn_cli_sim_is_complete(r)) {
+        return -1;
+    }
+    r->groups = calloc(s->groups_len, sizeof *r->groups);
+    for (; r->groups && r->groups_len < s->groups_len; r->groups_len++) {
+        gn_cli_sim_read_group(&r->groups[r->groups_len], json_object_get(groups, s->groups[r->groups_len]));
+    }
+    return r->groups ? -1 : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+}
+
 int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
 {
     static const char *const shared[] = {"scenario", "build",     "nodes",        "duration_s",
@@ -135,7 +170,8 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     json_t *warnings = json_object_get(doc, "warnings");
     r->warnings = json_array_size(warnings) > 0 ? json_incref(warnings) : NULL;
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
-    return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len) : -1;
+    return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len)
+                                     : add_group_metrics(s, r, json_object_get(doc, "groups"));
 }
 
 /* Adds a result to the point with the same --set arguments. Different points must be from the same sweep command,
@@ -304,13 +340,25 @@ struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_
     return c;
 }
 
+bool gn_study_get(const struct gn_cli_sim_result *r, double *out, size_t metric)
+{
+    const size_t group = metric / GN_CLI_SIM_FIGURES, figure = metric % GN_CLI_SIM_FIGURES;
+
+    if (group > r->groups_len) {
+        return false;
+    }
+    *out = group > 0 ? r->groups[group - 1U].values[figure] : r->values[figure];
+    return group > 0 ? r->groups[group - 1U].has[figure] : r->has[figure];
+}
+
 struct gn_cli_sim_samples gn_study_samples(const struct gn_study_point *p, size_t metric)
 {
     struct gn_cli_sim_samples samples = {0};
 
     for (size_t i = 0; i < p->len; i++) {
-        if (p->runs[i].has[metric]) {
-            gn_cli_sim_add_sample(&samples, p->runs[i].values[metric]);
+        double value = 0;
+        if (gn_study_get(&p->runs[i], &value, metric)) {
+            gn_cli_sim_add_sample(&samples, value);
         }
     }
     return samples;

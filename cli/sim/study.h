@@ -28,7 +28,24 @@ struct gn_study {
     size_t planned_len;                 /* The number of points that the sweep was to run, or 0 if unknown. */
     size_t varied[GN_STUDY_VARIED_MAX]; /* The positions in `set` at which the points differ, in ascending order. */
     size_t varied_len;
+    char groups[GN_POPULATION_MAX][GN_POPULATION_NAME_MAX]; /* The names of the groups of nodes in the results. */
+    size_t groups_len;
 };
+
+/* The metrics of a study are numbered: first gn_cli_sim_figures for the whole network, and then for each group. */
+#define GN_STUDY_METRICS_MAX ((GN_POPULATION_MAX + 1U) * GN_CLI_SIM_FIGURES)
+static inline size_t gn_study_metrics(const struct gn_study *s)
+{
+    return (s->groups_len + 1U) * GN_CLI_SIM_FIGURES;
+}
+static inline const struct gn_cli_sim_figure *gn_study_figure(size_t metric)
+{
+    return &gn_cli_sim_figures[metric % GN_CLI_SIM_FIGURES];
+}
+/* Stores the value of a metric in one run. Returns false if the run did not measure that metric. */
+bool gn_study_get(const struct gn_cli_sim_result *r, double *out, size_t metric);
+/* Returns the index of a group, or s->groups_len if no result has that group. */
+size_t gn_study_find_group(const struct gn_study *s, struct gn_slice name);
 
 void gn_study_fini(struct gn_study *s);
 /* Appends a point without results. */

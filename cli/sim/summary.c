@@ -60,33 +60,46 @@ static int by_number(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-void gn_summary_print_ranges(const struct gn_study_point *p)
+/* Returns the width that the names of the groups add to a label. */
+static int width_of_groups(const struct gn_study *s)
+{
+    size_t width = 0;
+
+    for (size_t i = 0; i < s->groups_len; i++) {
+        width = strlen(s->groups[i]) + 2U > width ? strlen(s->groups[i]) + 2U : width;
+    }
+    return (int)width;
+}
+
+void gn_summary_print_ranges(const struct gn_study *s, const struct gn_study_point *p)
 {
     double *values = calloc(p->len + 1U, sizeof *values);
+    const int width = 20 + width_of_groups(s);
+    char label[GN_PLOT_NAME_MAX];
 
-    (void)printf("%-20s %10s %10s %10s  over %zu seeds\n", "", "min", "median", "max", gn_study_count(p, 1).complete);
-    for (size_t m = 0; values && m < GN_CLI_SIM_FIGURES; m++) {
+    (void)printf("%-*s %10s %10s %10s  over %zu seeds\n", width, "", "min", "median", "max",
+                 gn_study_count(p, 1).complete);
+    for (size_t m = 0; values && m < gn_study_metrics(s); m++) {
         size_t len = 0;
         for (size_t i = 0; i < p->len; i++) {
-            values[len] = p->runs[i].values[m];
-            len += p->runs[i].has[m];
+            len += gn_study_get(&p->runs[i], &values[len], m);
         }
         qsort(values, len, sizeof *values, by_number);
         if (len > 0) {
-            (void)printf("%-20s %10.2f %10.2f %10.2f  %s\n", gn_cli_sim_figures[m].label, values[0],
+            (void)printf("%-*s %10.2f %10.2f %10.2f  %s\n", width, gn_plot_label(label, s, m), values[0],
                          (values[(len - 1U) / 2U] + values[len / 2U]) / 2.0, values[len - 1U],
-                         gn_cli_sim_figures[m].unit);
+                         gn_study_figure(m)->unit);
         }
     }
     free(values);
 }
 
 /* Writes the indexes of the metrics that any run has measured, and returns their number. */
-static size_t list_metrics(size_t out[GN_CLI_SIM_FIGURES], const struct gn_study *s)
+static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_study *s)
 {
     size_t len = 0;
 
-    for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+    for (size_t m = 0; m < gn_study_metrics(s); m++) {
         if (gn_study_has(s, m)) {
             out[len++] = m;
         }
@@ -110,7 +123,7 @@ static void print_varied(const struct gn_study *s, const struct gn_study_point *
     }
 }
 
-static void print_mean(struct gn_cli_sim_samples samples, size_t runs)
+static void print_mean(struct gn_cli_sim_samples samples, size_t runs, int width)
 {
     char cell[CELL_MAX] = "-";
 
@@ -122,13 +135,14 @@ static void print_mean(struct gn_cli_sim_samples samples, size_t runs)
     if (samples.len > 0 && samples.len < runs) {
         (void)snprintf(cell + strlen(cell), sizeof cell - strlen(cell), " (n=%zu)", samples.len);
     }
-    (void)printf(" %24s", cell);
+    (void)printf(" %*s", width, cell);
 }
 
 void gn_summary_print_means(const struct gn_study *s)
 {
-    size_t metrics[GN_CLI_SIM_FIGURES], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
     char title[GN_PLOT_NAME_MAX];
+    const int width = 24 + width_of_groups(s);
 
     for (size_t first = 0; first < len; first += METRICS_PER_TABLE) {
         size_t end = first + METRICS_PER_TABLE < len ? first + METRICS_PER_TABLE : len;
@@ -136,7 +150,7 @@ void gn_summary_print_means(const struct gn_study *s)
         print_varied(s, NULL);
         (void)printf("%5s", "runs");
         for (size_t m = first; m < end; m++) {
-            (void)printf(" %24s", gn_plot_title(title, metrics[m]));
+            (void)printf(" %*s", width, gn_plot_title(title, s, metrics[m]));
         }
         (void)putchar('\n');
         for (size_t i = 0; i < s->len; i++) {
@@ -144,7 +158,7 @@ void gn_summary_print_means(const struct gn_study *s)
             const size_t runs = gn_study_count(&s->points[i], 1).complete;
             (void)printf("%5zu", runs);
             for (size_t m = first; m < end; m++) {
-                print_mean(gn_study_samples(&s->points[i], metrics[m]), runs);
+                print_mean(gn_study_samples(&s->points[i], metrics[m]), runs, width);
             }
             (void)putchar('\n');
         }
@@ -194,13 +208,13 @@ static void write_point(FILE *file, const struct gn_study *s, const struct gn_st
 /* Writes one row per run, with a column for each metric that any run has measured. */
 static void write_runs(FILE *file, const struct gn_summary_files *f, const struct gn_study *s)
 {
-    size_t metrics[GN_CLI_SIM_FIGURES], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
     char title[GN_PLOT_NAME_MAX];
 
     write_point_names(file, s);
     (void)fputs("seed,outcome", file);
     for (size_t m = 0; m < len; m++) {
-        (void)fprintf(file, ",%s", gn_plot_title(title, metrics[m]));
+        (void)fprintf(file, ",%s", gn_plot_title(title, s, metrics[m]));
     }
     (void)fputc('\n', file);
     for (size_t i = 0; i < s->len; i++) {
@@ -210,7 +224,9 @@ static void write_runs(FILE *file, const struct gn_summary_files *f, const struc
             (void)fprintf(file, "%" PRIu64 ",", r->seed);
             write_cell(file, r->outcome);
             for (size_t m = 0; m < len; m++) {
-                write_number(file, r->has[metrics[m]], r->values[metrics[m]]);
+                double value = 0;
+                const bool is_measured = gn_study_get(r, &value, metrics[m]);
+                write_number(file, is_measured, value);
             }
             (void)fputc('\n', file);
         }
@@ -220,7 +236,7 @@ static void write_runs(FILE *file, const struct gn_summary_files *f, const struc
 /* Writes one row for each point and metric. */
 static void write_means(FILE *file, const struct gn_summary_files *f, const struct gn_study *s)
 {
-    size_t metrics[GN_CLI_SIM_FIGURES], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
     char name[GN_PLOT_NAME_MAX];
 
     write_point_names(file, s);
@@ -231,8 +247,8 @@ static void write_means(FILE *file, const struct gn_summary_files *f, const stru
             struct gn_cli_sim_samples x = gn_study_samples(&s->points[i], metrics[m]);
             double margin = x.len > 1U ? gn_cli_sim_margin(&x, GN_CLI_SIM_95) : 0;
             write_point(file, s, &s->points[i], f->scenario);
-            (void)fprintf(file, "%s,%s,%zu,%zu,%zu", gn_plot_name(name, metrics[m]),
-                          gn_cli_sim_figures[metrics[m]].unit, x.len, counts.failed, counts.missing);
+            (void)fprintf(file, "%s,%s,%zu,%zu,%zu", gn_plot_name(name, s, metrics[m]),
+                          gn_study_figure(metrics[m])->unit, x.len, counts.failed, counts.missing);
             write_number(file, x.len > 0, x.mean);
             write_number(file, x.len > 1U, x.mean - margin);
             write_number(file, x.len > 1U, x.mean + margin);
@@ -285,12 +301,17 @@ int gn_summary_check_unused(const char *folder)
     return -1;
 }
 
-static int parse_metric(size_t *out, struct gn_slice text, const char *argument)
+/* Parses "METRIC" or "GROUP.METRIC". The group is looked up later, when the results are known. */
+static int parse_metric(size_t *out, struct gn_slice *group, struct gn_slice text, const char *argument)
 {
     char name[GN_PLOT_NAME_MAX], all[GN_CLI_SIM_FIGURES * GN_PLOT_NAME_MAX] = "";
+    const struct gn_study no_groups = {0};
 
+    if (memchr(text.data, '.', text.len)) {
+        (void)gn_text_piece(group, &text, '.');
+    }
     for (*out = 0; *out < GN_CLI_SIM_FIGURES; ++*out) {
-        if (gn_text_is(text, gn_plot_name(name, *out))) {
+        if (gn_text_is(text, gn_plot_name(name, &no_groups, *out))) {
             return -1;
         }
         (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", *out > 0 ? ", " : "", name);
@@ -308,9 +329,10 @@ static int parse_plot(struct gn_summary_files *f, const char *argument)
     if (f->plots_len == GN_SUMMARY_PLOTS_MAX) {
         return gn_cli_fail(GN_EXIT_USAGE, "expected at most %u --plot options", GN_SUMMARY_PLOTS_MAX);
     }
+    struct gn_slice *groups = f->plot_groups[f->plots_len];
     struct gn_plot *plot = &f->plots[f->plots_len++];
-    int code = parse_metric(&plot->y, gn_slice_of(argument, strcspn(argument, ":")), argument);
-    return code < 0 ? parse_metric(&plot->x, gn_slice_str(colon ? colon + 1 : ""), argument) : code;
+    int code = parse_metric(&plot->y, &groups[0], gn_slice_of(argument, strcspn(argument, ":")), argument);
+    return code < 0 ? parse_metric(&plot->x, &groups[1], gn_slice_str(colon ? colon + 1 : ""), argument) : code;
 }
 
 /* Opens one output at `path`, or under its default name in `folder` if `path` is NULL. */
@@ -363,8 +385,8 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     const bool has_x = plot.x != GN_PLOT_SETTING;
     struct gn_cli_sim_output to;
 
-    (void)snprintf(path, sizeof path, "%s/%.40s%s%.40s.svg", f->paths[GN_SUMMARY_SVG], gn_plot_name(y, plot.y),
-                   has_x ? "-vs-" : "", has_x ? gn_plot_name(x, plot.x) : "");
+    (void)snprintf(path, sizeof path, "%s/%.71s%s%.71s.svg", f->paths[GN_SUMMARY_SVG], gn_plot_name(y, s, plot.y),
+                   has_x ? "-vs-" : "", has_x ? gn_plot_name(x, s, plot.x) : "");
     if (only_existing && access(path, F_OK) != 0) {
         return -1;
     }
@@ -376,9 +398,22 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     return code;
 }
 
-int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
+/* Turns a metric of the whole network into that of the group `name`, unless the name is empty. */
+static int select_group(size_t *metric, const struct gn_study *s, struct gn_slice name)
 {
-    size_t metrics[GN_CLI_SIM_FIGURES], len = list_metrics(metrics, s);
+    const size_t group = gn_study_find_group(s, name);
+
+    if (name.len > 0 && group == s->groups_len) {
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --plot: no result has the group '%.*s'", (int)name.len,
+                           (const char *)name.data);
+    }
+    *metric += name.len > 0 ? (group + 1U) * GN_CLI_SIM_FIGURES : 0;
+    return -1;
+}
+
+static int write_outputs(struct gn_summary_files *f, const struct gn_study *s)
+{
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
     int code = -1;
 
     for (size_t m = 0; m < len; m++) {
@@ -391,10 +426,10 @@ int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
         }
     }
     /* The plots of earlier reports would otherwise keep showing old results. */
-    for (size_t y = 0; f->in_study_folder && y < GN_CLI_SIM_FIGURES; y++) {
+    for (size_t y = 0; f->in_study_folder && y < gn_study_metrics(s); y++) {
         code = code < 0 && !gn_study_has(s, y) ? save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING}, true)
                                                : code;
-        for (size_t x = 0; code < 0 && x < GN_CLI_SIM_FIGURES; x++) {
+        for (size_t x = 0; code < 0 && x < gn_study_metrics(s); x++) {
             code = save_plot(f, s, (struct gn_plot){.y = y, .x = x}, true);
         }
     }
@@ -402,6 +437,17 @@ int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
         code = save_plot(f, s, f->plots[i], false);
     }
     return code;
+}
+
+int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
+{
+    int code = -1;
+
+    for (size_t i = 0; code < 0 && i < f->plots_len; i++) {
+        code = select_group(&f->plots[i].y, s, f->plot_groups[i][0]);
+        code = code < 0 ? select_group(&f->plots[i].x, s, f->plot_groups[i][1]) : code;
+    }
+    return code < 0 ? write_outputs(f, s) : code;
 }
 
 void gn_summary_close(struct gn_summary_files *f)

@@ -8,7 +8,7 @@
 void gn_summary_print_head(void);
 void gn_summary_print_row(const struct gn_cli_sim_result *r);
 /* Prints the minimum, median and maximum of each metric. */
-void gn_summary_print_ranges(const struct gn_study_point *p);
+void gn_summary_print_ranges(const struct gn_study *s, const struct gn_study_point *p);
 /* Prints one row per point, with the mean and the 95% confidence interval of each metric. */
 void gn_summary_print_means(const struct gn_study *s);
 
@@ -17,9 +17,10 @@ enum { GN_SUMMARY_RUNS, GN_SUMMARY_MEANS, GN_SUMMARY_PAGE, GN_SUMMARY_SVG, GN_SU
 
 struct gn_summary_files {
     const char *scenario; /* Labels the CSV rows if no setting is varied. If NULL, the scenario's name is used. */
-    char paths[GN_SUMMARY_OUTPUTS][PATH_MAX - 128]; /* The path of each output, or an empty string. */
+    char paths[GN_SUMMARY_OUTPUTS][PATH_MAX - 160]; /* The path of each output, or an empty string. */
     struct gn_cli_sim_output outputs[GN_SUMMARY_SVG];
-    struct gn_plot plots[GN_SUMMARY_PLOTS_MAX + GN_CLI_SIM_FIGURES];
+    struct gn_plot plots[GN_SUMMARY_PLOTS_MAX + GN_STUDY_METRICS_MAX];
+    struct gn_slice plot_groups[GN_SUMMARY_PLOTS_MAX][2]; /* The groups that each --plot names for Y and X, if any. */
     size_t plots_len;
     bool in_study_folder; /* True if the outputs have their default paths in the folder of a sweep. */
 };

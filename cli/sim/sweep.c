@@ -34,7 +34,7 @@ static void print_progress(const struct sweep *w, const struct gn_study_point *p
         (void)printf("%s%s\n", p > w->study.points ? "\n" : "", label);
     }
     if (is_last && !quiet && (!has_rows || p->len > 2U)) {
-        gn_summary_print_ranges(p);
+        gn_summary_print_ranges(&w->study, p);
     }
 }
 

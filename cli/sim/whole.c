@@ -18,6 +18,7 @@
 #include "sim/report/recorder.h"
 #include "sim/run/action.h"
 #include "sim/run/expand.h"
+#include "sim/scenario/group.h"
 
 #define PROGRAM "ghostnet/ghostnet-world"
 
@@ -76,6 +77,16 @@ static void warn_of_absent_actions(struct gn_cli_sim_outcome *out, const struct 
     }
 }
 
+/* Returns true if [churn] spare protects machine 0. In a group without churn, that machine would run anyway. */
+static bool is_first_spared(const struct gn_scenario *s, const struct gn_plan_head *head)
+{
+    const uint32_t group = gn_group_find(s, gn_slice_str(head->population.names[0]));
+    const struct gn_churn *c = group < s->groups_len ? &s->groups[group].churn : &s->churn;
+
+    return !s->spares_none && !s->trace_file[0] &&
+           (s->groups_len == 0 || s->crash_percent > 0 || c->session.kind != GN_DISTRIBUTION_NEVER);
+}
+
 /* Warns about the parts of a finished run that have tested nothing. */
 static void warn_of_untested(const struct run *run)
 {
@@ -105,7 +116,7 @@ static void warn_of_untested(const struct run *run)
     }
     if (s && head->workload.program[0] && r->stops > 0 && !run->has_first_stopped) {
         (void)snprintf(text, sizeof text, "machine 0 never stopped, so the run has not tested its failure%s",
-                       s->spares_none || s->trace_file[0] ? "" : ". Set [churn] spare = none");
+                       is_first_spared(s, head) ? ". Set [churn] spare = none" : "");
         add_warning(run->out, text);
     }
     if (r->claims.checked == 0) {
@@ -143,7 +154,9 @@ static bool write_job(struct run *r, FILE *file)
     bool ok = gn_sim_head(&r->job.head, o) == GN_OK &&
               (o->plan || gn_expand_all(&expanded, &r->job.head, o->scenario, o->trace) == GN_OK);
     if (ok && !o->plan) {
-        warn_of_absent_actions(r->out, o->scenario, plan);
+        struct gn_scenario all;
+        gn_group_union(&all, o->scenario);
+        warn_of_absent_actions(r->out, &all, plan);
     }
     (void)snprintf(r->job.build, sizeof r->job.build, "%s", gn_cli_sim_build());
     r->job.entries = plan->len;
@@ -205,6 +218,7 @@ static void record_tick(struct run *run, struct gn_recorder *to, const struct gn
 
     gn_recorder_plan(to, run->job.head.begin, run->job.head.work_end);
     (void)gn_recorder_tick(to, e->at, r->nodes_up);
+    gn_recorder_groups(to, e->at, &r->groups);
     for (size_t i = 0; i < GN_ARRAY_LEN(totals); i++) {
         gn_recorder_total(to, (unsigned)totals[i][0], e->at, totals[i][1]);
     }
@@ -225,6 +239,7 @@ static void record_operation(const struct run *r, const struct gn_whole_event *e
         .began = gn_time_sub(e->at, e->took), .took = e->took, .name = e->name, .result = e->text, .place = e->node};
 
     op.item = op.queries = op.timeouts = op.hops = op.copies = GN_OBSERVER_NONE;
+    op.group = gn_population_name(&r->job.head.population, e->node);
     op.measured = op.began >= r->job.head.begin && op.began < r->job.head.work_end;
     if (o->observer.op) {
         o->observer.op(o->observer.ctx, &op);

@@ -90,7 +90,7 @@ static enum gn_err read_pair(struct in *in, struct gn_slice *name, struct gn_sli
     return GN_OK;
 }
 
-static enum gn_err read_net(struct in *in, struct gn_testbed_net *net)
+static enum gn_err read_net(struct in *in, struct gn_testbed_net *net, bool is_group)
 {
     struct gn_slice word = {0}, name = {0}, value = {0};
 
@@ -106,6 +106,9 @@ static enum gn_err read_net(struct in *in, struct gn_testbed_net *net)
         }
         if (!f->name) {
             return FAIL(in, "unknown network parameter '%.*s'", shown_word_length(name), (const char *)name.data);
+        }
+        if (is_group && !gn_plan_net_is_per_group(f->offset)) {
+            return FAIL(in, "a group cannot have the network parameter '%s'", f->name);
         }
         err = read_number(in, &number, value, f->name, (uint64_t[2]){0, f->most});
         if (err != GN_OK) {
@@ -167,7 +170,7 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
     enum gn_err err = GN_OK;
 
     if (f->kind == GN_PLAN_TEXT_NET) {
-        err = read_net(in, &p->head.net);
+        err = read_net(in, &p->head.net, false);
         return err != GN_OK || gn_testbed_net_is_usable(&p->head.net)
                    ? err
                    : FAIL(in, "an mtu of %u is too small: nodes need at least %u bytes, and could never join",
@@ -246,6 +249,31 @@ static enum gn_err read_name(struct in *in, struct gn_slice *name)
     return GN_OK;
 }
 
+/* Parses the rest of a "group" line. */
+static enum gn_err read_plan_group(struct in *in, struct gn_population *p, uint32_t nodes)
+{
+    struct gn_slice name = {0}, first = {0};
+    const uint64_t limits[2] = {p->len > 0 ? p->first[p->len - 1U] : 0, p->len > 0 ? nodes : 0};
+    uint64_t number = 0;
+
+    if (p->len == GN_POPULATION_MAX) {
+        return FAIL(in, "too many groups: expected at most %u", GN_POPULATION_MAX);
+    }
+    if (!gn_text_word(&name, &in->line) || !gn_plan_is_group_name(name) || !gn_text_word(&first, &in->line)) {
+        return FAIL(in,
+                    "invalid group: expected a name (" GN_PLAN_GROUP_NAME_RULE ") and the number of its first node");
+    }
+    for (uint32_t i = 0; i < p->len; i++) {
+        if (gn_text_is_keyword(name, p->names[i])) {
+            return FAIL(in, "the group '%s' is listed twice", p->names[i]);
+        }
+    }
+    enum gn_err err = read_number(in, &number, first, "first node", limits);
+    memcpy(p->names[p->len], name.data, name.len);
+    p->first[p->len] = (uint32_t)number;
+    return err == GN_OK ? read_net(in, &p->nets[p->len++], true) : err;
+}
+
 /* Parses the header, up to and including the line "entries". */
 static enum gn_err read_head(struct in *in, struct gn_plan *p)
 {
@@ -259,6 +287,10 @@ static enum gn_err read_head(struct in *in, struct gn_plan *p)
         } else if (!f->optional && !p->actions) {
             err = FAIL(in, "found '%.*s' instead of '%s'", shown_word_length(name), (const char *)name.data, f->name);
         }
+    }
+    while (err == GN_OK && gn_text_is(name, "group")) {
+        err = read_plan_group(in, &p->head.population, p->head.nodes);
+        err = err == GN_OK ? read_name(in, &name) : err;
     }
     if (err == GN_OK && !gn_text_is(name, "entries")) {
         err = FAIL(in, "found '%.*s' instead of 'entries'", shown_word_length(name), (const char *)name.data);

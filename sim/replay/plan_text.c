@@ -174,6 +174,20 @@ static bool is_field_set(const struct gn_plan *p, const struct gn_plan_text_fiel
                : (f->kind == GN_PLAN_TEXT_U32 ? load_u32(at) : load_u64(at)) != 0;
 }
 
+/* Prints one line for each group, with its name, its first node and its own network parameters. */
+static void put_groups(struct out *o, const struct gn_population *p)
+{
+    for (uint32_t i = 0; i < p->len; i++) {
+        put(o, "group %s %" PRIu32, p->names[i], p->first[i]);
+        for (const struct gn_plan_net_field *f = gn_plan_net_fields; f->name; f++) {
+            if (gn_plan_net_is_per_group(f->offset) && gn_plan_net_get(&p->nets[i], f) != 0) {
+                put(o, " %s=%" PRIu32, f->name, gn_plan_net_get(&p->nets[i], f));
+            }
+        }
+        put(o, "\n");
+    }
+}
+
 size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *p)
 {
     struct out o = {.text = out, .cap = GN_PLAN_TEXT_HEAD_MAX};
@@ -184,6 +198,7 @@ size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *
             put_field(&o, p, f);
         }
     }
+    put_groups(&o, &p->head.population);
     put(&o, "entries\n");
     return o.len;
 }

@@ -5,6 +5,7 @@
  *     scenario churn
  *     seed 7
  *     ...
+ *     group servers 0 up=100000
  *     entries
  *     0.000000 0 start fresh
  *     150.250000 * cut
@@ -25,7 +26,7 @@
 
 #define GN_PLAN_TEXT_MAGIC "ghostnet plan"
 #define GN_PLAN_TEXT_VERSION 1U
-#define GN_PLAN_TEXT_HEAD_MAX 5120U
+#define GN_PLAN_TEXT_HEAD_MAX 10240U
 #define GN_PLAN_TEXT_LINE_MAX 256U
 
 /* ---- Header fields, shared by the printer and the parser ---- */

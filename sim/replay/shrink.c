@@ -201,13 +201,18 @@ struct variable {
     void (*set)(struct gn_plan *candidate, const struct variable *k, uint64_t value);
     bool of_entry;
     size_t index; /* Index of the plan entry or of the network parameter. */
-    unsigned arg;
+    unsigned arg; /* Index of the argument or of the group. */
     uint64_t value, least;
 };
 
 static void set_net(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     gn_plan_net_set(&candidate->head.net, &gn_plan_net_fields[k->index], (uint32_t)value);
+}
+
+static void set_group_net(struct gn_plan *candidate, const struct variable *k, uint64_t value)
+{
+    gn_plan_net_set(&candidate->head.population.nets[k->arg], &gn_plan_net_fields[k->index], (uint32_t)value);
 }
 
 static void set_arg(struct gn_plan *candidate, const struct variable *k, uint64_t value)
@@ -280,8 +285,15 @@ static enum gn_err calm_network(struct work *w)
 
     for (size_t i = 0; err == GN_OK && gn_plan_net_fields[i].name; i++) {
         uint64_t value = gn_plan_net_get(&w->plan->head.net, &gn_plan_net_fields[i]);
-        if (!is_fixed(&w->plan->head.net, gn_plan_net_fields[i].name)) {
-            err = minimize_variable(w, (struct variable){.set = set_net, .index = i, .value = value});
+        const uint32_t groups =
+            gn_plan_net_is_per_group(gn_plan_net_fields[i].offset) ? w->plan->head.population.len : 0;
+        if (is_fixed(&w->plan->head.net, gn_plan_net_fields[i].name)) {
+            continue;
+        }
+        err = minimize_variable(w, (struct variable){.set = set_net, .index = i, .value = value});
+        for (uint32_t g = 0; err == GN_OK && g < groups; g++) {
+            value = gn_plan_net_get(&w->plan->head.population.nets[g], &gn_plan_net_fields[i]);
+            err = minimize_variable(w, (struct variable){.set = set_group_net, .index = i, .arg = g, .value = value});
         }
     }
     return err;
@@ -350,11 +362,15 @@ static enum gn_err renumber_places(struct work *w)
         place[w->candidate.entries[i].place] = 1;
     }
     for (uint32_t i = 0; err == GN_OK && i < w->plan->head.nodes; i++) {
-        place[i] = place[i] != 0 ? places++ : 0;
+        place[i] = place[i] != 0 ? places++ : places;
     }
     if (err == GN_OK && places > 0 && places < w->plan->head.nodes) {
         for (size_t i = 0; i < w->candidate.len; i++) {
             w->candidate.entries[i].place = place[w->candidate.entries[i].place];
+        }
+        for (uint32_t g = 0; g < w->candidate.head.population.len; g++) { /* Each node stays in its group. */
+            uint32_t *first = &w->candidate.head.population.first[g];
+            *first = *first < w->plan->head.nodes ? place[*first] : places;
         }
         w->candidate.head.nodes = places;
         err = try_candidate(w, &kept);
@@ -378,6 +394,10 @@ static enum gn_err fewer_places(struct work *w)
         return err;
     }
     w->candidate.head.nodes = highest + 1U;
+    for (uint32_t g = 0; g < w->candidate.head.population.len; g++) {
+        uint32_t *first = &w->candidate.head.population.first[g];
+        *first = *first <= highest ? *first : highest + 1U;
+    }
     return try_candidate(w, &kept);
 }
 

@@ -15,6 +15,7 @@ struct gn_observer_op {
     const char *name, *result; /* Both are valid during the call. */
     uint32_t place;
     const char *region; /* The name of the node's region, which is valid during the call, or NULL. */
+    const char *group;  /* The name of the node's group, which is set only in a run with groups. */
     uint32_t item;      /* The number of the value, key or message. */
     uint32_t queries, timeouts, hops;
     uint32_t copies; /* Nodes that acknowledged a write, or subscribers that received a message. */

@@ -84,6 +84,22 @@ bool gn_recorder_tick(struct gn_recorder *r, gn_time_us at, uint32_t up)
     return cluster;
 }
 
+void gn_recorder_groups(struct gn_recorder *r, gn_time_us at, const struct gn_group_results *groups)
+{
+    for (unsigned i = 0; i < groups->len; i++) {
+        const struct gn_group_result *g = &groups->list[i];
+        unsigned line = GN_SERIES_GROUPS + i * GN_SERIES_PER_GROUP; /* The order is that of gn_series_name. */
+        gn_recorder_count(r, line++, at, g->starts - g->stops);
+        gn_recorder_total(r, line++, at, g->bytes);
+        for (const struct gn_group_metric *m = g->ops; m <= &g->ops[GN_GROUP_MEASURED]; m++) {
+            gn_recorder_total(r, line++, at, m->count);
+            gn_recorder_total(r, line++, at, m->ok);
+            gn_recorder_total(r, line++, at, m->timed);
+            gn_recorder_total(r, line++, at, m->sum_us);
+        }
+    }
+}
+
 void gn_recorder_lookup(struct gn_recorder *r, gn_time_us at, gn_time_us latency, unsigned hops)
 {
     bool early = at < r->begin + (r->work_end - r->begin) / 2U;

@@ -129,6 +129,8 @@ void gn_recorder_life(struct gn_recorder *r, uint32_t place, gn_time_us at, bool
 /* Records the end of a virtual second with `up` joined nodes. If many nodes crashed in that second, records a mass
  * crash as a fault and returns true. */
 bool gn_recorder_tick(struct gn_recorder *r, gn_time_us at, uint32_t up);
+/* Records the results of the groups at the end of a virtual second. */
+void gn_recorder_groups(struct gn_recorder *r, gn_time_us at, const struct gn_group_results *groups);
 /* Records the start of a fault and copies `label`. If a fault with the same label is still active, it is ended
  * first. gn_recorder_fault_ends does nothing for a label that is not active. */
 void gn_recorder_fault_begins(struct gn_recorder *r, const char *label, gn_time_us at);

@@ -59,6 +59,16 @@ void gn_series_add_latency(struct gn_series *s, gn_time_us at, gn_time_us latenc
     gn_spread_add(&s->latency[window], latency);
 }
 
+/* Writes a name such as "group.0.reads_ok". `line` counts from GN_SERIES_GROUPS. */
+static void name_group_series(char out[GN_SERIES_NAME], unsigned line)
+{
+    static const char *const names[GN_SERIES_PER_GROUP] = {
+        "node_seconds", "bytes",       "lookups",  "lookups_ok", "lookups_timed", "lookups_us",       "reads",
+        "reads_ok",     "reads_timed", "reads_us", "operations", "operations_ok", "operations_timed", "operations_us"};
+
+    (void)snprintf(out, GN_SERIES_NAME, "group.%u.%s", line / GN_SERIES_PER_GROUP, names[line % GN_SERIES_PER_GROUP]);
+}
+
 void gn_series_name(char out[GN_SERIES_NAME], unsigned line)
 {
     static const char *const names[] = {[GN_SERIES_TICKS] = "seconds",
@@ -87,6 +97,8 @@ void gn_series_name(char out[GN_SERIES_NAME], unsigned line)
         (void)snprintf(out, GN_SERIES_NAME, "%s", names[line]);
     } else if (line < GN_SERIES_FOR) {
         (void)snprintf(out, GN_SERIES_NAME, "%s.%s", before, method == 0 ? "unknown" : gn_msg_method_name(method));
+    } else if (line >= GN_SERIES_GROUPS) {
+        name_group_series(out, line - GN_SERIES_GROUPS);
     } else {
         (void)snprintf(out, GN_SERIES_NAME, "bytes_for.%s",
                        why < GN_WHYS ? gn_overlay_why((enum gn_query_why)why) : "unknown");

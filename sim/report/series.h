@@ -1,4 +1,4 @@
-/* sim/report/series.h - time series of a run, in about 350 kB regardless of the run's duration.
+/* sim/report/series.h - time series of a run, in about 800 kB regardless of the run's duration.
  *
  * Each series has at most GN_SERIES_WINDOWS time windows. When time passes the last window, adjacent windows are
  * merged and become twice as wide. Every series is a sum, and a mean is computed as the ratio of two series, so
@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/time.h"
+#include "sim/report/group_stats.h"
 #include "sim/report/spread.h"
 
 #define GN_SERIES_WINDOWS 240U
@@ -18,6 +19,9 @@
 /* Number of per-purpose time series, one for each value of enum gn_query_why. The last index collects unknown
  * purposes. */
 #define GN_SERIES_WHYS 16U
+
+/* Each group has its running nodes, its bytes, and four series each for its lookups, gets and measured operations. */
+#define GN_SERIES_PER_GROUP 14U
 
 enum gn_series_line {
     GN_SERIES_TICKS, /* Number of virtual seconds that were sampled. */
@@ -43,7 +47,8 @@ enum gn_series_line {
     GN_SERIES_BYTES = GN_SERIES_PACKETS + GN_SERIES_METHODS,
     /* Start of a block of series that count the bytes sent, one series per query purpose. */
     GN_SERIES_FOR = GN_SERIES_BYTES + GN_SERIES_METHODS,
-    GN_SERIES_LINES = GN_SERIES_FOR + GN_SERIES_WHYS, /* Total number of series. */
+    GN_SERIES_GROUPS = GN_SERIES_FOR + GN_SERIES_WHYS, /* Start of the series of the groups. */
+    GN_SERIES_LINES = GN_SERIES_GROUPS + GN_POPULATION_MAX * GN_SERIES_PER_GROUP, /* Total number of series. */
 };
 
 struct gn_series {

@@ -144,7 +144,11 @@ static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
         return GN_OK;
     }
     s->head.net = net;
+    for (uint32_t i = 0; i < s->head.population.len; i++) {
+        gn_plan_net_set(&s->head.population.nets[i], field, gn_plan_net_get(&net, field));
+    }
     gn_testbed_set_net(s->testbed, &s->head.net);
+    gn_testbed_set_population(s->testbed, &s->head.population);
     gn_sim_disturbed(s);
     return GN_OK;
 }

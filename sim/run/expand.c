@@ -10,6 +10,7 @@
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/generate.h"
+#include "sim/scenario/group.h"
 
 #define SETTLE GN_MINUTES(2)
 #define SETTLE_WARM GN_SECONDS(29)
@@ -256,6 +257,7 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
                               .once = scenario->renew == GN_SCENARIO_ONCE,
                               .keep_tables = gn_generator_keeps_tables(scenario)};
     (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
+    gn_group_populate(&out->population, scenario, nodes);
     out->work_end = out->begin + duration;
     out->end = out->work_end + (gn_scenario_has_values(scenario) ? TAIL_VALUES : TAIL);
     if (scenario->net.fidelity == GN_TESTBED_WHOLE) {
@@ -314,6 +316,11 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
         return GN_E_NO_MEMORY;
     }
     *x = (struct gn_expand){.alloc = alloc, .view = {.head = *head, .scenario = scenario, .trace = trace}};
+    gn_group_copy_settings(&x->view.other, scenario);
+    for (uint32_t i = 0; i < GN_POPULATION_MAX; i++) {
+        const uint32_t found = gn_group_find(scenario, gn_slice_str(head->population.names[i]));
+        x->view.groups[i] = found < scenario->groups_len ? &scenario->groups[found] : &x->view.other;
+    }
     x->cursors = gn_alloc_zeroed(alloc, GN_GENERATORS, sizeof *x->cursors);
     x->running = scenario->crash_percent > 0 ? gn_alloc_zeroed(alloc, head->nodes, sizeof *x->running) : NULL;
     err = x->cursors && (x->running || scenario->crash_percent == 0) ? GN_OK : GN_E_NO_MEMORY;

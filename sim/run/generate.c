@@ -5,6 +5,7 @@
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/state.h"
+#include "sim/scenario/group.h"
 
 #define JOIN_LEAST GN_SECONDS(30)
 #define JOIN_EACH GN_MS(3)
@@ -31,6 +32,11 @@ static uint64_t draw_fault(const struct gn_generator_view *v, uint32_t place, ui
     return gn_draw(v->head.seed, place, GN_DRAW_FAULT, counter);
 }
 
+static const struct gn_scenario_group *settings_of(const struct gn_generator_view *v, uint32_t place)
+{
+    return v->groups[gn_population_find(&v->head.population, place)];
+}
+
 static gn_time_us plan_time(const struct gn_generator_view *v, const struct gn_scenario_time *t)
 {
     return v->head.begin + gn_scenario_when(t, v->head.work_end - v->head.begin);
@@ -50,10 +56,18 @@ gn_time_us gn_generator_join_span(uint32_t nodes, bool warm)
     return warm ? GN_SIM_WARM_AT : JOIN_LEAST + nodes * JOIN_EACH;
 }
 
+static bool returns_with_disk(const struct gn_churn *c)
+{
+    return c->session.kind != GN_DISTRIBUTION_NEVER && c->fresh_percent < 100;
+}
+
 bool gn_generator_keeps_tables(const struct gn_scenario *s)
 {
-    bool back = s->churn.session.kind != GN_DISTRIBUTION_NEVER && s->churn.fresh_percent < 100;
+    bool back = returns_with_disk(&s->churn);
 
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        back |= returns_with_disk(&s->groups[i].churn);
+    }
     return back || s->restart_over > 0 || s->gone_region > 0 || s->trace_file[0] != '\0';
 }
 
@@ -61,6 +75,9 @@ gn_time_us gn_generator_warm_up(const struct gn_scenario *s)
 {
     gn_time_us by_itself = s->trace_file[0] == '\0' ? gn_churn_warm_up(&s->churn) : 0;
 
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        by_itself = gn_time_max(by_itself, gn_churn_warm_up(&s->groups[i].churn));
+    }
     return by_itself > 0 && s->warm_up != GN_SCENARIO_AUTO ? s->warm_up : by_itself;
 }
 
@@ -120,7 +137,7 @@ static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
 
 static void end_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t life)
 {
-    bool graceful = gn_churn_is_graceful(&v->scenario->churn, v->head.seed, e->place, life);
+    bool graceful = gn_churn_is_graceful(&settings_of(v, e->place)->churn, v->head.seed, e->place, life);
 
     e->act = graceful ? GN_ACTION_LEAVE : GN_ACTION_CRASH;
 }
@@ -181,7 +198,7 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
     if (v->head.warm_up == 0 || number > 2U || first_start(v, e->place) >= from) {
         return false;
     }
-    gn_churn_steady(&turn, &v->scenario->churn, v->head.seed, e->place);
+    gn_churn_steady(&turn, &settings_of(v, e->place)->churn, v->head.seed, e->place);
     bool stays = turn.up || turn.left <= soon; /* A node that would return almost immediately does not leave at all. */
     if (number == 2U && !stays) {
         e->at = gn_time_add(from, turn.left);
@@ -199,7 +216,7 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
  * starts with the warm-up, or with the measurement if there is no warm-up. */
 static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
-    const struct gn_churn *c = &v->scenario->churn;
+    const struct gn_churn *c = &settings_of(v, e->place)->churn;
     uint32_t life = (number + 1U) / 2U;
 
     if (e->place >= hostile_from(v)) {
@@ -214,9 +231,10 @@ static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e
     if (v->trace || e->place < gn_scenario_drivers(v->scenario)) {
         return false;
     }
-    bool known = end_first_turn(v, e, number);
+    const bool warms_up = gn_churn_warm_up(c) > 0; /* Nodes that never return must outlast another group's warm-up. */
+    bool known = warms_up && end_first_turn(v, e, number);
     if (number % 2U == 1U) {
-        gn_time_us from = gn_time_max(e->at, churn_begins(v));
+        gn_time_us from = gn_time_max(e->at, warms_up ? churn_begins(v) : v->head.begin);
         e->at = known ? e->at : gn_time_add(from, gn_churn_session(c, v->head.seed, e->place, life));
         end_life(v, e, life);
     } else {
@@ -279,11 +297,12 @@ static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e,
 
     e->at = 0;
     e->act = GN_ACTION_NAT;
-    if (number > 0 || e->place < (seeds > GN_SIM_PUBLIC_NODES_MIN ? seeds : GN_SIM_PUBLIC_NODES_MIN)) {
+    /* A network needs public nodes. If a group has no NAT, that group is the first, and provides those nodes. */
+    if (number > 0 || (gn_group_has_nats(v->groups[0]) && (e->place < seeds || e->place < GN_SIM_PUBLIC_NODES_MIN))) {
         return false;
     }
     for (uint32_t kind = GN_NAT_NONE + 1U; kind < GN_NAT_KINDS; kind++) {
-        uint32_t percent = v->scenario->nat_percent[kind];
+        uint32_t percent = settings_of(v, e->place)->nat_percent[kind];
         if (x < percent) {
             e->word = (uint16_t)kind;
             return true;
@@ -434,7 +453,7 @@ static bool next_lookup(const struct gn_generator_view *v, struct gn_plan_entry 
 {
     e->act = GN_ACTION_LOOKUP;
     e->args[0] = draw_work(v, e, number, 1);
-    return next_work(v, e, number, v->scenario->lookup_every);
+    return next_work(v, e, number, settings_of(v, e->place)->lookup_every);
 }
 
 /* Generates a put. One value in 16 is too large for a datagram and is sent over a stream. */
@@ -444,7 +463,7 @@ static bool next_put(const struct gn_generator_view *v, struct gn_plan_entry *e,
     e->args[1] = (draw_work(v, e, number, 1) & 15U) == 0
                      ? GN_SIM_VALUE_MAX
                      : VALUE_MIN + gn_draw_below(draw_work(v, e, number, 2), VALUE_SPAN);
-    return next_work(v, e, number, v->scenario->put_every);
+    return next_work(v, e, number, settings_of(v, e->place)->put_every);
 }
 
 /* Generates a get. The value to read is chosen later, in sim/run/expand.c, when the number of values is known. */
@@ -452,7 +471,7 @@ static bool next_get(const struct gn_generator_view *v, struct gn_plan_entry *e,
 {
     e->act = GN_ACTION_GET;
     e->args[0] = draw_work(v, e, number, 1);
-    return next_work(v, e, number, v->scenario->get_every);
+    return next_work(v, e, number, settings_of(v, e->place)->get_every);
 }
 
 static bool next_read_all(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)

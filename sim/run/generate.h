@@ -16,6 +16,8 @@ struct gn_generator_view {
     struct gn_plan_head head;
     const struct gn_scenario *scenario;
     const struct gn_churn_trace *trace; /* Recorded churn trace, or NULL if the scenario has none. */
+    struct gn_scenario_group other;     /* The settings of the nodes outside all groups. */
+    const struct gn_scenario_group *groups[GN_POPULATION_MAX]; /* The settings for each result of gn_population_find. */
 };
 
 /* A source of plan entries. `next` fills `e` with entry `number` of one simulated node, and returns false if there

@@ -166,6 +166,7 @@ enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
 {
     GN_CHECK(!s->places[place].joined && !s->places[place].listed && !s->places[place].asleep);
     gn_sim_record_life(s, place, true);
+    gn_group_stats_add_life(&s->groups, place, true);
     enum gn_err err = gn_testbed_start(s->testbed, place, fresh || s->places[place].life == 0);
 
     s->places[place].life++;
@@ -216,6 +217,7 @@ static void forget_node(struct gn_sim *s, uint32_t place)
     gn_sim_orphan_values(s, place);
     s->crashed_at = gn_testbed_now(s->testbed);
     gn_sim_record_life(s, place, false);
+    gn_group_stats_add_life(&s->groups, place, false);
 }
 
 void gn_sim_crash(struct gn_sim *s, uint32_t place)

@@ -256,8 +256,14 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
     }
 }
 
-void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed)
+void gn_sim_keep_time(struct gn_sim *s, const struct gn_sim_op *op, gn_time_us elapsed)
 {
+    const bool is_get = op->type == GN_SIM_OP_GET;
+    struct gn_sim_times *t = is_get ? &s->reads : &s->latencies;
+
+    if (!gn_group_stats_add_duration(&s->groups, op->place, is_get ? GN_GROUP_GET : GN_GROUP_LOOKUP, elapsed)) {
+        s->err = GN_E_NO_MEMORY;
+    }
     if (t->len == t->cap) {
         size_t cap = t->cap + t->cap / 2U + 1024U;
         uint32_t *us = gn_alloc_resize(&s->meter.alloc, t->us, cap * sizeof *us);
@@ -312,7 +318,8 @@ bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
     s->lookups_succeeded += right;
     s->lookups_failed += event->err != GN_OK;
     gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));
-    gn_sim_keep_time(s, &s->latencies, event->elapsed_us);
+    gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_LOOKUP, right);
+    gn_sim_keep_time(s, op, event->elapsed_us);
     if (calm) {
         s->is_recovery_checked = true;
         (void)gn_sim_holds(s, right, "lookup.right",

@@ -67,6 +67,34 @@ void gn_plan_net_set(struct gn_testbed_net *net, const struct gn_plan_net_field 
     memcpy((uint8_t *)net + field->offset, &value, sizeof value);
 }
 
+bool gn_plan_net_is_per_group(size_t offset)
+{
+    static const size_t offsets[] = {
+        offsetof(struct gn_testbed_net, loss_ppm),      offsetof(struct gn_testbed_net, burst_gap_us),
+        offsetof(struct gn_testbed_net, burst_us),      offsetof(struct gn_testbed_net, burst_loss_ppm),
+        offsetof(struct gn_testbed_net, up_kbit),       offsetof(struct gn_testbed_net, down_kbit),
+        offsetof(struct gn_testbed_net, queue_bytes),   offsetof(struct gn_testbed_net, nat_timeout_us),
+        offsetof(struct gn_testbed_net, nat_rebind_us), offsetof(struct gn_testbed_net, nat_preserve)};
+    bool found = false;
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(offsets); i++) {
+        found |= offsets[i] == offset;
+    }
+    return found;
+}
+
+bool gn_plan_is_group_name(struct gn_slice name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        const uint8_t c = name.data[i];
+        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        if (!is_letter && (i == 0 || c == 0 || !strchr("0123456789-_", c))) {
+            return false;
+        }
+    }
+    return name.len > 0 && name.len < GN_POPULATION_NAME_MAX;
+}
+
 void gn_plan_init(struct gn_plan *p, const struct gn_alloc *alloc)
 {
     *p = (struct gn_plan){.alloc = alloc};

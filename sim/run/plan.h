@@ -14,6 +14,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/time.h"
 #include "sim/testbed/testbed.h"
 
@@ -60,6 +61,7 @@ struct gn_plan_head {
     gn_time_us work_end; /* No new operations start after this time. */
     gn_time_us end;      /* End of the run. It can be earlier than `begin` or `work_end` if the run was stopped. */
     struct gn_testbed_net net;
+    struct gn_population population;
     gn_time_us recover;   /* Grace period after a fault in which lookups may fail. */
     gn_time_us ttl;       /* Lifetime of the records that are put, or 0 for the longest possible lifetime. */
     uint32_t concurrency; /* Number of queued operations that one node runs concurrently. 0 means 1. */
@@ -82,6 +84,11 @@ extern const struct gn_plan_net_field gn_plan_net_fields[];
 
 uint32_t gn_plan_net_get(const struct gn_testbed_net *net, const struct gn_plan_net_field *field);
 void gn_plan_net_set(struct gn_testbed_net *net, const struct gn_plan_net_field *field, uint32_t value);
+/* Returns true if each group has its own value of the field at this offset in struct gn_testbed_net. */
+bool gn_plan_net_is_per_group(size_t offset);
+/* Returns true for a valid name of a group. Such a name is safe in a path, in HTML and in a CSV file. */
+bool gn_plan_is_group_name(struct gn_slice name);
+#define GN_PLAN_GROUP_NAME_RULE "a letter, followed by up to 30 letters, digits, - or _"
 
 /* The result of running a plan. All fields are zero if the plan has not been run. */
 struct gn_plan_result {

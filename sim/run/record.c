@@ -213,6 +213,7 @@ void gn_sim_record_tick(struct gn_sim *s)
 
     if (r) {
         bool cluster = gn_recorder_tick(r, time_since_origin(s), s->joined);
+        gn_recorder_groups(r, time_since_origin(s), &s->groups.results);
         record_dead_contacts(s, r);
         record_totals(s, r);
         if (cluster && r->graphs_len == 0) {

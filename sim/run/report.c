@@ -151,6 +151,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     out->forged = totals.forged;
     out->streams = totals.streams;
     out->stream_queries = totals.stream_queries;
+    gn_group_stats_report(&s->groups, &out->groups, true);
     report_hostile(s, out);
     report_settings(s, out);
     report_lookups(s, out);

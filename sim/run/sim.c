@@ -7,6 +7,7 @@
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/state.h"
+#include "sim/scenario/group.h"
 #include "sim/testbed/latency.h"
 
 #define STORE_US GN_MS(2)
@@ -23,6 +24,10 @@ static enum gn_err on_tick(struct gn_sim *s)
     if (!s->has_work_ended && gn_sim_now(s) + GN_SECONDS(1) > s->head.work_end) {
         gn_testbed_totals(s->testbed, &s->at_work_end);
         s->has_work_ended = true;
+    }
+    for (uint32_t i = 0; i < s->head.population.len; i++) {
+        gn_group_stats_tick(&s->groups, i, gn_testbed_group_bytes(s->testbed, i),
+                            gn_sim_now(s) > s->head.begin && gn_sim_now(s) <= s->head.work_end);
     }
     gn_sim_op_overdue(s);
     gn_sim_check_tables(s);
@@ -103,7 +108,7 @@ enum gn_err gn_sim_head(struct gn_plan_head *out, const struct gn_sim_options *o
     nodes = nodes > 0 ? nodes : o->scenario->nodes;
     duration = duration > 0 ? duration : o->scenario->duration;
     if (nodes < gn_sim_nodes_min(o->scenario) || nodes > GN_TESTBED_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
-        duration > GN_SIM_DURATION_MAX) {
+        duration > GN_SIM_DURATION_MAX || gn_group_find_excess(o->scenario, &(struct gn_text_error){0}, nodes)) {
         return GN_E_INVALID;
     }
     gn_expand_head(out, o->scenario, nodes, o->seed, duration);
@@ -140,6 +145,7 @@ static enum gn_err build_sim(struct gn_sim *s, const struct gn_sim_options *o)
     struct gn_testbed_config config = {.seed = s->head.seed,
                                        .places = s->head.nodes,
                                        .net = s->head.net,
+                                       .population = s->head.population,
                                        .matrix = o->matrix,
                                        .store_us = STORE_US,
                                        .age = s->head.warm ? GN_SIM_GROWN_AGE : 0,
@@ -202,6 +208,7 @@ enum gn_err gn_sim_new(struct gn_sim **out, const struct gn_sim_options *options
     s->observer = options->observer;
     err = gn_sim_head(&s->head, options);
     if (err == GN_OK) {
+        gn_group_stats_init(&s->groups, &s->meter.alloc, &s->head.population, s->head.nodes);
         err = build_sim(s, options);
     }
     if (err == GN_OK) {
@@ -230,6 +237,7 @@ void gn_sim_free(struct gn_sim *s)
     gn_alloc_free(&s->meter.alloc, s->values);
     gn_alloc_free(&s->meter.alloc, s->keys);
     gn_sim_free_queues(s);
+    gn_group_stats_fini(&s->groups);
     gn_alloc_free(&s->meter.alloc, s->latencies.us);
     gn_alloc_free(&s->meter.alloc, s->reads.us);
     gn_alloc_free(&s->meter.alloc, s->checks);

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/time.h"
+#include "sim/report/group_stats.h"
 #include "sim/report/invariants.h"
 #include "sim/report/observer.h"
 #include "sim/run/plan.h"
@@ -23,7 +24,8 @@
 struct gn_recorder;
 
 #define GN_SIM_NODES_MIN 20U
-#define GN_SIM_PUBLIC_NODES_MIN 4U /* This many nodes, and at least 1/16 of all nodes, are never behind a NAT. */
+/* Unless a group has no NAT, this many nodes, and at least 1/16 of all nodes, are kept public. */
+#define GN_SIM_PUBLIC_NODES_MIN 4U
 #define GN_SIM_WHOLE_NODES_MIN 2U
 #define GN_SIM_WHOLE_NODES_MAX 1000U
 #define GN_SIM_NAMES_MAX \
@@ -134,6 +136,7 @@ struct gn_sim_report {
     uint64_t starts, stops, sent, lost, duplicated, corrupted, refused, cut;
     /* Only whole nodes have these metrics. `measured` covers the operations that [workload] measure selects. */
     struct gn_sim_metric operations[GN_SIM_NAMES_MAX], checks[GN_SIM_NAMES_MAX], measured;
+    struct gn_group_results groups;
 };
 
 struct gn_sim;

@@ -196,6 +196,7 @@ struct gn_sim {
     uint64_t not_started;        /* Queued operations that have not started. */
     struct gn_sim_key *keys;     /* GN_PLAN_KEYS_MAX keys, or NULL until the first key is written. */
     struct gn_sim_key_counts key_counts;
+    struct gn_group_stats groups;
     struct gn_observer observer;
     gn_time_us observe_copies_at,
         record_copies_at; /* When the next counts are due, since the start of the measurement. */
@@ -343,8 +344,8 @@ bool gn_sim_is_calm(const struct gn_sim *s);
 /* Writes the id of the node closest to `target` that `requester` can reach to `out`, or zero if there is no such
  * node. */
 void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
-/* Appends a duration to `t`. Sets s->err if allocation fails, which ends the run. */
-void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed);
+/* Keeps the duration of a lookup or a get. Sets s->err if allocation fails, which ends the run. */
+void gn_sim_keep_time(struct gn_sim *s, const struct gn_sim_op *op, gn_time_us elapsed);
 /* Scores a finished lookup, and returns true if it found the closest node. */
 bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 

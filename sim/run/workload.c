@@ -87,6 +87,7 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
     const bool writes = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_WRITE_KEY;
 
     if (s->observer.op) {
+        const char *group = gn_population_name(&s->head.population, op->place);
         char region[GN_TESTBED_REGION_MAX];
         gn_testbed_name_region(s->testbed, region, op->place);
         s->observer.op(s->observer.ctx, &(struct gn_observer_op){.began = op->began - s->origin,
@@ -94,6 +95,7 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
                                                                  .name = names[op->type],
                                                                  .result = result,
                                                                  .region = region,
+                                                                 .group = group,
                                                                  .place = op->place,
                                                                  .item = on_value ? s->values[op->value].number
                                                                          : on_key ? op->value
@@ -136,6 +138,9 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
         return GN_E_AGAIN;
     }
     observe_op(s, op, gn_err_text(err), NULL);
+    if (op->type == GN_SIM_OP_GET || op->type == GN_SIM_OP_PUT) {
+        gn_group_stats_add_op(&s->groups, op->place, op->type == GN_SIM_OP_GET ? GN_GROUP_GET : GN_GROUP_PUT, false);
+    }
     (void)gn_sim_holds(s, err == GN_E_FULL && has_bursts(s, op->place), "op.accepted", "node %u rejected a command: %s",
                        op->place, gn_err_text(err));
     return s->err;
@@ -258,7 +263,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
         if (op->type == GN_SIM_OP_READ_KEY) {
             (void)op->on_key_event(s, op, event);
         } else if (!op->found && op->type == GN_SIM_OP_GET) {
-            gn_sim_keep_time(s, &s->reads, gn_testbed_now(s->testbed) - op->began);
+            gn_sim_keep_time(s, op, gn_testbed_now(s->testbed) - op->began);
         }
         op->found = true;
         break;
@@ -489,6 +494,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
 {
     struct gn_sim_value *v = &s->values[op->value];
 
+    gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_PUT, event->err == GN_OK);
     if (event->err != GN_OK) {
         return;
     }
@@ -631,6 +637,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     struct gn_sim_value *v = &s->values[op->value];
 
     s->gets_succeeded += op->found;
+    gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_GET, op->found);
     if (op->found && v->orphaned) { /* The value was presumed lost, but a node that stores it has restarted. */
         v->orphaned = false;
         GN_CHECK(s->values_orphaned > 0);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "sim/scenario/group.h"
 #include "sim/scenario/params.h"
 
 /* A group of settings that has an effect only if `holds` is true. */
@@ -100,7 +101,7 @@ static const char *check_topic_effect(const struct gn_scenario *s, const struct 
     return find_broken(shared, sizeof shared / sizeof *shared, k) ? NULL : "in a topic scenario";
 }
 
-const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k)
+static const char *check_effect(const struct gn_scenario *s, const struct gn_param *k)
 {
     const struct gn_testbed_net *n = &s->net;
     const struct rule rules[] = {
@@ -144,6 +145,32 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
     const char *why = check_churn_effect(s, k);
     why = why ? why : check_workload_effect(s, k);
     return why ? why : find_broken(rules, sizeof rules / sizeof *rules, k);
+}
+
+const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k)
+{
+    const char *why = check_effect(s, k);
+    struct gn_scenario members;
+
+    for (uint32_t i = 0; why && i < s->groups_len; i++) {
+        gn_group_as_scenario(&members, s, &s->groups[i]);
+        why = check_effect(&members, k) ? why : NULL;
+    }
+    return why;
+}
+
+bool gn_scenario_is_per_group(const struct gn_param *k)
+{
+    static const struct rule rules[] = {
+        {"users", " lookup_every put_every get_every ", false, ""},
+        {"churn", " model rate session offline core graceful new_identity day ", false, ""},
+        {"nat", " full_cone address_restricted port_restricted symmetric carrier blocked unsure ", false, ""},
+        {"pass", " lookups_right lookup_p50 lookup_p95 reads_found traffic operations_ok operation_p95 ", false, ""},
+    };
+    const size_t net = offsetof(struct gn_scenario, net);
+
+    return find_broken(rules, sizeof rules / sizeof *rules, k) ||
+           (k->offset >= net && gn_plan_net_is_per_group(k->offset - net));
 }
 
 bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)

@@ -55,6 +55,8 @@ void gn_params_begin(struct gn_scenario *s);
 void gn_params_allowed(char *out, size_t cap, const struct gn_param *k);
 /* Returns the reason why setting `k` has no effect in `s`, such as "without crash", or NULL if it has an effect. */
 const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k);
+/* Returns true if a group can have its own value of setting `k`. */
+bool gn_scenario_is_per_group(const struct gn_param *k);
 /* Returns true if whole nodes support only the default of setting `k`. */
 bool gn_scenario_needs_testbed(const struct gn_param *k);
 /* Writes the value of setting `k` as a scenario file would contain it. */

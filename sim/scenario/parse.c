@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "overlay/msg/record.h"
 #include "sim/run/sim.h"
+#include "sim/scenario/group.h"
 #include "sim/scenario/params.h"
 #include "sim/testbed/cities.h"
 #include "sim/testbed/latency.h"
@@ -22,6 +23,9 @@
 
 #define TOPIC_LOSS_MAX 500000U /* With more loss, real connections would break, which the model of a topic omits. */
 
+/* A sweep stores the printed scenario with other paths, and must be able to parse that text again. */
+#define PRINTED_MAX (GN_SCENARIO_TEXT_MAX - 4U * GN_SCENARIO_PATH_MAX)
+
 #define PARAMS_MAX 160U
 #define LIKE_PARAM 0U      /* The index of `like` in gn_params. */
 #define BY_CHANGE UINT_MAX /* The line number of a setting that is not from the file. */
@@ -32,6 +36,10 @@ struct reader {
     struct gn_scenario *s;
     struct gn_text_error *e;
     const char *section; /* The current section, or NULL before the first section header. */
+    bool is_in_group;    /* True in a [group] section, whose lines are parsed after all other sections. */
+    /* The group whose settings are being parsed, or NULL. `s` is then a scenario that has only that group's nodes. */
+    struct gn_scenario_group *group;
+    unsigned size_given; /* The line that set the size of `group`, BY_CHANGE, or 0. */
     unsigned line;
     unsigned given[PARAMS_MAX]; /* For each setting, the line that set it, BY_CHANGE, or 0. */
     bool has_sites;             /* True if the regions are rows of a latency table instead of cities. */
@@ -355,8 +363,9 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
         return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_RATE:
         return parse_rate(to, v, k);
-    case GN_PARAM_TIME:
-        return parse_time(to, v, k);
+    case GN_PARAM_TIME: /* A group can switch off an operation that it would inherit. */
+        *(gn_time_us *)to = 0;
+        return (r->group && (gn_text_is_keyword(v, "never") || gn_text_is(v, "0s"))) || parse_time(to, v, k);
     case GN_PARAM_TIME32:
         return parse_time(&x, v, k) && parse_u32(to, x, k);
     case GN_PARAM_SECONDS:
@@ -417,7 +426,7 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
             len += n > 0 ? (size_t)n : 0;
         }
     }
-    return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown section '%.*s': expected one of %s",
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown section '%.*s': expected one of %s, [group NAME]",
                         (int)(line.len < 40 ? line.len : 40), (const char *)line.data, all);
 }
 
@@ -465,13 +474,19 @@ static const char *find_replaced(const struct reader *r, const struct gn_param *
     return NULL;
 }
 
+/* A change may replace a setting of the file, but neither source may repeat a setting. */
+static bool is_set_twice(const struct reader *r, unsigned given)
+{
+    return given != 0 && (given == BY_CHANGE || r->line != BY_CHANGE);
+}
+
 static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
 {
     const struct gn_param *k = &gn_params[i];
     char allowed[GN_TEXT_WHY_MAX];
     const char *replaced = find_replaced(r, k);
 
-    if (r->given[i] != 0 && (r->given[i] == BY_CHANGE || r->line != BY_CHANGE)) {
+    if (is_set_twice(r, r->given[i])) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is set twice", k->name);
     }
     if (replaced && k->shape != GN_PARAM_LIKE) {
@@ -488,6 +503,43 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
     return GN_OK;
 }
 
+/* Returns true, and stores the name, if the line has the form "[group NAME]". */
+static bool is_group_header(struct gn_slice *name, struct gn_slice line)
+{
+    struct gn_slice word, rest = gn_slice_of(line.data + 1, line.len - 1U);
+    const bool found = strip_suffix(&rest, "]") && gn_text_word(&word, &rest) && gn_text_is_keyword(word, "group");
+
+    *name = gn_text_trim(rest);
+    return found;
+}
+
+/* Returns true if the change has the form "group.NAME.SETTING", and stores the last two parts. */
+static bool is_group_change(struct gn_slice *name, struct gn_slice *setting, const char *change)
+{
+    *setting = gn_slice_str(change);
+    return gn_text_piece(name, setting, '.') && gn_text_is_keyword(*name, "group") && gn_text_piece(name, setting, '.');
+}
+
+static enum gn_err add_group(struct reader *r, struct gn_slice name)
+{
+    const char *why = !gn_plan_is_group_name(name) ? "expected " GN_PLAN_GROUP_NAME_RULE
+                      : gn_text_is_keyword(name, GN_SCENARIO_OTHER)
+                          ? "that name stands for the nodes outside all groups"
+                      : gn_group_find(r->s, name) < r->s->groups_len ? "an earlier group has that name"
+                      : r->s->groups_len == GN_SCENARIO_GROUPS_MAX   ? "expected at most 16 groups"
+                                                                     : NULL;
+
+    if (why) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "invalid group '%.*s': %s",
+                            (int)(name.len < 40 ? name.len : 40), name.len > 0 ? (const char *)name.data : "", why);
+    }
+    struct gn_scenario_group *g = &r->s->groups[r->s->groups_len++];
+    memcpy(g->name, name.data, name.len);
+    g->line = r->line;
+    r->any = true;
+    return GN_OK;
+}
+
 static enum gn_err read_line(struct reader *r, struct gn_slice line)
 {
     struct gn_slice name, value, rest = line;
@@ -496,7 +548,11 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
         return GN_OK;
     }
     if (line.data[0] == '[') {
-        return read_section(r, line);
+        r->is_in_group = is_group_header(&name, line);
+        return r->is_in_group ? add_group(r, name) : read_section(r, line);
+    }
+    if (r->is_in_group) {
+        return GN_OK;
     }
     if (!gn_text_piece(&name, &rest, '=') || !rest.data) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected '[section]' or 'name = value'");
@@ -517,12 +573,22 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
 static enum gn_err read_change(struct reader *r, const char *change)
 {
     const char *dot = strchr(change, '.'), *equals = strchr(change, '=');
+    struct gn_slice name, setting;
     char header[48];
 
     if (!dot || !equals || equals < dot || dot[1] == '[') {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "expected SECTION.NAME=VALUE, like network.loss=1%%, but got '%.40s'", change);
     }
+    if (is_group_change(&name, &setting, change)) {
+        return gn_group_find(r->s, name) < r->s->groups_len
+                   ? GN_OK
+                   : gn_text_fail(
+                         r->e, GN_E_INVALID, 0,
+                         "unknown group in '%.60s': expected group.NAME.SETTING=VALUE with a group of the scenario",
+                         change);
+    }
+    r->is_in_group = false;
     (void)snprintf(header, sizeof header, "[%.*s]", (int)(dot - change < 40 ? dot - change : 40), change);
     enum gn_err err = read_section(r, gn_slice_str(header));
     return err == GN_OK ? read_line(r, gn_slice_str(dot + 1)) : err;
@@ -630,7 +696,7 @@ static void correct_description(struct gn_scenario *s)
         for (size_t i = 0; i < gn_params_len && strcmp(s->line, b->line) == 0; i++) {
             gn_scenario_print_param(one, s, &gn_params[i]);
             gn_scenario_print_param(other, b, &gn_params[i]);
-            if (strcmp(gn_params[i].section, "scenario") != 0 && strcmp(one, other) != 0) {
+            if (strcmp(gn_params[i].section, "scenario") != 0 && (s->groups_len > 0 || strcmp(one, other) != 0)) {
                 describe_as_modified(s, b->name);
             }
         }
@@ -721,7 +787,10 @@ static enum gn_err check_network(const struct reader *r)
 /* Rejects pass criteria that have no workload to measure, and a hostile kind without any hostile nodes. */
 static enum gn_err check_demands(struct reader *r)
 {
-    const struct gn_scenario *s = r->s;
+    struct gn_scenario all;
+    const struct gn_scenario *s = &all;
+
+    gn_group_union(&all, r->s);
     const bool of_lookups = s->pass.lookups_right > 0 || s->pass.lookup_p50 > 0 || s->pass.lookup_p95 > 0;
     const char *missing =
         of_lookups && s->lookup_every == 0 ? "the lookup criteria in [pass] require [users] lookup_every"
@@ -806,7 +875,7 @@ static enum gn_err check_consistency(struct reader *r)
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "[scenario] calm = yes cannot be combined with faults, churn or NATs");
     }
-    enum gn_err err = check_workload(r);
+    enum gn_err err = r->group ? GN_OK : check_workload(r);
     err = err == GN_OK ? check_demands(r) : err;
     err = err == GN_OK ? check_maximums(r) : err;
     return err == GN_OK ? check_network(r) : err;
@@ -828,7 +897,163 @@ static enum gn_err check_topic(const struct reader *r)
     return why ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s", why) : GN_OK;
 }
 
-static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_changes *changes)
+/* ---- Groups ---- */
+
+static enum gn_err read_group_size(struct reader *r, struct gn_slice value)
+{
+    uint64_t x = 0;
+    const bool is_share = parse_percent(&x, value, 4);
+
+    if (is_set_twice(r, r->size_given)) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "'nodes' is set twice");
+    }
+    if (is_share ? x > 1000000U : gn_text_decimal(&x, value, 0) != GN_OK || x > GN_TESTBED_PLACES_MAX) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line,
+                            "invalid nodes '%.*s': expected a number up to %" PRIu32 ", or a percentage",
+                            (int)(value.len < 40 ? value.len : 40), (const char *)value.data, GN_TESTBED_PLACES_MAX);
+    }
+    r->size_given = r->line;
+    r->group->nodes = is_share ? 0 : (uint32_t)x;
+    r->group->nodes_ppm = is_share ? (uint32_t)x : 0;
+    return GN_OK;
+}
+
+static enum gn_err read_group_param(struct reader *r, size_t i, struct gn_slice value)
+{
+    const struct gn_param *k = &gn_params[i];
+
+    if (r->s->trace_file[0] && strcmp(k->section, "churn") == 0) {
+        return gn_text_fail(r->e, GN_E_UNSUPPORTED, r->line,
+                            "churn.%s cannot be combined with [churn] trace, which applies to all nodes", k->name);
+    }
+    enum gn_err err = read_param(r, i, value);
+    if (err == GN_OK && r->s->net.fidelity == GN_TESTBED_WHOLE && gn_scenario_needs_testbed(k) &&
+        !is_switched_off(r->s, k)) {
+        return gn_text_fail(r->e, GN_E_UNSUPPORTED, r->line, "whole nodes cannot simulate %s.%s", k->section, k->name);
+    }
+    return err;
+}
+
+/* Parses a line of the form "nodes = value" or "section.name = value". */
+static enum gn_err read_group_line(struct reader *r, struct gn_slice line)
+{
+    struct gn_slice key, section = {0};
+    char all[GN_TEXT_WHY_MAX] = "";
+
+    if (!gn_text_piece(&key, &line, '=') || !line.data) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected 'nodes = value' or 'section.name = value'");
+    }
+    struct gn_slice name = key, value = gn_text_unquote(gn_text_trim(line));
+    if (gn_text_is_keyword(key, "nodes")) {
+        return read_group_size(r, value);
+    }
+    (void)gn_text_piece(&section, &name, '.');
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        if (!gn_text_is_keyword(section, k->section) || !gn_scenario_is_per_group(k)) {
+            continue;
+        }
+        if (gn_text_is_keyword(name, k->name)) {
+            return read_group_param(r, i, value);
+        }
+        (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s.%s", all[0] ? ", " : "one of ", k->section,
+                       k->name);
+    }
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "a group cannot set '%.*s': expected %s",
+                        (int)(key.len < 40 ? key.len : 40), (const char *)key.data,
+                        all[0] ? all : "nodes, or a setting of users, network, churn, nat or pass, like churn.rate");
+}
+
+/* Parses the lines and the changes that belong to r->group. */
+static enum gn_err read_group_lines(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
+{
+    struct gn_slice line, name;
+    enum gn_err err = GN_OK;
+
+    while (err == GN_OK && gn_text_line(&line, &text)) {
+        r->line++;
+        if (line.len > 0 && line.data[0] == '[') {
+            r->is_in_group = r->line == r->group->line;
+        } else if (line.len > 0 && r->is_in_group) {
+            err = read_group_line(r, line);
+        }
+    }
+    r->line = BY_CHANGE;
+    for (size_t i = 0; err == GN_OK && i < changes->len; i++) {
+        if (is_group_change(&name, &line, changes->list[i]) && gn_text_is_keyword(name, r->group->name)) {
+            err = read_group_line(r, line);
+        }
+    }
+    return err == GN_OK && r->size_given == 0 ? gn_text_fail(r->e, GN_E_INVALID, 0, "the setting 'nodes' is missing")
+                                              : err;
+}
+
+/* Completes and checks a group's settings as if they replaced those of the scenario in one file. A group's own
+ * churn rate replaces its nodes immediately, even if the scenario has absences. */
+static enum gn_err check_group(const struct reader *own, const struct reader *scenario)
+{
+    const bool has_own_churn = line_of(own, "churn", "model") != 0 || line_of(own, "churn", "rate") != 0;
+    struct reader r = *own;
+
+    if (r.s->is_topic) {
+        return gn_text_fail(r.e, GN_E_UNSUPPORTED, 0, "a topic scenario cannot have groups");
+    }
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const char *section = gn_params[i].section;
+        if (r.given[i] == 0 && strcmp(section, "pass") != 0 && !(has_own_churn && strcmp(section, "churn") == 0)) {
+            r.given[i] = scenario->given[i];
+        }
+    }
+    complete_rate(&r);
+    return check_consistency(&r);
+}
+
+static enum gn_err read_group(const struct reader *scenario, struct gn_scenario_group *g, struct gn_slice text,
+                              const struct gn_scenario_changes *changes)
+{
+    struct gn_scenario members = *scenario->s;
+    struct gn_text_error e = {0};
+    struct reader r = {.s = &members, .e = &e, .group = g, .has_sites = scenario->has_sites};
+
+    members.groups_len = 0;
+    members.pass = (struct gn_scenario_pass){0};
+    enum gn_err err = read_group_lines(&r, text, changes);
+    err = err == GN_OK ? check_group(&r, scenario) : err;
+    err = err == GN_OK ? check_effects(&r, changes) : err;
+    if (err != GN_OK) {
+        return gn_text_fail(scenario->e, err, e.line > 0 ? e.line : g->line, "in [group %s]: %s", g->name, e.why);
+    }
+    reset_unused(&members);
+    gn_group_copy_settings(g, &members);
+    return GN_OK;
+}
+
+/* Parses all groups. As with a trace, a scenario that does not give its size grows to the size that is needed. */
+static enum gn_err read_groups(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
+{
+    struct gn_scenario *s = r->s;
+    enum gn_err err = GN_OK;
+    uint32_t nodes = 0;
+
+    for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
+        err = read_group(r, &s->groups[i], text, changes);
+        nodes += s->groups[i].nodes;
+    }
+    for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
+        if (s->groups[i].get_every > 0 && !gn_scenario_has_values(s)) {
+            err = gn_text_fail(r->e, GN_E_INVALID, s->groups[i].line,
+                               "in [group %s]: users.get_every requires nodes that put values", s->groups[i].name);
+        }
+    }
+    if (line_of(r, "scenario", "nodes") == 0 && nodes > s->nodes && nodes <= GN_TESTBED_PLACES_MAX) {
+        s->nodes = nodes;
+    }
+    return err;
+}
+
+/* ---- The complete file ---- */
+
+static enum gn_err finish_scenario(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
 {
     r->s->net.fidelity = changes->fidelity ? *changes->fidelity : r->s->net.fidelity;
     if (!changes->overrides_nodes && r->s->nodes < gn_sim_nodes_min(r->s)) {
@@ -837,14 +1062,21 @@ static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_ch
                             ", or --fidelity whole",
                             r->s->nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX);
     }
-    complete_rate(r);
-    enum gn_err err = r->s->is_topic ? check_topic(r) : check_consistency(r);
+    enum gn_err err = read_groups(r, text, changes);
+    if (err == GN_OK) {
+        complete_rate(r);
+        err = r->s->is_topic ? check_topic(r) : check_consistency(r);
+    }
     if (err == GN_OK) {
         err = check_effects(r, changes);
     }
     if (err == GN_OK) {
         reset_unused(r->s);
         correct_description(r->s);
+    }
+    if (err == GN_OK && gn_scenario_print(&(char){0}, 1, r->s) > PRINTED_MAX) {
+        return gn_text_fail(r->e, GN_E_LIMIT, 0, "the expanded settings are longer than the maximum of %u bytes",
+                            PRINTED_MAX);
     }
     return err;
 }
@@ -853,7 +1085,7 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
                                       struct gn_scenario_changes *changes)
 {
     struct reader r = {.s = out, .e = e};
-    struct gn_slice line;
+    struct gn_slice line, rest = text;
     enum gn_err err = GN_OK;
 
     GN_CHECK(gn_params_len <= PARAMS_MAX);
@@ -863,7 +1095,7 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
         return gn_text_fail(e, GN_E_LIMIT, 0, "the scenario is longer than the maximum of %u bytes",
                             GN_SCENARIO_TEXT_MAX);
     }
-    while (err == GN_OK && gn_text_line(&line, &text)) {
+    while (err == GN_OK && gn_text_line(&line, &rest)) {
         r.line++;
         err = read_line(&r, line);
     }
@@ -875,7 +1107,7 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
     for (size_t i = 0; err == GN_OK && i < changes->len; i++) {
         err = read_change(&r, changes->list[i]);
     }
-    err = err == GN_OK ? finish_scenario(&r, changes) : err;
+    err = err == GN_OK ? finish_scenario(&r, text, changes) : err;
     e->line = e->line == BY_CHANGE ? 0 : e->line;
     changes->failed = err != GN_OK && changes->len > 0 && e->line == 0;
     changes->has_nodes = line_of(&r, "scenario", "nodes") != 0;

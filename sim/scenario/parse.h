@@ -5,6 +5,9 @@
  *     nodes = 300
  *     [network]
  *     loss = 1.5%          ; a comment
+ *     [group servers]
+ *     nodes = 10
+ *     network.loss = 0%
  *
  * Omitted settings default to a network without faults. If the first setting is `like`, they are copied from that
  * built-in scenario instead.
@@ -28,7 +31,8 @@ GN_MUST_CHECK enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_t
 
 /* Changes to a scenario file, as the option --set makes them. */
 struct gn_scenario_changes {
-    const char *const *list; /* Each change has the form "section.name=value", and replaces the file's setting. */
+    /* Each change replaces the file's setting. Its form is "section.name=value", after "group.NAME." for a group. */
+    const char *const *list;
     size_t len;
     const uint32_t *fidelity; /* Replaces the scenario's fidelity. May be NULL. */
     bool overrides_nodes;     /* The caller replaces the number of nodes, and checks the new number. */

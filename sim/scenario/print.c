@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "sim/scenario/group.h"
 #include "sim/scenario/params.h"
 #include "sim/scenario/parse.h"
 #include "sim/testbed/cities.h"
@@ -209,6 +210,30 @@ void gn_scenario_print_param(char out[GN_SCENARIO_PATH_MAX], const struct gn_sce
     put_value(&(struct printer){.out = out, .cap = GN_SCENARIO_PATH_MAX}, s, k);
 }
 
+/* Prints a group's size, and the settings that the group does not inherit. */
+static void put_group(struct printer *p, const struct gn_scenario *s, const struct gn_scenario_group *g)
+{
+    char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
+    struct gn_scenario members, inherited = *s;
+
+    inherited.pass = (struct gn_scenario_pass){0};
+    gn_group_as_scenario(&members, s, g);
+    put(p, "\n[group %s]\nnodes = ", g->name);
+    if (g->nodes_ppm > 0) {
+        put_share(p, g->nodes_ppm);
+    } else {
+        put(p, "%" PRIu32, g->nodes);
+    }
+    put(p, "\n");
+    for (const struct gn_param *k = gn_params; k < gn_params + gn_params_len; k++) {
+        gn_scenario_print_param(one, &members, k);
+        gn_scenario_print_param(other, &inherited, k);
+        if (gn_scenario_is_per_group(k) && strcmp(one, other) != 0) {
+            put(p, "%s.%s = %s\n", k->section, k->name, one);
+        }
+    }
+}
+
 size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
 {
     struct printer p = {.out = out, .cap = cap};
@@ -231,6 +256,9 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
             p.section = k->section;
         }
         put(&p, "%s = %s\n", k->name, one);
+    }
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        put_group(&p, s, &s->groups[i]);
     }
     return p.len;
 }

@@ -70,6 +70,22 @@ struct gn_scenario_keys {
 
 #define GN_SCENARIO_AUTO GN_TIME_NEVER
 
+#define GN_SCENARIO_GROUPS_MAX (GN_POPULATION_MAX - 1U)
+#define GN_SCENARIO_OTHER "other" /* The name under which the nodes outside all groups are reported. */
+
+/* Nodes with their own settings (sim/scenario/group.h). */
+struct gn_scenario_group {
+    char name[GN_POPULATION_NAME_MAX];
+    uint32_t nodes, nodes_ppm; /* The size as a number or as a share of all nodes. At least one of them is 0. */
+    unsigned line;             /* The line of the file to which errors about the whole group refer. */
+    /* These fields replace those of the scenario, and include the inherited values. `pass` is not inherited. */
+    uint32_t nat_percent[GN_NAT_KINDS];
+    struct gn_testbed_net net;
+    gn_time_us lookup_every, put_every, get_every;
+    struct gn_churn churn;
+    struct gn_scenario_pass pass;
+};
+
 struct gn_scenario {
     char name[GN_SCENARIO_NAME_MAX];
     char line[GN_SCENARIO_LINE_MAX]; /* One-line description that `sim list` prints. */
@@ -155,6 +171,9 @@ struct gn_scenario {
      */
     bool is_topic;
     struct gn_gtrial_scenario topic;
+
+    uint32_t groups_len;
+    struct gn_scenario_group groups[GN_SCENARIO_GROUPS_MAX];
 };
 
 extern const struct gn_scenario gn_scenarios[]; /* The built-in scenarios. The last row has an empty name. */
@@ -168,7 +187,12 @@ struct gn_gtrial_scenario gn_scenario_topic(const struct gn_scenario *s);
 /* Returns true if the scenario puts values or provider records. */
 static inline bool gn_scenario_has_values(const struct gn_scenario *s)
 {
-    return s->put_every > 0 || s->burst.puts > 0;
+    bool found = s->put_every > 0 || s->burst.puts > 0;
+
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        found |= s->groups[i].put_every > 0;
+    }
+    return found;
 }
 /* Returns the number of nodes that drive bursts and keys. The writers have the lowest indexes. They are followed by the
  * reader, and then by the owner of the keys. Among whole nodes, the only such node is a spared bootstrap node. */

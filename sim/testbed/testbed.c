@@ -201,6 +201,16 @@ uint64_t gn_testbed_density_alarms(const struct gn_testbed *w)
     return alarms;
 }
 
+uint64_t gn_testbed_group_bytes(const struct gn_testbed *w, uint32_t group)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < w->shards_len; i++) {
+        bytes += w->shards[i]->group_bytes[group];
+    }
+    return bytes;
+}
+
 uint64_t gn_testbed_forged(const struct gn_testbed *w)
 {
     /* Forged datagrams are counted only with real encryption, which always runs as a single shard. */

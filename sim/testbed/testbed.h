@@ -92,6 +92,35 @@ static inline bool gn_testbed_net_is_usable(const struct gn_testbed_net *net)
 
 #define GN_TESTBED_KBIT_MAX 100000000U /* The highest bandwidth, 100 Gbit/s. */
 
+#define GN_POPULATION_MAX 17U /* A scenario has up to 16 named groups, and one for its other nodes. */
+#define GN_POPULATION_NAME_MAX 32U
+
+/* Divides the nodes into named groups of consecutive indexes. A zeroed struct has no groups. */
+struct gn_population {
+    uint32_t len;
+    uint32_t
+        first[GN_POPULATION_MAX]; /* The index of each group's first node. A group ends where the next one starts. */
+    char names[GN_POPULATION_MAX][GN_POPULATION_NAME_MAX];
+    struct gn_testbed_net nets[GN_POPULATION_MAX]; /* Only the fields of gn_plan_net_is_per_group are used. */
+};
+
+/* Returns the index of a node's group, or 0 if there are no groups. */
+static inline uint32_t gn_population_find(const struct gn_population *p, uint32_t place)
+{
+    uint32_t group = 0;
+
+    while (group + 1U < p->len && p->first[group + 1U] <= place) {
+        group++;
+    }
+    return group;
+}
+
+/* Returns the name of a node's group, or an empty string if there are no groups. */
+static inline const char *gn_population_name(const struct gn_population *p, uint32_t place)
+{
+    return p->names[gn_population_find(p, place)];
+}
+
 struct gn_latency_matrix;
 struct gn_meter;
 
@@ -126,6 +155,7 @@ struct gn_testbed_config {
     /* This many of the last nodes share one public /24. At most 254, and only in a public network without NATs. */
     uint32_t one_subnet;
     struct gn_testbed_net net;
+    struct gn_population population;
     gn_time_us store_us; /* Time until a disk write is durable. */
     gn_time_us age;      /* How far the clocks have already advanced at the start. Must be whole seconds. */
     const struct gn_latency_matrix *matrix; /* Borrowed latency table, used only with GN_LATENCY_MATRIX. */
@@ -137,6 +167,20 @@ struct gn_testbed_config {
      * if there are hostile nodes. */
     const struct gn_testbed_threads *threads;
 };
+
+/* Returns the parameters of a node's access link and NAT. */
+static inline const struct gn_testbed_net *gn_testbed_net_of(const struct gn_testbed_config *c, uint32_t place)
+{
+    return c->population.len > 0 ? &c->population.nets[gn_population_find(&c->population, place)] : &c->net;
+}
+
+/* Returns the loss rate between two nodes, which is that of the worse link. */
+static inline uint32_t gn_testbed_loss_ppm(const struct gn_testbed_config *c, uint32_t from, uint32_t to)
+{
+    const uint32_t out = gn_testbed_net_of(c, from)->loss_ppm, in = gn_testbed_net_of(c, to)->loss_ppm;
+
+    return out > in ? out : in;
+}
 
 enum gn_testbed_fate {
     GN_TESTBED_SENT, /* The packet was sent and will arrive. */
@@ -279,6 +323,8 @@ GN_MUST_CHECK enum gn_err gn_testbed_command(struct gn_testbed *w, uint32_t plac
 GN_MUST_CHECK enum gn_err gn_testbed_alarm(struct gn_testbed *w, gn_time_us at, uint32_t place, uint32_t what);
 /* Replaces the network parameters. The latency model, the fidelity, the addresses and the regions are not changed. */
 void gn_testbed_set_net(struct gn_testbed *w, const struct gn_testbed_net *net);
+/* Replaces the groups and their parameters. */
+void gn_testbed_set_population(struct gn_testbed *w, const struct gn_population *population);
 
 /* ---- Faults (testbed_fault.c and testbed_disk.c) ---- */
 
@@ -343,6 +389,8 @@ void gn_testbed_totals(const struct gn_testbed *w, struct gn_testbed_totals *out
 /* Returns the number of lookups that found implausibly many nodes near their target, a sign of a Sybil attack.
  * Requires config.one_count. Without that option, use gn_overlay_counters on each node. */
 uint64_t gn_testbed_density_alarms(const struct gn_testbed *w);
+/* Returns the bytes that the nodes of one group of the population have sent. */
+uint64_t gn_testbed_group_bytes(const struct gn_testbed *w, uint32_t group);
 /* Returns the `forged` counter without computing all the totals. */
 uint64_t gn_testbed_forged(const struct gn_testbed *w);
 /* Notifies the observer that the plan action with id `number` was executed on node `place`. */

@@ -35,6 +35,11 @@ bool gn_testbed_reaches(const struct gn_testbed *w, uint32_t from, uint32_t to)
 
 /* ---- Access links ---- */
 
+static bool has_link_limits(const struct gn_testbed_net *net)
+{
+    return net->burst_gap_us > 0 || net->up_kbit > 0 || net->down_kbit > 0 || net->narrow_ppm > 0;
+}
+
 void gn_testbed_set_net(struct gn_testbed *w, const struct gn_testbed_net *net)
 {
     struct gn_testbed_net was = w->config.net;
@@ -44,7 +49,10 @@ void gn_testbed_set_net(struct gn_testbed *w, const struct gn_testbed_net *net)
     w->config.net.fidelity = was.fidelity;
     w->config.net.is_private = was.is_private;
     memcpy(w->config.net.regions, was.regions, sizeof was.regions);
-    w->has_lines = net->burst_gap_us > 0 || net->up_kbit > 0 || net->down_kbit > 0 || net->narrow_ppm > 0;
+    w->has_lines = has_link_limits(net);
+    for (uint32_t i = 0; i < w->config.population.len; i++) {
+        w->has_lines |= has_link_limits(&w->config.population.nets[i]);
+    }
     w->disks_fail = net->disk_slow_ppm > 0 || net->disk_error_ppm > 0 || net->disk_forget_ppm > 0;
     update_obstructed(w);
     if (w->has_lines && !w->paths) {
@@ -57,11 +65,17 @@ void gn_testbed_set_net(struct gn_testbed *w, const struct gn_testbed_net *net)
     }
 }
 
+void gn_testbed_set_population(struct gn_testbed *w, const struct gn_population *population)
+{
+    w->config.population = *population;
+    gn_testbed_set_net(w, &w->config.net);
+}
+
 static bool is_lost_in_burst(struct gn_shard *l, const struct gn_testbed_node *from, struct gn_path *path)
 {
     const struct gn_testbed *w = l->testbed;
-    const struct gn_testbed_net *net = &w->config.net;
     uint32_t place = gn_testbed_place(w, from);
+    const struct gn_testbed_net *net = gn_testbed_net_of(&w->config, place);
     uint64_t fate = gn_draw(w->random_seed, place, GN_DRAW_LOSS, from->packets - 1U);
 
     return net->burst_gap_us > 0 && net->burst_us > 0 &&
@@ -85,7 +99,7 @@ static bool pass_lines(struct gn_shard *l, gn_time_us *t, const struct gn_testbe
                        const struct gn_testbed_node *to, bool datagram, uint32_t bytes)
 {
     const struct gn_testbed *w = l->testbed;
-    const struct gn_testbed_net *net = &w->config.net;
+    const struct gn_testbed_net *net = gn_testbed_net_of(&w->config, gn_testbed_place(w, from));
     struct gn_path *path = &w->paths[gn_testbed_place(w, from)];
 
     if (net->up_kbit > 0) {
@@ -130,7 +144,7 @@ gn_time_us gn_testbed_pass_downlink(struct gn_shard *l, const struct gn_testbed_
                                     uint32_t bytes)
 {
     const struct gn_testbed *w = l->testbed;
-    const struct gn_testbed_net *net = &w->config.net;
+    const struct gn_testbed_net *net = gn_testbed_net_of(&w->config, gn_testbed_place(w, to));
 
     if (net->down_kbit == 0 || !w->paths) { /* The bandwidth limit was removed while the packet was in flight. */
         return l->now;
@@ -190,11 +204,12 @@ uint32_t gn_testbed_behind(const struct gn_testbed *w, uint32_t place, uint16_t 
     return nat_of(w, place) || port == GN_NAT_PORT || port == GN_NAT_DIAL_BACK_PORT ? place : GN_TESTBED_PLACES_MAX;
 }
 
-static void rules_of(const struct gn_testbed *w, struct gn_nat_rules *rules)
+static void rules_of(const struct gn_testbed *w, struct gn_nat_rules *rules, uint32_t place)
 {
-    *rules = (struct gn_nat_rules){.timeout_us = w->config.net.nat_timeout_us,
-                                   .rebind_us = w->config.net.nat_rebind_us,
-                                   .preserve = w->config.net.nat_preserve != 0};
+    const struct gn_testbed_net *net = gn_testbed_net_of(&w->config, place);
+
+    *rules = (struct gn_nat_rules){
+        .timeout_us = net->nat_timeout_us, .rebind_us = net->nat_rebind_us, .preserve = net->nat_preserve != 0};
 }
 
 bool gn_testbed_translate_out(struct gn_shard *l, const struct gn_testbed_node *from, const struct gn_testbed_node *to,
@@ -209,7 +224,7 @@ bool gn_testbed_translate_out(struct gn_shard *l, const struct gn_testbed_node *
     if (!nat) {
         return true;
     }
-    rules_of(w, &rules);
+    rules_of(w, &rules, at);
     if (ip == gn_testbed_address_of(w, at) && !w->config.net.nat_hairpin) {
         l->totals.nat_refused++;
         return false;
@@ -230,7 +245,7 @@ bool gn_testbed_translate_in(struct gn_shard *l, const struct gn_testbed_node *f
     struct gn_nat_remote remote = {.ip = gn_testbed_address_of(w, gn_testbed_place(w, from)), .port = p->from_port};
     struct gn_nat_rules rules;
 
-    rules_of(w, &rules);
+    rules_of(w, &rules, gn_testbed_place(w, to));
     return !nat || gn_nat_in(nat, remote, p->to_port, &rules, l->now);
 }
 

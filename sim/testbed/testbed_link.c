@@ -183,7 +183,8 @@ static void deliver_packet(struct gn_shard *l, struct gn_testbed_node *from, str
     t *= !datagram && kind == GN_TESTBED_QUERY ? STREAM_TRIPS : 1U;
     arrival->at = l->now + t;
     gn_testbed_report_fate(l, p, arrival, GN_TESTBED_SENT);
-    uint32_t ref = arrival->ref + ((net->down_kbit > 0 ? GN_TESTBED_DOWN : 0U) << GN_TESTBED_REF_BITS);
+    const bool has_downlink_queue = gn_testbed_net_of(&w->config, arrival->to)->down_kbit > 0;
+    uint32_t ref = arrival->ref + ((has_downlink_queue ? GN_TESTBED_DOWN : 0U) << GN_TESTBED_REF_BITS);
     if (datagram && gn_draw_hit(gn_draw_mix(fate + 5U), net->duplicate_ppm)) {
         gn_packets_hold(&l->packets, handle);
         gn_testbed_queue(l, arrival->at + gn_draw_below(gn_draw_mix(fate + 6U), (uint32_t)REORDER_MAX), arrival->to,
@@ -214,7 +215,8 @@ static void send_packet(struct gn_shard *l, struct gn_testbed_node *from, struct
     } else if (w->obstructed) {
         met = gn_testbed_obstruct(l, &t, from, to, p, gn_testbed_wire_bytes(p, kind == GN_TESTBED_QUERY));
     }
-    if (met == GN_TESTBED_SENT && p->via == GN_VIA_DATAGRAM && gn_draw_hit(fate, w->config.net.loss_ppm)) {
+    if (met == GN_TESTBED_SENT && p->via == GN_VIA_DATAGRAM &&
+        gn_draw_hit(fate, gn_testbed_loss_ppm(&w->config, at, place))) {
         met = GN_TESTBED_LOST;
         l->totals.lost++;
     }
@@ -255,8 +257,9 @@ uint8_t gn_testbed_method_of(struct gn_slice body)
     return body.len > 11U ? body.data[11] : 0;
 }
 
-static void count_packet(struct gn_shard *l, uint8_t why, uint64_t bytes)
+static void count_packet(struct gn_shard *l, const struct gn_testbed_node *from, uint8_t why, uint64_t bytes)
 {
+    l->group_bytes[gn_population_find(&l->testbed->config.population, gn_testbed_place(l->testbed, from))] += bytes;
     l->totals.bytes += bytes;
     l->totals.bytes_for[why] += bytes;
     l->totals.packets_for[why]++;
@@ -278,7 +281,7 @@ void gn_testbed_send_datagram(struct gn_shard *l, struct gn_testbed_node *from, 
     struct gn_testbed_node *to = testbed_node_at(l->testbed, &d->to);
     uint32_t kind = d->query ? GN_TESTBED_QUERY : GN_TESTBED_REPLY, handle;
 
-    count_packet(l, d->why, d->bytes.len + IP_UDP);
+    count_packet(l, from, d->why, d->bytes.len + IP_UDP);
     if (!to) {
         struct gn_packet nowhere = {.body_len = (uint32_t)d->bytes.len, .sealed = 1, .method = d->method};
         report_no_destination(l, from, &nowhere, kind);
@@ -313,7 +316,7 @@ void gn_testbed_send_query(struct gn_shard *l, struct gn_testbed_node *from, con
     } else {
         l->totals.queries++;
         l->totals.stream_queries += fx->u.query.via == GN_VIA_STREAM;
-        count_packet(l, (uint8_t)fx->u.query.why,
+        count_packet(l, from, (uint8_t)fx->u.query.why,
                      query_wire(fx->u.query.body.len, fx->u.query.introduce, fx->u.query.brief));
     }
     if (!to) {
@@ -369,7 +372,7 @@ void gn_testbed_send_reply(struct gn_shard *l, struct gn_testbed_node *from, con
         l->totals.hostile_packets++;
     } else {
         l->totals.replies++;
-        count_packet(l, a->why, body.len + REPLY_AROUND + IP_UDP);
+        count_packet(l, from, a->why, body.len + REPLY_AROUND + IP_UDP);
     }
     struct gn_packet *p = new_packet(l, from, &handle, body);
     if (!p) {

@@ -178,6 +178,7 @@ struct gn_shard {
     /* Time of the earliest event that this shard has sent to another shard and that has not been read yet. */
     gn_time_us mail_at;
     struct gn_testbed_totals totals;
+    uint64_t group_bytes[GN_POPULATION_MAX]; /* Bytes sent by each group of the population. */
 };
 
 struct gn_testbed {

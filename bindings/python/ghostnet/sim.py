@@ -179,6 +179,7 @@ class Machine:
     begin: float  # The start of the measurement.
     end: float  # The end of the measurement and of the faults.
     _simulator: _Simulator
+    group: str = "other"  # The name of the machine's [group] in the scenario.
 
     @property
     def now(self) -> float:

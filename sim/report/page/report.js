@@ -600,6 +600,31 @@ function workload() {
       measured: true, say: words.rate, traces: [["sent", "s1", share(sums(bytes), sums("node_seconds"))]] }));
 }
 
+/* ---- Groups of nodes ---- */
+
+function groups() {
+  const all = Object.entries(doc.groups), dash = "\u2013";
+  const kinds = [["lookups", ({ lookups: l }) => [l.judged, l.succeeded, l.p50_ms, l.p95_ms]],
+    ["reads", ({ values: v }) => [v.reads, v.reads_found, v.read_p50_ms, v.read_p95_ms]],
+    ["operations", ({ workload: w = {} }) => [w.count, w.ok, w.p50_ms, w.p95_ms]]].filter(([, of]) => all.some(([, g]) => of(g)[0] > 0));
+  const cells = ([n, ok, ...times]) => [count(n), n > 0 ? percent(ok / n) : dash, ...times.map((ms) => (ms === undefined ? dash : latency(ms)))];
+  const rows = all.map(([name, g]) => [name, count(g.nodes), count(g.churn.crashes), words.rate(g.traffic_bytes_per_node_s), ...kinds.flatMap(([, of]) => cells(of(g)))]);
+  // Returns one trace for each group. `compute` receives a function that reads the group's series.
+  const traces = (compute) => all.map(([name], i) =>
+    [name, `s${i % 8 + 1}${["", " dashed", " dotted"][i >> 3]}`, compute((series) => sums(`group.${i}.${series}`))]);
+  return section("groups", "Groups",
+    wide("c-groups", "Results of each group", "An operation belongs to the group of the node that started it.", null,
+      scroll("Results of each group", table(["group", "nodes", "crashes", "sent per node", ...kinds.flatMap(([kind]) => [kind, "ok", "median", "p95"])], rows))),
+    overTime({ id: "c-group-nodes", title: "Running nodes, by group", say: count, traces: traces((of) => share(of("node_seconds"), sums("seconds"))) }),
+    overTime({ id: "c-group-traffic", title: "Bytes sent per node per second, by group", measured: true, say: words.rate,
+      traces: traces((of) => share(of("bytes"), of("node_seconds"))) }),
+    kinds.flatMap(([kind]) => [
+      overTime({ id: `c-group-${kind}`, title: `Successful ${kind}, by group`, note: "The y axis may not start at 0.", say: percent, nearAll: true,
+        traces: traces((of) => share(of(`${kind}_ok`), of(kind))) }),
+      overTime({ id: `c-group-${kind}-time`, title: `Mean duration of ${kind}, by group`, say: latency,
+        traces: traces((of) => share(of(`${kind}_us`).map((us) => us / 1000), of(`${kind}_timed`))) })]));
+}
+
 /* ---- Routing tables ---- */
 
 function buckets() {
@@ -654,7 +679,7 @@ const tables = () => section("tables", "Routing tables",
 function settings() {
   const rows = report.settings.split("\n\n").flatMap((part) => {
     const [header, ...lines] = part.trim().split("\n");
-    return lines.map((row) => [h("code", {}, `${header.slice(1, -1)}.${row.split(" =")[0]}`), prose(row.slice(row.indexOf("=") + 2))]);
+    return lines.map((row) => [h("code", {}, `${header.slice(1, -1).replace(" ", ".")}.${row.split(" =")[0]}`), prose(row.slice(row.indexOf("=") + 2))]);
   });
   return section("settings", "Settings", wide("c-settings", "The scenario as it ran",
     "Settings that are not listed were off or had their defaults.", null, scroll("The scenario as it ran", table(["setting", "value"], rows))));
@@ -690,7 +715,7 @@ function draw(json) {
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
   document.body.prepend(head(), h("main", {}, glance(), report.timeline && timeline(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
-    happened(), doc.workload ? workload() : [doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
+    happened(), doc.groups && groups(), doc.workload ? workload() : [doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
     doc.sealing.fidelity === "quic" && streams(), tables()], report.settings && settings(), checks()), foot());
   for (const scene of document.querySelectorAll(".scene")) scene.scrollTop = scene.scrollHeight;
   requestAnimationFrame(() => setTimeout(fillTables));

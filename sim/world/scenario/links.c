@@ -32,6 +32,11 @@ static struct {
     } sites[SITES_MAX];
 } links;
 
+static const struct gn_testbed_net *net_of(unsigned site)
+{
+    return gn_testbed_net_of(&links.config, site);
+}
+
 static uint64_t draw(unsigned site)
 {
     return gn_draw(links.config.seed, site, GN_DRAW_LOSS, links.sites[site].draws++);
@@ -65,8 +70,9 @@ static gn_time_us cross_link(unsigned site, gn_time_us *queue, uint32_t kbit, co
         results_report()->narrowed++;
         return GN_TIME_NEVER;
     }
-    const gn_time_us at =
-        kbit > 0 ? gn_path_queue(queue, kbit, net->queue_bytes, bytes, false, scheduler_now()) : scheduler_now();
+    const gn_time_us at = kbit > 0
+                              ? gn_path_queue(queue, kbit, net_of(site)->queue_bytes, bytes, false, scheduler_now())
+                              : scheduler_now();
     results_report()->overflowed += at == GN_TIME_NEVER;
     return at;
 }
@@ -74,7 +80,7 @@ static gn_time_us cross_link(unsigned site, gn_time_us *queue, uint32_t kbit, co
 static void on_downlink(struct event *e)
 {
     struct packet *p = GN_CONTAINER_OF(e, struct packet, arrival);
-    network_arrive(p, cross_link(p->site, &links.sites[p->site].path.down_free, links.config.net.down_kbit, p));
+    network_arrive(p, cross_link(p->site, &links.sites[p->site].path.down_free, net_of(p->site)->down_kbit, p));
 }
 
 static bool is_isolated(unsigned site)
@@ -84,7 +90,7 @@ static bool is_isolated(unsigned site)
 
 static bool is_lost(unsigned from, unsigned to)
 {
-    const struct gn_testbed_net *net = &links.config.net;
+    const struct gn_testbed_net *net = net_of(from);
     struct link *l = &links.sites[from];
     if (is_isolated(from) || is_isolated(to) ||
         gn_groups_is_shut(&links.groups, l->group, links.sites[to].group, scheduler_now()))
@@ -93,7 +99,7 @@ static bool is_lost(unsigned from, unsigned to)
              gn_path_is_bad(&l->path, links.config.seed, from, net->burst_gap_us, net->burst_us, scheduler_now()) &&
              happens(from, net->burst_loss_ppm))
         results_report()->burst_lost++;
-    else if (happens(from, net->loss_ppm))
+    else if (happens(from, gn_testbed_loss_ppm(&links.config, from, to)))
         results_report()->lost++;
     else
         return false;
@@ -103,8 +109,9 @@ static bool is_lost(unsigned from, unsigned to)
 static void carry(unsigned from, struct packet *p)
 {
     const struct gn_testbed_net *net = &links.config.net;
-    gn_time_us at = cross_link(from, &links.sites[from].path.up_free, net->up_kbit, p);
+    gn_time_us at = cross_link(from, &links.sites[from].path.up_free, net_of(from)->up_kbit, p);
     links.bytes += p->len + HEADER_BYTES;
+    results_add_bytes(from, p->len + HEADER_BYTES);
     results_report()->sent++;
     if (at == GN_TIME_NEVER || p->site >= links.config.places || is_lost(from, p->site)) {
         free(p);
@@ -130,14 +137,15 @@ static void carry(unsigned from, struct packet *p)
 
 void links_init(const struct gn_plan_head *head, const struct gn_latency_matrix *matrix)
 {
-    links.config = (struct gn_testbed_config){.seed = head->seed, .places = head->nodes, .net = head->net};
+    links.config = (struct gn_testbed_config){
+        .seed = head->seed, .places = head->nodes, .net = head->net, .population = head->population};
     GN_CHECK(gn_latency_init(&links.latency, gn_alloc_default(), head->net.latency, matrix, head->seed, head->nodes) ==
              GN_OK);
     for (unsigned i = 0; i < head->nodes; i++) {
         links.sites[i].spot = gn_testbed_locate(&links.config, &links.sites[i].access_us, &links.latency, i);
-        network_uplink(i)->nat_timeout_s = head->net.nat_timeout_us / 1000000U;
-        network_uplink(i)->nat_rebind_us = head->net.nat_rebind_us;
-        network_uplink(i)->nat_changes_ports = !head->net.nat_preserve;
+        network_uplink(i)->nat_timeout_s = net_of(i)->nat_timeout_us / 1000000U;
+        network_uplink(i)->nat_rebind_us = net_of(i)->nat_rebind_us;
+        network_uplink(i)->nat_changes_ports = !net_of(i)->nat_preserve;
     }
     network_set_carrier(carry);
 }

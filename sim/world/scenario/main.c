@@ -94,7 +94,7 @@ static void start_machine(unsigned node)
     if (run.is_fresh[node])
         nodes_erase(node);
     run.is_on[node] = true;
-    results_report()->starts++;
+    results_add_life(node, true);
     results_add_event(GN_WHOLE_STATE, node, "start", run.is_fresh[node] ? "with an empty disk" : "");
     faults_start(node);
     programs_start(node, run.is_fresh[node]);
@@ -122,10 +122,11 @@ static void run_start(const struct gn_plan_entry *e)
 static void run_stop(const struct gn_plan_entry *e)
 {
     const bool is_crash = e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended;
-    results_report()->stops += run.is_on[e->place];
     scheduler_cancel(&run.restarts[e->place]);
-    if (run.is_on[e->place])
+    if (run.is_on[e->place]) {
+        results_add_life(e->place, false);
         results_add_event(GN_WHOLE_STATE, e->place, is_crash ? "crash" : "shutdown", "");
+    }
     if (is_crash)
         kill_machine(e->place);
     else if (run.is_on[e->place])

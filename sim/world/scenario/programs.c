@@ -213,17 +213,20 @@ static void await_previous_exit(const struct program *p)
 static void launch(struct program *p, unsigned number)
 {
     const struct gn_plan_head *h = programs.head;
-    json_t *machines = json_array();
+    json_t *machines = json_array(), *groups = json_array();
     int ends[2];
     p->starts++;
     for (unsigned i = 0; i < h->nodes; i++)
         if (i == number || (number == FINISHER && programs.list[i].starts > 0))
             json_array_append_new(machines, json_pack("[ii]", i, programs.list[i].starts));
+    for (unsigned i = 0; i < h->population.len; i++)
+        json_array_append_new(groups, json_pack("[is]", h->population.first[i], h->population.names[i]));
     await_previous_exit(p);
     open_pair(ends);
     send_message(programs.launchers[(number + p->starts) % LAUNCHERS],
-                 json_pack("{sosbsisIsIsI}", "machines", machines, "finish", number == FINISHER, "count", h->nodes,
-                           "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end", (json_int_t)h->work_end),
+                 json_pack("{sososbsisIsIsI}", "machines", machines, "groups", groups, "finish", number == FINISHER,
+                           "count", h->nodes, "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end",
+                           (json_int_t)h->work_end),
                  ends[1]);
     close(ends[1]);
     p->fd = ends[0];

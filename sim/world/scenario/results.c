@@ -21,6 +21,8 @@ static struct {
     int fd;
     struct gn_sim_report report;
     struct durations operations[GN_SIM_NAMES_MAX], measured;
+    struct gn_group_stats groups;
+    uint64_t group_bytes[GN_POPULATION_MAX];
 } results;
 
 void results_init(const struct gn_plan_head *head, int fd)
@@ -35,11 +37,23 @@ void results_init(const struct gn_plan_head *head, int fd)
                                             .duration_us = head->work_end - head->begin,
                                             .warm_up_us = head->warm_up};
     memcpy(results.report.scenario, head->scenario, sizeof head->scenario);
+    gn_group_stats_init(&results.groups, gn_alloc_default(), &head->population, head->nodes);
 }
 
 struct gn_sim_report *results_report(void)
 {
     return &results.report;
+}
+
+void results_add_life(unsigned node, bool begins)
+{
+    ++*(begins ? &results.report.starts : &results.report.stops);
+    gn_group_stats_add_life(&results.groups, node, begins);
+}
+
+void results_add_bytes(unsigned node, size_t bytes)
+{
+    results.group_bytes[gn_population_find(&results.head->population, node)] += bytes;
 }
 
 static void send_bytes(const void *data, size_t len)
@@ -71,6 +85,20 @@ static void count_operation(struct gn_sim_metric *t, struct durations *d, const 
     d->list[t->ok++] = e->took;
 }
 
+static void count_for_group(const struct gn_whole_event *e)
+{
+    static const char *const names[GN_GROUP_OPS] = {
+        [GN_GROUP_LOOKUP] = "dht.lookup", [GN_GROUP_GET] = "dht.get", [GN_GROUP_PUT] = "dht.put"};
+    const bool is_ok = strcmp(e->text, "ok") == 0;
+    for (enum gn_group_op op = 0; op < GN_GROUP_OPS; op++) {
+        if (names[op] ? strcmp(names[op], e->name) != 0 : !e->is_selected)
+            continue;
+        gn_group_stats_add_op(&results.groups, e->node, op, is_ok);
+        if (is_ok && !gn_group_stats_add_duration(&results.groups, e->node, op, e->took))
+            world_fail(GN_WHOLE_MEMORY, "too many operations");
+    }
+}
+
 void results_add_operation(unsigned node, const char *name, gn_time_us took, const char *result)
 {
     const char *selected = results.head->workload.measure;
@@ -83,6 +111,7 @@ void results_add_operation(unsigned node, const char *name, gn_time_us took, con
     snprintf(e.name, sizeof e.name, "%s", name);
     snprintf(e.text, sizeof e.text, "%s", result);
     count_operation(t, &results.operations[t - results.report.operations], &e);
+    count_for_group(&e);
     if (e.is_selected)
         count_operation(&results.report.measured, &results.measured, &e);
     send_bytes(&e, sizeof e);
@@ -143,6 +172,11 @@ void results_send_tick(struct gn_whole_event tick, bool is_last)
             r->read_p95_us = t->p95_us;
         }
     }
+    const bool is_measured =
+        !is_last && scheduler_now() > results.head->begin && scheduler_now() <= results.head->work_end;
+    for (uint32_t i = 0; i < results.head->population.len; i++)
+        gn_group_stats_tick(&results.groups, i, results.group_bytes[i], is_measured);
+    gn_group_stats_report(&results.groups, &r->groups, is_last);
     tick.kind = GN_WHOLE_TICK;
     tick.at = r->virtual_us = scheduler_now();
     send_bytes(&tick, sizeof tick);

@@ -9,6 +9,10 @@
 void results_init(const struct gn_plan_head *head, int fd);
 /* Returns the report, whose counters the other modules increment. */
 struct gn_sim_report *results_report(void) __attribute__((returns_nonnull));
+/* Counts the start or the stop of a machine. */
+void results_add_life(unsigned node, bool begins);
+/* Adds a packet to the traffic of the sender's group. */
+void results_add_bytes(unsigned node, size_t bytes);
 /* Records an operation that has just ended. Only the result "ok" is a success. */
 void results_add_operation(unsigned node, const char *name, gn_time_us took, const char *result);
 void results_add_check(const char *name, bool holds, const char *detail);

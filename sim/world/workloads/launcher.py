@@ -98,7 +98,8 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     seed = f"{order['seed']} {order['finish']} {order['machines']}"
     (root / "shared").mkdir(exist_ok=True)
     machines = [sim.Machine(number, order["count"], starts, aio.Client(root / f"{number:02}/ghostnet"), root / f"{number:02}/home",
-                            sim.Shared(root / "shared"), random.Random(f"{seed} {number}"), order["begin"] / 1e6, order["end"] / 1e6, simulator)
+                            sim.Shared(root / "shared"), random.Random(f"{seed} {number}"), order["begin"] / 1e6, order["end"] / 1e6, simulator,
+                            next((group for first, group in reversed(order["groups"]) if first <= number), "other"))
                 for number, starts in order["machines"]]
     if not machines:
         simulator.fail(SETUP, "no machine has run the program")
