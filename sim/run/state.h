@@ -191,6 +191,7 @@ struct gn_sim {
     uint32_t op_free; /* Number of the first free operation plus 1, or 0 if none is free. */
     struct gn_sim_value *values;
     uint32_t values_len;
+    uint32_t values_expired; /* At least this many values at the start of `values` have expired. */
     size_t values_cap;
     struct gn_sim_queue *queues; /* One queue per node, or NULL until the first operation is queued. */
     uint64_t not_started;        /* Queued operations that have not started. */

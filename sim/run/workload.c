@@ -281,6 +281,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 #define RECHECK_AFTER GN_SECONDS(30)
 #define UNSURE_AFTER GN_SECONDS(5)
 #define RECHECKS 3U
+#define VALUE_DRAWS 64U /* Random attempts to find a readable value, after which all values are scanned. */
 /* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
  * jumps in the built-in scenarios. */
 #define EXPIRY_SPARE UINT64_C(14400)
@@ -531,22 +532,47 @@ static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, 
     return err;
 }
 
+static bool is_value_readable(const struct gn_sim *s, const struct gn_sim_value *v)
+{
+    return v && v->acknowledged && !has_value_expired(s, v);
+}
+
+/* Returns a random value that is acknowledged and has not expired, or NULL if there is no such value. */
+static const struct gn_sim_value *choose_readable_value(struct gn_sim *s, uint32_t place)
+{
+    const uint64_t stream = gn_draw(s->head.seed, place, GN_DRAW_WORKLOAD, gn_sim_now(s));
+
+    while (s->values_expired < s->values_len && s->values[s->values_expired].expires_at > 0 &&
+           has_value_expired(s, &s->values[s->values_expired])) {
+        s->values_expired++;
+    }
+    const uint32_t len = s->values_len - s->values_expired;
+    for (uint32_t i = 0, at = 0; len > 0 && i < VALUE_DRAWS + len; i++) {
+        at = i < VALUE_DRAWS ? gn_draw_below(gn_draw_at(stream, i), len) : (at + 1U) % len;
+        if (is_value_readable(s, &s->values[s->values_expired + at])) {
+            return &s->values[s->values_expired + at];
+        }
+    }
+    return NULL;
+}
+
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
 {
     const struct gn_sim_value *v = find_value(s, number);
 
-    if (!v || !v->acknowledged || has_value_expired(s, v) || !s->places[place].joined) {
+    if (!s->places[place].joined) {
         return GN_OK;
     }
-    return read_value(s, place, (uint32_t)(v - s->values), false);
+    /* A plan cannot know which puts succeed, and omitting the read would lower the rate of the workload. */
+    v = is_value_readable(s, v) ? v : choose_readable_value(s, place);
+    return v ? read_value(s, place, (uint32_t)(v - s->values), false) : GN_OK;
 }
 
 enum gn_err gn_sim_get_queued(struct gn_sim *s, uint32_t place, uint32_t number)
 {
     const struct gn_sim_value *v = find_value(s, number);
 
-    return v && v->acknowledged && !has_value_expired(s, v) ? read_value(s, place, (uint32_t)(v - s->values), true)
-                                                            : GN_E_NOT_FOUND;
+    return is_value_readable(s, v) ? read_value(s, place, (uint32_t)(v - s->values), true) : GN_E_NOT_FOUND;
 }
 
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number)

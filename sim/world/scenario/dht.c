@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "overlay/msg/record.h"
+#include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/world/client.h"
 #include "sim/world/nodes.h"
@@ -148,6 +149,17 @@ static void read_all(void)
     }
 }
 
+/* Returns the key of the entry's value. If that value was not acknowledged, returns a random acknowledged key. */
+static const char *choose_key(const struct gn_plan_entry *e)
+{
+    const uint64_t draw = gn_draw(dht.head->seed, e->place, GN_DRAW_WORKLOAD, e->at);
+    const void *number = &e->args[0];
+    if (!gn_map_get(&dht.keys, number))
+        for (uint32_t cursor = 0, left = gn_draw_below(draw, (uint32_t)gn_map_len(&dht.keys)) + 1; left > 0; left--)
+            GN_CHECK(gn_map_next(&dht.keys, &cursor, &number, NULL));
+    return gn_map_get(&dht.keys, number);
+}
+
 static void start_operation(const struct gn_plan_entry *e)
 {
     struct gn_sim_report *report = results_report();
@@ -172,7 +184,7 @@ static void start_operation(const struct gn_plan_entry *e)
     } else {
         report->gets_started++;
         call.on_done = on_got;
-        client_send(&call, "GET /v1/records/%s", (const char *)gn_map_get(&dht.keys, &o->value));
+        client_send(&call, "GET /v1/records/%s", choose_key(e));
     }
 }
 
@@ -180,6 +192,6 @@ void dht_run(const struct gn_plan_entry *e)
 {
     if (e->act == GN_ACTION_READ_ALL)
         read_all();
-    else if (nodes_is_ready(e->place) && (e->act != GN_ACTION_GET || gn_map_get(&dht.keys, &e->args[0])))
+    else if (nodes_is_ready(e->place) && (e->act != GN_ACTION_GET || gn_map_len(&dht.keys) > 0))
         start_operation(e);
 }
