@@ -148,7 +148,7 @@ def errors_name_their_line() -> None:
 
 
 def the_examples_work() -> None:
-    assert "nodes = 1004\n" in sim("show", EXAMPLES / "laptops.ini", "--set", "group.servers.nodes=4").stdout
+    assert "nodes = 1004\n" in sim("show", EXAMPLES / "groups/laptops.ini", "--set", "group.servers.nodes=4").stdout
     if HAS_WHOLE_NODES:
         doc = run(EXAMPLES / "whole/mirror.ini", "--duration", "1m", "--set", "workload.settle=20s", "--operations", "ops.csv")
         assert {row["group"] for row in rows("ops.csv")} == {"downloaders"}

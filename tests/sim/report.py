@@ -346,6 +346,13 @@ if seen := browser.see("p.html"):
           and first & second == {"<b>late</b>", "the program ends"}, f"timeline: the last minute has the sides, the output and the failure {first} {second}")
     check(seen["dragged"][0] == ["machine 0", "the program ends"], f"timeline: dragging zooms in {seen['dragged']}")
 
+with open("groups.ini", "w", encoding="utf-8") as file:
+    file.write("[users]\nlookup_every = 20s\n[group servers]\nnodes = 5\n")
+sim("run", "groups.ini", "--nodes", "20", "--duration", "1m", "--report", "groups.html")
+if seen := check_page("groups.html", "groups", {"time", "groups", "lookups", "traffic", "tables", "settings", "checks"}):
+    running = next(figure["tables"][0] for figure in seen["figures"] if figure["id"] == "c-group-nodes")
+    check(running[0][1:] == ["servers", "other"] and running[-1][1:] == ["5", "15"], f"groups: each group has its own line {running[-1]}")
+
 with subprocess.Popen([PROGRAM, "sim", "run", "churn", "--nodes", "100", "--duration", "300h", "--report", "i.html"],
                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
     caught = 0
