@@ -8,7 +8,7 @@
 #include "base/alloc.h"
 #include "sim/testbed/testbed.h"
 
-/* GN_GROUP_MEASURED stands for the operations of whole nodes that [workload] measure selects. */
+/* GN_GROUP_MEASURED covers the operations of whole nodes that [workload] measure selects. */
 enum gn_group_op { GN_GROUP_LOOKUP, GN_GROUP_GET, GN_GROUP_MEASURED, GN_GROUP_PUT, GN_GROUP_OPS };
 
 struct gn_group_metric {

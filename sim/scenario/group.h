@@ -16,7 +16,7 @@ bool gn_group_has_nats(const struct gn_scenario_group *g);
 /* Returns true, and describes the error in `e`, if the groups need more than `nodes` nodes. */
 bool gn_group_find_excess(const struct gn_scenario *s, struct gn_text_error *e, uint32_t nodes);
 /* Assigns `nodes` nodes to the groups, which must fit. The first nodes start the network, so the groups without NAT
- * come first, and among equals those without churn. Otherwise the groups keep their order. */
+ * are first, and among equals those without churn. Otherwise the groups keep their order. */
 void gn_group_populate(struct gn_population *out, const struct gn_scenario *s, uint32_t nodes);
 
 #endif

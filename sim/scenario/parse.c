@@ -522,9 +522,8 @@ static bool is_group_change(struct gn_slice *name, struct gn_slice *setting, con
 
 static enum gn_err add_group(struct reader *r, struct gn_slice name)
 {
-    const char *why = !gn_plan_is_group_name(name) ? "expected " GN_PLAN_GROUP_NAME_RULE
-                      : gn_text_is_keyword(name, GN_SCENARIO_OTHER)
-                          ? "that name stands for the nodes outside all groups"
+    const char *why = !gn_plan_is_group_name(name)                   ? "expected " GN_PLAN_GROUP_NAME_RULE
+                      : gn_text_is_keyword(name, GN_SCENARIO_OTHER)  ? "that name denotes the nodes outside all groups"
                       : gn_group_find(r->s, name) < r->s->groups_len ? "an earlier group has that name"
                       : r->s->groups_len == GN_SCENARIO_GROUPS_MAX   ? "expected at most 16 groups"
                                                                      : NULL;

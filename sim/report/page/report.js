@@ -616,7 +616,7 @@ function groups() {
     wide("c-groups", "Results of each group", "An operation belongs to the group of the node that started it.", null,
       scroll("Results of each group", table(["group", "nodes", "crashes", "sent per node", ...kinds.flatMap(([kind]) => [kind, "ok", "median", "p95"])], rows))),
     overTime({ id: "c-group-nodes", title: "Running nodes, by group", say: count, traces: traces((of) => share(of("node_seconds"), sums("seconds"))) }),
-    overTime({ id: "c-group-traffic", title: "Bytes sent per node per second, by group", measured: true, say: words.rate,
+    overTime({ id: "c-group-traffic", title: "Bytes sent per node per second, by group", measured: true, say: words.bytes,
       traces: traces((of) => share(of("bytes"), of("node_seconds"))) }),
     kinds.flatMap(([kind]) => [
       overTime({ id: `c-group-${kind}`, title: `Successful ${kind}, by group`, note: "The y axis may not start at 0.", say: percent, nearAll: true,
