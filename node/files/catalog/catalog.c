@@ -267,8 +267,11 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
         return err;
     if (listing.other_paths.len > 0)
         restore_other_paths(c, item, listing.other_paths);
-    if (listing.private_files)
+    if (listing.private_files) {
         item->private_files = gn_files_text(c->env, listing.private_files);
+        if (!item->private_files)
+            return GN_E_NO_MEMORY;
+    }
     item->pinned = listing.pinned;
     item->used_at = listing.used_at;
     /* If the list of peers is damaged, a restricted share is not served. */

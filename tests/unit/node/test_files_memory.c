@@ -149,6 +149,31 @@ static void fetching_survives_any_failing_allocation(void **state)
     assert_true(world_same(world_path(&w, "folder/big"), world_path(&w, "copy/big")));
 }
 
+static void private_files_stay_private_after_a_failed_allocation_at_startup(void **state)
+{
+    (void)state;
+    assert_int_equal(chmod(world_path(&w, "folder/big"), 0600), 0);
+    assert_int_equal(world_node_start(&w, 0, true), GN_OK);
+    assert_int_equal(world_share(&w, 0, &a, world_path(&w, "folder")), GN_OK);
+    const struct gn_id root = a.root;
+    world_node_stop(&w, 0);
+    w.files_alloc = &failing;
+    unsigned long n = 0;
+    do {
+        set_failure(++n);
+        const enum gn_err err = world_node_start(&w, 0, true);
+        atomic_store(&fail_at, 0);
+        assert_true(err == GN_OK || (err == GN_E_NO_MEMORY && atomic_load(&failures) > 0));
+        if (!err) {
+            assert_int_equal(world_listed(&w, 0, &a, &root), GN_OK);
+            assert_non_null(strstr(a.link, "private="));
+        }
+        world_node_stop(&w, 0);
+        assert_int_equal(atomic_load(&live), 0);
+    } while (atomic_load(&failures) > 0);
+    w.files_alloc = NULL;
+}
+
 static bool is_quiet(void *data)
 {
     (void)data;
@@ -190,6 +215,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(sharing_survives_any_failing_allocation, start, end),
         cmocka_unit_test_setup_teardown(fetching_survives_any_failing_allocation, start, end),
+        cmocka_unit_test_setup_teardown(private_files_stay_private_after_a_failed_allocation_at_startup, start, end),
         cmocka_unit_test_setup_teardown(ended_transfers_take_little_memory, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
