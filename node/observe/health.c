@@ -84,7 +84,7 @@ static uint64_t count_missing(const struct gn_overlay *overlay, const struct gn_
 {
     const uint64_t found = gn_max(gn_time_sub(gn_overlay_network_size(overlay, NULL), 1), dht->responding);
     const uint64_t named = bootstrap ? gn_bootstrap_named_nodes(bootstrap) : 0;
-    const uint64_t missing = gn_health_missing_peers(dht->responding, gn_time_max(found, named));
+    const uint64_t missing = gn_health_missing_peers(dht->responding, gn_max(found, named));
     if (gn_health_is_cut_off(overlay))
         return dht->unreached;
     /* A part of a fleet that has never reached the rest can still have enough peers for all copies. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "node/api/api.h"
 #include "node/peer/spaces.h"
@@ -71,7 +72,7 @@ static void trim_messages(struct gn_peer *p)
     while (p->unread.waiting > GN_API_TOPIC_UNREAD_MAX) {
         size_t longest = 0;
         for (const struct gn_unread_entry *e = p->messages.first->next; e; e = e->next)
-            longest = (size_t)gn_time_max(longest, backlog_of(e));
+            longest = (size_t)gn_max(longest, backlog_of(e));
         for (struct gn_unread_entry *e = p->messages.first; e; e = e->next)
             while (e->next && backlog_of(e->next) > longest / 16U * 15U)
                 gn_unread_drop_next(&p->messages, e);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/minmax.h"
 #include "rpc/api/kv_conflicts.h"
 #include "rpc/api/kv_watch.h"
 #include "rpc/api/space_topics.h"
@@ -55,7 +56,7 @@ struct gn_buffer *gn_redis_subscriber_output(struct gn_redis_subscriber *s)
     while (s->unread.first && s->wire.len < GN_RPC_BUDGET_SMALL) {
         const struct gn_unread_entry *e = s->unread.first;
         const struct gn_slice rest = gn_unread_peek(&s->unread);
-        const size_t len = (size_t)gn_time_min(rest.len, GN_RPC_BUDGET_SMALL - s->wire.len);
+        const size_t len = (size_t)gn_min(rest.len, GN_RPC_BUDGET_SMALL - s->wire.len);
         if (!gn_buffer_append(&s->wire, NULL, e->head, s->unread.offset == 0 ? e->head_len : 0) ||
             !gn_buffer_append(&s->wire, NULL, rest.data, len))
             on_message_lost(&s->unread, NULL);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
 #include "storage/spaces/lmdb_names.h"
@@ -66,7 +67,7 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
     struct listing *l = data;
     struct gn_kv_entry e;
     const enum gn_err err = gn_replica_read(l->replica, &e, row);
-    l->newest = gn_time_max(l->newest, row->change);
+    l->newest = gn_max(l->newest, row->change);
     if (err == GN_E_CORRUPT)
         l->err = err;
     if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
@@ -156,7 +157,7 @@ static void continue_listing(struct gn_pages *p, struct listing *l)
     const enum gn_err err = advance_listing(l);
     l->is_pending = l->newest > gn_spaces_store_last_durable(store) && gn_spaces_store_is_pending(store);
     l->lost = gn_spaces_store_lost(store);
-    l->cursor = gn_time_min(l->cursor, l->is_pending ? l->newest : gn_spaces_store_cursor(store));
+    l->cursor = gn_min(l->cursor, l->is_pending ? l->newest : gn_spaces_store_cursor(store));
     if (!err && l->is_pending)
         hold_page(l);
     else if (err != GN_E_AGAIN)
@@ -185,7 +186,7 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
     /* A program that uses the library can pass any limit. */
     const size_t limit = req->limit <= GN_API_KV_BATCH_MAX
                              ? req->limit
-                             : (size_t)gn_time_min(req->limit, gn_replica_count(replica, &mark) + 1U);
+                             : (size_t)gn_min(req->limit, gn_replica_count(replica, &mark) + 1U);
     const size_t items = limit * (has_values ? sizeof(struct gn_api_kv_pair) : sizeof(struct gn_api_kv_entry));
     const size_t bytes = limit * GN_KV_ENTRY_KEY_MAX + (has_values ? VALUES_MAX : 0);
     struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + bytes);

@@ -31,7 +31,7 @@ void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches 
 
 /* Starts a watch as gn_spaces_watch_keys describes, and takes ownership of `call`. With `marks`, the watch also
  * reports one change with an empty key when it has caught up with a replica that is complete or used offline. */
-void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *with);
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *req);
 /* Reports the committed changes of the replica. No write batch may be open in the store. */
 void gn_watches_report(struct gn_watches *all);
 /* Returns true if gn_watches_report has no work until a watch is added. */

@@ -28,7 +28,7 @@ bool gn_batch_exceeds_limits(char problem[GN_BATCH_PROBLEM_MAX], const struct gn
  * Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX],
                                        const struct gn_spaces_env *env, struct gn_replica *replica,
-                                       const struct gn_api_kv_batch_request *timed);
+                                       const struct gn_api_kv_batch_request *req);
 /* Frees the batch, which must not happen while it is being signed. `b` may be NULL. */
 void gn_batch_free(struct gn_batch *b);
 

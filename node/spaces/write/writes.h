@@ -42,7 +42,7 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
                      bool del, bool is_held);
 /* Applies a batch of at most GN_API_KV_DIRECT_BATCH_MAX operations. */
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
-                           const struct gn_api_kv_batch_request *timed);
+                           const struct gn_api_kv_batch_request *req);
 /* Finishes `call` when req->wait replicas have stored all acknowledged writes. */
 void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req);
 void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
