@@ -2,7 +2,8 @@
  *
  * A node syncs with each of its partners once a minute. While the space does not change, that interval doubles up to
  * 30 minutes. The partners are the gossip neighbours, and the members whose last sync has failed or left a problem.
- * If the node has fewer than three neighbours, all active members are partners.
+ * If the node has fewer than three neighbours, all active members are partners. Only active members are synced. In a
+ * small space all members are active, and members.h explains how a large space chooses them.
  *
  * An event can request an earlier sync (`behind`), and can set or cancel a delay (`after`). Most delays have jitter.
  *
@@ -29,7 +30,8 @@
  *   DUE          None of the above applies.                                 now
  *
  * A space has one turn every 90 s, or every 15 s if the node is isolated, so this traffic does not grow with the
- * number of members. The member with the highest claim_to_turn gets the turn. Spot checks find a split gossip topic.
+ * number of members. A node is isolated if it has the current key, but reaches fewer than three members.
+ * The member with the highest claim_to_turn gets the turn. Spot checks find a split gossip topic.
  *
  * node/spaces/sync/sync.c then starts the session. It waits if a session with the member is running, if no session
  * slot is free, or if the replica is catching up with another member.
