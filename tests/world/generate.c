@@ -508,8 +508,8 @@ static void add_next_version(struct generator *g)
 {
     unsigned group[GROUP_MAX] = {0};
     const unsigned len = choose_group(g, group), shared_ms = time_for(g, group[0], 0);
-    const bool is_sparse = chance(g, 10);
-    const unsigned kib = is_sparse ? 9000 : PICK(g, 100, 300, 300, 1200, 1200, 4400);
+    const bool is_sparse = chance(g, 25);
+    const unsigned kib = is_sparse ? PICK(g, 2500, 2500, 9000) : PICK(g, 100, 300, 300, 1200, 1200, 4400);
     const char *data = is_sparse ? "sparse" : PICK_WORD(g, "random", "text", "mixed", "mixed");
     const unsigned next_ms = shared_ms + 5000 + below(g, 30000);
     add(g, shared_ms, "%u share file=%u kib=%u kind=%s data=%s", group[0], BASE_FILE, kib,
