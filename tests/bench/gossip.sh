@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # tests/bench/gossip.sh - 50 nodes in one topic, 256-byte messages at 20 a second, then the same with HashiCorp's memberlist.
 # topic_rate.py then compares bursts with NATS, and watchers.py measures a change with 1,000 watchers.
+# As root, topic_uplink.py also measures a burst among nodes on DSL.
 # ./dev bench gossip [--json] [NODES]
-# apt: iproute2 python3 nats-server golang-go golang-github-hashicorp-memberlist-dev
+# apt: iproute2 util-linux python3 nats-server golang-go golang-github-hashicorp-memberlist-dev
 set -euo pipefail
 json=0
 nodes=50
@@ -25,6 +26,11 @@ for program in "$GN_BUILD_DIR/bench_gossip" "$peer"; do
 done
 GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/topic_rate.py >>"$out"
 GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/watchers.py >>"$out"
+if [ "$(id -u)" = 0 ] && [ -c /dev/net/tun ]; then
+    GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/topic_uplink.py >>"$out"
+else
+    echo "The burst on DSL is skipped, because it requires root and /dev/net/tun." >&2
+fi
 if [ $json = 1 ]; then
     cat "$out"
     exit
@@ -35,7 +41,7 @@ rows, units = {}, {}
 for row in map(json.loads, open(sys.argv[1])):
     rows.setdefault(row["metric"], {})[row["system"]] = row["value"]
     units[row["metric"]] = row["unit"]
-target = {"p50": 5, "delivered": 100, "bytes_per_payload_byte": 2}
+target = {"p50": 5, "delivered": 100, "bytes_per_payload_byte": 2, "dsl_uploaded": 2.5}
 quoted = {"p50": 11.1, "p95": 349, "p99": 837, "delivered": 84.4, "bytes_per_payload_byte": 12.9, "packets_per_delivery": 23.4,
           "idle_bytes_per_node": 3767}
 print(f"{sys.argv[2]} nodes, 256-byte messages at 20/s; js gossipsub is no part of this run: its figures are from another day")
