@@ -1,7 +1,7 @@
 /* overlay/gossip/uplink.h - recognizes a full uplink, and gives the first copy of each frame priority on that uplink.
  *
  * The driver reports its traffic. While the uplink is full, further copies of a frame use only the capacity that first
- * copies leave. docs/design/spaces-and-topics.md shows the states. A zeroed struct describes an uplink with room.
+ * copies leave. docs/protocol/topics.md shows the states. A zeroed struct describes an uplink with room.
  */
 #ifndef GN_OVERLAY_GOSSIP_UPLINK_H
 #define GN_OVERLAY_GOSSIP_UPLINK_H
