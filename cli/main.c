@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cli/child_peer.h"
 #include "cli/commands/table.h"
 #include "cli/crash.h"
 #include "cli/sim/cli_sim.h"
@@ -21,6 +22,8 @@ int main(int argc, char **argv)
     struct gn_cli_table table;
     gn_cli_crash_report(argc, argv);
     (void)setenv("UV_THREADPOOL_SIZE", GN_JOB_POOL_SIZE, 0);
+    if (argc == 3 && strcmp(argv[1], "--child-peer") == 0)
+        return gn_cli_child_peer_run(argv[2]);
     gn_cli_table_init(&table, gn_cli_sim_commands);
     if (!implies_run(argc, argv))
         return gn_cli_main(argc, argv, table.commands, GN_COMMIT);

@@ -9,6 +9,7 @@ import pathlib
 import queue
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -19,17 +20,19 @@ import types
 import unittest.mock
 import zipfile
 
-from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, main, wait_for
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GN_BUILD_DIR", "build/dev")).resolve()
 PACKAGE = SOURCE / "bindings" / "python"
 WAIT = 20 * PATIENCE
-sys.path.insert(0, str(PACKAGE))
-os.environ["GHOSTNET_LIB"] = str(BUILD / "libghostnet.so")
+INSTALLED = os.environ.get("GN_WHEEL_SITE")  # The folder of an installed platform wheel, which is then tested instead.
+SITE = INSTALLED or str(PACKAGE)
+sys.path.insert(0, SITE)
+os.environ["GHOSTNET_LIB"] = "" if INSTALLED else str(BUILD / "libghostnet.so")
 
 import ghostnet  # noqa: E402
-from ghostnet import Delete, Put, _http, aio  # noqa: E402
+from ghostnet import Delete, Put, _child, _http, aio  # noqa: E402
 
 # The package has a method for every route in these areas.
 COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders", "offers", "providers")
@@ -372,14 +375,22 @@ def the_examples_of_the_guide_run():
         os.symlink(swarm.nodes[0].dir, os.path.join(swarm.dir, "ghostnet"))
         pathlib.Path(swarm.dir, "README.md").write_text("text")
         done = subprocess.run([sys.executable, "-c", script], cwd=swarm.dir, capture_output=True, text=True, timeout=WAIT,
-                              env=dict(os.environ, XDG_DATA_HOME=swarm.dir, PYTHONPATH=install_wheel(swarm.dir)))
+                              env=dict(os.environ, XDG_DATA_HOME=swarm.dir, PYTHONPATH=INSTALLED or install_wheel(swarm.dir)))
         check(done.returncode == 0 and done.stdout.endswith("b'hello'\n"), done.stdout + done.stderr)
 
 
 def an_embedded_peer_opens_closes_and_survives_a_fork():
-    if not os.path.exists(os.environ["GHOSTNET_LIB"]):
+    if not INSTALLED and not os.path.exists(os.environ["GHOSTNET_LIB"]):
         return "SKIPPED: this build has no shared library"
+    return open_close_and_fork()
 
+
+def a_child_peer_opens_closes_and_survives_a_fork():
+    with unittest.mock.patch.dict(os.environ, GHOSTNET_LIB=""), unittest.mock.patch.object(_child, "PROGRAM", PROGRAM):
+        open_close_and_fork()
+
+
+def open_close_and_fork():
     async def reopen(folder):
         async with aio.Peer(folder, listen="127.0.0.1:0") as peer:
             return await peer.space("kept").get("key")
@@ -404,6 +415,41 @@ def an_embedded_peer_opens_closes_and_survives_a_fork():
             os.waitpid(child, 0)
             check(space.get("key") == b"from the child", "the child uses the parent's peer")
         check(asyncio.run(reopen(folder)) == b"from the child", "the data folder")
+
+
+PEER_OWNER = """
+import asyncio, ctypes, os, signal, sys, ghostnet.aio
+ghostnet._child.PROGRAM, folder, ending = sys.argv[1:]
+peer = ghostnet.aio.Peer(folder, listen="127.0.0.1:0")
+asyncio.run(peer.open())  # The thread that has started the child ends here.
+print(peer._native._process.pid, flush=True)
+input()
+if ending == "exec":
+    os.execv(sys.executable, [sys.executable, "-c", "import os; os.read(0, 1)"])
+if ctypes.PyDLL(None).fork() == 0:  # Unlike os.fork, this call leaves the control socket open in the new process.
+    os.read(0, 1)
+os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+
+def has_ended(pid: int) -> bool:
+    try:
+        return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
+def a_child_peer_ignores_signals_and_ends_with_its_owner():
+    for ending in ("exec", "kill"):
+        with Swarm() as swarm, ghostnet.Client(swarm.dir) as node, subprocess.Popen(
+                [sys.executable, "-c", PEER_OWNER, PROGRAM, swarm.dir, ending], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                bufsize=0, env=dict(os.environ, GHOSTNET_LIB="", PYTHONPATH=SITE)) as owner:
+            child = int(owner.stdout.readline())
+            check(os.getsid(child) != os.getsid(owner.pid), "the child receives the terminal's signals")
+            os.kill(child, signal.SIGTERM)
+            check(node.status().id, "the child does not respond")
+            owner.stdin.write(b"\n")
+            wait_for(f"the child's end after its owner's {ending}", lambda: has_ended(child), 20)
 
 
 def the_registry_examples_see_each_other_come_and_go():
@@ -513,4 +559,5 @@ main(keys_conditions_batches_and_watches_work, a_mirror_follows_its_prefix_throu
      defaults_durations_and_timeouts_follow_python_conventions, the_asyncio_client_moves_keys_files_and_messages,
      tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
      a_folder_is_synced_and_a_deleted_file_is_restored, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
+     a_child_peer_opens_closes_and_survives_a_fork, a_child_peer_ignores_signals_and_ends_with_its_owner,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

@@ -330,7 +330,7 @@ class Client:
 
 
 class Peer(Client):
-    """A node that runs inside this process until it is closed. It requires libghostnet.
+    """A node that runs until it is closed or this process ends. It requires a platform wheel or libghostnet.
 
     `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
     settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}. Raises Exists if the folder or port is in use.

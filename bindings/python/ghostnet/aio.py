@@ -10,6 +10,7 @@ import urllib.parse
 from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
 from . import _streams, errors
+from ._child import ChildPeer, start_peer
 from ._holds import DEFAULT_TTL, Announcement, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, whole_seconds, without_none
 from ._mirror import Mirror
@@ -1007,7 +1008,7 @@ class Client:
 
 
 class Peer(Client):
-    """A node that runs inside this process. It requires libghostnet, and starts on `async with` or `open`.
+    """A node that belongs to this process, and starts on `async with` or `open`. It requires a platform wheel or libghostnet.
 
     `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
     settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}.
@@ -1017,10 +1018,10 @@ class Peer(Client):
                  timeout: float | None = 60) -> None:
         super().__init__(data_dir, timeout=timeout)
         self._arguments = (os.path.abspath(os.path.expanduser(data_dir)), listen, options or {})
-        self._native: NativePeer | None = None
+        self._native: NativePeer | ChildPeer | None = None
 
     def _start(self) -> None:
-        self._native = self._native or NativePeer(*self._arguments)
+        self._native = self._native or start_peer(*self._arguments)
 
     def _stop(self) -> None:
         native, self._native = self._native, None
