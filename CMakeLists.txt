@@ -12,6 +12,7 @@
 #   cmake/GnCommit.cmake    the commit that `ghostnet version` prints
 #   cmake/GnFingerprint.cmake  a hash of the simulated code, which simulation plans record
 #   cmake/GnWorld.cmake     ghostnet-world, which simulates whole nodes
+#   cmake/GnStatic.cmake    the static program of `./dev package static`
 #   cmake/GnManual.cmake    man pages and shell completions, which the program generates
 #   cmake/GnReference.cmake the library's man pages, which are generated from the headers
 #   cmake/GnPackaging.cmake systemd units
@@ -83,6 +84,7 @@ if(GN_PROGRAM)
     include(GnFingerprint)
     include(GnReport)
     include(GnWorld)
+    include(GnStatic)
     if(GN_INSTALL)
         install(TARGETS ghostnet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
     endif()

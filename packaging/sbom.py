@@ -10,6 +10,15 @@ import os
 import re
 import subprocess
 import sys
+from typing import NamedTuple
+
+
+class Package(NamedTuple):
+    name: str
+    version: str
+    arch: str
+    source: str
+    source_version: str
 
 
 def output_of(*command: str) -> str:
@@ -37,9 +46,13 @@ def packages_of(paths: list[str]) -> dict[str, str]:
     return found
 
 
-def describe(package: str) -> dict[str, object]:
+def installed_package(package: str) -> Package:
     form = r"${Package}\n${Version}\n${Architecture}\n${source:Package}\n${source:Version}"
-    name, version, arch, source, source_version = output_of("dpkg-query", "-W", "-f", form, package).split("\n")
+    return Package(*output_of("dpkg-query", "-W", "-f", form, package).split("\n"))
+
+
+def describe(package: Package) -> dict[str, object]:
+    name, version, arch, source, source_version = package
     return {
         "SPDXID": "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", name),
         "name": name,
@@ -56,7 +69,7 @@ def describe(package: str) -> dict[str, object]:
     }
 
 
-def main(program: str, version: str) -> None:
+def loaded_packages(program: str) -> dict[Package, str]:
     direct = direct_libraries(program)
     packages: dict[str, bool] = {}
     loaded = loaded_libraries(program)
@@ -64,27 +77,30 @@ def main(program: str, version: str) -> None:
     for library, path in sorted(loaded.items()):
         package = owners[path]
         packages[package] = packages.get(package, False) or library in direct
-    described = {package: describe(package) for package in sorted(packages)}
+    return {installed_package(package): "DYNAMIC_LINK" if packages[package] else "DEPENDS_ON" for package in sorted(packages)}
+
+
+def document(version: str, packages: dict[Package, str]) -> str:
+    """Returns the SPDX document. `packages` has the program's relationship to each package."""
+    described = {package: describe(package) for package in packages}
     own = {
         "SPDXID": "SPDXRef-ghostnet", "name": "ghostnet", "versionInfo": version, "downloadLocation": "NOASSERTION",
         "filesAnalyzed": False, "licenseConcluded": "MIT", "licenseDeclared": "MIT", "copyrightText": "2026 The ghostnet authors",
     }
     relations = [{"spdxElementId": "SPDXRef-DOCUMENT", "relationshipType": "DESCRIBES", "relatedSpdxElement": "SPDXRef-ghostnet"}]
-    relations += [{"spdxElementId": "SPDXRef-ghostnet", "relationshipType": "DYNAMIC_LINK" if packages[package] else "DEPENDS_ON",
+    relations += [{"spdxElementId": "SPDXRef-ghostnet", "relationshipType": packages[package],
                    "relatedSpdxElement": described[package]["SPDXID"]} for package in described]
     contents = {"packages": [own, *described.values()], "relationships": relations}
     name = hashlib.sha256(json.dumps(contents).encode()).hexdigest()
     time = datetime.datetime.fromtimestamp(int(os.environ.get("SOURCE_DATE_EPOCH", "0")), datetime.timezone.utc)
-    document = {
+    return json.dumps({
         "spdxVersion": "SPDX-2.3", "dataLicense": "CC0-1.0", "SPDXID": "SPDXRef-DOCUMENT", "name": f"ghostnet-{version}",
         "documentNamespace": f"urn:sha256:{name}",
         "creationInfo": {"created": time.strftime("%Y-%m-%dT%H:%M:%SZ"), "creators": ["Tool: ghostnet-sbom"]}, **contents,
-    }
-    json.dump(document, sys.stdout, indent=1)
-    print()
+    }, indent=1) + "\n"
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit("usage: sbom.py PROGRAM VERSION")
-    main(sys.argv[1], sys.argv[2])
+    sys.stdout.write(document(sys.argv[2], loaded_packages(sys.argv[1])))

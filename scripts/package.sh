@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# package.sh [13] [deb|test], or package.sh tarball [ARCH] - builds the Debian packages and tarballs. See `./dev help`.
+# package.sh [13] [deb|test], or package.sh tarball|static|wheel [ARCH] - builds the files of a release. See `./dev help`.
 set -euo pipefail
 # shellcheck source=../dev
 . "$(dirname "${BASH_SOURCE[0]}")/../dev"
@@ -9,13 +9,15 @@ set -euo pipefail
 . scripts/sysroot.sh
 # shellcheck source=tarball.sh
 . scripts/tarball.sh
+# shellcheck source=static.sh
+. scripts/static.sh
 
 # Puts the commit's time into the package version, so that apt treats a later commit as an upgrade. Only the latest entry
 # gets the commit's date, because each entry must be newer than the previous one.
 stamp_changelog() {
     local version date
     git rev-parse HEAD >/dev/null 2>&1 || return 0 # A copy without git was stamped when it was made.
-    version=$(sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
+    version=$(project_version)
     version+=+git$(TZ=UTC git log -1 --date=format-local:%Y%m%d.%H%M%S --format=%cd.%h)
     date=$(TZ=UTC git log -1 --date='format-local:%a, %d %b %Y %H:%M:%S +0000' --format=%cd)
     sed -i "1s/(.*)/($version)/; 1,/^ -- /s/^\\( -- .*>\\).*/\\1  $date/" "$1/debian/changelog"
@@ -53,8 +55,18 @@ cmd_package() {
         build_tarballs "${2:-}"
         return
         ;;
+    static | wheel)
+        local arch=${2:-$(dpkg --print-architecture)}
+        build_static "$arch"
+        [ "$1" = static ] || pack_wheel "$arch"
+        return
+        ;;
+    test-static)
+        test_static
+        return
+        ;;
     '' | deb | test) ;;
-    *) die "invalid argument '$1': expected deb, tarball, 13 or test" ;;
+    *) die "invalid argument '$1': expected deb, tarball, static, wheel, 13, test or test-static" ;;
     esac
     need build package
     rm -rf build/package build/package-again

@@ -15,24 +15,25 @@ triplet_of() {
 sysroot_of() { echo "$root/build/sysroot/$1"; }
 
 # make_sysroot ARCH: downloads the development packages of ARCH and unpacks them. Nothing is installed on this machine.
+# Each package has a file in the folder "index", with its control fields, an empty line and its paths.
 make_sysroot() {
     local sysroot state package link libraries=()
     sysroot=$(sysroot_of "$1")
     state=$sysroot.apt
-    for package in $(packages_for build); do
+    for package in $(packages_for build) libunistring-dev; do # Only a static link needs the last package.
         [[ $package != *-dev ]] || libraries+=("$package")
     done
     [ "$(cat "$sysroot/packages" 2>/dev/null)" != "${libraries[*]}" ] || return 0
     say "unpacking the libraries of $1 into ${sysroot#"$root"/}"
     rm -rf "$sysroot" "$state"
-    mkdir -p "$sysroot" "$state"/{lists,archives}/partial
+    mkdir -p "$sysroot/index" "$state"/{lists,archives}/partial
     : >"$state/status"
     local apt=(apt-get -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
         -o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
     { "${apt[@]}" update && "${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}"; } \
         >"$(log_of "sysroot-$1")" 2>&1 || die "cannot download the libraries of $1: see build/log/sysroot-$1.log"
     for package in "$state"/archives/lib*.deb "$state"/archives/*-dev_*.deb "$state"/archives/zlib*.deb; do
-        dpkg-deb -x "$package" "$sysroot"
+        { dpkg-deb -f "$package" && echo && dpkg-deb -X "$package" "$sysroot"; } >"$sysroot/index/$(basename "$package" .deb)"
     done
     [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"
     # An absolute link would point into this machine's own file system.
@@ -51,7 +52,7 @@ configure_cross() {
     sysroot=$(sysroot_of "$arch")
     libraries=$sysroot/usr/lib/${triplet/i686/i386}
     need build
-    install_missing "gcc-${triplet//_/-}"
+    command -v "$triplet-gcc" >/dev/null || install_missing "gcc-${triplet//_/-}"
     make_sysroot "$arch"
     export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$libraries/pkgconfig:$sysroot/usr/share/pkgconfig
     cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER="$triplet-gcc" -DCMAKE_SYSROOT="$sysroot" \

@@ -1,8 +1,26 @@
 # shellcheck shell=bash disable=SC2154 # ./dev sets root and jobs
 # tarball.sh - functions that pack the program with its libraries. Source ./dev, sysroot.sh and trees.sh first.
 #
-# The libraries are bundled and not linked statically, because Debian has no static p11-kit, and because the LGPL of GnuTLS,
-# Nettle and GMP requires that users can replace them. Only the C library comes from the target machine.
+# Only the C library comes from the target machine. Unlike the static program, the tarball can therefore use that machine's
+# name service modules.
+
+tarball_glibc=2.34 # docs/guides/install.md promises this version.
+
+project_version() { sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt; }
+package_name() { echo "ghostnet-$(project_version)-linux-$1"; }
+
+check_architecture() {
+    case $1 in amd64 | arm64) ;; *) die "invalid architecture '$1': expected amd64 or arm64" ;; esac
+}
+
+# check_glibc FILE...: fails on Debian 12, and warns elsewhere, if a file needs a later glibc than $tarball_glibc.
+check_glibc() {
+    local needed
+    needed=$(readelf --version-info "$@" | sed -n 's/.*Name: GLIBC_\([0-9][0-9.]*\).*/\1/p' | sort -V | tail -n 1)
+    dpkg --compare-versions "$needed" gt "$tarball_glibc" || return 0
+    [ "$(debian_version)" != 12 ] || die "the tarball needs glibc $needed: expected at most $tarball_glibc"
+    say "this tarball needs glibc $needed. Build it on Debian 12 to support glibc $tarball_glibc"
+}
 
 # find_library SYSROOT TRIPLET NAME: prints the path of a shared library.
 find_library() {
@@ -34,7 +52,7 @@ bundle_libraries() {
 pack_tarball() {
     local triplet name folder time unit world=libexec/ghostnet/ghostnet-world
     triplet=$(triplet_of "$1")
-    name=ghostnet-$(sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)-linux-$1
+    name=$(package_name "$1")
     folder=$root/build/tarball/$name
     rm -rf "$folder"
     mkdir -p "$folder"/{bin,doc,lib,libexec,licenses,systemd/user}
@@ -49,6 +67,7 @@ pack_tarball() {
     # shellcheck disable=SC2016 # expanded by the dynamic loader
     patchelf --force-rpath --set-rpath '$ORIGIN/../../lib' "$folder/$world"
     bundle_libraries "$folder" "${3:-}" "$triplet" "$folder/$world"
+    check_glibc "$folder/bin/ghostnet" "$folder/$world" "$folder"/lib/*
     cp -rL /usr/share/common-licenses "$folder/licenses/"
     cat >"$folder/licenses/README" <<TEXT
 The libraries in lib/ are unmodified files of Debian $(debian_version). Each file in this folder is the licence of the Debian package
@@ -70,9 +89,8 @@ TEXT
 # build_tarball ARCH: builds the release program for ARCH and packs it. Sets `tarball` to the path of the result.
 build_tarball() {
     local folder=$root/build/release sysroot=
-    case $1 in amd64 | arm64) ;; *) die "invalid architecture '$1': expected amd64 or arm64" ;; esac
+    check_architecture "$1"
     need tarball
-    [ "$(debian_version)" = 12 ] || say "this tarball needs the C library of this system. Build it on Debian 12 to support Debian 12"
     if [ "$1" = "$(dpkg --print-architecture)" ]; then
         build release ghostnet ghostnet-world
     else

@@ -17,6 +17,7 @@
 #include "cli/args/misplaced.h"
 #include "cli/args/overview.h"
 #include "cli/args/service.h"
+#include "node/system/name_service.h"
 #include "rpc/client.h"
 
 #define OPTIONS_MAX 64U
@@ -124,7 +125,8 @@ static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, 
     if (!home && *user && !*rest)
         return 0; /* The tilde does not name a user, so the value is an ordinary file name such as "~draft.txt". */
     if (!home)
-        return gn_cli_fail(GN_EXIT_USAGE, "--%s: cannot find the home folder in '%.80s'. Use an absolute path",
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "--%s: cannot find the home folder in '%.80s'. Use an absolute path" GN_NAME_SERVICE_ADVICE,
                            option->name, path);
     const size_t capacity = sizeof cli->paths - cli->paths_len;
     const int len = snprintf(cli->paths + cli->paths_len, capacity, "%s%s", home, rest);

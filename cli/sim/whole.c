@@ -346,8 +346,8 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
     }
     if (!find_world(path)) {
         return gn_cli_fail(GN_EXIT_NOT_FOUND,
-                           "cannot find " PROGRAM ", which runs whole nodes on 64-bit Linux. Install the package or "
-                           "the tarball, or build the target ghostnet-world");
+                           "cannot find " PROGRAM ", which runs whole nodes on 64-bit Linux. Install the Debian "
+                           "package or the tarball, or build the target ghostnet-world");
     }
     r.job.keeps_folders = cli && gn_cli_value(cli, "keep-folders");
     gn_cli_sim_hold_interrupts();

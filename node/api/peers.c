@@ -6,6 +6,7 @@
 #include "node/api/api.h"
 #include "node/api/op.h"
 #include "node/events/events.h"
+#include "node/system/name_service.h"
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
@@ -212,7 +213,8 @@ static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer
     struct connect_call *c = data;
     if (err == GN_E_NOT_FOUND)
         gn_api_fail(c->call, err,
-                    "the host name does not resolve to a usable address, or the DNS server did not respond in time");
+                    "the host name does not resolve to a usable address, or the DNS server did not respond in "
+                    "time" GN_NAME_SERVICE_ADVICE);
     else if (err)
         gn_api_fail(c->call, err, "the peer does not respond. Check the address, the network name and the network key");
     else

@@ -10,6 +10,7 @@
 #include "node/config/secret_files.h"
 #include "node/limits/memory.h"
 #include "node/spaces/service.h"
+#include "node/system/name_service.h"
 #include "rpc/server/access.h"
 
 static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
@@ -110,7 +111,7 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
     err = *group ? gn_datadir_admit_group(&n->dir, path, group) : GN_OK;
     if (err)
         return gn_why_fail(why, err, "cannot give API access to the group", group,
-                           "'group' in [api] must be a group that this user belongs to");
+                           "'group' in [api] must be a group that this user belongs to" GN_NAME_SERVICE_ADVICE);
     err = gn_api_open_events(n);
     return err ? gn_why_fail(why, err, "cannot start", "the event stream", "free some memory") : GN_OK;
 }

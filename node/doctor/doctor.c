@@ -18,6 +18,7 @@
 #include "node/spaces/service.h"
 #include "node/streams/streams.h"
 #include "node/system/checks.h"
+#include "node/system/name_service.h"
 #include "node/traversal/traversal.h"
 
 #define TEST_POLL GN_MS(100)
@@ -76,7 +77,8 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
             gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "the bootstrap setting leads only to this node"
                                                             : "no bootstrap peer is configured");
     else if (failed && err == GN_E_NOT_FOUND && wanted == 1)
-        gn_machine_say(r, "peers", "fail", "check the spelling of the name, and this machine's DNS resolver",
+        gn_machine_say(r, "peers", "fail",
+                       "check the spelling of the name, and this machine's DNS resolver" GN_NAME_SERVICE_ADVICE,
                        "no peers are known, because the bootstrap name has no address");
     else
         gn_machine_say(r, "peers", "fail",

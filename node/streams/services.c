@@ -15,6 +15,7 @@
 #include "node/host/host.h"
 #include "node/names/names.h"
 #include "node/streams/socket.h"
+#include "node/system/name_service.h"
 #include "node/traversal/resolve.h"
 #include "transport/udp/os_sockaddr.h"
 
@@ -187,7 +188,8 @@ static void on_target_resolved(void *data, enum gn_err err, const struct gn_addr
     struct gn_bridge *b = l->bridge;
     gn_bridge_attach(b, NULL, NULL);
     if (err)
-        gn_bridge_respond(b, err == GN_E_NOT_FOUND ? "its name does not resolve" : gn_err_text(err));
+        gn_bridge_respond(b, err == GN_E_NOT_FOUND ? "its name does not resolve" GN_NAME_SERVICE_ADVICE
+                                                   : gn_err_text(err));
     else if (!b->ended && !b->declined)
         connect_target(
             l->all, b,

@@ -1,0 +1,11 @@
+"""The `ghostnet` command of a platform wheel. This module is outside the package, whose import would delay each command."""
+import os
+import signal
+import sys
+
+
+def main() -> None:
+    program = os.path.join(os.path.dirname(__file__), "ghostnet", "bin", "ghostnet")
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these signals, and the program would inherit that.
+        signal.signal(number, signal.SIG_DFL)
+    os.execv(program, [program, *sys.argv[1:]])

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""static_notices.py MAP SYSROOT VERSION PROGRAM - writes PROGRAM.spdx.json and PROGRAM.licenses.txt for the static program.
+
+The linker's map names the archives, and the index of scripts/sysroot.sh names their Debian packages.
+"""
+import email
+import pathlib
+import re
+import sys
+
+import sbom
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+INTRODUCTION = """This program contains ghostnet and the unmodified libraries of the Debian source packages that are listed below.
+Some of these libraries are under the GNU Lesser General Public License. To link the program with your own version of such a
+library, see "One file" in docs/guides/install.md in ghostnet's source code. To get a library's source code, run
+'apt-get source PACKAGE=VERSION' or visit https://snapshot.debian.org/.
+
+"""
+
+
+def read_index(sysroot: pathlib.Path) -> dict[pathlib.Path, sbom.Package]:
+    """Returns the package of each file in the sysroot."""
+    owners = {}
+    for entry in sorted(sysroot.glob("index/*")):
+        control, paths = entry.read_text(encoding="utf-8").split("\n\n", 1)
+        fields = email.message_from_string(control)
+        source, _, version = fields.get("Source", fields["Package"]).partition(" ")
+        package = sbom.Package(fields["Package"], fields["Version"], fields["Architecture"], source,
+                               version.strip("()") or fields["Version"])
+        owners.update({sysroot / path: package for path in paths.splitlines()})
+    return owners
+
+
+def linked_packages(link_map: str, sysroot: pathlib.Path) -> dict[sbom.Package, pathlib.Path]:
+    """Returns each linked package, with the root folder of its files."""
+    owners = read_index(sysroot)
+    packages = {owners[sysroot / "usr/include/qrencode.h"]: sysroot}  # This library is compiled from source.
+    for path in {pathlib.Path(name).resolve() for name in re.findall(r"^LOAD (/.*\.a)$", link_map, re.M)}:
+        if path in owners:
+            packages[owners[path]] = sysroot
+        elif path.name.startswith("libgcc"):
+            packages[sbom.installed_package(sbom.packages_of([str(path)])[str(path)])] = pathlib.Path("/")
+        else:
+            sys.exit(f"static_notices.py: the linker used {path}: expected only archives in {sysroot}")
+    return dict(sorted(packages.items()))
+
+
+def licenses(packages: dict[sbom.Package, pathlib.Path]) -> str:
+    files = {f"{package.source}={package.source_version}": root / "usr/share/doc" / package.name / "copyright"
+             for package, root in packages.items()}
+    text = INTRODUCTION + "".join(f"    {source}\n" for source in files)
+    # Debian's copyright files refer to the common licences instead of quoting them.
+    common = {str(path): path for path in sorted(pathlib.Path("/usr/share/common-licenses").iterdir()) if not path.is_symlink()}
+    for title, path in {"ghostnet": ROOT / "LICENSE", "ghostnet's latency tables": ROOT / "NOTICE", **files, **common}.items():
+        text += f"\n======== {title} ========\n\n{path.read_text(encoding='utf-8')}"
+    return text
+
+
+def main(link_map: str, sysroot: str, version: str, program: str) -> None:
+    packages = linked_packages(pathlib.Path(link_map).read_text(encoding="utf-8"), pathlib.Path(sysroot).resolve())
+    pathlib.Path(f"{program}.spdx.json").write_text(sbom.document(version, dict.fromkeys(packages, "STATIC_LINK")))
+    pathlib.Path(f"{program}.licenses.txt").write_text(licenses(packages), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 5:
+        sys.exit("usage: static_notices.py MAP SYSROOT VERSION PROGRAM")
+    main(*sys.argv[1:])

@@ -1,0 +1,59 @@
+# shellcheck shell=bash disable=SC2154 # ./dev sets root and jobs
+# static.sh - functions that build the static program and the wheel. Source ./dev, sysroot.sh, trees.sh and tarball.sh first.
+
+# unpack_qrencode SYSROOT: downloads Debian's source of libqrencode into SYSROOT/qrencode. apt verifies the download.
+unpack_qrencode() {
+    local state=$1.source
+    [ ! -d "$1/qrencode" ] || return 0
+    rm -rf "$state"
+    mkdir -p "$state"/{lists/partial,qrencode}
+    echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(mirror) bookworm main" >"$state/sources.list"
+    local apt=(apt-get -o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state" -o "Dir::Etc::SourceList=$state/sources.list"
+        -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
+    (cd "$state" && "${apt[@]}" update && "${apt[@]}" source --download-only --tar-only qrencode) >"$(log_of qrencode)" 2>&1 ||
+        die "cannot download the source of libqrencode: see build/log/qrencode.log"
+    tar -x -f "$state"/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner
+    mv "$state/qrencode" "$1/"
+    rm -rf "$state"
+}
+
+# pack_static ARCH FOLDER: writes the program of the build in FOLDER, and the files that describe it, into build/static.
+pack_static() {
+    local name time
+    name=$(package_name "$1")
+    time=$(git log -1 --format=%ct 2>/dev/null || echo 0)
+    mkdir -p build/static
+    rm -f "build/static/$name"{,.*}
+    SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$time} python3 -B packaging/static_notices.py "$2/ghostnet-static.map" \
+        "$(sysroot_of "$1")" "$(project_version)" "build/static/$name"
+    "$(triplet_of "$1")-strip" -o "build/static/$name" "$2/ghostnet-static"
+    (cd build/static && sha256sum "$name" >"$name.sha256")
+    sha256sum "build/static/$name"
+}
+
+# build_static ARCH: builds the static program with the options of the release.
+build_static() {
+    local folder=$root/build/static-$1
+    check_architecture "$1"
+    [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, whose static libraries it uses"
+    need build
+    install_missing bzip2
+    make_sysroot "$1"
+    unpack_qrencode "$(sysroot_of "$1")"
+    configure_cross "$1" "$folder" --preset release -DGN_PRESET=static -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF \
+        -DCMAKE_C_FLAGS_RELWITHDEBINFO='-O2 -DGN_STATIC' -DGN_STATIC_SYSROOT="$(sysroot_of "$1")"
+    say "building build/static-$1; the details are in $(log_of "build-static-$1")"
+    # The linker warns that name lookups need shared libraries, but packaging/static.c prevents their use.
+    NINJA_STATUS='[%f/%t] ' quietly "build-static-$1" ninja -C "$folder" -j "$jobs" ghostnet-static 2>&1 |
+        sed -u '/in statically linked applications/d' >&2
+    pack_static "$1" "$folder"
+}
+
+# pack_wheel ARCH: writes a wheel with the program of build/static into build/wheel.
+pack_wheel() {
+    local triplet name
+    triplet=$(triplet_of "$1")
+    mkdir -p build/wheel
+    name=$(python3 -B bindings/python/build_backend.py build/wheel "build/static/$(package_name "$1")" "${triplet%%-*}")
+    sha256sum "build/wheel/$name"
+}
