@@ -57,3 +57,31 @@ pack_wheel() {
     name=$(python3 -B bindings/python/build_backend.py build/wheel "build/static/$(package_name "$1")" "${triplet%%-*}")
     sha256sum "build/wheel/$name"
 }
+
+# check_reproducible ARCH: builds the wheel again from a clone in another folder, and compares all files.
+check_reproducible() {
+    local clone=$root/build/static-again file
+    rm -rf "$clone"
+    git clone -q . "$clone"
+    mkdir -p "$clone/build/sysroot"
+    cp -al "$(sysroot_of "$1")" "$clone/build/sysroot/"
+    "$clone/dev" package wheel "$1"
+    for file in "$clone"/build/{static,wheel}/*; do
+        cmp "$file" "${file#"$clone"/}" || die "two builds of one commit differ"
+    done
+    rm -rf "$clone"
+}
+
+test_static() {
+    local arch
+    [ "$(id -u)-$(uname -m)" = 0-x86_64 ] || die "these checks require root on amd64"
+    [ -z "$(git status --porcelain)" ] || die "these checks compare the build with a clone. Commit your changes first"
+    install_missing iproute2 libnss-systemd python3-pip-whl python3-venv qemu-user util-linux
+    for arch in amd64 arm64; do
+        build_static "$arch"
+        pack_wheel "$arch"
+    done
+    build release ghostnet
+    GN_PROGRAM=$root/build/release/ghostnet python3 tests/package/static.py
+    check_reproducible amd64
+}

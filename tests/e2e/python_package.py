@@ -453,10 +453,12 @@ def a_child_peer_ignores_signals_and_ends_with_its_owner():
 
 
 def the_registry_examples_see_each_other_come_and_go():
-    if not os.path.exists(os.environ["GHOSTNET_LIB"]):
+    if not INSTALLED and not os.path.exists(os.environ["GHOSTNET_LIB"]):
         return "SKIPPED: this build has no shared library"
-    env = dict(os.environ, LISTEN="127.0.0.1:0", PYTHONPATH=str(PACKAGE))
+    env = dict(os.environ, LISTEN="127.0.0.1:0", PYTHONPATH=SITE)
     commands = {"c": [BUILD / "registry"], "python": [sys.executable, SOURCE / "examples/registry/registry.py"]}
+    if INSTALLED:  # The C example needs libghostnet.
+        commands["c"] = commands["python"]
     with Swarm() as swarm, ghostnet.Client(swarm.start(1)[0].dir) as node:
         space, processes = node.create_space(), {}
         logs = {name: pathlib.Path(swarm.dir, f"{name}.out") for name in commands}
