@@ -881,7 +881,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     t->group = err ? NULL : malloc(sizeof *t->group);
     if (!t->group) {
         free_topics(t);
-        return GN_E_NO_MEMORY;
+        return err ? err : GN_E_NO_MEMORY;
     }
     gn_group_init(t->group, config->loop, NULL, free, t->group);
     gn_alarm_init(&t->timer, t->group, on_timer, t);
