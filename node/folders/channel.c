@@ -138,8 +138,6 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 {
     struct gn_folder_channel *c = user;
     c->progress_bytes += data.len;
-    if (c->owner.wire_bytes)
-        *c->owner.wire_bytes += data.len;
     if (gn_transfer_client_receive(&c->client, data) || fin)
         gn_link_abort(c->client.link, GN_LINK_BAD_REQUEST);
     give_credit(c, data.len);

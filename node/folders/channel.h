@@ -19,7 +19,6 @@ struct gn_folder_channel_owner {
     void (*replied)(void *token, struct gn_folder_reply *reply, enum gn_err err);
     /* Reports that the channel has opened or failed. */
     void (*changed)(void *data);
-    uint64_t *wire_bytes; /* A counter of the received bytes as they crossed the network, or NULL. */
 };
 
 /* Opens a stream to `peer`. Borrows `shared`. Returns GN_E_NO_MEMORY or an error of gn_links_open. */
