@@ -18,6 +18,7 @@
 #define STREAMS_MAX 128U /* Maximum number of admitted streams. */
 #define BLOCK_BYTES (GN_QUIC_WRITE_MAX - GN_FRAMES_HEADER)
 #define BLOCKS_MAX 64U           /* Maximum number of blocks of all streams. */
+#define LENT_ALWAYS 5U           /* Number of compressed blocks that a stream may always pass to QUIC. */
 #define COPY_MAX ((size_t)65536) /* Replies up to this total size are copied to QUIC, which frees their block. */
 #define BATCH_MAX 256U           /* Maximum number of requests that one job answers. */
 #define BATCH_PATH_BYTES ((size_t)32768)
@@ -282,6 +283,8 @@ static bool serve_next(struct gn_transfer_stream *base)
 {
     struct stream *s = stream_of(base);
     const struct gn_folder_wire_request *r = request_at(s, 0);
+    if (base->lent >= LENT_ALWAYS && gn_transfer_stream_has_compressed_enough(base))
+        return false; /* The stream continues when QUIC releases a block. */
     s->answered = 0;
     if (!locate_copy(s, s->paths, r, s->copy))
         append_reply(s, s->status, gn_slice_of(NULL, 0));

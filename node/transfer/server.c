@@ -282,6 +282,13 @@ enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_sli
     return err;
 }
 
+bool gn_transfer_stream_has_compressed_enough(const struct gn_transfer_stream *s)
+{
+    uint64_t in_flight = 0;
+    const uint64_t unacked = s->has_shrunk ? gn_link_unacked(s->link, &in_flight) : 0;
+    return unacked > 3U * in_flight;
+}
+
 static void run_compression(struct gn_job *job)
 {
     const struct gn_transfer_stream *s = GN_CONTAINER_OF(job, struct gn_transfer_stream, job);

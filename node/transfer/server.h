@@ -119,6 +119,9 @@ bool gn_transfer_stream_is_open(const struct gn_transfer_stream *s);
 bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32]);
 /* Copies `bytes` to QUIC, ahead of any unsent buffers. Returns GN_E_NO_MEMORY or an error of gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes);
+/* Returns true if enough compressed data waits for the network. Compressed buffers take little space in the send
+ * buffer, so a slow peer would occupy many buffers if the protocol continued to read. */
+bool gn_transfer_stream_has_compressed_enough(const struct gn_transfer_stream *s);
 /* Takes buffers for up to `left` bytes into s->bufs, and sets their lengths. Returns false if the stream was queued to
  * wait for a buffer. */
 bool gn_transfer_stream_take_bufs(struct gn_transfer_stream *s, uint64_t left);

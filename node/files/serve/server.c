@@ -96,20 +96,12 @@ static struct gn_files_server *server_of(const struct stream *s)
 
 _Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
 
-/* Compressed buffers take little space in the send buffer, so a slow peer could otherwise occupy many of them. */
-static bool has_compressed_enough(const struct stream *s)
-{
-    uint64_t in_flight = 0;
-    const uint64_t unacked = s->base.has_shrunk ? gn_link_unacked(s->base.link, &in_flight) : 0;
-    return unacked > 3U * in_flight;
-}
-
 /* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
 static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
 {
     return s->base.lent + bufs <= LENT_ALWAYS ||
            (s->base.lent + bufs <= LENT_MAX && gn_link_room(s->base.link) > bytes + HEADS_ROOM &&
-            !has_compressed_enough(s));
+            !gn_transfer_stream_has_compressed_enough(&s->base));
 }
 
 _Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");

@@ -12,10 +12,12 @@
 #include "node/folders/hasher.h"
 #include "node/folders/pull.h"
 #include "node/folders/serve.h"
+#include "node/transfer/frames.h"
 #include "overlay/folder/wire.h"
 #include "storage/blob/os_sha256.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/budget/budget.h"
 #include "transport/quic/state.h"
 
 #define MIB ((uint64_t)1024 * 1024)
@@ -25,6 +27,7 @@
 struct member {
     char dir[1024];
     struct gn_folder_transfer_env env;
+    struct gn_budget *budget; /* The connections do not enforce these limits. */
     struct gn_folder_server *server;
     struct gn_folder_served *served;
     bool has[FILES_MAX]; /* True if the member believes that it has this file. */
@@ -154,6 +157,8 @@ static int start(void **state)
                                                  .group_cache = gn_group_cache_new(NULL),
                                                  .self = *gn_host_id(w.nodes[i].host)};
         const struct gn_folder_copies copies = copies_of(i, 1);
+        assert_int_equal(gn_budget_new(&m->budget, gn_alloc_default()), GN_OK);
+        m->env.budget = m->budget;
         assert_int_equal(gn_folder_server_new(&m->server, &m->env), GN_OK);
         assert_int_equal(gn_folder_serve_attach(&m->served, m->server, &copies), GN_OK);
     }
@@ -173,8 +178,10 @@ static int finish(void **state)
         gn_folder_server_close(t.members[i].server, on_closed, NULL);
     }
     assert_true(world_run_until(&w, is_zero, &t.closing));
-    for (unsigned i = 0; i < NODES; i++)
+    for (unsigned i = 0; i < NODES; i++) {
         gn_group_cache_free(t.members[i].env.group_cache);
+        gn_budget_free(t.members[i].budget);
+    }
     world_end(&w);
     return 0;
 }
@@ -568,7 +575,7 @@ static void ignore_end(void *user, enum gn_err err)
 }
 
 /* Node 2 requests the start of file 0 from the author many times, and reads nothing. */
-static void open_unread_stream(void)
+static void open_unread_stream(bool offers_frames)
 {
     static const struct gn_link_stream_ops ops = {.closed = ignore_end};
     static const uint8_t key[32] = {1}, nonce[GN_FOLDER_WIRE_NONCE];
@@ -578,10 +585,13 @@ static void open_unread_stream(void)
     struct gn_folder_wire_session session;
     struct gn_contact members[NODES];
     struct gn_link_stream *stream = NULL;
+    struct gn_folder_wire_request offer = {.op = GN_FOLDER_WIRE_DATA, .root = GN_FRAMES_OFFER, .count = 1, .length = 1};
+    offer.root[GN_FRAMES_OFFER_FLAGS_AT] = GN_FRAMES_OFFER_ZSTD;
     memcpy(r.root, t.files[0].root.b, sizeof r.root);
     gn_folder_wire_greet(bytes, &session, &parties, nonce);
     for (size_t at = GN_FOLDER_WIRE_GREETING; at < sizeof bytes; at += GN_FOLDER_WIRE_REQUEST)
-        gn_folder_wire_request_write(bytes + at, &session, &r);
+        gn_folder_wire_request_write(bytes + at, &session,
+                                     offers_frames && at == GN_FOLDER_WIRE_GREETING ? &offer : &r);
     (void)list_members(NULL, members, NODES);
     assert_int_equal(gn_links_open(t.members[2].env.links, &stream, &members[1], GN_LINK_FOLDER, &ops, &t), GN_OK);
     assert_int_equal(gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
@@ -601,13 +611,33 @@ static void a_member_that_reads_nothing_gets_half_of_the_buffers(void **state)
     (void)add_file(2 * MIB, false);
     gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
     for (unsigned i = 0; i < 16; i++)
-        open_unread_stream();
+        open_unread_stream(false);
     uint64_t least = half / 2U; /* A block may be partly filled. */
     assert_true(world_run_until(&w, has_served, &least));
     world_run_for(&w, 300);
     assert_in_range(gn_folder_serve_bytes(t.members[1].served), least, half);
     (void)fetch_all(false);
     assert_all_staged_like(1);
+}
+
+static void a_slow_member_occupies_few_compressed_blocks(void **state)
+{
+    (void)state;
+    FILE *file = fopen(path_of(1, "file", add_file(8 * MIB, false)), "w");
+    assert_non_null(file);
+    for (unsigned i = 0; i < 8 * MIB / 64U; i++)
+        assert_int_equal(fprintf(file, "%64u", i * i), 64);
+    assert_int_equal(fclose(file), 0);
+    hash_file(1, 0);
+    /* A server compresses over loopback only under an upload limit. */
+    gn_budget_set(t.members[1].budget, &(struct gn_budget_limits){.all[GN_BUDGET_UP] = MIB}, 0);
+    gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
+    open_unread_stream(true);
+    uint64_t least = MIB;
+    assert_true(world_run_until(&w, has_served, &least));
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+    assert_in_range(gn_folder_serve_bytes(t.members[1].served) - 8 * MIB, least, 6 * MIB);
 }
 
 static void *accept_silently(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
@@ -674,6 +704,7 @@ int main(void)
         TEST(requests_can_be_cancelled_and_repeated_at_any_time),
         TEST(the_other_member_continues_when_the_first_one_leaves),
         TEST(a_member_that_reads_nothing_gets_half_of_the_buffers),
+        TEST(a_slow_member_occupies_few_compressed_blocks),
         TEST(a_silent_author_is_replaced_and_then_asked_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
