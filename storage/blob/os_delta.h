@@ -29,13 +29,13 @@ size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums);
 /* Returns false if the missing leaves look like small edits in place or like appended data. */
 bool gn_os_delta_may_have_moved(struct gn_merkle_range group, const bool *missing, uint64_t old_length);
 
-/* On a fast connection, searching unrelated data would delay the download. A zeroed struct allows every search. */
+/* Searching unrelated data would delay the download. A zeroed struct allows every search. */
 struct gn_delta_backoff {
     uint64_t fruitless; /* Number of leaves in the groups that were searched since the last success. */
     unsigned skipped;
 };
 
-/* Returns true if the next group should be searched although the connection is fast. */
+/* Returns true if the next group should be searched. */
 bool gn_os_delta_backoff_allows(struct gn_delta_backoff *b);
 void gn_os_delta_backoff_record(struct gn_delta_backoff *b, uint64_t searched, size_t found);
 

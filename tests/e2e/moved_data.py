@@ -49,12 +49,33 @@ def own_edited_and_restricted_files_are_not_searched() -> None:
             check(cost(publisher, node, link, "-o", top / name, "--force") > len(content), f"the {name} file was searched")
 
 
-def a_download_does_not_request_zeros() -> None:
+def a_restricted_link_searches_a_restricted_file_only_with_reuse() -> None:
+    secret = noise(200 * KIB)
     with nodes(2) as (top, publisher, node):
+        links = [expect(publisher.cli("share", make(top / f"v{i}", {"a": b"!" * i + secret}), "--to", node.id)) for i in range(3)]
+        expect(node.cli("fetch", links[0], "-o", top / "copy"))
+        check(cost(publisher, node, links[1], "-o", top / "copy", "--force") > len(secret), "--force searched the file")
+        check(cost(publisher, node, links[2], "-o", top / "next", "--reuse", top / "copy") < 50 * KIB, "--reuse did not search the file")
+
+
+def a_small_download_does_not_hash_the_huge_file_that_it_replaces() -> None:
+    with nodes(2) as (top, publisher, node):
+        link = share(publisher, top / "v2", {"a": noise(200 * KIB)})
+        write_sparse(make(top / "copy", {"a": b""}) / "a", MIB * MIB, {})  # Hashing 1 TiB would exceed the timeout.
+        expect(node.cli("fetch", link, "-o", top / "copy", "--force"))
+        check(not differences(top / "v2", top / "copy"), "the copy is wrong")
+
+
+def a_download_does_not_request_zeros() -> None:
+    with nodes(3) as (top, publisher, node, third):
         image = write_sparse(top / "image", 40 * MIB + 5, {0: b"boot", 21 * MIB: noise(100 * KIB)})
-        sent = cost(publisher, node, expect(publisher.cli("share", image)), "-o", top / "copy")
+        link = expect(publisher.cli("share", image))
+        sent = cost(publisher, node, link, "-o", top / "copy")
         check(sent < 10 * MIB, f"the image cost {sent} bytes")
         check_sparse_copy(image, top / "copy")
+        expect(publisher.cli("files", "--unshare", link[6:58]))
+        expect(third.cli("fetch", f"{link}&peer={node.address}", "-o", top / "third"))
+        check_sparse_copy(image, top / "third")
 
 
 @extended
@@ -86,4 +107,5 @@ def a_synced_folder_reuses_moved_data_and_keeps_holes() -> None:
 
 if __name__ == "__main__":
     main(moved_data_is_reused_with_several_providers, own_edited_and_restricted_files_are_not_searched, a_download_does_not_request_zeros,
+         a_restricted_link_searches_a_restricted_file_only_with_reuse, a_small_download_does_not_hash_the_huge_file_that_it_replaces,
          a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes)

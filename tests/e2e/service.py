@@ -185,6 +185,14 @@ def a_member_owns_a_download_and_loses_no_file():
             check(tree(m.home)[name][0] == content, f"the {name} file differs")
         check(not [name for name in tree(m.home) if name.endswith("-part")], "a temporary file remains")
 
+        image, copy = pathlib.Path(m.home).with_name("image"), pathlib.Path(m.home, "image")
+        with image.open("wb") as file:
+            file.truncate(8 << 20)
+            os.pwrite(file.fileno(), b"data", 4 << 20)
+        m.member("fetch", m.other.json("POST", "/v1/files", {"path": str(image)})["link"])
+        check(copy.read_bytes() == image.read_bytes(), "the sparse file differs")
+        check((copy.stat().st_blocks - image.stat().st_blocks) * 512 < 2 << 20, "the copy has lost its holes")
+
 
 @extended
 def a_repeated_fetch_deletes_the_copy_that_its_first_run_left():

@@ -22,9 +22,8 @@
 #define CROWDED_BUFS 64U
 /* Maximum memory, over all channels, for prefetched data that the download has not asked for yet. */
 #define PREFETCH_ALL ((size_t)16 * 1024U * 1024U)
-/* The search for moved data precedes the download, so only the round-trip time can suggest that a connection is fast.
- */
-#define FAST_RTT GN_MS(5)
+/* A SUMS request occupies this much of the window, so that a round trip covers at least 16 groups. */
+#define SUMS_WINDOW_BYTES (GN_FETCH_RANGE_BYTES / 8U)
 /* A provider is not asked for checksums after this many consecutive refusals. The search then ends even if no provider
  * has a complete group. */
 #define SUMS_REFUSALS_MAX 16U
@@ -891,8 +890,8 @@ static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_file
                              .first = act->range * GN_MERKLE_GROUP_LEAVES,
                              .count = (uint32_t)count,
                              .serial = gn_files_part_serial(g)};
-    if (!gn_files_channel_is_extended(c) || c->sums_refusals >= SUMS_REFUSALS_MAX ||
-        (gn_link_rtt(c->client.link) < FAST_RTT && !gn_os_delta_backoff_allows(&c->backoff)))
+    if (!gn_files_channel_is_extended(c) || c->sums_refusals >= SUMS_REFUSALS_MAX || gn_files_part_is_awaited(g) ||
+        !gn_os_delta_backoff_allows(&c->backoff))
         return GN_E_EXISTS;
     return send_request(c, &e, &gn_files_part_target(g)->id, 0);
 }
@@ -908,8 +907,10 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
     uint64_t first = 0, needed = 0, run = 0;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
-    if (gn_files_part_pass(g) == GN_FILES_PASS_SEARCH)
+    if (gn_files_part_pass(g) == GN_FILES_PASS_SEARCH) {
+        *bytes = SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
+    }
     const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
     const bool needs_hashes = is_probe || gn_files_part_expects_zeros(g, first);
     const bool skips = start + act->skip / GN_MERKLE_LEAF > first &&

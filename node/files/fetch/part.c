@@ -14,8 +14,8 @@
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
 #define AWAITED_FOR GN_SECONDS(1)
-/* The replaced file is hashed for a search only if at least one in this many of its leaves has not been reused. */
-#define IDENTIFY_RATIO 128U
+/* The replaced file is hashed for a search only if at least one in this many of its leaves may have moved. */
+#define IDENTIFY_RATIO 16U
 #define TRIES_MAX 60U
 /* Maximum number of small files that are downloaded concurrently. They are held in memory and need no descriptor. */
 #define SHORT_MAX 1024U
@@ -363,15 +363,10 @@ static void search_other_copy(struct gn_files_part *g)
     gn_files_part_retry(g, 0);
 }
 
-static bool is_forbidden_source(const struct gn_files_part *g, const struct gn_files_item *item)
-{
-    return (item->flags & GN_BLOB_RESTRICTED) && !(g->config.what.flags & GN_BLOB_RESTRICTED);
-}
-
 static void drop_if_restricted(const struct gn_files_part *g, struct gn_files_older *older)
 {
     const struct gn_files_item *item = older->length > 0 ? gn_files_item_get(g->all->catalog, &older->id) : NULL;
-    if (item && is_forbidden_source(g, item))
+    if (item && (item->flags & GN_BLOB_RESTRICTED) && !(g->config.what.flags & GN_BLOB_RESTRICTED))
         *older = (struct gn_files_older){0};
 }
 
@@ -618,7 +613,8 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
 static void begin_search(struct gn_files_part *g)
 {
     const struct gn_files_item *item = gn_files_item_get(g->all->catalog, &g->disk.replaced.id);
-    g->disk.replaced.is_searchable = item && (item->flags & GN_BLOB_FETCHED) && !is_forbidden_source(g, item);
+    /* A restricted download is no exception, because any author can mark a link as restricted. */
+    g->disk.replaced.is_searchable = item && (item->flags & GN_BLOB_FETCHED) && !(item->flags & GN_BLOB_RESTRICTED);
     g->pass = g->disk.replaced.is_searchable || g->disk.named.is_searchable ? GN_FILES_PASS_SEARCH : GN_FILES_PASS_DATA;
     g->config.opened(g->config.owner, g, GN_OK);
 }
@@ -637,13 +633,30 @@ static void on_identified(struct gn_job *w)
     end_work(g);
 }
 
+static bool is_worth_identifying(const struct gn_files_part *g)
+{
+    const uint64_t old_leaves = g->disk.replaced.length / GN_MERKLE_LEAF;
+    const uint64_t common = gn_min(old_leaves, gn_blob_part_leaves(g->disk.part));
+    uint64_t movable = 0;
+    for (uint64_t first = 0; first < common; first += GN_MERKLE_GROUP_LEAVES) {
+        bool missing[GN_MERKLE_GROUP_LEAVES];
+        const struct gn_merkle_range group = gn_files_reuse_missing(missing, g->disk.part, first);
+        if (!gn_os_delta_may_have_moved(group, missing, g->disk.replaced.length))
+            continue;
+        for (size_t i = 0; i < group.count && first + i < common; i++)
+            movable += missing[i];
+        if (movable * IDENTIFY_RATIO >= old_leaves)
+            return true;
+    }
+    return false;
+}
+
 void gn_files_part_next_pass(struct gn_files_part *g)
 {
-    const uint64_t common = gn_min(gn_merkle_leaves(g->disk.replaced.length), gn_blob_part_leaves(g->disk.part));
     if (g->pass == GN_FILES_PASS_SEARCH || gn_files_part_is_awaited(g)) {
         g->pass = GN_FILES_PASS_DATA;
         g->config.opened(g->config.owner, g, GN_OK);
-    } else if (gn_blob_part_leaves_done(g->disk.part) + common / IDENTIFY_RATIO < common) {
+    } else if (is_worth_identifying(g)) {
         g->pass = GN_FILES_PASS_IDENTIFY;
         g->works++;
         gn_job_start(&g->work, g->all->env->group, GN_JOB_HEAVY, run_identify, on_identified);

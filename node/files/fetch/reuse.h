@@ -5,7 +5,7 @@
  * also by the path of their share, because they may have been edited.
  *
  * A search for moved data lets the author test a guess at any offset, and so read on from known bytes, one byte at a
- * time. A file is therefore searched only if the user has named its folder, or if this node has downloaded its content.
+ * time. A file is therefore searched only if the user has named its folder, or if it equals an unrestricted download.
  */
 #ifndef GN_NODE_FILES_FETCH_REUSE_H
 #define GN_NODE_FILES_FETCH_REUSE_H
