@@ -143,6 +143,7 @@ def the_installed_wheel_passes_the_python_tests_in_a_chroot() -> str:
     python = Path("/usr/bin/python3").resolve()
     modules = Path("/usr/lib", python.name)
     libraries = set(re.findall(r"(/\S+) \(0x", run("ldd", python, *modules.glob("lib-dynload/*.so"))))
+    libraries.add("/lib/x86_64-linux-gnu/libgcc_s.so.1")  # Python's C library loads this file when a thread exits.
     check(not re.search("gnutls|sodium|libuv|lmdb", str(libraries)), f"Python needs {libraries}")
     run("cp", "-rLp", "--parents", python, modules, *libraries, "/usr/share/python-wheels", root, cwd=Path("/"))
     run("cp", "-r", "--parents", "tests/e2e", "docs/guides/python.md", "examples/registry", "build/wheel", root, cwd=SOURCE)
