@@ -5,21 +5,15 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/slice.h"
 #include "overlay/gossip/frame.h"
-#include "transport/link/link_info.h"
 
 #define LENGTH_BYTES 2U
 /* A stream is full while this many bytes have not been sent. Further messages stay in the gossip engine, so that they
  * do not delay control frames, and are omitted if the peer receives them from another node. */
 #define FULL_AT ((uint64_t)64 << 10)
 #define POLL_INTERVAL GN_MS(4)
-#define SAMPLE_SPAN GN_MS(250) /* A sample lasts this long, and at least two round trips. */
-#define SAMPLE_TICK GN_MS(10)  /* A node that misses half of these ticks is short of CPU time. */
-#define LINE_RTT_MIN GN_MS(2)  /* On a shorter path, a delay indicates a busy peer instead of a full uplink. */
-#define QUEUE_DELAY_MIN GN_MS(10)
 #define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
 /* Maximum number of queued bytes while the peer has not yet closed the previous stream. It is lower than QUEUE_MAX. */
 #define ENDED_QUEUE_MAX (512U * 1024U)
@@ -39,8 +33,6 @@ struct stream {
     bool ending;   /* True if the gossip engine no longer needs this outbound stream. */
     bool ended;    /* True if this node has ended the stream. Frames queued since then wait for the next stream. */
     bool full;
-    bool was_full;         /* The stream has been full during the current sample. */
-    uint64_t sampled;      /* The number of bytes that had been sent before the current sample. */
     uint64_t queued_total; /* Number of bytes that have ever been queued on this outbound stream. */
     uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE or BATCH frame. */
     uint64_t own_end;      /* The same value for the frames that this node has published. */
@@ -120,59 +112,11 @@ static uint64_t check_unacked(struct stream *s, uint64_t end)
     return end > s->acked ? end - s->acked : 0;
 }
 
-static uint64_t count_waiting_bytes(const struct stream *s)
+static bool is_stream_full(const struct stream *s)
 {
     uint64_t in_flight = 0;
     const uint64_t unacked = gn_link_unacked(s->link, &in_flight);
-    return s->len - s->at + unacked - in_flight;
-}
-
-static bool is_stream_full(const struct stream *s)
-{
-    return count_waiting_bytes(s) > FULL_AT;
-}
-
-/* Starts a new sample of the traffic, and returns the previous sample. */
-static struct gn_gossip_uplink_sample restart_sample(struct gn_topic_streams *set, gn_time_us now)
-{
-    const gn_time_us span = gn_time_max(now - set->sample_since, 1);
-    struct gn_gossip_uplink_sample sample = {.is_cpu_bound = set->sample_ticks * SAMPLE_TICK < span / 2U};
-    void *value = NULL;
-    set->sample_since = now;
-    set->sample_span = SAMPLE_SPAN;
-    set->sample_ticks = 0;
-    for (uint32_t cursor = 0; gn_map_next(&set->outbound, &cursor, NULL, &value);) {
-        struct stream *s = *(struct stream **)value;
-        const uint64_t waiting = count_waiting_bytes(s);
-        const uint64_t sent = s->queued_total > s->sampled + waiting ? s->queued_total - s->sampled - waiting : 0;
-        const uint64_t rate = sent * GN_SECONDS(1) / span;
-        sample.rate += rate;
-        sample.fastest = gn_max(sample.fastest, rate);
-        sample.waiting += (size_t)waiting;
-        s->sampled += sent;
-        if (s->was_full) {
-            const gn_time_us least = gn_link_info_min_rtt(s->link);
-            const bool is_congested = least >= LINE_RTT_MIN && gn_link_rtt(s->link) >= least + QUEUE_DELAY_MIN;
-            sample.congested += is_congested;
-            sample.clear += !is_congested;
-            set->sample_span = gn_time_max(set->sample_span, 2U * least);
-        }
-        s->was_full = s->full;
-    }
-    return sample;
-}
-
-static void on_sample_tick(void *data)
-{
-    struct gn_topic_streams *set = data;
-    const gn_time_us now = gn_os_clock_now();
-    set->sample_ticks++;
-    if (now - set->sample_since >= set->sample_span) {
-        const struct gn_gossip_uplink_sample sample = restart_sample(set, now);
-        if (!gn_gossip_uplink_report(set->config.uplink, &sample, now) && sample.congested + sample.clear == 0)
-            return;
-    }
-    gn_alarm_after(&set->sample_timer, SAMPLE_TICK);
+    return s->len - s->at + unacked > in_flight + FULL_AT;
 }
 
 static void end_when_sent(struct stream *s)
@@ -315,11 +259,7 @@ void gn_topic_streams_send(struct gn_topic_streams *set, const struct gn_contact
         gn_link_abort(s->link, GN_LINK_BUSY); /* on_closed then reports the peer as down. */
     } else if (is_stream_full(s)) {
         /* Every frame repeats the report, because the engine forgets it when the peer stops being a neighbour. */
-        s->full = s->was_full = true;
-        if (set->config.uplink && !gn_alarm_is_set(&set->sample_timer)) {
-            (void)restart_sample(set, gn_os_clock_now());
-            gn_alarm_after(&set->sample_timer, SAMPLE_TICK);
-        }
+        s->full = true;
         input_peer_event(set, GN_GOSSIP_IN_FULL, to);
     }
 }
@@ -482,7 +422,6 @@ void gn_topic_streams_init(struct gn_topic_streams *set, const struct gn_topic_s
     gn_list_init(&set->all);
     gn_list_init(&set->unsent);
     gn_alarm_init(&set->poll, config->group, poll_full_streams, set);
-    gn_alarm_init(&set->sample_timer, config->group, on_sample_tick, set);
     gn_map_init(&set->outbound, set->config.alloc, GN_ID_BYTES, sizeof(struct stream *), 0);
     gn_links_serve(set->config.links, GN_LINK_GOSSIP, on_accept, set);
 }

@@ -9,7 +9,6 @@
 #include "base/map.h"
 #include "node/loop/loop.h"
 #include "overlay/gossip/gossip.h"
-#include "overlay/gossip/uplink.h"
 #include "transport/link/links.h"
 
 #define GN_TOPIC_STREAMS_STALL GN_MS(2500) /* A peer that acknowledges no data for this long makes no progress. */
@@ -19,8 +18,7 @@ struct gn_topic_streams_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_links *links;
-    struct gn_gossip_uplink *uplink; /* Receives samples of the traffic, unless it is NULL. */
-    struct gn_group *group;          /* The group must be closing when gn_topic_streams_close is called. */
+    struct gn_group *group; /* The group must be closing when gn_topic_streams_close is called. */
     /* Passes a frame or a peer event to the gossip engine. The callback may send frames. If it returns GN_E_MALFORMED
      * for a frame, the stream is aborted. */
     enum gn_err (*step)(void *owner, struct gn_gossip_input *in);
@@ -34,10 +32,6 @@ struct gn_topic_streams {
     struct gn_map outbound; /* Maps a peer id to a pointer to the outbound stream for that peer. */
     struct gn_list all, unsent;
     struct gn_alarm poll; /* Runs while a stream is full, because QUIC does not report its progress. */
-    /* The current sample of the traffic. The timer ticks from the time at which a stream becomes full. */
-    struct gn_alarm sample_timer;
-    gn_time_us sample_since, sample_span;
-    unsigned sample_ticks;
     bool closing;
 };
 

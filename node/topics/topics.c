@@ -803,7 +803,6 @@ void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *d
         done(data);
         return;
     }
-    gn_gossip_uplink_pause(gn_gossip_uplink(t->gossip), until); /* A node that stops relies on no single neighbour. */
     t->flush_since = gn_os_clock_now();
     t->flush_until = until;
     t->flushed = done;
@@ -890,7 +889,6 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
                                                     .alloc = config->alloc,
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),
-                                                    .uplink = gn_gossip_uplink(t->gossip),
                                                     .group = t->group,
                                                     .step = on_gossip_input,
                                                     .on_contact = note_contact,

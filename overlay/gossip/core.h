@@ -15,7 +15,6 @@
  *   order.c     in-order delivery for each publisher
  *   history.c   ids of seen messages, and the message cache
  *   peer.c      peers that topics share; its callback is the only upward call
- *   uplink.c    the capacity of a full uplink
  *   core.c      appends effects and frames to the outbox
  */
 #ifndef GN_OVERLAY_GOSSIP_CORE_H
@@ -24,7 +23,6 @@
 #include "base/list.h"
 #include "base/timer.h"
 #include "overlay/gossip/frame.h"
-#include "overlay/gossip/uplink.h"
 
 /* Maximum number of links per topic. A link is a neighbour or a pending NEIGHBOR request. Each link has one bit in
  * the masks of struct gn_gossip_kept. */
@@ -33,7 +31,6 @@
 /* A cached frame costs its length and this many bytes, which cover its entries in all tables. */
 #define GN_GOSSIP_FRAME_COST 400U
 #define GN_GOSSIP_SEEN_MAX 65536U /* The ids that a topic remembers. The default budget holds fewer frames. */
-#define GN_GOSSIP_LARGE 1200U     /* A single duplicate of a payload above this size is worth a control frame. */
 
 enum gn_gossip_timer { GN_GOSSIP_TIMER_PEERS, GN_GOSSIP_TIMER_VIEW, GN_GOSSIP_TIMER_TREE, GN_GOSSIP_TIMER_AUDIENCE };
 
@@ -42,7 +39,6 @@ struct gn_gossip_core {
     const struct gn_env *env;
     struct gn_timers timers;
     struct gn_list blocked; /* The trees in which a frame waits for a neighbour. Only tree.c uses this list. */
-    struct gn_gossip_uplink uplink;
     struct gn_gossip_counters counters;
     struct gn_gossip_outbox *out; /* Outbox of the current step. NULL between steps. */
     gn_time_us now;

@@ -300,11 +300,6 @@ void gn_gossip_set_budget(struct gn_gossip *g, size_t bytes)
     g->core.budget = bytes;
 }
 
-struct gn_gossip_uplink *gn_gossip_uplink(struct gn_gossip *g)
-{
-    return &g->core.uplink;
-}
-
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g)
 {
     return gn_timer_next(&g->core.timers);

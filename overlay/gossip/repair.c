@@ -199,7 +199,7 @@ struct gn_gossip_arrival gn_gossip_repair_on_frame(struct gn_gossip_repair *r, u
     if (!w)
         return arrival;
     arrival.announced = w->announced;
-    arrival.asked = w->asked;
+    arrival.was_requested = w->asked != 0;
     if (!w->asked)
         learn_lag(r, gn_time_min(gn_time_sub(now, w->since), GRAFT_DELAY_MAX));
     else if (link == w->first_asked)

@@ -15,7 +15,7 @@ struct gn_gossip_repair;
 /* The facts that were known about a frame before it arrived. */
 struct gn_gossip_arrival {
     uint16_t announced; /* Bit mask of the links that announced the frame. */
-    uint16_t asked;     /* Bit mask of the links on which the frame was requested. */
+    bool was_requested;
     bool has_overtaken; /* The sender has announced earlier frames, which are still missing. */
 };
 

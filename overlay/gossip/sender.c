@@ -8,8 +8,6 @@
 #define REQUESTED_MAX ((size_t)8192)
 #define FORMAT_SECONDS 4U
 #define HOLD_BACK GN_SECONDS(10)
-#define YIELD_BACKLOG ((uint64_t)64 << 10) /* A neighbour with a smaller backlog never waits for the uplink. */
-#define YIELD_MAX GN_SECONDS(1)            /* This limit keeps every neighbour advancing. */
 
 static bool is_unreadable(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
 {
@@ -23,29 +21,13 @@ static bool needs_frame(const struct gn_gossip_sender *s, const struct gn_gossip
 
 /* ---- Sending ---- */
 
-/* Returns true for a further copy in a burst. The frame must be large, because neighbours cancel only large frames.
- * Yielding makes the burst faster, so the cache must have room for the backlog of a slow member. */
-static bool may_yield(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
-{
-    return m->was_sent && m->len > GN_GOSSIP_MESSAGE_HEAD + GN_GOSSIP_LARGE &&
-           gn_gossip_history_end(s->history) - m->offset > YIELD_BACKLOG &&
-           s->core->cached_bytes < s->core->budget / 4U;
-}
-
-/* Works like gn_gossip_peer_admit, but lets further copies wait while first copies fill the uplink. */
-static gn_time_us admit_frame(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
-{
-    const gn_time_us due = gn_time_min(gn_gossip_uplink_spare_at(&s->core->uplink), gn_time_add(s->sent_at, YIELD_MAX));
-    return due > s->core->now && may_yield(s, m) ? due : gn_gossip_peer_admit(s->peers, s->peer, m->len);
-}
-
 /* Returns false if the frame must wait. A frame is never sent twice, because streams are reliable. */
 static bool send_if_needed(struct gn_gossip_sender *s, struct gn_gossip_kept *m)
 {
     const bool awaits_format = is_unreadable(s, m) && s->core->now < s->format_due;
     if (!awaits_format && !needs_frame(s, m))
         return true;
-    const gn_time_us due = awaits_format ? s->format_due : admit_frame(s, m);
+    const gn_time_us due = awaits_format ? s->format_due : gn_gossip_peer_admit(s->peers, s->peer, m->len);
     if (due > s->core->now) {
         s->is_blocked = true;
         s->blocked_at = m->offset;
@@ -54,8 +36,6 @@ static bool send_if_needed(struct gn_gossip_sender *s, struct gn_gossip_kept *m)
     }
     const struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(s->peer)};
     gn_gossip_emit(s->core, &fx, gn_slice_of(m->frame, m->len));
-    gn_gossip_uplink_count(&s->core->uplink, m->len, s->core->now);
-    s->sent_at = s->core->now;
     m->knows |= s->bit;
     m->was_sent = true;
     return true;

@@ -24,7 +24,6 @@ struct gn_gossip_sender {
     bool reads_batches;
     gn_time_us format_due; /* Until this time, a batch waits for the neighbour to report whether it reads batches. */
     gn_time_us due;        /* The time at which the owner must call gn_gossip_sender_flush, or GN_TIME_NEVER. */
-    gn_time_us sent_at;    /* The time at which the last frame was sent. */
     struct gn_gossip_cursor push, announce;
     struct gn_buffer requested; /* The ids of the frames that are sent before the pushed frames. */
     uint64_t blocked_at;        /* The offset of the frame that waits. */

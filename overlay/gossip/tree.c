@@ -24,8 +24,9 @@
 #define DUPLICATES_MAX \
     3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
         */
-/* For large payloads, a link is switched to lazy push after this many duplicate messages. */
+/* For payloads of more than LARGE bytes, a link is switched to lazy push after this many duplicate messages. */
 #define DUPLICATES_LARGE 1U
+#define LARGE 1200U
 #define DUPLICATES_WITHIN GN_SECONDS(60)
 #define IHAVE_EVERY GN_MS(200) /* Message ids are batched for this long before an IHAVE is sent. */
 #define SKEW_S 300U            /* A publisher's clock may be ahead by this many seconds. */
@@ -307,7 +308,7 @@ static void on_duplicate(struct gn_gossip_tree *t, struct branch *b, const struc
         b->duplicates = 0;
     b->duplicates++;
     b->duplicate_at = c->now;
-    if (b->duplicates >= (f->data.len > GN_GOSSIP_LARGE ? DUPLICATES_LARGE : DUPLICATES_MAX))
+    if (b->duplicates >= (f->data.len > LARGE ? DUPLICATES_LARGE : DUPLICATES_MAX))
         prune_link(t, b);
 }
 
@@ -334,18 +335,6 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct gn_gossip_peer
     return GN_OK;
 }
 
-/* Announces a frame to the other neighbours that still have that frame queued for this node, so that they skip it. */
-static void cancel_copies(struct gn_gossip_tree *t, unsigned source, const struct gn_gossip_arrival *arrival,
-                          const struct gn_id *id)
-{
-    const struct gn_gossip_frame ihave = {.type = GN_GOSSIP_IHAVE, .topic = t->tag, .data = gn_slice_of(id->b, 8)};
-    for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
-        const struct gn_gossip_sender *s = &t->branches[i].sender;
-        if (i != source && (s->bit & (s->is_eager ? arrival->announced : arrival->asked)))
-            gn_gossip_send(t->core, gn_gossip_peer_contact(s->peer), &ihave);
-    }
-}
-
 /* Validates a new frame, and delivers and forwards it with one more hop. `b` is NULL unless a neighbour sent it. */
 static enum gn_err accept_frame(struct gn_gossip_tree *t, struct branch *b, const struct gn_gossip_frame *f,
                                 const struct gn_id *id, struct gn_slice frame)
@@ -362,13 +351,11 @@ static enum gn_err accept_frame(struct gn_gossip_tree *t, struct branch *b, cons
     }
     seen->kept->frame[GN_GOSSIP_HOPS_AT] = (uint8_t)(f->hops < UINT8_MAX ? f->hops + 1U : UINT8_MAX);
     seen->kept->knows = arrival.announced;
-    if (f->data.len > GN_GOSSIP_LARGE)
-        cancel_copies(t, link, &arrival, id);
     if (b) {
         seen->kept->knows |= b->sender.bit;
         seen->by = (uint8_t)link;
-        seen->asked = arrival.asked != 0;
-        t->core->counters.recovered += seen->asked ? f->count : 0;
+        seen->asked = arrival.was_requested;
+        t->core->counters.recovered += arrival.was_requested ? f->count : 0;
         /* A link joins the tree if its peer pushes a frame before any other peer has announced that frame. */
         set_eager(b, b->sender.is_eager || arrival.announced == 0);
     }
