@@ -36,6 +36,10 @@ static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
         v6 = v6 || bound[i].family == GN_ADDR_V6;
         gn_machine_say(r, bound[i].family == GN_ADDR_V4 ? "udp4" : "udp6", "ok", NULL, "listening on %s", text);
     }
+    if (len == 1 && gn_addr_is_loopback(&bound[0])) {
+        gn_machine_say(r, v4 ? "udp6" : "udp4", "ok", NULL, "not needed, because the node listens only on loopback");
+        return;
+    }
     if (!v4)
         gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 if the node should also use IPv4",
                        "no IPv4 socket");

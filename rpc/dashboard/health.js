@@ -8,9 +8,6 @@ export const awaitsDevices = () => namedPeers().length > 0 && Boolean(state.node
 
 export const whyNotReady = () => (awaitsDevices() && state.node.not_ready?.includes("not joined the network") ? null : state.node?.not_ready);
 
-// A node that listens only on loopback does not need the second address family.
-const isRelevant = (check) => !(check.status === "warn" && /^udp[46]$/.test(check.name) && state.node?.listen.every((address) => /^(127\.|\[::1\])/.test(address)));
-
 const isSilence = (check) => check.status === "fail" && ["peers", "packets"].includes(check.name) && awaitsDevices();
-export const healthChecks = () => (state.nat?.checks ?? []).filter(isRelevant).map((check) => (isSilence(check)
+export const healthChecks = () => (state.nat?.checks ?? []).map((check) => (isSilence(check)
   ? { ...check, status: "warn", advice: `this is normal while your other devices are switched off. Otherwise, ${check.advice}` } : { ...check, text: withNames(check.text, state.folders) }));

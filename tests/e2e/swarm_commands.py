@@ -91,6 +91,8 @@ def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
         current = [(n["node"], n["id"], False) for n in swarm(folder, "status")["nodes"]]
         check(numbers == sorted(current + [(n, before[n]["id"], True) for n in replaced]), f"wrong numbers: {numbers}")
         check(get_from_first_node(folder, "/v1/access")["devices"] == [], "a number has made a node a device")
+        sockets = {c["name"]: c["status"] for c in get_from_first_node(folder, "/v1/nat")["checks"] if c["name"] in ("udp4", "udp6")}
+        check(sockets == {"udp4": "ok", "udp6": "ok"}, f"the doctor warns about the sockets of a loopback node: {sockets}")
         check(swarm(folder, "down")["stopped"] == 6, "not all nodes were stopped")
         check_removed(folder)
         check(swarm(folder, "down")["stopped"] == 0, "a second down stopped a node")
