@@ -452,6 +452,22 @@ def a_child_peer_ignores_signals_and_ends_with_its_owner():
             wait_for(f"the child's end after its owner's {ending}", lambda: has_ended(child), 20)
 
 
+WITHOUT_STREAMS = """
+import os, sys, ghostnet
+ghostnet._child.PROGRAM, folder = sys.argv[1:]
+os.closerange(0, 3)
+with ghostnet.Peer(folder, listen="127.0.0.1:0") as peer:
+    assert peer.status().id and all(os.path.samestat(os.fstat(fd), os.stat(os.devnull)) for fd in range(3))
+"""
+
+
+def a_child_peer_does_not_reuse_closed_standard_streams():
+    with Swarm() as swarm:
+        done = subprocess.run([sys.executable, "-c", WITHOUT_STREAMS, PROGRAM, swarm.dir], timeout=WAIT,
+                              env=dict(os.environ, GHOSTNET_LIB="", PYTHONPATH=SITE))
+        check(done.returncode == 0, "the peer failed, or one of its sockets became a standard stream")
+
+
 def the_registry_examples_see_each_other_come_and_go():
     if not INSTALLED and not os.path.exists(os.environ["GHOSTNET_LIB"]):
         return "SKIPPED: this build has no shared library"
@@ -562,4 +578,5 @@ main(keys_conditions_batches_and_watches_work, a_mirror_follows_its_prefix_throu
      tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
      a_folder_is_synced_and_a_deleted_file_is_restored, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
      a_child_peer_opens_closes_and_survives_a_fork, a_child_peer_ignores_signals_and_ends_with_its_owner,
+     a_child_peer_does_not_reuse_closed_standard_streams,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

@@ -13,6 +13,13 @@ OPTION_PREFIX = b"GHOSTNET_PEER_OPTION"
 TIMEOUT = 600  # The seconds that the node gets to start or stop. A start may have to convert or repair a large database.
 
 
+def reserve_standard_streams() -> None:
+    """Fills closed standard streams. Otherwise the control socket could become one, and any output would stop the node."""
+    while (placeholder := os.open(os.devnull, os.O_RDONLY)) <= 2:
+        pass
+    os.close(placeholder)
+
+
 def stop(process: "subprocess.Popen[bytes]", control: socket.socket) -> None:
     try:
         with contextlib.suppress(ConnectionError):  # The process may have ended already.
@@ -33,6 +40,7 @@ class ChildPeer:
         env = {name: value for name, value in os.environb.items() if not name.startswith(OPTION_PREFIX)}
         env.update({b"%s%d" % (OPTION_PREFIX, i): option for i, option in enumerate(encoded)})
         try:
+            reserve_standard_streams()
             with contextlib.ExitStack() as on_failure:
                 self._control, child_end = socket.socketpair()
                 on_failure.callback(self._control.close)
