@@ -11,6 +11,9 @@
 /* A network that delivers fewer bytes per microsecond is slower than compression on any processor. A job that loses
  * against such a network was only delayed, for example by the scheduler. */
 #define SLOW_RATE 12U
+/* A slow network gains little from a pause, so it may wait for jobs this many times as long as it was the limit. */
+#define SLOW_WEIGHT 4U
+#define SLOW_MAX GN_MS(100)
 
 bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes)
 {
@@ -23,12 +26,18 @@ void gn_transfer_backoff_record(struct gn_transfer_backoff *b, const struct gn_t
 {
     const gn_time_us duration = gn_time_sub(job->ended_at, job->started_at);
     const gn_time_us earlier = job->unsent > 0 ? 0 : gn_time_sub(b->idle, gn_time_sub(job->started_at, b->ended_at));
-    const bool is_fast = job->acked > gn_max(job->input / 2U, ACKED_MIN) && job->acked > duration * SLOW_RATE;
+    const bool is_slow = job->acked <= duration * SLOW_RATE;
+    const bool is_fast = !is_slow && job->acked > gn_max(job->input / 2U, ACKED_MIN);
     /* One delayed job must not start a pause, so a job counts for at most half of the limit. */
-    b->idle = job->unsent > 0 ? 0 : gn_time_min(earlier, IDLE_MAX) + gn_time_min(duration, IDLE_MAX / 2U);
+    const gn_time_us counted = gn_time_min(duration, IDLE_MAX / 2U), idle_max = IDLE_MAX + SLOW_WEIGHT * b->slow;
+    b->idle = job->unsent > 0 ? 0 : gn_time_min(earlier, idle_max) + counted;
+    if (is_slow && job->unsent > 0 && job->acked > 0) /* A job without acknowledgements has not measured a rate. */
+        b->slow = gn_time_min(b->slow + counted, SLOW_MAX);
     b->ended_at = job->ended_at;
-    if (is_fast || b->idle > IDLE_MAX)
+    if (is_fast || b->idle > idle_max) {
         b->pause = b->pause_left = gn_min(gn_max(PAUSE_GROWTH * b->pause, PAUSE_MIN), PAUSE_MAX);
-    else if (earlier == 0)
+        b->slow = 0;
+    } else if (earlier == 0) {
         b->pause /= 2U;
+    }
 }

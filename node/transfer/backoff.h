@@ -10,6 +10,7 @@
 struct gn_transfer_backoff {
     uint64_t pause, pause_left; /* The length of the last pause and the rest of that pause, in bytes. */
     gn_time_us idle;            /* Time that the network has waited for jobs, minus the time between those jobs. */
+    gn_time_us slow;            /* Time that jobs have run ahead of a slow network since the last pause. */
     gn_time_us ended_at;        /* End of the last job. */
 };
 

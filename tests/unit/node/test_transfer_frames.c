@@ -88,12 +88,36 @@ static void compression_pauses_only_if_the_processor_is_the_limit(void **state)
     assert_in_range(count_jobs(0, 0, GN_MS(1)), 2, 50);          /* The network waits for every job. */
 }
 
+/* Returns how many jobs of 8 ms an idle network waits for, after 100 jobs that ended with unsent data. */
+static unsigned count_jobs_after_backlog(uint64_t acked)
+{
+    struct gn_transfer_backoff backoff = {0};
+    struct gn_transfer_backoff_sample job = {.input = MIB, .acked = acked};
+    unsigned jobs = 0;
+    for (; jobs < 1000U && gn_transfer_backoff_admit(&backoff, MIB); jobs++) {
+        job.started_at = job.ended_at;
+        job.ended_at += GN_MS(8);
+        job.unsent = jobs < 100U ? MIB : 0;
+        gn_transfer_backoff_record(&backoff, &job);
+    }
+    return jobs - 100U;
+}
+
+static void only_a_slow_network_postpones_the_next_pause(void **state)
+{
+    (void)state;
+    assert_in_range(count_jobs_after_backlog(50000), 30, 60); /* The network delivers 50 Mbit/s. */
+    assert_in_range(count_jobs_after_backlog(400000), 2, 4);  /* The network delivers 400 Mbit/s. */
+    assert_in_range(count_jobs_after_backlog(0), 2, 4);       /* The peer has stalled. */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_frame_with_a_false_length_is_rejected),
         cmocka_unit_test(a_sample_distinguishes_random_data_from_mixed_data),
         cmocka_unit_test(compression_pauses_only_if_the_processor_is_the_limit),
+        cmocka_unit_test(only_a_slow_network_postpones_the_next_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
