@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/transfer/client.h"
+#include "transport/link/link_info.h"
 
 /* Minimum interval between runs of the download scheduler while a reply is still arriving. */
 #define PUMP_EVERY GN_MS(5)
@@ -22,8 +23,11 @@
 #define CROWDED_BUFS 64U
 /* Maximum memory, over all channels, for prefetched data that the download has not asked for yet. */
 #define PREFETCH_ALL ((size_t)16 * 1024U * 1024U)
-/* A SUMS request occupies this much of the window, so that a round trip covers at least 16 groups. */
-#define SUMS_WINDOW_BYTES (GN_FETCH_RANGE_BYTES / 8U)
+/* A SUMS request occupies this much of the window for each leaf, so that a round trip covers at least 16 groups. */
+#define SUMS_WINDOW_BYTES (GN_MERKLE_LEAF / 8U)
+/* A search costs a round trip. A file is not searched if a download at this rate, in bytes per microsecond, would
+ * finish within that time. */
+#define SEARCH_RATE 1U
 /* A provider is not asked for checksums after this many consecutive refusals. The search then ends even if no provider
  * has a complete group. */
 #define SUMS_REFUSALS_MAX 16U
@@ -891,6 +895,7 @@ static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_file
                              .count = (uint32_t)count,
                              .serial = gn_files_part_serial(g)};
     if (!gn_files_channel_is_extended(c) || c->sums_refusals >= SUMS_REFUSALS_MAX || gn_files_part_is_awaited(g) ||
+        gn_files_part_target(g)->length < gn_link_info_min_rtt(c->client.link) * SEARCH_RATE ||
         !gn_os_delta_backoff_allows(&c->backoff))
         return GN_E_EXISTS;
     return send_request(c, &e, &gn_files_part_target(g)->id, 0);
@@ -908,7 +913,7 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
     if (gn_files_part_pass(g) == GN_FILES_PASS_SEARCH) {
-        *bytes = SUMS_WINDOW_BYTES;
+        *bytes = (end - start) * SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
     }
     const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
