@@ -128,10 +128,28 @@ static void say_not_here(struct stream *s)
     say(s, reply, sizeof reply);
 }
 
+static void send_false_sums(struct stream *s, const struct gn_file_wire_request *r)
+{
+    static const uint8_t sums[GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM];
+    const struct gn_file_wire_reply reply = {.op = GN_FILE_WIRE_OP_SUMS, .len = r->count * GN_FILE_WIRE_SUM};
+    uint8_t head[GN_FILE_WIRE_REPLY];
+    GN_CHECK(reply.len <= sizeof sums);
+    gn_file_wire_reply_write(head, &reply);
+    say(s, head, sizeof head);
+    say(s, sums, reply.len);
+}
+
 static void answer(struct stream *s, const struct gn_file_wire_request *r)
 {
     static const uint8_t garbage[64] = {9, 9, 9, 9, 9};
     struct villain *v = s->villain;
+    v->sums_requests += r->op == GN_FILE_WIRE_OP_SUMS;
+    if (v->how == VILLAIN_SILENT_SUMS && v->sums_requests > 0)
+        return;
+    if (r->op == GN_FILE_WIRE_OP_SUMS) {
+        send_false_sums(s, r);
+        return;
+    }
     if (r->op == GN_FILE_WIRE_OP_INFO) {
         if (v->how != VILLAIN_LATE_INFO)
             say_info(s);
@@ -142,7 +160,7 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
     v->requests++;
     if (v->how == VILLAIN_GARBAGE)
         say(s, garbage, sizeof garbage);
-    else if (v->how > VILLAIN_COMPRESSING)
+    else if (v->how >= VILLAIN_HUGE_FRAME)
         send_bad_frame(s, v->how == VILLAIN_HUGE_FRAME ? UINT32_MAX : 1000U);
     else if (v->how == VILLAIN_WRONG_LENGTH)
         say_not_here(s);

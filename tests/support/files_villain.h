@@ -23,6 +23,8 @@ enum villainy {
     VILLAIN_EAGER,        /* answers what was not asked */
     /* The following providers accept the offer of frames. */
     VILLAIN_COMPRESSING,  /* Compresses all replies correctly. */
+    VILLAIN_FALSE_SUMS,   /* Sends the checksum of a leaf of zeros for every leaf. */
+    VILLAIN_SILENT_SUMS,  /* Stops responding at the first request for checksums. */
     VILLAIN_HUGE_FRAME,   /* Announces a frame with 4 GiB of content in place of a range. */
     VILLAIN_BROKEN_FRAME, /* Sends an invalid zstd payload in place of a range. */
 };
@@ -35,6 +37,7 @@ struct villain {
     struct gn_links *links;
     struct gn_list streams;
     unsigned requests; /* for ranges */
+    unsigned sums_requests;
 };
 
 /* Serves the file at `path` on node i's links. */

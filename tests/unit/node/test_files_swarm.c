@@ -286,6 +286,53 @@ static void a_silent_provider_costs_seconds_not_the_transfer(void **state)
     fetch_beside(VILLAIN_SILENT);
 }
 
+/* Node 1 downloads a file that ends with zeros. The villain then provides an unrelated second version. */
+static void prepare_update(enum villainy how)
+{
+    static const unsigned honest[] = {0}, malicious[] = {2};
+    const char *old = world_path(&w, "old");
+    world_file(old, 1000, 7);
+    assert_int_equal(truncate(old, 5 << 20), 0);
+    assert_int_equal(world_share(&w, 0, &a, old), GN_OK);
+    link_to(&a.root, honest, 1);
+    assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
+    world_file(src, 5U << 20U, 8);
+    start_villain(how);
+    link_to(&villain.entry.id, malicious, 1);
+}
+
+static void false_checksums_do_not_damage_an_update(void **state)
+{
+    (void)state;
+    prepare_update(VILLAIN_FALSE_SUMS);
+    assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+    assert_true(villain.sums_requests > 0);
+    assert_true(world_same(src, dst));
+}
+
+static bool has_sums_request(void *data)
+{
+    (void)data;
+    return villain.sums_requests > 0;
+}
+
+static void a_provider_that_withholds_checksums_is_replaced(void **state)
+{
+    static const unsigned honest[] = {0};
+    const struct gn_api_fetch_request update = {.link = uri, .path = dst, .overwrite = true};
+    (void)state;
+    prepare_update(VILLAIN_SILENT_SUMS);
+    world_answer_init(&a);
+    a.call.finish = world_plain;
+    gn_files_api_fetch(w.nodes[1].files, &a.call, &update);
+    assert_true(world_run(&w, &a.over));
+    assert_true(world_run_until(&w, has_sums_request, NULL));
+    assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
+    link_to(&a.root, honest, 1);
+    assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+    assert_true(world_same(src, dst));
+}
+
 static void half_a_range_is_completed_elsewhere(void **state)
 {
     (void)state;
@@ -425,6 +472,8 @@ int main(void)
         T(garbage_from_a_provider_is_noticed),
         T(an_answer_without_a_request_is_noticed),
         T(a_silent_provider_costs_seconds_not_the_transfer),
+        T(false_checksums_do_not_damage_an_update),
+        T(a_provider_that_withholds_checksums_is_replaced),
         T(half_a_range_is_completed_elsewhere),
         T(a_lone_malicious_node_is_asked_no_more_and_nothing_of_it_is_believed),
         T(a_provider_that_dies_in_mid_transfer_is_replaced),
