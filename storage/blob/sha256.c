@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/nettle_digest.h"
 #include "storage/blob/sha256_constants.h"
 #include "storage/blob/sha256_pair.h"
@@ -29,7 +30,6 @@ typedef void (*compress_fn)(uint32_t state[8][GN_SHA256_LANES_MAX], const uint8_
 #define COMPRESS compress_avx512
 #define LANES 8
 #define TARGET __attribute__((target("avx512f,avx512vl")))
-#include "base/minmax.h"
 #include "storage/blob/sha256_lanes.h"
 #endif
 
