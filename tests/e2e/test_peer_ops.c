@@ -371,6 +371,17 @@ static void limit_upload_rate_of_two(void)
     assert_int_equal(close(fd), 0);
 }
 
+/* Zeros or compressible bytes would arrive too quickly, despite a rate limit. */
+static void write_random_file(const char *path, size_t size)
+{
+    uint8_t block[256];
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    for (size_t at = 0; at < size; at += sizeof block)
+        assert_true(getentropy(block, sizeof block) == 0 && fwrite(block, sizeof block, 1, file) == 1);
+    assert_int_equal(fclose(file), 0);
+}
+
 /* Starts to fetch `link` into the file "copy", and returns when a part of the file has arrived. */
 static struct gn_peer_op *fetch_partly(struct rig *r, const char *link)
 {
@@ -401,8 +412,7 @@ static void a_fetch_keeps_its_data_unless_it_is_cancelled(void **state)
     struct rig *r = *state;
     struct gn_peer_config config;
     char *link = NULL;
-    const int file = open("big", O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
-    assert_true(file >= 0 && ftruncate(file, 32 << 20) == 0 && close(file) == 0);
+    write_random_file("big", 32 << 20);
     r->two = open_peer("two", "127.0.0.1:0");
     limit_upload_rate_of_two();
     ASSERT_OK(gn_peer_share(r->two, r->why, &link, "big"));
