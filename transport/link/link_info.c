@@ -91,6 +91,13 @@ gn_time_us gn_link_rtt(const struct gn_link_stream *s)
     return quic.min_rtt > 0 ? quic.rtt : 0;
 }
 
+gn_time_us gn_link_info_min_rtt(const struct gn_link_stream *s)
+{
+    struct gn_quic_info quic;
+
+    return s->ended || gn_quic_conn_info(s->conn->links->quic, &quic, s->conn->conn) ? 0 : quic.min_rtt;
+}
+
 gn_time_us gn_link_pto(const struct gn_link_stream *s)
 {
     gn_time_us pto = s->ended ? 0 : gn_quic_pto(s->conn->links->quic, s->conn->conn);

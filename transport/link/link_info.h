@@ -29,6 +29,8 @@ bool gn_link_info_find(const struct gn_links *l, struct gn_link_info *out, const
 /* Returns true if connection `a` is preferred to `b`. A general connection is preferred to a query-only connection.
  * Otherwise the connection that received a packet more recently wins. */
 bool gn_link_info_is_better(const struct gn_link_info *a, const struct gn_link_info *b);
+/* Returns the lowest round-trip time of the stream's connection, or 0 if it is unknown or the stream has ended. */
+gn_time_us gn_link_info_min_rtt(const struct gn_link_stream *s);
 
 struct gn_link_conn;
 /* Records that the connection was established at `addr` or has migrated to `addr`. Only links.c calls this function. */
