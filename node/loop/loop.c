@@ -159,8 +159,8 @@ static void submit_job(struct gn_job *job)
 
 static void submit_ready_jobs(struct gn_workers *w)
 {
-    for (; w->heavy < GN_JOBS_HEAVY && !gn_list_is_empty(&w->heavy_waiting); w->heavy++)
-        gn_list_push_back(&w->ready, gn_list_pop_front(&w->heavy_waiting));
+    for (struct gn_list_node *n; w->heavy < GN_JOBS_HEAVY && (n = gn_list_pop_front(&w->heavy_waiting)); w->heavy++)
+        gn_list_push_back(&w->ready, n);
     for (struct gn_job *job; w->running < w->running_max && (job = job_of(gn_list_pop_front(&w->ready))); w->running++)
         submit_job(job);
 }
