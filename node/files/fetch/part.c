@@ -613,7 +613,7 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
 static void begin_search(struct gn_files_part *g)
 {
     const struct gn_files_item *item = gn_files_item_get(g->all->catalog, &g->disk.replaced.id);
-    /* A restricted download is no exception, because any author can mark a link as restricted. */
+    /* Not even a restricted download searches a restricted file, because any author can mark a link as restricted. */
     g->disk.replaced.is_searchable = item && (item->flags & GN_BLOB_FETCHED) && !(item->flags & GN_BLOB_RESTRICTED);
     g->pass = g->disk.replaced.is_searchable || g->disk.named.is_searchable ? GN_FILES_PASS_SEARCH : GN_FILES_PASS_DATA;
     g->config.opened(g->config.owner, g, GN_OK);
