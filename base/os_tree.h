@@ -7,7 +7,7 @@
 
 /* Removes the file or folder `path`, except for the entries on other devices. A mounted volume therefore stays. */
 void gn_os_tree_remove(const char *path);
-/* Also removes the entries on other devices. Use it only for a folder in which nobody can have mounted a volume. */
+/* Also removes the entries on other devices. The folder must not contain a mounted volume. */
 void gn_os_tree_remove_across_devices(const char *path);
 
 #endif
