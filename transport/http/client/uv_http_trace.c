@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "transport/http/client/rules/redirect.h"
 #include "transport/http/client/uv_http_state.h"
 
 #define TRACE_LINE_MAX 1024U
@@ -17,7 +16,13 @@ void gn_http_client_set_trace(struct gn_http_client *c, void (*trace)(void *data
 
 static bool is_credential_field(struct gn_slice name)
 {
-    return gn_redirect_is_credential(name) && !gn_http_slice_like(name, "www-authenticate");
+    static const char *const words[] = {"auth", "cookie", "credential", "jwt",       "key",
+                                        "pass", "secret", "session",    "signature", "token"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(words); i++)
+        for (size_t at = 0, len = strlen(words[i]); at + len <= name.len; at++)
+            if (gn_http_slice_like(gn_slice_of(name.data + at, len), words[i]))
+                return !gn_http_slice_like(name, "www-authenticate");
+    return false;
 }
 
 /* Returns the end of the credentials that may start at `at`, which is `at` itself if there are none. In a URL, they are

@@ -271,14 +271,19 @@ static void alt_svc_names_the_port_of_http3(void **state)
 
 static void api_keys_and_tokens_stay_with_their_server(void **state)
 {
-    static const char *const secrets[] = {"X-Functions-Key", "DD-APPLICATION-KEY", "X-Auth", "Api-Key", "PRIVATE-TOKEN",
-                                          "X-Goog-Api-Key",  "Proxy-Authorization"};
+    static const char *const secrets[] = {
+        "X-Functions-Key", "DD-APPLICATION-KEY",  "X-Auth",  "Api-Key",     "PRIVATE-TOKEN",
+        "X-Goog-Api-Key",  "Proxy-Authorization", "Cookie2", "X-CSRFToken", "X-Session-Id",
+        "X-Password"};
+    static const char *const ordinary[] = {"Idempotency-Key", "X-Author", "X-Keywords", "X-Cache-Bypass",
+                                           "X-Max-Tokens"};
     static const char *const targets[] = {"http://a/b", "https://a/", "https://b/", "https://a:444/", "http://a:443/"};
     struct gn_url from, to;
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(secrets); i++)
         assert_false(gn_redirect_keeps_field(gn_slice_str(secrets[i])));
-    assert_true(gn_redirect_keeps_field(gn_slice_str("Idempotency-Key")));
+    for (size_t i = 0; i < GN_ARRAY_LEN(ordinary); i++)
+        assert_true(gn_redirect_keeps_field(gn_slice_str(ordinary[i])));
     assert_int_equal(gn_url_parse(&from, gn_slice_str("http://a/")), GN_OK);
     for (size_t i = 0; i < GN_ARRAY_LEN(targets); i++) {
         assert_int_equal(gn_url_parse(&to, gn_slice_str(targets[i])), GN_OK);

@@ -46,27 +46,28 @@ bool gn_redirect_keeps_credentials(const struct gn_url *from, const struct gn_ur
     return adds_tls ? gn_slice_eq(from->host, to->host) : gn_url_same_origin(from, to);
 }
 
-static bool name_contains(struct gn_slice name, const char *word)
+/* Returns true if `name` contains `ending`, and no letter follows that occurrence. */
+static bool has_word_ending(struct gn_slice name, const char *ending)
 {
-    for (size_t at = 0, len = strlen(word); at + len <= name.len; at++)
-        if (gn_http_slice_like(gn_slice_of(name.data + at, len), word))
+    for (size_t len = strlen(ending), end = len; end <= name.len; end++) {
+        const uint8_t next = end < name.len ? name.data[end] : 0;
+        const bool is_letter = (next >= 'a' && next <= 'z') || (next >= 'A' && next <= 'Z');
+        if (!is_letter && gn_http_slice_like(gn_slice_of(name.data + end - len, len), ending))
             return true;
-    return false;
-}
-
-bool gn_redirect_is_credential(struct gn_slice name)
-{
-    static const char *const words[] = {"auth", "cookie", "credential", "jwt",       "key",
-                                        "pass", "secret", "session",    "signature", "token"};
-    for (size_t i = 0; i < GN_ARRAY_LEN(words); i++)
-        if (name_contains(name, words[i]))
-            return true;
+    }
     return false;
 }
 
 bool gn_redirect_keeps_field(struct gn_slice name)
 {
-    return !gn_redirect_is_credential(name) || name_contains(name, "idempotency-key");
+    static const char *const endings[] = {
+        "auth",    "authenticate", "authentication", "authorization", "cookie", "credential", "credentials",
+        "jwt",     "key",          "-pass",          "passphrase",    "passwd", "password",   "secret",
+        "session", "sessionid",    "signature",      "token"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(endings); i++)
+        if (has_word_ending(name, endings[i]))
+            return has_word_ending(name, "idempotency-key");
+    return true;
 }
 
 bool gn_redirect_is_of_body(struct gn_slice name)

@@ -28,8 +28,6 @@ GN_MUST_CHECK enum gn_err gn_redirect_follow(bool *elsewhere, struct gn_writer *
 bool gn_redirect_changes_method(unsigned status, struct gn_slice method);
 /* Returns true if a redirect stays within its origin, or only changes http to https on the default ports. */
 bool gn_redirect_keeps_credentials(const struct gn_url *from, const struct gn_url *to);
-/* Returns true if the name of a field suggests that its value is a credential. */
-bool gn_redirect_is_credential(struct gn_slice name);
 /* Returns true if a request field may be sent to another origin. Credentials such as Authorization and Cookie may
  * not. */
 bool gn_redirect_keeps_field(struct gn_slice name);
