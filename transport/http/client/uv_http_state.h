@@ -430,7 +430,7 @@ GN_MUST_CHECK enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, st
                                                const struct gn_http_request *request);
 /* Ends all transfers with GN_E_CANCELLED. */
 void gn_http_transfer_drop_all(struct gn_http_client *c);
-/* Fails the transfers that have a connection, and leaves those connections untouched. */
+/* Retries or fails the transfers that have a connection, and leaves those connections untouched. */
 void gn_http_transfer_abandon_links(struct gn_http_client *c);
 
 /* ---- uv_http_process.c ---- */

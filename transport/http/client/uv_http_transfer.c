@@ -185,20 +185,6 @@ void gn_http_transfer_drop_all(struct gn_http_client *c)
         finish_transfer(GN_CONTAINER_OF(node, struct gn_http_transfer_state, node), GN_E_CANCELLED);
 }
 
-void gn_http_transfer_abandon_links(struct gn_http_client *c)
-{
-    GN_LIST_FOR (node, &c->transfers) {
-        struct gn_http_transfer_state *a = GN_CONTAINER_OF(node, struct gn_http_transfer_state, node);
-        if (!a->link)
-            continue;
-        a->link = NULL;
-        a->stream.session = NULL;
-        gn_http_turns_cancel(&c->turns, &a->quic_check);
-        unpause_transfer(a);
-        end_soon(a, GN_E_CLOSED, "the request's connection belongs to the parent process");
-    }
-}
-
 /* ---- Attempts ---- */
 
 static void start_transfer(struct gn_http_transfer_state *a);
@@ -311,6 +297,28 @@ static void start_transfer(struct gn_http_transfer_state *a)
     a->wait.risk = risk_of(a);
     gn_http_origin_wait(a->origin, &a->wait);
     gn_http_origin_pump(a->origin);
+}
+
+void gn_http_transfer_abandon_links(struct gn_http_client *c)
+{
+    static const char why[] = "the request's connection belongs to the parent process";
+    GN_LIST_FOR (node, &c->transfers) {
+        struct gn_http_transfer_state *a = GN_CONTAINER_OF(node, struct gn_http_transfer_state, node);
+        if (!a->link)
+            continue;
+        a->link = NULL;
+        a->stream.session = NULL;
+        gn_http_turns_cancel(&c->turns, &a->quic_check);
+        a->seen = true;
+        /* A child may run much later, so even a repeated PUT could undo a newer write of the parent. */
+        const bool is_read = strcmp(a->method, "GET") == 0 || strcmp(a->method, "HEAD") == 0;
+        if (is_read && a->plan == GN_HTTP_PLAN_DELIVER && may_try(a, GN_E_CLOSED, false)) {
+            try_again(a, true, why);
+            continue;
+        }
+        unpause_transfer(a);
+        end_soon(a, GN_E_CLOSED, why);
+    }
 }
 
 /* ---- Request body ---- */

@@ -1,6 +1,7 @@
 /* tests/unit/transport/http/test_uv_http_blocking.c - blocking calls, the trace and the client's rules for failures,
  * against a thread that sends prepared responses. */
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -251,6 +252,55 @@ static void a_forked_child_leaves_the_connection_to_its_parent(void **state)
     finish();
 }
 
+static void record_result(struct gn_http_transfer *transfer, enum gn_err err)
+{
+    *(enum gn_err *)transfer->app = err;
+}
+
+/* Returns the child's result of a request that the server had left unanswered at the time of the fork. */
+static int result_after_fork(const char *method)
+{
+    struct gn_http_transfer *transfer;
+    struct gn_addr addr;
+    enum gn_err result = GN_E_AGAIN;
+    int status = -1, first = -1;
+    char byte;
+    t.listener = gn_client_rig_listen(&addr, AF_INET, 2);
+    (void)snprintf(t.url, sizeof t.url, "http://127.0.0.1:%u/", addr.port);
+    assert_int_equal(gn_http_blocking_new(&t.client, NULL), GN_OK);
+    const struct gn_http_request request = {.url = t.url, .method = method, .on_done = record_result, .app = &result};
+    assert_int_equal(gn_http_client_request(&transfer, t.client, &request), GN_OK);
+    while (first < 0 || recv(first, &byte, 1, MSG_DONTWAIT) != 1) {
+        (void)uv_run(gn_http_client_config(t.client)->loop, UV_RUN_NOWAIT);
+        assert_int_equal(result, GN_E_AGAIN);
+        first = first < 0 ? accept(t.listener, NULL, NULL) : first;
+    }
+    const pid_t child = fork();
+    if (child == 0) {
+        GN_CHECK(gn_http_blocking_wait(t.client) == GN_OK);
+        gn_http_blocking_free(t.client);
+        _exit((int)result);
+    }
+    t.responses = RESPONSES(OK);
+    while (waitpid(child, &status, WNOHANG) == 0)
+        if (poll(&(struct pollfd){.fd = t.listener, .events = POLLIN}, 1, 10) > 0) {
+            serve(NULL);
+            t.listener = -1;
+        }
+    gn_http_blocking_free(t.client);
+    t.client = NULL;
+    (void)close(first);
+    (void)close(t.listener);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static void a_forked_child_repeats_an_unanswered_read_but_no_write(void **state)
+{
+    (void)state;
+    assert_int_equal(result_after_fork("GET"), GN_OK);
+    assert_int_equal(result_after_fork("PUT"), GN_E_CLOSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +314,7 @@ int main(void)
         cmocka_unit_test(urls_and_credentials_are_complete_or_empty),
         cmocka_unit_test(a_closed_standard_input_does_not_abort_a_request),
         cmocka_unit_test(a_forked_child_leaves_the_connection_to_its_parent),
+        cmocka_unit_test(a_forked_child_repeats_an_unanswered_read_but_no_write),
         cmocka_unit_test(a_slow_callback_is_not_idle_time),
         cmocka_unit_test(a_link_is_trimmed_and_cannot_select_a_unix_socket),
     };
