@@ -148,6 +148,33 @@ TEST(a_lost_version_does_not_hold_back_the_member_that_publishes_it_again)
     EXPECT_TREE(a, "");
 }
 
+TEST(a_takeover_keeps_the_files_whose_replacement_is_lost)
+{
+    put(c, "d/loose", "1");
+    put(c, "deleted", "x");
+    put(c, "old/moved", "m");
+    settle();
+    gn_fmember_stop(b);
+    rm(c, "deleted");
+    settle();
+    a->holds_fetches = true;
+    put(c, "pack", "12");
+    rm(c, "d");
+    mv(c, "old/moved", "moved");
+    rm(c, "old");
+    settle();
+    gn_fmember_stop(c);
+    a->holds_fetches = false;
+    gn_fmember_replace_folder(a, 1);
+    settle();
+    gn_fmember_replace_folder(b, 1);
+    wipe(c);
+    gn_fmember_replace_folder(c, 1);
+    settle();
+    EXPECT_EVERYWHERE("d/ d/loose=1 moved=m");
+    assert_int_equal(status(a).problems + status(b).problems, 0);
+}
+
 TEST(deleting_the_waiting_files_is_not_a_mass_deletion)
 {
     put_many(a, "d", GN_FOLDER_HOLD_FILES + 1U);
@@ -168,7 +195,7 @@ TEST(a_directory_that_moves_during_a_wait_brings_no_file_back)
 {
     put(b, GN_FOLDER_LOCAL_IGNORE, "env");
     put(a, "d/kept", "k");
-    put(a, "d/old", "o");
+    put(a, "d/old/x", "o");
     start_packing();
     put(b, "d/env", "e");
     rm(a, "d/old");
@@ -177,7 +204,7 @@ TEST(a_directory_that_moves_during_a_wait_brings_no_file_back)
     settle();
     b->holds_fetches = false;
     settle();
-    EXPECT_TREE(b, "d/ d/env=e e/ e/kept=k pack=12");
+    EXPECT_TREE(b, "e/ e/env=e e/kept=k pack=12");
     assert_true(trash_has(b, "o"));
 }
 
@@ -228,13 +255,14 @@ TEST(the_waits_are_stored_in_the_tables_37_and_38_of_format_3)
     assert_true(key.len == 26 && key.data[17] == 1 && value.len == sizeof "loose" + 8U);
     assert_memory_equal(key.data, next, 9);
     assert_string_equal((const char *)value.data, "loose");
-    assert_memory_equal(value.data + sizeof "loose", key.data + 18, 8);
+    assert_memory_equal(value.data + sizeof "loose", key.data + 9, 8);
     assert_true(gn_fdb_seek(&b->db, gn_slice_of(&(uint8_t){38}, 1), &key, &leaving));
     assert_true(key.data[0] == 38 && gn_slice_eq(leaving, value));
 }
 
 static const struct CMUnitTest tests[] = {
     CASE(a_lost_version_does_not_hold_back_the_member_that_publishes_it_again),
+    CASE(a_takeover_keeps_the_files_whose_replacement_is_lost),
     CASE(deleting_the_waiting_files_is_not_a_mass_deletion),
     CASE(a_directory_that_moves_during_a_wait_brings_no_file_back),
     CASE(a_repair_of_either_table_ends_the_wait_and_brings_no_file_back),

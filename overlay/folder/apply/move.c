@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "overlay/folder/index/plan.h"
+#include "overlay/folder/index/removals.h"
 #include "overlay/folder/path.h"
 
 #define SAMPLE_ROWS 64U /* Number of rows that are searched for a file of the new directory. */
@@ -14,6 +15,7 @@
 
 struct move {
     const char *from, *to;
+    uint64_t arrival; /* The arrival of the removal of `from`, or 0. */
     bool matches;
 };
 
@@ -29,6 +31,13 @@ static bool load_counterpart(struct gn_folder_index *x, struct gn_folder_row *ou
     return true;
 }
 
+/* An entry whose removal was already waiting moves with its directory, and is then removed under its new name. */
+static bool was_removed_earlier(struct gn_folder_index *x, const struct move *m, const char *path)
+{
+    const uint64_t arrival = gn_folder_removals_arrival(x, path);
+    return arrival != 0 && arrival < m->arrival;
+}
+
 static bool check_counterpart(struct gn_folder_index *x, struct gn_folder_row *old, void *data)
 {
     struct move *m = data;
@@ -36,14 +45,15 @@ static bool check_counterpart(struct gn_folder_index *x, struct gn_folder_row *o
     m->matches = !old->base.missing && !old->base.unpublished && load_counterpart(x, &row, m, old);
     if (m->matches) {
         const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
-        m->matches = gn_folder_content_eq(&plan.goal, &old->base.content);
+        m->matches = gn_folder_content_eq(&plan.goal, &old->base.content) ||
+                     (plan.goal.kind == GN_FOLDER_ABSENT && was_removed_earlier(x, m, old->path));
     }
     return m->matches;
 }
 
 static bool can_move(const struct gn_folder_local *local, const char *from, const char *to)
 {
-    struct move m = {.from = from, .to = to};
+    struct move m = {.from = from, .to = to, .arrival = gn_folder_removals_arrival(local->index, from)};
     struct gn_folder_row row;
     gn_folder_index_load(local->index, &row, from);
     /* A change that is not scanned yet must stay at its path. */

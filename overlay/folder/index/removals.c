@@ -7,7 +7,7 @@
 #include "overlay/folder/index/problems.h"
 
 /* A key has the table, the writer, the time of arrival, a byte that is 1 for a removal, and a serial number. The value
- * has the path and a tag. The tag is the start of a download's root, or a removal's serial number. */
+ * has the path and a tag. The tag is the start of a download's root, or a removal's time of arrival. */
 enum { WRITER_AT = 1, ARRIVAL_AT = 9, KIND_AT = 17, TAG_LEN = 8 };
 
 void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_row *row,
@@ -30,12 +30,21 @@ void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_
     gn_folder_key_add(&key, &(uint8_t){removes}, 1);
     gn_folder_key_add_number(&key, s->meta.serial);
     gn_folder_string_write(&w, row->path);
-    gn_writer_u64(&w, removes ? s->meta.serial : gn_load_u64(plan.goal.root.b));
+    gn_writer_u64(&w, removes ? x->arrival : gn_load_u64(plan.goal.root.b));
     gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
     if (removes) {
         key = gn_folder_key_entry(GN_FOLDER_T_LEAVING, row->path);
         gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
     }
+}
+
+uint64_t gn_folder_removals_arrival(struct gn_folder_index *x, const char *path)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_LEAVING, path);
+    struct gn_slice value;
+    if (!gn_folder_store_get(x->store, &key, &value) || value.len < TAG_LEN)
+        return 0;
+    return gn_load_u64(value.data + value.len - TAG_LEN);
 }
 
 /* Returns false if the entry's change was applied or superseded. */
@@ -95,4 +104,17 @@ void gn_folder_removals_make_room(struct gn_folder_index *x, uint64_t bytes)
     }
     for (struct gn_folder_cursor c = all; sum >= bytes && gn_folder_store_next(x->store, &c);)
         end_wait(x, (const char *)c.value.data);
+}
+
+void gn_folder_removals_cancel(struct gn_folder_index *x)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_table(GN_FOLDER_T_LEAVING));
+    while (gn_folder_store_next(x->store, &c)) {
+        struct gn_folder_row row;
+        gn_folder_index_load(x, &row, (const char *)c.value.data);
+        if (row.base.content.kind != GN_FOLDER_FILE && row.base.content.kind != GN_FOLDER_SYMLINK)
+            continue;
+        row.base.unpublished = true;
+        gn_folder_index_save(x, &row);
+    }
 }

@@ -424,6 +424,10 @@ void gn_folder_groups_republish(struct gn_folder_groups *g)
             if (!is_in_outbox(s, c.value))
                 put_in_outbox(s, group.id, (uint16_t)last_number(&c), c.value);
     }
+    if (g->follows_takeover) { /* The replacements of the waiting files may be lost. */
+        gn_folder_removals_cancel(g->index);
+        g->needs_scan = true;
+    }
 }
 
 void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_folder_actor *actor)

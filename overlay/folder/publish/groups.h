@@ -17,7 +17,7 @@ struct gn_folder_groups {
     uint64_t output_serial;   /* The last entry of the outbox that was output in this run. */
     uint32_t unacked;
     uint64_t compact_next; /* The group at which a compaction continues. */
-    bool needs_scan;       /* A repair has left bases that the scanner must publish. The engine clears this flag. */
+    bool needs_scan;       /* A takeover has left bases that the scanner must publish. The engine clears this flag. */
     bool follows_takeover; /* True from a takeover until the groups that the new space lacks are repaired. */
 };
 
@@ -53,7 +53,7 @@ void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_fold
  * those actors, and no other member could merge such a record. */
 void gn_folder_groups_introduce_orphans(struct gn_folder_groups *g);
 /* Puts the batches of all complete groups into the outbox, whoever has written them. A takeover omits the groups with
- * unfinished downloads, and the next repair sends their other records. */
+ * unfinished downloads, and the next repair sends their other records. A takeover also cancels the waiting removals. */
 void gn_folder_groups_republish(struct gn_folder_groups *g);
 /* Turns the unsent records into one group in the outbox. */
 void gn_folder_groups_seal(struct gn_folder_groups *g);
