@@ -4,6 +4,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/transfer/client.h"
+#include "transport/link/link_info.h"
 
 /* Maximum size of the outstanding replies, which fills a path of 400 Mbit/s with a round trip of 600 ms. */
 #define WINDOW ((size_t)32 * 1024U * 1024U)
@@ -233,6 +234,11 @@ void gn_folder_channel_close(struct gn_folder_channel *c)
 bool gn_folder_channel_is_extended(const struct gn_folder_channel *c)
 {
     return c->client.is_extended;
+}
+
+gn_time_us gn_folder_channel_min_rtt(const struct gn_folder_channel *c)
+{
+    return is_open(c) ? gn_link_info_min_rtt(c->client.link) : 0;
 }
 
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c)

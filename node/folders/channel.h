@@ -30,6 +30,8 @@ void gn_folder_channel_close(struct gn_folder_channel *c);
 
 /* Returns true if the member understands the extended protocol. The result is false before the first reply. */
 bool gn_folder_channel_is_extended(const struct gn_folder_channel *c);
+/* Returns the lowest round-trip time of the connection, or 0 if that time is unknown. */
+gn_time_us gn_folder_channel_min_rtt(const struct gn_folder_channel *c);
 /* Returns true if the channel accepts another request now. */
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c);
 /* Sends a request. The channel must have room, unless the request is MISMATCH. `token` is passed to `replied`. */

@@ -285,6 +285,7 @@ static void feed_lane(struct lane *lane, gn_time_us now)
         enum gn_err err;
         const struct gn_folder_staging_source source = {
             .has_sums = lane->channel && gn_folder_channel_is_extended(lane->channel),
+            .rtt = lane->channel ? gn_folder_channel_min_rtt(lane->channel) : 0,
             .is_fast = time_to_send(lane->member, FAST_BYTES_PER_SECOND) < GN_SECONDS(1)};
         if (!may_request(w) || !gn_folder_staging_next(w->staging, &r, source)) {
             gn_list_remove(&w->queued);

@@ -21,6 +21,8 @@
 
 #define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
 #define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
+/* A search costs a round trip, so it must be able to save this many bytes for each microsecond of that time. */
+#define SEARCH_BYTES_PER_US 4U
 /* One job hashes and writes replies with up to this many leaves, so that small files fill the lanes of SHA-256. */
 #define JOB_LEAVES_MAX ((size_t)2 * GN_FOLDER_WIRE_DATA_LEAVES)
 
@@ -314,11 +316,18 @@ static void run_fill(struct gn_job *w)
     g->err = gn_folder_content_close(fd, err);
 }
 
+static size_t count_missing(const struct group *g)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < g->count; i++)
+        count += g->missing[i];
+    return count;
+}
+
 static void begin_fetching(struct group *g)
 {
     g->step = GROUP_FETCHING;
-    for (size_t i = 0; i < g->count; i++)
-        g->unwritten += g->missing[i];
+    g->unwritten = count_missing(g);
 }
 
 static void on_filled(struct gn_job *w)
@@ -418,6 +427,7 @@ static bool next_of_group(struct group *g, struct gn_folder_wire_request *out, s
     if (g->step == GROUP_COMPARED) {
         g->step = GROUP_AWAITS_SUMS;
         if (source.has_sums && may_have_moved(g) &&
+            count_missing(g) * GN_MERKLE_LEAF >= source.rtt * SEARCH_BYTES_PER_US &&
             (!source.is_fast || gn_os_delta_backoff_allows(&g->staging->shared->backoff)))
             return make_request(g->staging, out, GN_FOLDER_WIRE_SUMS, base, g->count);
         fill_group(g, NULL);

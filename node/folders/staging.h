@@ -73,6 +73,7 @@ void gn_folder_staging_stop(struct gn_folder_staging *s);
 struct gn_folder_staging_source {
     bool has_sums; /* The member understands SUMS requests. */
     bool is_fast;
+    gn_time_us rtt;
 };
 
 /* Returns true and fills `out` if there is a request to send. Otherwise the owner calls again after the next reply or

@@ -10,8 +10,10 @@
 #include <unistd.h>
 
 #include "node/folders/hasher.h"
+#include "node/folders/os_content.h"
 #include "node/folders/pull.h"
 #include "node/folders/serve.h"
+#include "node/folders/staging.h"
 #include "node/transfer/frames.h"
 #include "overlay/folder/wire.h"
 #include "storage/blob/os_sha256.h"
@@ -359,6 +361,56 @@ static void zeros_are_not_sent_and_replace_stale_bytes(void **state)
     assert_all_staged_like(1);
 }
 
+static void ignore_job(void *data)
+{
+    (void)data;
+}
+
+static bool has_no_job(void *staging)
+{
+    return !gn_folder_staging_is_busy(staging);
+}
+
+/* Returns the request that follows the comparison of file 0 with its old version. */
+static enum gn_folder_wire_op request_after_comparison(gn_time_us rtt)
+{
+    const struct gn_folder_staging_source source = {.has_sums = true, .rtt = rtt};
+    const struct gn_folder_staging_config config = {.root = t.files[0].root,
+                                                    .length = t.files[0].length,
+                                                    .folder = t.members[0].dir,
+                                                    .path = "staged0",
+                                                    .old = "old0",
+                                                    .changed = ignore_job};
+    struct gn_folder_shared shared = {.env = t.members[0].env};
+    struct gn_folder_wire_request r;
+    gn_group_init(&shared.group, shared.env.loop, shared.env.workers, on_closed, NULL);
+    struct gn_folder_staging *s = gn_folder_staging_new(&shared, &config);
+    assert_non_null(s);
+    gn_folder_staging_start(s);
+    while (!gn_folder_staging_next(s, &r, source))
+        assert_true(gn_folder_staging_is_busy(s) && world_run_until(&w, has_no_job, s));
+    struct gn_folder_reply *reply = gn_folder_reply_new(&shared, &r);
+    struct gn_folder_content_source file = {
+        .fd = open(path_of(1, "file", 0), O_RDONLY), .copy_fd = -1, .length = r.length};
+    assert_int_equal(gn_folder_content_hash_leaves(&file, (struct gn_merkle_hash *)reply->body, 0, r.count), GN_OK);
+    assert_int_equal(close(file.fd), 0);
+    gn_folder_staging_receive(s, reply);
+    assert_true(gn_folder_staging_next(s, &r, source));
+    gn_folder_staging_free(s);
+    t.closing++;
+    gn_group_close(&shared.group, NULL, NULL);
+    assert_true(world_run_until(&w, is_zero, &t.closing));
+    return r.op;
+}
+
+static void a_small_change_is_searched_for_moved_data_only_if_the_member_is_near(void **state)
+{
+    (void)state;
+    world_file(path_of(0, "old", add_file(600000, false)), 600000, 7);
+    assert_int_equal(request_after_comparison(GN_MS(30)), GN_FOLDER_WIRE_SUMS);
+    assert_int_equal(request_after_comparison(GN_MS(300)), GN_FOLDER_WIRE_DATA);
+}
+
 static bool has_three_changes(void *member)
 {
     return ((struct member *)member)->changed >= 3;
@@ -690,6 +742,7 @@ int main(void)
         TEST(the_start_of_a_file_that_has_grown_is_served),
         TEST(only_the_leaves_that_differ_from_the_old_version_are_sent),
         TEST(a_transfer_resumes_and_distrusts_the_staging_file),
+        TEST(a_small_change_is_searched_for_moved_data_only_if_the_member_is_near),
         TEST(zeros_are_not_sent_and_replace_stale_bytes),
         TEST(a_modified_file_is_reported_and_fetched_from_another_member),
         TEST(a_file_that_changes_after_it_was_hashed_never_yields_a_mixture),
