@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "rpc/json/json.h"
 #include "rpc/json/problem.h"
+#include "rpc/server/route.h"
 #include "rpc/server/state.h"
 #include "transport/http/backlog.h"
 #include "transport/http/stream.h"
@@ -68,10 +69,20 @@ void gn_rpc_task_check_hangup(struct gn_rpc_task *t)
             "the request was not run, because the client closed its side of the connection during a wait");
 }
 
+/* A write has a cancel handler only while it waits for other nodes. Its values are then in the store, or in a queue
+ * with its own limit. A held key is different, because the node keeps its value for the renewals. */
+static bool is_write_awaiting_peers(const struct gn_rpc_task *t)
+{
+    return t->pending && t->call.cancel && !t->endless &&
+           (t->route->op == GN_RPC_OP(kv_put) || t->route->op == GN_RPC_OP(kv_batch));
+}
+
 static void refresh_task(struct gn_rpc_holder *h)
 {
     struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
-    if (!t->x || t->pending) {
+    if (is_write_awaiting_peers(t)) { /* An absent member must not block the requests of other clients. */
+        gn_rpc_budget_hold(&t->server->budget, h, 0);
+    } else if (!t->x || t->pending) {
         gn_rpc_budget_progress(h, SIZE_MAX);
     } else if (h->wanted > 0) {
         gn_rpc_task_check_hangup(t);

@@ -36,12 +36,13 @@ def redis(node):
     return Client(node.redis, token_of(node))
 
 
-def send(node, request, body=b"", length=None):
+def send(node, request, body=b"", length=None, headers=""):
     """Sends a request, and returns its socket."""
     s = socket.socket(socket.AF_UNIX)
     s.settimeout(30)
     s.connect(f"{node.dir}/api.sock")
-    s.sendall(f"{request} HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\nContent-Length: {length or len(body)}\r\n\r\n".encode() + body)
+    s.sendall(f"{request} HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n{headers}"
+              f"Content-Length: {length or len(body)}\r\n\r\n".encode() + body)
     return s
 
 
@@ -215,6 +216,15 @@ def large_requests_wait_until_trickling_uploads_are_disconnected():
         check(not select.select([*waiting, client.socket], [], [], 0.2)[0] or disconnections(node), "a request did not wait")
         wait_for("a disconnection", has_disconnected, 30)
         check(all(s.recv(10) == b"HTTP/1.1 2" for s in waiting) and client.read() == value, "a request has failed")
+
+
+def writes_that_wait_for_an_absent_member_leave_the_budget():
+    with limited_node() as node:
+        batch = json.dumps({"operations": [{"key": "k", "value": "v" * 1000000}]}).encode()
+        writes = [send(node, "PUT /v1/kv/app/k?wait=2&timeout=600", bytes(1000000)) for _ in range(10)]
+        writes += [send(node, "POST /v1/kv/app?wait=2&timeout=600", batch, headers="Content-Type: application/json\r\n") for _ in range(10)]
+        redis(node).expect(["SET", "other", bytes(100000)], ("+", "OK"))
+        check(not select.select(writes, [], [], 0)[0], "a write has stopped waiting")
 
 
 def only_a_large_chunked_body_waits():
@@ -438,7 +448,7 @@ if __name__ == "__main__":
          large_writes_succeed_with_little_memory_and_survive_a_crash, a_single_redis_subscriber_may_exceed_a_small_budget,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
-         a_new_neighbour_does_not_count_as_a_lost_message,
+         a_new_neighbour_does_not_count_as_a_lost_message, writes_that_wait_for_an_absent_member_leave_the_budget,
          a_stalled_redis_subscriber_leaves_room_for_other_backlogs, a_slow_member_receives_a_backlog_from_one_member,
          large_requests_wait_until_trickling_uploads_are_disconnected, a_request_that_waits_for_the_budget_ends_with_its_client,
          subscribers_share_a_long_message_and_get_later_replies_after_it, a_node_that_stops_completes_the_message_that_it_is_sending,
