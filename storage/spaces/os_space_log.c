@@ -173,12 +173,19 @@ struct gn_slice gn_space_log_pending(const struct gn_space_log *log)
     return log->records.len > at ? gn_slice_of(log->records.data + at, log->records.len - at) : gn_slice_of(NULL, 0);
 }
 
+static size_t clamp_log_limit(uint64_t wanted)
+{
+    return wanted < GN_SPACE_LOG_MIN ? GN_SPACE_LOG_MIN : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX : (size_t)wanted;
+}
+
 bool gn_space_log_can_commit(const struct gn_space_log *log)
 {
     GN_CHECK(log->unsynced_len == 0);
     const size_t len = log->records.len - log->durable_len;
     const size_t end = log->offset + gn_wal_record_padded(len + GN_WAL_RECORD_TAIL);
-    return log->is_usable && len > 0 && log->records.len <= log->limit && end <= log->end && log->number < INT32_MAX;
+    /* One batch may exceed a restricted limit, because a commit without the log would block the caller's thread. */
+    const size_t limit = gn_space_log_has_records(log) ? log->limit : clamp_log_limit(log->limit);
+    return log->is_usable && len > 0 && log->records.len <= limit && end <= log->end && log->number < INT32_MAX;
 }
 
 /* Writes the open record, and fills the rest of the step with zeros if the record has extended the file. */
@@ -250,11 +257,6 @@ void gn_space_log_rollback(struct gn_space_log *log)
 }
 
 /* ---- Checkpoints ---- */
-
-static size_t clamp_log_limit(uint64_t wanted)
-{
-    return wanted < GN_SPACE_LOG_MIN ? GN_SPACE_LOG_MIN : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX : (size_t)wanted;
-}
 
 void gn_space_log_restrict(struct gn_space_log *log, uint64_t bytes)
 {

@@ -148,6 +148,26 @@ def a_queued_value_is_held_once():
         check(SANITIZED or growth < 120000, f"80 MB of values use {growth} KiB")
 
 
+def a_batch_that_exceeds_a_short_log_blocks_no_reader():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, {**env, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
+        writer, reader = redis(node), redis(node)
+        writer.expect("SET old 1", ("+", "OK"))
+        time.sleep(1.5)  # A checkpoint empties the log, so that the next sync belongs to the batch.
+        flag.touch()
+        writer.socket.sendall(encode(["MSET", "a", bytes(1000000), "b", bytes(1000000)]))
+        wait_for("the sync", flag.with_suffix(".reached").exists)
+        reader.expect("GET old", b"1")
+        flag.unlink()
+        check(writer.read() == ("+", "OK"), "the batch has failed")
+        node.kill()
+        redis(node.start().wait_ready()).expect("EXISTS a b", 2)
+
+
 def overlapping_pushes_send_each_write_once():
     with Swarm() as swarm:
         flag = pathlib.Path(swarm.dir, "stalled")
@@ -446,7 +466,7 @@ if __name__ == "__main__":
          large_writes_wait_for_the_disk_until_their_clients_leave, a_redis_loader_may_close_its_side_while_the_disk_stalls,
          a_queued_value_is_held_once, only_a_large_chunked_body_waits, slow_uploads_continue_while_no_request_is_blocked,
          large_writes_succeed_with_little_memory_and_survive_a_crash, a_single_redis_subscriber_may_exceed_a_small_budget,
-         a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
+         a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes, a_batch_that_exceeds_a_short_log_blocks_no_reader,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
          a_new_neighbour_does_not_count_as_a_lost_message, writes_that_wait_for_an_absent_member_leave_the_budget,
          a_stalled_redis_subscriber_leaves_room_for_other_backlogs, a_slow_member_receives_a_backlog_from_one_member,
