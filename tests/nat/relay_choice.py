@@ -1,4 +1,4 @@
-"""Nodes prefer their bootstrap node as a relay, and any relay can introduce two nodes that then open a direct path."""
+"""Nodes prefer their bootstrap node for a reservation, and any relay can introduce two nodes that then open a direct path."""
 import os
 import sys
 import time
@@ -39,22 +39,9 @@ def two_mapped_machines_of_a_home_return_to_the_bootstrap_node() -> None:
         wait_for("the return", lambda: relays(first) == relays(second) == {public.id}, 90)
 
 
-def a_distant_bootstrap_node_relays_before_a_nearby_member() -> None:
-    with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
-        lab.run("impair", "pub1", "delay=30")
-        public = swarm.start_recipe("pub1")
-        member = swarm.start_in("pub2", options=["--mode", "server"])[0]
-        a, b = swarm.start_in("a", "b")
-        wait_for("both relays", lambda: relays(a) == relays(b) == {public.id, member.id}, 60)
-        transfer = start_download(swarm, a, b, 500000)
-        wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 60)
-        check(public.json("GET", "/v1/nat")["relaying"]["bytes"] > 500000, "the member has relayed the download")
-        check(b"forward the UDP port" not in a.cli("doctor").stdout, "doctor advises a healthy node")
-
-
 def a_slow_bootstrap_node_is_not_preferred() -> None:
     with Lab("symmetric/symmetric", pubs=2) as lab, NatSwarm(lab) as swarm:
-        public = swarm.start_recipe("pub1", options=["--relay-rate", "100kB"])
+        public = swarm.start_recipe("pub1")
         member = swarm.start_in("pub2", options=["--mode", "server"])[0]
         a = swarm.start_in("a")[0]
         wait_for("the source's relays", lambda: relays(a) == {public.id, member.id}, 60)
@@ -65,6 +52,7 @@ def a_slow_bootstrap_node_is_not_preferred() -> None:
         transfer = start_download(swarm, a, b, 500000)
         wait_for("the download", lambda: b.json("GET", transfer)["state"] == "done", 60)
         check(member.json("GET", "/v1/nat")["relaying"]["bytes"] > 500000, "the bootstrap node has relayed the download")
+        check(b"forward the UDP port" not in a.cli("doctor").stdout, "doctor advises a healthy node")
 
 
 def a_peer_without_a_record_is_called_at_the_bootstrap_node() -> str | None:
@@ -126,7 +114,7 @@ def a_tunnel_passes_a_narrow_path_without_icmp() -> None:
 
 
 enter()
-main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node, a_distant_bootstrap_node_relays_before_a_nearby_member,
+main(two_mapped_machines_of_a_home_return_to_the_bootstrap_node,
      a_neighbour_introduces_a_direct_path, a_member_takes_over_when_the_allowance_is_used_up,
      a_used_up_allowance_still_introduces_two_homes, a_peer_without_a_record_is_called_at_the_bootstrap_node,
      a_tunnel_passes_a_narrow_path_without_icmp, a_slow_bootstrap_node_is_not_preferred)

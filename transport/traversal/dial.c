@@ -33,7 +33,8 @@
 /* Interval at which unused relay circuits are offered as a replacement path. It is longer than a connection waits
  * for a migration to succeed. */
 #define OFFER_EVERY GN_MS(2100)
-#define HEAD_START GN_SECONDS(1) /* A circuit waits this long for a better circuit to connect the peer. */
+/* The relays in the peer's record get this long before the node calls its own relays, which may be slower. */
+#define OWN_RELAYS_AFTER GN_SECONDS(1)
 #define FIND_NODE_AFTER GN_SECONDS(1)
 #define DIRECTORY_EVERY GN_SECONDS(1)
 #define LAST_PROBE_WAIT GN_SECONDS(4)
@@ -60,9 +61,8 @@ struct call {
     struct gn_addr name;
     const char *refused; /* The relay's reason for refusing, or NULL. */
     gn_time_us used_at;
-    uint64_t search;   /* The cookie of the search that requested the circuit. */
-    bool is_listed;    /* The peer's record names the relay. Only such a call counts in search.calls. */
-    bool is_preferred; /* The relay is a bootstrap node of a network with a key, and has reported no limit. */
+    uint64_t search; /* The cookie of the search that requested the circuit. */
+    bool is_listed;  /* The peer's record names the relay. Only such a call counts in search.calls. */
 };
 
 struct target {
@@ -134,27 +134,6 @@ static void note_progress(const struct gn_traversal_dial *f, const struct gn_id 
         s->progress_at = gn_traversal_io_now(f->env->io);
 }
 
-/* Returns true if a better circuit than `c` may still connect the peer. */
-static bool must_yield(const struct call *c)
-{
-    GN_LIST_FOR (n, &c->dial->calls) {
-        const struct call *other = GN_CONTAINER_OF(n, struct call, node);
-        if (other->search == c->search && other->is_preferred && !c->is_preferred)
-            return true;
-    }
-    return false;
-}
-
-/* Ends the wait of the other circuits for `c`. */
-static void end_preference(struct call *c)
-{
-    struct search *s = search_of(c->dial, &c->peer);
-
-    if (s && c->is_preferred)
-        s->offer_at = 0;
-    c->is_preferred = false;
-}
-
 /* Handles the relay's CONNECTED frame. Returns false if the circuit cannot be used. */
 static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
 {
@@ -176,12 +155,7 @@ static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.circuit", GN_F_ID("peer", &c->peer), GN_F_ID("relay", &c->relay.id));
     note_search_step(f, GN_TRAVERSAL_RELAY_READY, &c->peer,
                      &(struct gn_contact){.id = c->relay.id, .addr = frame->addr}, NULL);
-    struct search *s = search_of(f, &c->peer);
-
-    if (s && must_yield(c))
-        s->offer_at = gn_time_add(c->used_at, HEAD_START);
-    else
-        gn_traversal_io_way(f->env->io, &c->peer, &c->name);
+    gn_traversal_io_way(f->env->io, &c->peer, &c->name);
     return true;
 }
 
@@ -192,8 +166,6 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
 
     while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
-        if (frame.type == GN_RELAY_LIMITED)
-            end_preference(c);
         if (frame.type == GN_RELAY_LIMIT)
             gn_circuits_set_limit(c->dial->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
         else if (frame.type == GN_RELAY_LIMITED)
@@ -219,7 +191,6 @@ static void on_call_closed(void *user, enum gn_err err)
 
     if (c->name.family == GN_ADDR_NONE)
         note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
-    end_preference(c);
     if (s && c->is_listed && s->calls > 0)
         s->calls--;
     /* The peer's address record may have been out of date, so look it up in the DHT again. */
@@ -277,8 +248,6 @@ static void call_relay(struct search *s, const struct gn_contact *relay, bool is
     c->peer = s->peer;
     c->search = s->cookie;
     c->is_listed = is_listed;
-    c->is_preferred = f->env->has_network_key && gn_traversal_io_is_bootstrap(f->env->io, &relay->id) &&
-                      !gn_traversal_relay_client_is_slow(f->client, &relay->id);
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_CONNECT, .id = s->peer});
     enum gn_err err = gn_traversal_io_open(f->env->io, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
 
@@ -294,8 +263,7 @@ static void call_relay(struct search *s, const struct gn_contact *relay, bool is
         gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
 }
 
-/* The peer probably has a reservation at the same bootstrap node as this node, even if its record is missing. A slow
- * relay must not get this head start over another relay. */
+/* The peer probably has a reservation at the same bootstrap node as this node, even if its record is missing. */
 static void call_own_relays(struct search *s)
 {
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
@@ -303,8 +271,7 @@ static void call_own_relays(struct search *s)
 
     s->own_relays_at = 0;
     for (size_t i = 0; i < len; i++)
-        if (!gn_id_eq(&relays[i].id, &s->peer) && gn_traversal_io_is_bootstrap(s->dial->env->io, &relays[i].id) &&
-            (len == 1 || !gn_traversal_relay_client_is_slow(s->dial->client, &relays[i].id)))
+        if (!gn_id_eq(&relays[i].id, &s->peer) && gn_traversal_io_is_bootstrap(s->dial->env->io, &relays[i].id))
             call_relay(s, &relays[i], false);
 }
 
@@ -368,6 +335,7 @@ void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_
     s->asking = false;
     if (s->calls > 0)
         return;
+    s->own_relays_at = gn_time_min(s->own_relays_at, gn_time_add(s->began_at, RECORD_AFTER));
     /* The peer may have just started and not yet published its relays, so try again later. */
     note_search_step(f, GN_TRAVERSAL_RECORD_NONE, peer, NULL, NULL);
     s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
@@ -392,7 +360,7 @@ static void ask_record(struct search *s)
         s->records_asked = s->records_max;
         s->record_at = s->began_at;
     } else {
-        s->own_relays_at = gn_time_add(s->began_at, RECORD_AFTER);
+        s->own_relays_at = gn_time_add(s->began_at, OWN_RELAYS_AFTER);
     }
 }
 

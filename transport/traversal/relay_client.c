@@ -9,7 +9,6 @@
 #include "transport/traversal/relay_limit.h"
 
 #define REFUSED_MAX 64U
-#define SLOW_BELOW 1000000U /* Bytes per second. The default of relay-rate is slightly higher. */
 /* Time limit for obtaining a reservation. The probe, the QUIC handshake and the request together take up to five
  * round trips. */
 #define RESERVE_TIMEOUT GN_SECONDS(15)
@@ -54,7 +53,6 @@ struct slot {
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
     bool refused;
-    bool is_slow;
     gn_time_us since;
     gn_time_us renew_at;
     struct gn_addr seen;        /* This node's address as the relay sees it. */
@@ -234,7 +232,6 @@ static void on_reserved(struct slot *p, const struct gn_relay_frame *f)
     p->renew_at = gn_time_add(now, GN_SECONDS(f->seconds) / 2U);
     p->state = UP;
     p->seen = f->addr;
-    p->is_slow = p->client->config.env->has_network_key && f->rate > 0 && f->rate < SLOW_BELOW;
     if (!fresh)
         return;
     forget_silence(p->client, &p->relay.id);
@@ -532,14 +529,6 @@ size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *cl
         out[at] = p->seen;
     }
     return len;
-}
-
-bool gn_traversal_relay_client_is_slow(const struct gn_traversal_relay_client *client, const struct gn_id *relay)
-{
-    for (const struct slot *p = client->slots; p < client->slots + SLOTS; p++)
-        if (p->is_slow && gn_id_eq(&p->relay.id, relay))
-            return true;
-    return false;
 }
 
 void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client)

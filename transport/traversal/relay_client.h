@@ -38,7 +38,5 @@ void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client);
  * number. */
 size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *client,
                                         struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX]);
-/* Returns true if the network has a key, and `relay` has granted a reservation with a low rate limit. */
-bool gn_traversal_relay_client_is_slow(const struct gn_traversal_relay_client *client, const struct gn_id *relay);
 
 #endif

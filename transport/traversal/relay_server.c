@@ -125,11 +125,9 @@ static void on_reserve(struct client *v)
     v->until = gn_time_add(gn_traversal_io_now(s->config.env->io), GN_TRAVERSAL_RESERVATION);
     v->addr = peer.addr;
     send_public_addr(v);
-    const uint64_t rate = s->config.relay.circuit_rate > 0 ? s->config.relay.circuit_rate : s->config.relay.rate;
-
     send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
                                                   .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
-                                                  .rate = rate <= UINT32_MAX ? (uint32_t)rate : 0,
+                                                  .rate = (uint32_t)s->config.relay.circuit_rate,
                                                   .addr = peer.addr});
 }
 
