@@ -50,7 +50,7 @@ void gn_swarm_folder_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_sw
 
 void gn_swarm_folder_ids_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f)
 {
-    (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/" GN_SWARM_IDS_FILE, f->path);
+    (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/node0/" GN_SWARM_IDS_FILE, f->path);
 }
 
 /* Sets f->option, with the path quoted for a shell if necessary. */
@@ -294,7 +294,7 @@ pid_t gn_swarm_folder_pid(const struct gn_swarm_folder *f, unsigned node)
     return pid;
 }
 
-int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
+static int remove_node_files(const struct gn_swarm_folder *f, unsigned node)
 {
     static const char *const suffixes[] = {"", ".log", ".lock"};
     char path[GN_SWARM_FOLDER_PATH_MAX];
@@ -308,18 +308,32 @@ int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
     return GN_EXIT_DONE;
 }
 
+int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX], data_dir[GN_SWARM_FOLDER_PATH_MAX];
+    uint8_t *ids = NULL;
+    size_t len = 0;
+
+    gn_swarm_folder_ids_path(path, f);
+    gn_swarm_folder_path(data_dir, f, node, "");
+    const bool has_ids = node == 0 && !gn_os_file_read(gn_alloc_default(), &ids, &len, path, GN_SWARM_IDS_FILE_MAX);
+    const int code = remove_node_files(f, node);
+    enum gn_err err = has_ids ? gn_os_file_mkdirs(data_dir, 0700) : GN_OK;
+    if (has_ids && !err)
+        err = gn_os_file_write(path, ids, len, 0600);
+    gn_alloc_free(gn_alloc_default(), ids);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err)) : code;
+}
+
 int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
 {
     char path[GN_SWARM_FOLDER_PATH_MAX];
 
     for (unsigned node = 0; node < f->record.nodes; node++) {
-        const int code = gn_swarm_folder_remove_node(f, node);
+        const int code = remove_node_files(f, node);
         if (code)
             return code;
     }
-    gn_swarm_folder_ids_path(path, f);
-    if (unlink(path) != 0 && errno != ENOENT)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot delete %s: %s", path, strerror(errno));
     /* The record is deleted last, so that an interrupted `swarm down` can be repeated. */
     record_path(path, f);
     if (unlink(path) != 0)

@@ -18,6 +18,7 @@
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
+#include "node/loop/loop.h"
 #include "rpc/server/os_swarm_ids.h"
 
 #define BATCH_MAX 16U /* Number of nodes that start concurrently. */
@@ -29,7 +30,7 @@
 /* Estimates of the resources that one node needs. */
 #define NODE_MEMORY (UINT64_C(4) << 20)
 #define NODE_DISK (UINT64_C(1) << 20)
-#define NODE_THREADS 8U /* The main thread, and the seven threads that libuv starts on demand. */
+#define NODE_THREADS 5U /* The main thread, and the four threads that libuv starts on demand. */
 #define NODE_DESCRIPTORS 64
 
 /* ---- Limits ---- */
@@ -126,11 +127,14 @@ static bool detach_member(const void *data)
     const struct swarm_member *m = data;
     const int null = open("/dev/null", O_RDONLY);
     const bool detached = null >= 0 && dup2(null, STDIN_FILENO) >= 0 && setsid() >= 0 && chdir("/") == 0;
+    const char *pool = getenv("UV_THREADPOOL_SIZE");
     char ids[GN_SWARM_FOLDER_PATH_MAX];
 
     close_inherited_fds();
     gn_swarm_folder_ids_path(ids, m->folder);
     (void)setenv(GN_SWARM_IDS_VARIABLE, ids, 1);
+    if (pool && strcmp(pool, GN_JOB_POOL_SIZE) == 0) /* With the program's default, fewer nodes would fit. */
+        (void)setenv("UV_THREADPOOL_SIZE", "4", 1);
     (void)unsetenv("NOTIFY_SOCKET");
     /* If the command was killed before this claim, `swarm down` may already have looked for the node. */
     if (detached && gn_swarm_folder_claim(m->folder, m->node))

@@ -34,6 +34,7 @@ static const struct gn_layout_entry layout[] = {
     {"lock", GN_LAYOUT_FILE, .is_disposable = true},
     {"mainline.nodes", GN_LAYOUT_FILE, .is_disposable = true},
     {"topics.unsent", GN_LAYOUT_FILE, .is_disposable = true},
+    {".ids-v1", GN_LAYOUT_FILE, .is_disposable = true}, /* Only node 0 of a swarm has this file. */
     {"moved", GN_LAYOUT_FILE, .is_disposable = true},
     /* A backup contains the file that config.path names, as config.ini. */
     {"config.path", GN_LAYOUT_FILE, .is_disposable = true},

@@ -56,7 +56,7 @@ static void begin_swarm(struct gn_rpc_task *t, void *request)
     (void)request;
     const enum gn_err err = gn_os_swarm_ids_read(gn_alloc_default(), &nodes, &len);
     if (err) {
-        gn_rpc_task_fail(t, err, "cannot read the file " GN_SWARM_IDS_FILE " in the swarm's folder");
+        gn_rpc_task_fail(t, err, "cannot read the file node0/" GN_SWARM_IDS_FILE " in the swarm's folder");
         return;
     }
     struct swarm_numbers list = {.items = calloc(len * GN_SWARM_IDS_KEPT + 1U, sizeof *list.items)};

@@ -9,8 +9,6 @@
 
 #include "base/os_file.h"
 
-#define IDS_FILE_MAX (4U << 20) /* The largest swarm needs 2.6 MB. */
-
 static enum gn_err push_swarm_id(int fd, off_t offset, const struct gn_id *id)
 {
     struct gn_swarm_ids slot = {0};
@@ -44,7 +42,7 @@ enum gn_err gn_os_swarm_ids_read(const struct gn_alloc *alloc, struct gn_swarm_i
     uint8_t *data = NULL;
     size_t size = 0;
 
-    const enum gn_err err = path ? gn_os_file_read(alloc, &data, &size, path, IDS_FILE_MAX) : GN_OK;
+    const enum gn_err err = path ? gn_os_file_read(alloc, &data, &size, path, GN_SWARM_IDS_FILE_MAX) : GN_OK;
     *nodes = (struct gn_swarm_ids *)data;
     *len = size / sizeof **nodes;
     return err;

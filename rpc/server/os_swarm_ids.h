@@ -12,7 +12,8 @@
 #include "base/err.h"
 #include "base/id.h"
 
-#define GN_SWARM_IDS_FILE "ids-v1"
+#define GN_SWARM_IDS_FILE ".ids-v1"                /* A new node refuses a data folder with an unknown visible file. */
+#define GN_SWARM_IDS_FILE_MAX (4U << 20)           /* The largest swarm needs 2.6 MB. */
 #define GN_SWARM_IDS_VARIABLE "GHOSTNET_SWARM_IDS" /* This environment variable passes the file's path to a node. */
 #define GN_SWARM_IDS_KEPT 8U /* Former ids are kept, because a replaced node stays in routing tables for a while. */
 

@@ -99,6 +99,23 @@ def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
         swarm(folder, "status", code=4)
 
 
+def the_ids_outlive_node_0_and_need_no_further_entry_in_the_folder() -> None:
+    with swarm_folder() as folder:
+        swarm(folder, "up", "2")
+        first = swarm(folder, "status")["nodes"][0]
+        environment = pathlib.Path(f"/proc/{first['pid']}/environ").read_bytes().split(b"\0")
+        check(b"UV_THREADPOOL_SIZE=4" in environment or "UV_THREADPOOL_SIZE" in os.environ, "a node exceeds the estimate of its threads")
+        os.kill(first["pid"], signal.SIGKILL)
+        wait_for("the crash", lambda: swarm(folder, "status")["nodes"][0]["state"] == "stopped")
+        check(swarm(folder, "churn", "--nodes", "1", "--protect", "0")["replaced"] == [0], "node 0 was not replaced")
+        numbers = sorted((n["node"], n["replaced"]) for n in get_from_first_node(folder, "/v1/swarm")["nodes"])
+        check(numbers == [(0, False), (0, True), (1, False)], f"wrong numbers: {numbers}")
+        known = {"swarm", *(f"node{node}{suffix}" for node in range(2) for suffix in ("", ".log", ".lock"))}
+        check(set(os.listdir(folder)) == known, "version 0.5.0 could not empty the folder")
+        swarm(folder, "down")
+        check_removed(folder)
+
+
 def one_crawl_runs_at_a_time_and_can_be_cancelled():
     with swarm_folder() as folder:
         swarm(folder, "up", "2")
@@ -222,6 +239,7 @@ def nodes_release_the_callers_descriptors_and_churn_stops_without_a_reader():
 
 if __name__ == "__main__":
     main(a_swarm_outlives_up_and_can_be_crawled_churned_and_removed, one_crawl_runs_at_a_time_and_can_be_cancelled,
+         the_ids_outlive_node_0_and_need_no_further_entry_in_the_folder,
          down_spares_a_process_with_a_reused_id_and_unrelated_files,
          an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low,
          a_damaged_swarm_file_is_reported_with_its_repair, suggested_commands_name_the_swarm,
