@@ -18,33 +18,26 @@
  */
 #define LOW_TTL_HOLDS 3U
 
-static gn_time_us *pause_of_role(struct gn_punch_limit *limit)
-{
-    return limit->is_holding ? &limit->hold_at : &limit->guess_at;
-}
-
 bool gn_punch_attempt_admit(struct gn_punch_limit *limit, const struct gn_punch_request *request)
 {
-    const bool may_hold = !limit->is_searching && request->now >= limit->hold_at;
-    const bool may_guess = !limit->is_searching && request->now >= limit->guess_at;
-    const bool holds = request->action == GN_PUNCH_BEGIN_HOLDING;
+    const bool may_search = !limit->is_searching && request->now >= limit->search_at;
 
     switch (request->action) {
     case GN_PUNCH_MAY_SEARCH:
-        return (may_hold || request->role == GN_PUNCH_GUESS) && (may_guess || request->role == GN_PUNCH_HOLD);
+        return may_search;
     case GN_PUNCH_BEGIN_HOLDING:
     case GN_PUNCH_BEGIN_GUESSING:
-        if (!(holds ? may_hold : may_guess))
-            return false;
-        limit->is_searching = true;
-        limit->is_holding = holds;
-        *pause_of_role(limit) = gn_time_add(request->now, holds ? HOLDING_EVERY : GUESSING_EVERY);
-        break;
+        if (may_search) {
+            limit->is_searching = true;
+            limit->search_at =
+                gn_time_add(request->now, request->action == GN_PUNCH_BEGIN_HOLDING ? HOLDING_EVERY : GUESSING_EVERY);
+        }
+        return may_search;
     case GN_PUNCH_END_SEARCH:
         GN_CHECK(limit->is_searching);
         limit->is_searching = false;
         if (request->has_succeeded)
-            *pause_of_role(limit) = 0; /* The pause protects third parties, and this search has reached the peer. */
+            limit->search_at = 0; /* The pause protects third parties, and this search has reached the peer. */
         break;
     case GN_PUNCH_SEND_FROM_ALL:
         GN_CHECK(limit->is_searching);

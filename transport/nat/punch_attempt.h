@@ -33,15 +33,13 @@ struct gn_punch_request {
     gn_time_us now;
     struct gn_punch_packet packet;
     uint16_t spare;
-    enum gn_punch_fallback role; /* GN_PUNCH_MAY_SEARCH checks both roles unless this field names one. */
-    bool has_succeeded;          /* The peer has responded from the IP address of the search. */
+    bool has_succeeded; /* The peer has responded from the IP address of the search. */
 };
 
-/* A node runs one port search at a time, and pauses the role that has failed. The owner zeroes the struct initially. */
+/* A node runs one port search at a time, and pauses after a failure. The owner zeroes the struct initially. */
 struct gn_punch_limit {
     bool is_searching;
-    gn_time_us hold_at, guess_at; /* The earliest time for the next search in each role. */
-    bool is_holding;              /* The role of the latest search. */
+    gn_time_us search_at; /* Earliest time for the next search. */
 };
 
 enum gn_punch_event {

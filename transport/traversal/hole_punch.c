@@ -47,10 +47,7 @@ struct attempt {
     bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
     bool search;          /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    bool takes_turns;  /* True if neither NAT is known to vary its ports, so that the roles of a search alternate. */
-    bool has_searched; /* True if this side has started the port search of the current attempt. */
-    uint8_t turn;      /* See struct gn_nat_candidates. */
-    unsigned tries;
+    unsigned tries, searches;
     /* The timeout while EXCHANGING, the next migration while PROBING, and the next attempt while RESTING. */
     gn_time_us next_at;
     struct gn_traversal_stream *stream;
@@ -102,7 +99,6 @@ static struct attempt *add_path_attempt(struct gn_traversal_hole_punch *d, const
     a->name = *name;
     a->seen = circuit->seen;
     a->initiator = initiator;
-    a->turn = 1;
     a->state = initiator ? RESTING : EXCHANGING;
     gn_list_push_back(&d->attempts, &a->node);
     d->attempts_len++;
@@ -177,7 +173,6 @@ static void on_punch_event(void *owner, enum gn_punch_event event, const struct 
     if (a->state == EXCHANGING)
         skip_exchange(a);
     note_attempt_step(a, steps[event], addr, NULL);
-    a->has_searched = a->has_searched || event == GN_PUNCH_SEARCHING;
     if (event == GN_PUNCH_SEARCHING)
         GN_LOG(a->hole_punch->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
                GN_F_BOOL("holds", a->schedule.plan.fallback == GN_PUNCH_HOLD));
@@ -201,12 +196,12 @@ static struct gn_punch_plan basic_plan(struct attempt *a)
 
 /* ---- Candidate exchange ---- */
 
-static bool may_search(const struct attempt *a, enum gn_punch_fallback role)
+static bool may_search(const struct attempt *a)
 {
     struct gn_traversal_io *io = a->hole_punch->config.env->io;
 
     return gn_traversal_io_ports(
-        io, &(struct gn_punch_request){.action = GN_PUNCH_MAY_SEARCH, .role = role, .now = gn_traversal_io_now(io)});
+        io, &(struct gn_punch_request){.action = GN_PUNCH_MAY_SEARCH, .now = gn_traversal_io_now(io)});
 }
 
 static void collect_candidates(const struct attempt *a, struct gn_nat_candidates *out)
@@ -221,7 +216,7 @@ static void collect_candidates(const struct attempt *a, struct gn_nat_candidates
             out->addrs[out->addrs_len++] = addrs[i];
     out->seen_len = c->seen(c->owner, out->seen);
     out->search = a->search;
-    out->turn = a->turn;
+    out->turn = (uint8_t)(1U + a->searches % 2U);
 }
 
 static enum gn_err send_candidates(const struct attempt *a)
@@ -272,8 +267,7 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
 
     if (can_search && here != there)
         return here > there ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
-    a->takes_turns = can_search && here == GN_NAT_CANDIDATES_MAY_VARY;
-    if (a->takes_turns)
+    if (can_search && here == GN_NAT_CANDIDATES_MAY_VARY)
         return (a->initiator ? own.turn == 1 : peer->turn != 1) ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
     return here == GN_NAT_CANDIDATES_VARIES || there == GN_NAT_CANDIDATES_VARIES ? GN_PUNCH_NO_FALLBACK
                                                                                  : GN_PUNCH_SPARE;
@@ -327,7 +321,7 @@ static bool begin_probing(struct attempt *a)
         return false;
     if (!a->initiator) {
         memcpy(a->secret, a->message + 1, sizeof a->secret);
-        a->search = candidates.search && may_search(a, candidates.turn == 2 ? GN_PUNCH_HOLD : GN_PUNCH_NO_FALLBACK);
+        a->search = candidates.search && may_search(a);
     }
     plan_probes(a, &plan, &candidates, now);
     const gn_time_us lasts =
@@ -426,8 +420,7 @@ static void propose_attempt(struct attempt *a)
     const gn_time_us now = gn_traversal_io_now(d->config.env->io);
 
     a->message_len = 0;
-    a->takes_turns = a->has_searched = false;
-    a->search = may_search(a, a->turn == 2 ? GN_PUNCH_GUESS : GN_PUNCH_NO_FALLBACK);
+    a->search = may_search(a);
     gn_rng_bytes(d->config.env->rng, a->secret, sizeof a->secret);
     if (gn_traversal_io_open(d->config.env->io, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
         rest_attempt(a);
@@ -456,13 +449,8 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 
 static void end_probing(struct attempt *a)
 {
-    /* The second attempt tries the other role early. That role keeps its turn, because one brief outage can cause both
-     * searches to fail. */
-    const bool was_early = a->tries == 1 && a->turn == 2;
-
     if (a->schedule.punch.found.family == GN_ADDR_NONE) {
-        if (a->initiator && a->takes_turns && a->has_searched && !was_early)
-            a->turn = a->turn == 1 ? 2 : 1;
+        a->searches += gn_punch_attempt_searches(&a->schedule.plan);
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->schedule.has_heard

@@ -28,7 +28,7 @@ from incidents import forward_ports  # noqa: E402
 
 TYPES = "none fw fullcone restricted portres portrand clash adm symmetric symseq cgnat cgneim noudp".split()
 STABLE, VARYING = "fw portres portrand clash cgneim".split(), "adm symmetric symseq cgnat".split()
-DIRECT_WAIT = {"direct": 100, "relay": 5}  # seconds; the second port search, with swapped roles, starts after 20 s
+DIRECT_WAIT = {"direct": 100, "relay": 5}  # seconds; the second port search, with swapped roles, starts after 75 s
 SIZE = 2 << 20
 SILENCE = 15  # seconds without a new byte after which a fetch has failed
 LONGEST = 90  # and what the slowest may take

@@ -299,28 +299,9 @@ static void a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requ
     assert_int_equal(count_record_lookups(GN_LINK_FILE, GN_LINK_BRIEF_SEARCH), 5);
 }
 
-static void a_failed_port_search_pauses_only_its_own_role(void **state)
-{
-    struct gn_punch_limit limit = {.is_searching = false};
-    struct gn_punch_request request = {.action = GN_PUNCH_BEGIN_GUESSING};
-
-    (void)state;
-    assert_true(gn_punch_attempt_admit(&limit, &request));
-    assert_true(gn_punch_attempt_admit(&limit, &(struct gn_punch_request){.action = GN_PUNCH_END_SEARCH}));
-    request.now = GN_SECONDS(18);
-    assert_false(gn_punch_attempt_admit(&limit, &request));
-    request.action = GN_PUNCH_MAY_SEARCH;
-    assert_false(gn_punch_attempt_admit(&limit, &request));
-    request.role = GN_PUNCH_HOLD;
-    assert_true(gn_punch_attempt_admit(&limit, &request));
-    request.action = GN_PUNCH_BEGIN_HOLDING;
-    assert_true(gn_punch_attempt_admit(&limit, &request));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_failed_port_search_pauses_only_its_own_role),
         cmocka_unit_test(names_of_others_do_not_make_a_node_dial_one_address_for_ever),
         cmocka_unit_test(an_unverified_public_address_is_first_probed_from_the_second_port),
         cmocka_unit_test(probes_to_one_private_network_are_rate_limited),
