@@ -62,7 +62,6 @@ def the_deletion_ends_with_its_command() -> None:
         for restarts in False, True:
             command = spawn(node, *fetch)
             wait_for("the first file", lambda: any(t["have"] for t in running(node)), 30)
-            check(start(node, link, live) == running(node)[0]["id"], "a plain request did not join the update")
             if restarts:
                 node.kill()
                 node.start().wait_ready()
@@ -76,6 +75,33 @@ def the_deletion_ends_with_its_command() -> None:
         expect(publisher.cli("share", top / "new", "--symlinks", "keep"))
         expect(node.cli(*fetch))
         check(not differences(top / "new", live), differences(top / "new", live))
+
+
+def a_plain_request_outlives_the_deletion_that_shares_its_download() -> None:
+    with nodes(2) as (top, publisher, node):
+        for case in "joins", "precedes", "restarts":
+            source, live = top / case, make(top / f"live-{case}", {"mine": b"m"})
+            link = share(publisher, source, {"early": b"e", "late": case.encode()})
+            (source / "late").rename(top / "withheld")
+            if case == "precedes":
+                number = start(node, link, live)
+                wait_for("the first file", (live / "early").exists, 30)
+                (live / "early").unlink()
+            command = spawn(node, "fetch", link, "-o", live, "--force", "--delete")
+            wait_for("the first file", (live / "early").exists, 30)
+            if case != "precedes":
+                number = start(node, link, live)
+            check([t["id"] for t in running(node)] == [number], "the requests do not share a download")
+            if case == "restarts":
+                node.kill()
+                node.start().wait_ready()
+            else:
+                command.send_signal(signal.SIGINT)
+            check(command.wait(30 * PATIENCE) != 0, "the interrupted command has succeeded")
+            (top / "withheld").rename(source / "late")
+            expect(publisher.cli("share", source))
+            check(outcome(node, number) == "done", f"{case}: {transfer(node, number)}")
+            check(sorted(os.listdir(live)) == ["early", "late", "mine"], f"{case}: {os.listdir(live)}")
 
 
 def a_refused_request_cancels_no_download() -> None:
@@ -239,7 +265,7 @@ def standalone_fetches_to_one_path_take_turns() -> None:
 
 if __name__ == "__main__":
     os.umask(0o022)
-    main(concurrent_deletions_take_over_the_running_download,
+    main(concurrent_deletions_take_over_the_running_download, a_plain_request_outlives_the_deletion_that_shares_its_download,
          no_entry_changes_its_type_before_the_download_is_complete, the_deletion_ends_with_its_command,
          a_refused_request_cancels_no_download, exactly_the_private_files_arrive_private,
          an_accepted_deletion_takes_over_the_running_download, files_under_an_entry_that_changes_its_type_are_reused,

@@ -21,7 +21,8 @@ struct entry {
     struct gn_files_transfer *transfer;
     uint64_t id; /* The id is 0 if a newer transfer has taken it over. Such an entry is not listed. */
     struct gn_list watchers;
-    bool defers_takeover; /* An equal transfer continues until this transfer has checked its target. */
+    bool defers_takeover;   /* An equal transfer continues until this transfer has checked its target. */
+    bool has_plain_request; /* A request without deletion needs the files, even after all attached calls have ended. */
 };
 
 struct watcher {
@@ -37,6 +38,8 @@ struct gn_files_download {
     uint64_t next_transfer;
     struct gn_sodium_identity dummy_identity; /* A dummy identity, because decoding records needs no private key. */
 };
+
+static void end_deletion(struct entry *old);
 
 static struct gn_files_transfer *transfer_at(struct gn_list_node *n)
 {
@@ -135,8 +138,8 @@ static bool is_abandoned(const struct entry *e)
 
 static void fail_watch(struct entry *e, struct gn_api_call *call, enum gn_err err)
 {
-    if (is_abandoned(e))
-        gn_files_transfer_suspend(e->transfer);
+    if (is_running(e) && is_abandoned(e))
+        end_deletion(e);
     gn_api_fail(call, err, NULL);
 }
 
@@ -187,6 +190,7 @@ static void take_over_entry(struct entry *e, struct entry *old)
         return;
     }
     e->id = old->id;
+    e->has_plain_request |= old->has_plain_request;
     old->id = 0;
     gn_files_transfer_save(e->transfer, &saved);
     GN_LIST_FOR_SAFE (n, after, &old->watchers) {
@@ -222,6 +226,15 @@ static void notify_watchers(struct entry *e, bool ended)
 
 /* ---- callbacks of the transfers ---- */
 
+/* Describes the part of a transfer that continues without its attached calls. Returns false if no part continues. */
+static bool describe_detached(const struct entry *e, struct gn_files_saved *out)
+{
+    gn_files_transfer_save(e->transfer, out);
+    if (out->is_attached && e->has_plain_request)
+        out->is_attached = out->prunes = false;
+    return !out->is_attached;
+}
+
 static void save_transfers(struct gn_files_download *d)
 {
     struct gn_files_saved saved[GN_FILES_TRANSFERS_MAX];
@@ -229,10 +242,9 @@ static void save_transfers(struct gn_files_download *d)
     if (d->shared.closing)
         return; /* The stored list is kept, so that its transfers continue at the next start. */
     GN_LIST_FOR (n, &d->transfers) {
-        if (!gn_files_transfer_is_running(transfer_at(n)) || len == GN_FILES_TRANSFERS_MAX)
-            continue;
-        gn_files_transfer_save(transfer_at(n), &saved[len]);
-        len += !saved[len].list && !saved[len].is_attached;
+        const struct entry *e = GN_CONTAINER_OF(n, struct entry, node);
+        if (is_running(e) && len < GN_FILES_TRANSFERS_MAX && describe_detached(e, &saved[len]))
+            len += !saved[len].list;
     }
     const enum gn_err err = gn_files_resume_save(d->shared.env, saved, len);
     if (err)
@@ -364,6 +376,7 @@ static enum gn_err add_entry(struct entry **out, struct gn_files_download *d, co
     }
     e->download = d;
     e->id = params->id;
+    e->has_plain_request = !params->prunes && origin != GN_FILES_TRANSFER_REPAIR;
     gn_list_init(&e->watchers);
     gn_list_push_back(&d->transfers, &e->node);
     *out = e;
@@ -400,6 +413,7 @@ static struct entry *start_or_join(struct gn_files_download *d, struct entry *e,
         if (separate || !gn_files_transfer_is_equal(e->transfer, old->transfer))
             continue;
         if (gn_files_transfer_join(e->transfer, old->transfer)) {
+            old->has_plain_request |= e->has_plain_request;
             free_entry(e);
             gn_list_move_back(&d->transfers, n);
             save_transfers(d);
@@ -413,6 +427,22 @@ static struct entry *start_or_join(struct gn_files_download *d, struct entry *e,
     save_transfers(d);
     gn_files_transfer_start(e->transfer);
     return e;
+}
+
+/* Stops an abandoned transfer. A transfer without deletion replaces it if a plain request needs the files. */
+static void end_deletion(struct entry *old)
+{
+    struct gn_files_download *d = old->download;
+    struct gn_files_saved params;
+    struct entry *e = NULL;
+    if (d->shared.closing || !describe_detached(old, &params) || add_entry(&e, d, &params, GN_FILES_TRANSFER_FETCH)) {
+        gn_files_transfer_suspend(old->transfer);
+        return;
+    }
+    gn_list_remove(&e->node);
+    gn_list_insert_before(&old->node, &e->node); /* Newer requests keep their priority. */
+    take_over_entry(e, old);
+    gn_files_transfer_start(e->transfer);
 }
 
 static const char *explain_refusal(enum gn_err err)
