@@ -3,9 +3,26 @@ import os
 import pathlib
 
 import folders
-from libswarm import Swarm, check, extended, main
+from libdays import preloaded
+from libswarm import Swarm, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, share
-from updates import KIB, MIB, changed, cost, crash, noise, outcome, served, speed_up, start_slowly
+from updates import KIB, MIB, changed, cost, crash, noise, outcome, served, speed_up, start, start_slowly
+
+# Each sequential read from a file of SIZE bytes creates the directory FLAG, and takes half a second.
+SLOW_FILE = """
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+ssize_t read(int fd, void *buffer, size_t len)
+{
+    struct stat st;
+    if (fstat(fd, &st) == 0 && st.st_size == SIZE) {
+        mkdir(FLAG, 0700);
+        usleep(500000);
+    }
+    return syscall(SYS_read, fd, buffer, len);
+}
+"""
 
 
 def write_sparse(path: pathlib.Path, size: int, pieces: dict[int, bytes]) -> pathlib.Path:
@@ -66,6 +83,20 @@ def a_small_download_does_not_hash_the_huge_file_that_it_replaces() -> None:
         check(not differences(top / "v2", top / "copy"), "the copy is wrong")
 
 
+def a_reader_does_not_wait_for_the_hash_of_the_replaced_file() -> str | None:
+    with Swarm() as swarm:
+        top, data = pathlib.Path(swarm.dir), noise(3 * MIB)
+        env, why = preloaded(swarm.dir, f'#define SIZE {40 * MIB}\n#define FLAG "{top}/hashing"{SLOW_FILE}')
+        if not env:
+            return f"SKIPPED: {why}"
+        publisher, node = swarm.start(2, env=env)
+        link = expect(publisher.cli("share", make(top / "v2", {"a": data}) / "a"))
+        start(node, link, write_sparse(top / "copy", 40 * MIB, {}), overwrite=True)
+        wait_for("the start of the hashing", (top / "hashing").exists, 30)
+        check(node.ask("GET", f"/v1/files/{link[6:58]}")[2] == data, "the reader has received the wrong bytes")
+    return None
+
+
 def a_download_does_not_request_zeros() -> None:
     with nodes(3) as (top, publisher, node, third):
         image = write_sparse(top / "image", 40 * MIB + 5, {0: b"boot", 21 * MIB: noise(100 * KIB)})
@@ -108,4 +139,5 @@ def a_synced_folder_reuses_moved_data_and_keeps_holes() -> None:
 if __name__ == "__main__":
     main(moved_data_is_reused_with_several_providers, own_edited_and_restricted_files_are_not_searched, a_download_does_not_request_zeros,
          a_restricted_link_searches_a_restricted_file_only_with_reuse, a_small_download_does_not_hash_the_huge_file_that_it_replaces,
-         a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes)
+         a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes,
+         a_reader_does_not_wait_for_the_hash_of_the_replaced_file)

@@ -397,16 +397,16 @@ static enum gn_err copy_equal_file(struct gn_os_part *g, int folder)
     return g->is_stale ? GN_E_CHANGED : GN_E_NOT_FOUND;
 }
 
-static bool is_part_cancelled(void *data)
+static bool is_hashing_cancelled(void *data)
 {
     struct gn_os_part *g = data;
-    return atomic_load(&g->is_cancelled);
+    return atomic_load(&g->is_cancelled) || atomic_load(&g->skips_search);
 }
 
 bool gn_os_part_identify(struct gn_os_part *g, struct gn_files_older *older)
 {
     return !gn_id_is_zero(&older->id) ||
-           gn_place_identify(&older->id, AT_FDCWD, older->path, is_part_cancelled, g) == GN_OK;
+           gn_place_identify(&older->id, AT_FDCWD, older->path, is_hashing_cancelled, g) == GN_OK;
 }
 
 static void measure_older(struct gn_os_part *g, struct gn_files_older *older)

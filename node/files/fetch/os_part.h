@@ -31,6 +31,7 @@ struct gn_os_part {
      * size and time. It replaces only a file that has not been modified since known_at. */
     enum gn_place_policy policy;
     atomic_bool is_cancelled; /* Any thread may set this field to stop the verification of a resumed download. */
+    atomic_bool skips_search; /* Any thread may set this field to stop gn_os_part_identify. */
     gn_wall_s known_at;       /* When the content was added to the index, or 0 if it is not indexed. */
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
     bool other_kind; /* The content is not of the expected kind (file or manifest), and was not moved to the target. */

@@ -213,6 +213,8 @@ bool gn_files_part_is_short(const struct gn_files_part *g)
 void gn_files_part_await(struct gn_files_part *g)
 {
     g->awaited_until = gn_time_add(gn_os_clock_now(), AWAITED_FOR);
+    if (g->pass == GN_FILES_PASS_IDENTIFY)
+        atomic_store(&g->disk.skips_search, true);
 }
 
 bool gn_files_part_is_awaited(const struct gn_files_part *g)
