@@ -84,8 +84,8 @@ static enum gn_err decode_header(struct gn_frames_decoder *d, struct gn_slice *d
 }
 
 /* A single call needs no window, so the payload cannot make zstd allocate memory. */
-static enum gn_err decompress(struct gn_frames_output *out, struct gn_slice payload, size_t content_len,
-                              const struct gn_alloc *alloc)
+static enum gn_err decompress(struct gn_frames_decoder *d, struct gn_frames_output *out, struct gn_slice payload,
+                              size_t content_len, const struct gn_alloc *alloc)
 {
     /* These checks keep the payload away from zstd's decoders for obsolete formats. */
     static const uint8_t magic[] = {0x28, 0xb5, 0x2f, 0xfd};
@@ -93,11 +93,11 @@ static enum gn_err decompress(struct gn_frames_output *out, struct gn_slice payl
         ZSTD_findFrameCompressedSize(payload.data, payload.len) != payload.len)
         return GN_E_MALFORMED;
     uint8_t *content = gn_alloc_resize(alloc, NULL, content_len);
-    ZSTD_DCtx *zstd = content ? ZSTD_createDCtx() : NULL;
-    enum gn_err err = zstd ? GN_OK : GN_E_NO_MEMORY;
-    if (!err && ZSTD_decompressDCtx(zstd, content, content_len, payload.data, payload.len) != content_len)
+    if (!d->zstd)
+        d->zstd = ZSTD_createDCtx();
+    enum gn_err err = content && d->zstd ? GN_OK : GN_E_NO_MEMORY;
+    if (!err && ZSTD_decompressDCtx(d->zstd, content, content_len, payload.data, payload.len) != content_len)
         err = GN_E_MALFORMED;
-    (void)ZSTD_freeDCtx(zstd);
     if (err) {
         gn_alloc_free(alloc, content);
         return err;
@@ -127,8 +127,11 @@ enum gn_err gn_frames_decode(struct gn_frames_decoder *d, struct gn_frames_outpu
     if (d->received < payload_len)
         return GN_OK;
     const enum gn_err err =
-        d->payload ? decompress(out, gn_slice_of(d->payload, payload_len), content_len, alloc) : GN_OK;
-    gn_frames_decoder_fini(d, alloc);
+        d->payload ? decompress(d, out, gn_slice_of(d->payload, payload_len), content_len, alloc) : GN_OK;
+    gn_alloc_free(alloc, d->payload);
+    *d = (struct gn_frames_decoder){.zstd = d->zstd}; /* A new context would cost far more than a tiny frame. */
+    if (data->len == 0)
+        gn_frames_decoder_fini(d, alloc); /* An idle stream needs no memory. */
     return err;
 }
 
@@ -140,5 +143,6 @@ bool gn_frames_expects_compressed(const struct gn_frames_decoder *d)
 void gn_frames_decoder_fini(struct gn_frames_decoder *d, const struct gn_alloc *alloc)
 {
     gn_alloc_free(alloc, d->payload);
+    (void)ZSTD_freeDCtx(d->zstd);
     *d = (struct gn_frames_decoder){0};
 }

@@ -43,6 +43,7 @@ struct gn_frames_decoder {
     uint8_t header[GN_FRAMES_HEADER];
     size_t header_len, received; /* The bytes of the header and of the payload that have arrived. */
     uint8_t *payload;            /* The compressed payload that is arriving, or NULL. */
+    struct ZSTD_DCtx_s *zstd;    /* The context of the previous compressed frame, or NULL. */
 };
 
 struct gn_frames_output {

@@ -52,6 +52,23 @@ static void a_frame_with_a_false_length_is_rejected(void **state)
     assert_int_equal(decode_as(compress_zeros(GN_FRAMES_CONTENT_MAX), GN_FRAMES_CONTENT_MAX), GN_OK);
 }
 
+static void consecutive_frames_share_a_context_until_the_input_ends(void **state)
+{
+    (void)state;
+    struct gn_frames_decoder decoder = {0};
+    const size_t len = GN_FRAMES_HEADER + compress_zeros(30);
+    size_t decoded = 0;
+    memcpy(frame + len, frame, len);
+    for (struct gn_slice data = gn_slice_of(frame, 2U * len); data.len > 0;) {
+        struct gn_frames_output out;
+        assert_int_equal(gn_frames_decode(&decoder, &out, &data, NULL), GN_OK);
+        decoded += out.content.len;
+        assert_true((decoder.zstd != NULL) == (decoded == 30U));
+        gn_alloc_free(NULL, out.allocated);
+    }
+    assert_int_equal(decoded, 60);
+}
+
 static void a_sample_distinguishes_random_data_from_mixed_data(void **state)
 {
     (void)state;
@@ -115,6 +132,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_frame_with_a_false_length_is_rejected),
+        cmocka_unit_test(consecutive_frames_share_a_context_until_the_input_ends),
         cmocka_unit_test(a_sample_distinguishes_random_data_from_mixed_data),
         cmocka_unit_test(compression_pauses_only_if_the_processor_is_the_limit),
         cmocka_unit_test(only_a_slow_network_postpones_the_next_pause),
