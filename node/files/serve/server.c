@@ -328,6 +328,7 @@ static void on_leaves_summed(struct gn_transfer_stream *base)
     struct stream *s = stream_of(base);
     const struct gn_file_wire_reply r = {.op = s->now.op, .len = s->now.count * GN_FILE_WIRE_SUM};
     gn_file_wire_reply_write(s->head, &r);
+    gn_transfer_stream_drop_bufs(base);
     if (s->err)
         fail_read(s);
     else
@@ -654,12 +655,13 @@ static bool serve_stream(struct gn_transfer_stream *base)
 {
     struct stream *s = stream_of(base);
     if (base->working) {
-        if (gn_list_is_linked(&s->waiter.node))
+        /* A SUMS job also occupies buffers, because they limit the number of one peer's concurrent reads. */
+        if (gn_list_is_linked(&s->waiter.node) || !can_lend(s, READ_BUFS, READ_BUFS * GN_TRANSFER_BUF) ||
+            !gn_transfer_stream_take_bufs(base, s->end - s->at))
             return false;
         if (s->now.op == GN_FILE_WIRE_OP_SUMS)
             gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_sum_leaves, on_leaves_summed);
-        else if (can_lend(s, READ_BUFS, READ_BUFS * GN_TRANSFER_BUF) &&
-                 gn_transfer_stream_take_bufs(base, s->end - s->at))
+        else
             gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_read_bufs, on_bufs_read);
         return false;
     }

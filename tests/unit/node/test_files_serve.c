@@ -72,7 +72,7 @@ static void open_client(struct client *c)
     memset(c, 0, sizeof *c);
     assert_int_equal(gn_links_open(gn_host_links(w.nodes[2].host), &c->stream, &peer, GN_LINK_FILE, &client_ops, c),
                      GN_OK);
-    assert_true(world_run(&w, &c->up));
+    assert_true(gn_link_stands(c->stream) || world_run(&w, &c->up));
 }
 
 static void a_malformed_request_ends_the_stream(void **state)
@@ -210,6 +210,34 @@ static void clients_that_read_nothing_do_not_stop_the_others(void **state)
     gn_link_drop(first.stream, GN_LINK_DONE);
 }
 
+static bool has_answered_all(void *data)
+{
+    const struct client *clients = data;
+    for (unsigned i = 0; i < DEAF; i++) {
+        if (clients[i].got != GN_FILE_WIRE_REPLY + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM)
+            return false;
+    }
+    return true;
+}
+
+static void checksums_are_read_within_the_peers_share_of_buffers(void **state)
+{
+    static struct client clients[DEAF];
+    uint8_t bytes[GN_FILE_WIRE_BLIND];
+    (void)state;
+    assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
+    const struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_SUMS, .content = a.root, .count = GN_FILE_WIRE_GROUP};
+    gn_file_wire_blind_write(bytes, &r, gn_host_id(w.nodes[2].host), gn_host_id(w.nodes[0].host));
+    for (unsigned i = 0; i < DEAF; i++)
+        open_client(&clients[i]);
+    for (unsigned i = 0; i < DEAF; i++)
+        assert_int_equal(gn_link_write(clients[i].stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
+    assert_true(world_run_until(&w, has_answered_all, clients));
+    assert_int_equal(w.nodes[0].files->buffers.used, 0);
+    assert_in_range(w.nodes[0].files->buffers.kept, 1, GN_FILES_SERVER_BUFS / 2U);
+    close_all(clients, DEAF);
+}
+
 /* ---- slow ones ---- */
 
 #define SLOW 30U /* streams of each of two peers: more than all buffers are for */
@@ -287,6 +315,7 @@ int main(void)
         T(unknown_content_and_ranges_behind_the_end_are_refused_politely),
         T(a_client_that_reads_nothing_holds_no_more_than_its_share),
         T(clients_that_read_nothing_do_not_stop_the_others),
+        T(checksums_are_read_within_the_peers_share_of_buffers),
         T(clients_that_read_next_to_nothing_do_not_stop_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
