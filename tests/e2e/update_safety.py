@@ -81,11 +81,12 @@ def a_plain_request_outlives_the_deletion_that_shares_its_download() -> None:
     with nodes(2) as (top, publisher, node):
         for case in "joins", "precedes", "restarts":
             source, live = top / case, make(top / f"live-{case}", {"mine": b"m"})
-            link = share(publisher, source, {"early": b"e", "late": case.encode()})
+            link = share(publisher, source, {"early": case.upper().encode(), "late": case.encode()})
             (source / "late").rename(top / "withheld")
             if case == "precedes":
                 number = start(node, link, live)
                 wait_for("the first file", (live / "early").exists, 30)
+                wait_for("its index entry", lambda: node.json("GET", f"/v1/files/{link[6:58]}/entries")["entries"][0]["local"], 30)
                 (live / "early").unlink()
             command = spawn(node, "fetch", link, "-o", live, "--force", "--delete")
             wait_for("the first file", (live / "early").exists, 30)
