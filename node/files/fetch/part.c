@@ -813,10 +813,10 @@ static void on_saved(struct gn_job *w)
 static void free_if_idle(struct gn_files_part *g)
 {
     struct gn_files_parts *all = g->all;
-    struct gn_blob_part *part = g->disk.part;
     GN_CHECK(g->state == GN_FILES_PART_ENDED);
     if (g->works > 0 || g->pins > 0 || g->busy)
         return;
+    struct gn_blob_part *part = g->disk.part;
     if (part && !g->discard && !g->disk.have_entry && !g->saved) {
         g->saved = true;
         g->busy = true;
