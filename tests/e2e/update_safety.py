@@ -77,6 +77,7 @@ def the_deletion_ends_with_its_command() -> None:
         check(not differences(top / "new", live), differences(top / "new", live))
 
 
+@extended
 def a_plain_request_outlives_the_deletion_that_shares_its_download() -> None:
     with nodes(2) as (top, publisher, node):
         for case in "joins", "precedes", "restarts":
