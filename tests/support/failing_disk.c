@@ -13,6 +13,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "tests/support/sanitizer.h"
+
 static _Atomic int countdown;
 static _Atomic int fail_error;
 static _Atomic bool fail_forever;
@@ -213,8 +215,11 @@ int posix_fadvise(int fd, off_t offset, off_t len, int advice)
 
 int close(int fd)
 {
-    if (fd >= 0 && fd < FDS_MAX)
+    if (fd >= 0 && fd < FDS_MAX && followed.untold[fd])
         followed.untold[fd] = false; /* a program that opens the file later is told of later losses */
+#ifdef GN_THREAD_SANITIZER
+    __sanitizer_syscall_pre_close(fd); /* The sanitizer would otherwise report the reuse of the number as a race. */
+#endif
     return (int)syscall(SYS_close, fd);
 }
 

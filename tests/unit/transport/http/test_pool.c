@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "tests/support/failing_alloc.h"
+#include "tests/support/sanitizer.h"
 #include "transport/http/pool.h"
 #include "transport/http/server/os_blocks.h"
 
@@ -133,6 +134,9 @@ static void many_large_blocks_take_few_mappings(void **state)
     static uint32_t *blocks[LARGE_BLOCKS];
     struct gn_os_blocks b;
     (void)state;
+#ifdef GN_THREAD_SANITIZER
+    skip(); /* The sanitizer adds its own mappings for each slab. */
+#endif
     gn_os_blocks_init(&b, LARGE);
     assert_null(gn_alloc_resize(&b.alloc, NULL, LARGE + 1));
     const unsigned before = count_mappings();
