@@ -162,6 +162,8 @@ def send_and_receive_work_both_ways():
             (taker.home / "in/single").write_text("mine")
             sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
+            if subprocess.check_output([OLD, "--version"], text=True).startswith("ghostnet 0.1."):  # A refusal ends a code in that release.
+                sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "again", *via)  # The code stays valid after that refusal.
             giver.ends(sender)
             check([(taker.home / name / "single").read_text() for name in ("in", "again")] == ["mine", "one file"], "a file is wrong")
