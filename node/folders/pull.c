@@ -171,9 +171,10 @@ static gn_time_us cost_of(const struct want *w, const struct member *m, uint64_t
 
 /* ---- lanes ---- */
 
+/* The class decides, because a query about a large file can share the express lane with any number of small files. */
 static bool is_large(const struct want *w)
 {
-    return w->length > GN_FOLDER_CONTENT_GROUP;
+    return w->file_class >= CLASS_LARGE;
 }
 
 static void activate(struct want *w)
@@ -570,7 +571,7 @@ static void enqueue_want(struct want *w, bool is_edit)
 {
     struct gn_folder_pull *pull = w->pull;
     w->file_class = pull->express_bytes + w->bytes <= EXPRESS_BYTES_MAX ? CLASS_EXPRESS
-                    : !is_large(w)                                      ? CLASS_SMALL
+                    : w->length <= GN_FOLDER_CONTENT_GROUP              ? CLASS_SMALL
                     : w->length <= LARGE_BYTES_MAX                      ? CLASS_LARGE
                                                                         : CLASS_HUGE;
     pull->express_bytes += w->file_class == CLASS_EXPRESS ? w->bytes : 0U;

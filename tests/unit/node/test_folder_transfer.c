@@ -274,6 +274,25 @@ static void add_three_sizes(bool both)
     (void)add_file(5 * MIB, both);
 }
 
+static void queries_about_small_and_large_files_share_a_lane(void **state)
+{
+    (void)state;
+    while (t.files_len < 24U)
+        (void)add_file(100, true);
+    (void)add_file(4 * MIB + 1, true);
+    for (unsigned i = 0; i < t.files_len; i++) {
+        const struct gn_folder_pull_want want = {.tag = i,
+                                                 .root = t.files[i].root,
+                                                 .length = t.files[i].length,
+                                                 .author = t.members[1].env.self,
+                                                 .staging = ""};
+        t.unfinished++;
+        assert_int_equal(gn_folder_pull_add(t.pull, &want), GN_OK);
+    }
+    assert_true(world_run_until(&w, is_zero, &t.unfinished));
+    assert_all_ended_with(GN_FOLDER_PULL_STAGED, GN_OK);
+}
+
 static void files_of_all_sizes_come_from_the_first_member(void **state)
 {
     static const uint64_t sizes[] = {1, 16384, 16385, 65537, 262144, 262145, 4 * MIB, 4 * MIB + 1, 12 * MIB + 5};
@@ -736,6 +755,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
     const struct CMUnitTest tests[] = {
+        TEST(queries_about_small_and_large_files_share_a_lane),
         TEST(files_of_all_sizes_come_from_the_first_member),
         TEST(another_member_relieves_the_author_except_of_a_small_edit),
         TEST(the_author_replaces_a_member_that_cannot_be_reached),
