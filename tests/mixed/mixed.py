@@ -149,6 +149,7 @@ def send_and_receive_work_both_ways():
     if old_release_lacks("send"):
         return "SKIPPED: the earlier release has no codes"
     via = "--via", new[0].listen
+    is_0_1 = subprocess.check_output([OLD, "--version"], text=True).startswith("ghostnet 0.1.")
     with Machine(mixed, "earlier", program=OLD) as earlier, Machine(mixed, "current") as current:
         for giver, taker in ((earlier, current), (current, earlier)):
             files = {"folder/inner": os.urandom(300_000), "single": b"one file"}
@@ -162,13 +163,16 @@ def send_and_receive_work_both_ways():
             (taker.home / "in/single").write_text("mine")
             sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
-            if subprocess.check_output([OLD, "--version"], text=True).startswith("ghostnet 0.1."):  # A refusal ends a code in that release.
+            if is_0_1:  # A refusal ends a code in that release.
                 sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "again", *via)  # The code stays valid after that refusal.
             giver.ends(sender)
             check([(taker.home / name / "single").read_text() for name in ("in", "again")] == ["mine", "one file"], "a file is wrong")
         sender, code = current.host("send", "--text", "hello", *via)
-        check(earlier.run("receive", code, "--yes", *via) == "hello", "the text differs")
+        output = earlier.run("receive", code, "--yes", *via)
+        if is_0_1:  # That release saves a text as a file, and prints the path.
+            output = (earlier.home / output).read_text().strip()
+        check(output == "hello", "the text differs")
         current.ends(sender)
 
 
