@@ -171,7 +171,7 @@ def send_and_receive_work_both_ways():
         sender, code = current.host("send", "--text", "hello", *via)
         output = earlier.run("receive", code, "--yes", *via)
         if is_0_1:  # That release saves a text as a file, and prints the path.
-            output = (earlier.home / output).read_text().strip()
+            output = (earlier.home / output.strip()).read_text()
         check(output == "hello", "the text differs")
         current.ends(sender)
 
