@@ -53,6 +53,16 @@ static void check_body(struct gn_slice input)
     free(bytes);
 }
 
+static bool has_tag_of(const struct gn_kv_epoch *e, const struct gn_id *node)
+{
+    uint8_t tag[GN_KV_EPOCH_DIGEST];
+    gn_kv_epoch_tag(tag, &e->secret_hash, node);
+    for (size_t at = 0; at < e->lists[GN_KV_EPOCH_TAGS].len; at += sizeof tag)
+        if (memcmp(e->lists[GN_KV_EPOCH_TAGS].data + at, tag, sizeof tag) == 0)
+            return true;
+    return false;
+}
+
 /* Builds a valid record from the input, and then requires that no changed bit is accepted. */
 static void check_signed_record(struct gn_slice input)
 {
@@ -76,7 +86,8 @@ static void check_signed_record(struct gn_slice input)
     gn_kv_epoch_encode(bytes, &e, &owner.id, &crypto);
     GN_CHECK(gn_kv_epoch_decode_header(&decoded, bytes, &owner.id, &crypto) == GN_OK && decoded.len == len);
     GN_CHECK(gn_kv_epoch_decode_body(&decoded, bytes) == GN_OK);
-    GN_CHECK(gn_kv_epoch_leaves_out(&decoded, bytes + GN_KV_EPOCH_HEADER, &owner.id));
+    GN_CHECK(gn_kv_epoch_leaves_out(&decoded, bytes + GN_KV_EPOCH_HEADER, &owner.id) !=
+             has_tag_of(&decoded, &owner.id));
     use_record(&decoded, &owner.id);
     bytes[flipped / 8U % len] ^= (uint8_t)(1U << flipped % 8U);
     GN_CHECK(gn_kv_epoch_decode_header(&decoded, bytes, &owner.id, &crypto) ||
