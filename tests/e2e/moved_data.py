@@ -8,7 +8,7 @@ from libswarm import Swarm, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, share
 from updates import KIB, MIB, changed, cost, crash, noise, outcome, served, speed_up, start, start_slowly
 
-# Each sequential read from a file of SIZE bytes creates the directory FLAG, and takes half a second.
+# Each sequential read from a file of SIZE bytes creates the directory FLAG, and takes half a second until FLAG/fast exists.
 SLOW_FILE = """
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -16,7 +16,7 @@ SLOW_FILE = """
 ssize_t read(int fd, void *buffer, size_t len)
 {
     struct stat st;
-    if (fstat(fd, &st) == 0 && st.st_size == SIZE) {
+    if (fstat(fd, &st) == 0 && st.st_size == SIZE && access(FLAG "/fast", F_OK) != 0) {
         mkdir(FLAG, 0700);
         usleep(500000);
     }
@@ -97,6 +97,25 @@ def a_reader_does_not_wait_for_the_hash_of_the_replaced_file() -> str | None:
     return None
 
 
+def moved_data_is_reused_on_a_new_stream() -> str | None:
+    with Swarm() as swarm:
+        top, data = pathlib.Path(swarm.dir), noise(8 * MIB)
+        env, why = preloaded(swarm.dir, f'#define SIZE {len(data)}\n#define FLAG "{top}/hashing"{SLOW_FILE}')
+        if not env:
+            return f"SKIPPED: {why}"
+        publisher, node = swarm.start(1) + swarm.start(1, env=env)
+        expect(node.cli("fetch", share(publisher, top / "v1", {"a": data}), "-o", top / "copy"))
+        number = start(node, share(publisher, top / "v2", {"a": b"!" + data}), top / "copy", overwrite=True)
+        wait_for("the start of the hashing", (top / "hashing").exists, 30)
+        publisher.stop()
+        publisher.options += ["--listen", publisher.listen]
+        publisher.start().wait_ready()
+        (top / "hashing/fast").touch()
+        check(outcome(node, number) == "done" and not differences(top / "v2", top / "copy"), "the copy is wrong")
+        check(served(publisher) < 200 * KIB, f"the update cost {served(publisher)} bytes")
+    return None
+
+
 def a_download_does_not_request_zeros() -> None:
     with nodes(3) as (top, publisher, node, third):
         image = write_sparse(top / "image", 40 * MIB + 5, {0: b"boot", 21 * MIB: noise(100 * KIB)})
@@ -140,4 +159,4 @@ if __name__ == "__main__":
     main(moved_data_is_reused_with_several_providers, own_edited_and_restricted_files_are_not_searched, a_download_does_not_request_zeros,
          a_restricted_link_searches_a_restricted_file_only_with_reuse, a_small_download_does_not_hash_the_huge_file_that_it_replaces,
          a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes,
-         a_reader_does_not_wait_for_the_hash_of_the_replaced_file)
+         a_reader_does_not_wait_for_the_hash_of_the_replaced_file, moved_data_is_reused_on_a_new_stream)

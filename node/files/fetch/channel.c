@@ -884,7 +884,20 @@ static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expec
     return GN_OK;
 }
 
-/* Requests the checksums of a group. Returns GN_E_EXISTS if the group is not searched. */
+static bool is_offer_open(const struct gn_files_channel *c)
+{
+    return !c->reveal && (!c->has_offered || c->client.is_negotiating);
+}
+
+static bool is_worth_searching(struct gn_files_channel *c, const struct gn_files_part *g)
+{
+    return (c->client.is_extended || is_offer_open(c)) && c->sums_refusals < SUMS_REFUSALS_MAX &&
+           !gn_files_part_is_awaited(g) &&
+           gn_files_part_target(g)->length >= gn_link_info_min_rtt(c->client.link) * SEARCH_RATE &&
+           gn_os_delta_backoff_allows(&c->backoff);
+}
+
+/* Requests the checksums of a group. */
 static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_files_part *g,
                                 const struct gn_fetch_act *act, uint64_t count)
 {
@@ -894,10 +907,6 @@ static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_file
                              .first = act->range * GN_MERKLE_GROUP_LEAVES,
                              .count = (uint32_t)count,
                              .serial = gn_files_part_serial(g)};
-    if (!gn_files_channel_is_extended(c) || c->sums_refusals >= SUMS_REFUSALS_MAX || gn_files_part_is_awaited(g) ||
-        gn_files_part_target(g)->length < gn_link_info_min_rtt(c->client.link) * SEARCH_RATE ||
-        !gn_os_delta_backoff_allows(&c->backoff))
-        return GN_E_EXISTS;
     return send_request(c, &e, &gn_files_part_target(g)->id, 0);
 }
 
@@ -910,14 +919,16 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
     const uint64_t leaves = gn_blob_part_leaves(part);
     const uint64_t end = leaves - start < size ? leaves : start + size;
     uint64_t first = 0, needed = 0, run = 0;
-    if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
+    const bool is_search = gn_files_part_pass(g) == GN_FILES_PASS_SEARCH;
+    if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end || (is_search && !is_worth_searching(c, g)))
         return GN_E_EXISTS;
-    if (gn_files_part_pass(g) == GN_FILES_PASS_SEARCH) {
+    /* On a new stream, a search first requests one leaf. The reply shows whether the provider has checksums. */
+    if (is_search && c->client.is_extended) {
         *bytes = (end - start) * SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
     }
     const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
-    const bool needs_hashes = is_probe || gn_files_part_expects_zeros(g, first);
+    const bool needs_hashes = is_probe || is_search || gn_files_part_expects_zeros(g, first);
     const bool skips = start + act->skip / GN_MERKLE_LEAF > first &&
                        gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
     if (skips)
@@ -1082,11 +1093,6 @@ void gn_files_channel_close(struct gn_files_channel *c)
 bool gn_files_channel_up(const struct gn_files_channel *c)
 {
     return c->up;
-}
-
-bool gn_files_channel_is_extended(const struct gn_files_channel *c)
-{
-    return c->client.is_extended;
 }
 
 static bool owes_reply(const struct gn_files_channel *c, bool range_only)

@@ -69,8 +69,6 @@ void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes the stream. Only RANGE events for data that has already arrived, and the FREED event, can follow. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);
-/* Returns true if the provider understands the extended protocol. The result is false before the first reply. */
-bool gn_files_channel_is_extended(const struct gn_files_channel *c);
 bool gn_files_channel_owes(const struct gn_files_channel *c); /* Returns true if any request awaits its reply. */
 /* Returns true if a request for a range awaits its reply. */
 bool gn_files_channel_owes_data(const struct gn_files_channel *c);
