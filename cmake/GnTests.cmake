@@ -46,6 +46,10 @@ function(gn_test_program name source)
     gn_development_program(${name} ${source})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE gn_flags gn_test_support ${ARGN} gn_sodium)
+    file(STRINGS ${source} forges REGEX "#include \"tests/support/quic_forge")
+    if(forges)
+        target_link_libraries(${name} PRIVATE gn_quic_forge)
+    endif()
     # Tests are linked without LTO to save build time, unless they use cli, which has only LTO objects. Benchmarks
     # keep LTO, so that they measure the code as it is shipped.
     if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_cli")
@@ -178,7 +182,7 @@ gn_third(gn_cmocka cmocka)
 
 # The test helpers form a static library, so a test links only the helpers that it uses.
 file(GLOB_RECURSE support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
-list(FILTER support EXCLUDE REGEX "/fuzz_main\\.c$")
+list(FILTER support EXCLUDE REGEX "/(fuzz_main|quic_forge)\\.c$")
 if(support)
     add_library(gn_test_support STATIC EXCLUDE_FROM_ALL ${support})
     target_compile_definitions(gn_test_support PRIVATE _GNU_SOURCE)
@@ -191,6 +195,11 @@ if(support)
 else()
     add_library(gn_test_support INTERFACE)
 endif()
+
+# This helper replaces functions of ngtcp2, so it must not be part of that library.
+add_library(gn_quic_forge OBJECT EXCLUDE_FROM_ALL ${tests_dir}/support/quic_forge.c)
+target_compile_definitions(gn_quic_forge PRIVATE _GNU_SOURCE)
+target_link_libraries(gn_quic_forge PRIVATE gn_flags gn_transport)
 
 file(GLOB fuzz_sources CONFIGURE_DEPENDS ${tests_dir}/fuzz/fuzz_*.c)
 if(GN_FUZZ)

@@ -278,6 +278,9 @@ static void forward_relayed(void *ctx, const struct gn_addr *to, uint64_t token,
     const struct gn_traversal *r = ctx;
     struct gn_uv_udp *udp = gn_host_udp(r->config.host);
     const struct gn_udp_train train = {.remote = *to, .len = packet->len, .segment = packet->len, .ecn = packet->ecn};
+
+    if (packet->len > GN_UV_UDP_TRAIN_MAX)
+        return;
     uint8_t *buf = gn_uv_udp_reserve(udp);
 
     memcpy(buf, packet->data, packet->len);

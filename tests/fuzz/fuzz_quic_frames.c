@@ -16,6 +16,10 @@ static void check_frames(struct gn_slice payload)
 
     gn_reader_init(&r, payload);
     for (size_t end = 0; gn_qframe_next(&r, &f); end = r.at) {
+        if (f.type == GN_QFRAME_INVALID) {
+            GN_CHECK(f.at >= end && f.at < payload.len && !gn_qframe_next(&r, &f));
+            return;
+        }
         GN_CHECK(f.at >= end && f.at < r.at && r.at <= payload.len);
         GN_CHECK(f.begin <= f.end && f.end - f.begin < r.at - f.at);
     }

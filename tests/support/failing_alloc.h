@@ -24,6 +24,8 @@ struct gn_failing_alloc {
     bool forever;          /* all later calls fail too */
     uint64_t failed;       /* calls that failed */
     uint64_t live;         /* blocks allocated and not freed */
+    uint64_t bytes;        /* The size of those blocks. */
+    uint64_t bytes_peak;   /* The highest value that `bytes` has had. */
 };
 
 /* The struct must not move afterwards. */

@@ -101,21 +101,24 @@ bool gn_qframe_next(struct gn_reader *r, struct gn_qframe *out)
     while (gn_reader_left(r) > 0) {
         *out = (struct gn_qframe){.at = r->at};
         const uint64_t type = read_varint(r);
+        const bool is_stream = (type & ~(uint64_t)STREAM_FLAGS) == TYPE_STREAM;
 
-        if ((type & ~(uint64_t)STREAM_FLAGS) == TYPE_STREAM) {
+        if (is_stream) {
             read_stream_frame(r, out, type);
-            return !r->failed;
-        }
-        if (type == TYPE_NEW_ID) {
+        } else if (type == TYPE_NEW_ID) {
             read_new_id_frame(r, out);
-            return !r->failed;
-        }
-        if (type == TYPE_ACK || type == TYPE_ACK_ECN) {
+        } else if (type == TYPE_ACK || type == TYPE_ACK_ECN) {
             skip_ack(r, type == TYPE_ACK_ECN);
         } else if (type < GN_ARRAY_LEN(layouts) && layouts[type]) {
             skip_fields(r, layouts[type]);
         } else {
-            return false;
+            r->failed = true;
+        }
+        if (r->failed) {
+            *out = (struct gn_qframe){.type = GN_QFRAME_INVALID, .at = out->at};
+        }
+        if (r->failed || is_stream || type == TYPE_NEW_ID) {
+            return true;
         }
     }
     return false;

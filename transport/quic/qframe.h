@@ -9,7 +9,7 @@
 
 #include "base/slice.h"
 
-enum gn_qframe_type { GN_QFRAME_STREAM, GN_QFRAME_NEW_ID };
+enum gn_qframe_type { GN_QFRAME_STREAM, GN_QFRAME_NEW_ID, GN_QFRAME_INVALID };
 
 struct gn_qframe {
     enum gn_qframe_type type;
@@ -18,8 +18,8 @@ struct gn_qframe {
     uint64_t number, retire_prior_to; /* For GN_QFRAME_NEW_ID, the two sequence numbers. */
 };
 
-/* Advances `r` past the next frame of these two types. Returns false at the end of the payload, and at a malformed or
- * unknown frame, which ngtcp2 then rejects. */
+/* Advances `r` past the next frame of these types. Returns false at the end of the payload. A malformed or unknown
+ * frame is GN_QFRAME_INVALID, and ends the payload. */
 bool gn_qframe_next(struct gn_reader *r, struct gn_qframe *out);
 
 #endif

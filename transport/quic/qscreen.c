@@ -7,6 +7,8 @@
 
 #define LONG_HEADER 0x80U
 #define FRAME_PING 0x01U
+/* Every version of ngtcp2 rejects this frame type. Version 0.12 reads the unknown types with the bit 0x08 as STREAM. */
+#define FRAME_UNKNOWN 0x37U
 #define FULL_PAYLOAD_MIN 1100U /* A shorter payload shows that the peer had no further data to send. */
 /* A packet may open gaps in a stream up to this number. */
 #define GAPS_USUAL (GN_COMPAT_GAPS_MAX * 85U / 100U)
@@ -71,7 +73,9 @@ static bool record_frames(struct gn_quic_link *link, uint8_t *payload, size_t le
         if (s && !gn_qgaps_add(&s->gaps, link->q->alloc, s->received, (struct gn_qgaps_range){f.begin, f.end})) {
             return false;
         }
-        if (GN_COMPAT_RETIRES_TWICE && f.type == GN_QFRAME_NEW_ID && f.number < link->screen.retired_before) {
+        if (f.type == GN_QFRAME_INVALID) {
+            payload[f.at] = FRAME_UNKNOWN; /* ngtcp2 must not read further than this screen can. */
+        } else if (GN_COMPAT_RETIRES_TWICE && f.type == GN_QFRAME_NEW_ID && f.number < link->screen.retired_before) {
             /* Replace the frame with a PING and padding, so that the packet is still acknowledged. */
             memset(payload + f.at, 0, r.at - f.at);
             payload[f.at] = FRAME_PING;

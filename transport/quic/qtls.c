@@ -168,21 +168,33 @@ static void keep_ticket(gnutls_session_t session)
     gnutls_free(data.data);
 }
 
-/* Stores session tickets, and rejects a handshake without an ALPN protocol (RFC 9001 section 8.1). GnuTLS itself
- * rejects only a wrong protocol, not a missing one. */
-static int on_handshake_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
-                                const gnutls_datum_t *message)
+/* Rejects a handshake without an ALPN protocol or without transport parameters (RFC 9001 sections 8.1 and 8.2). GnuTLS
+ * rejects only a wrong protocol, and ngtcp2 aborts the process if the parameters are missing. */
+static int check_extensions(gnutls_session_t session)
 {
     gnutls_datum_t alpn;
 
-    (void)message;
-    if (type == GNUTLS_HANDSHAKE_NEW_SESSION_TICKET && incoming && when == GNUTLS_HOOK_POST) {
-        keep_ticket(session);
-    } else if (type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_PRE &&
-               gnutls_alpn_get_selected_protocol(session, &alpn) < 0) {
+    if (gnutls_alpn_get_selected_protocol(session, &alpn) < 0) {
         return GNUTLS_E_NO_APPLICATION_PROTOCOL;
     }
-    return 0;
+    return ngtcp2_conn_get_remote_transport_params(link_of(session)->conn) ? 0 : GNUTLS_E_MISSING_EXTENSION;
+}
+
+static int on_handshake_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
+                                const gnutls_datum_t *message)
+{
+    (void)message;
+    if (type == GNUTLS_HANDSHAKE_NEW_SESSION_TICKET) {
+        if (incoming && when == GNUTLS_HOOK_POST) {
+            keep_ticket(session);
+        }
+        return 0;
+    }
+    /* Only tickets may follow the handshake (RFC 9001 sections 4.4 and 6). A KeyUpdate would abort ngtcp2. */
+    if (ngtcp2_conn_get_handshake_completed(link_of(session)->conn)) {
+        return GNUTLS_E_UNEXPECTED_PACKET;
+    }
+    return type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_PRE ? check_extensions(session) : 0;
 }
 
 static bool set_alpn(gnutls_session_t session, const char *name)

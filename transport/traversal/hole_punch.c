@@ -26,6 +26,7 @@
 
 /* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
+#define CLOSING_TICK GN_MS(100) /* The event loop reports the end of an aborted stream within this time. */
 
 /* Delays between hole punching attempts. The third delay is longer than the 30 s for which a router remembers the
  * failed probes. The delays start again when either node moves. */
@@ -341,6 +342,8 @@ static void rest_attempt(struct attempt *a)
     const size_t last = GN_ARRAY_LEN(pauses) - 1;
 
     gn_punch_attempt_end(&a->schedule);
+    if (a->stream) /* The stream stays open for as long as the peer leaves this node's message unread. */
+        gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
     a->state = RESTING;
     a->next_at =
         gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io), pauses[a->tries < last ? a->tries : last]);
@@ -496,7 +499,7 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
             return a->next_at;
         if (a->stream)
             gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
-        return gn_time_add(now, GN_MS(100)); /* The event loop reports the end of the stream later. */
+        return gn_time_add(now, CLOSING_TICK);
     }
     if (a->initiator && relayed && a->was_direct) { /* The direct path has failed, so reset the back-off. */
         a->was_direct = false;
@@ -508,12 +511,13 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
         a->next_at = gn_time_min(a->next_at, gn_time_add(now, GN_SECONDS(60)));
     if (now < a->next_at)
         return a->next_at;
+    if (a->stream)
+        return gn_time_add(now, CLOSING_TICK);
     if (a->initiator && relayed) {
         propose_attempt(a);
         return a->next_at;
     }
-    if (!a->stream)
-        remove_attempt(a); /* The connection is now direct, or has ended. */
+    remove_attempt(a); /* The connection is now direct, or has ended. */
     return GN_TIME_NEVER;
 }
 

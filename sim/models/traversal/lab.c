@@ -577,6 +577,11 @@ void gn_lab_status(const struct gn_lab *l, uint32_t number, struct gn_traversal_
     gn_traversal_engine_status(l->nodes[number].engine, out);
 }
 
+struct gn_links *gn_lab_links(const struct gn_lab *l, uint32_t number)
+{
+    return l->nodes[number].links;
+}
+
 /* ---- Setup and teardown ---- */
 
 enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_config *config)

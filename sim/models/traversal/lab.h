@@ -58,5 +58,7 @@ gn_time_us gn_lab_now(const struct gn_lab *l);
 /* Returns the number of events processed, and stores their trace hash in *hash. */
 uint64_t gn_lab_events(const struct gn_lab *l, uint64_t *hash);
 void gn_lab_status(const struct gn_lab *l, uint32_t number, struct gn_traversal_status *out);
+/* Returns the connection manager of a running node, with which a test can break the protocols. */
+struct gn_links *gn_lab_links(const struct gn_lab *l, uint32_t number);
 
 #endif

@@ -152,6 +152,33 @@ void gn_h3_core_abandon(struct gn_h3_core *c, int64_t stream, uint64_t code)
 
 /* ---- Input ---- */
 
+static void feed_nghttp3(struct gn_h3_core *c, int64_t stream, struct gn_slice data, bool fin)
+{
+    nghttp3_ssize n = nghttp3_conn_read_stream(c->conn, stream, data.data, data.len, fin);
+    if (n >= 0)
+        c->quic.consume(c->quic.ctx, stream, (uint64_t)n);
+    /* A malformed message fails only its own stream (RFC 9114 section 4.1.2). */
+    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING)
+        gn_h3_core_abandon(c, stream, NGHTTP3_H3_MESSAGE_ERROR);
+    else
+        gn_h3_core_fail(c, (int)n);
+}
+
+/* Passes the control stream to nghttp3 in pieces of which none ends between the two fields of a PRIORITY_UPDATE. */
+static void feed_control_stream(struct gn_h3_core *c, int64_t stream, struct gn_slice data, bool fin)
+{
+    if (c->is_holding && data.len > 0) {
+        const uint8_t pair[2] = {c->held, data.data[0]};
+        feed_nghttp3(c, stream, gn_slice_of(pair, sizeof pair), false);
+        data = gn_slice_of(data.data + 1, data.len - 1);
+    }
+    c->is_holding = gn_h3_screen_is_mid_priority(&c->screen, stream);
+    if (c->is_holding && data.len > 0)
+        c->held = data.data[--data.len];
+    if (!c->over)
+        feed_nghttp3(c, stream, data, fin);
+}
+
 static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
 {
     const uint64_t error = e->stream % 4 < 2 ? 0 : gn_h3_screen_read(&c->screen, e->stream, e->offset, e->data);
@@ -164,14 +191,10 @@ static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
         gn_h3_core_abandon(c, e->stream, NGHTTP3_H3_REQUEST_INCOMPLETE);
         return;
     }
-    nghttp3_ssize n = nghttp3_conn_read_stream(c->conn, e->stream, e->data.data, e->data.len, e->fin);
-    if (n >= 0)
-        c->quic.consume(c->quic.ctx, e->stream, (uint64_t)n);
-    /* A malformed message fails only its own stream (RFC 9114 section 4.1.2). */
-    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING)
-        gn_h3_core_abandon(c, e->stream, NGHTTP3_H3_MESSAGE_ERROR);
+    if (e->stream % 4 >= 2 && e->stream == c->screen.stream)
+        feed_control_stream(c, e->stream, e->data, e->fin);
     else
-        gn_h3_core_fail(c, (int)n);
+        feed_nghttp3(c, e->stream, e->data, e->fin);
 }
 
 /* Closes a stream in nghttp3. Closing a control or QPACK stream is a connection error (RFC 9114 section 6.2.1). */

@@ -5,8 +5,9 @@
 #define FRAME_SETTINGS 4U
 #define FRAME_GOAWAY 7U
 #define FRAME_MAX_PUSH_ID 13U
+#define FRAME_PRIORITY_UPDATE 0xf0700U
 
-enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, SKIP };
+enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, ELEMENT, PRIORITY, SKIP };
 
 /* Adds one byte to a variable-length integer (RFC 9000 section 16). Returns true and sets *out when the integer is
  * complete. */
@@ -38,6 +39,8 @@ static enum step first_step(const struct gn_h3_screen *s)
         return TYPE;
     if (s->type == FRAME_SETTINGS)
         return SETTING;
+    if (s->type == FRAME_PRIORITY_UPDATE)
+        return ELEMENT;
     return s->type == FRAME_GOAWAY || s->type == FRAME_MAX_PUSH_ID ? NUMBER : SKIP;
 }
 
@@ -61,7 +64,7 @@ static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
     uint64_t n = 0;
     if (step >= NUMBER)
         s->left--;
-    if (step != SKIP && !parse_varint(s, &n, byte))
+    if (step < PRIORITY && !parse_varint(s, &n, byte))
         return step >= NUMBER && s->left == 0 ? NGHTTP3_H3_FRAME_ERROR : 0;
     switch (step) {
     case TYPE:
@@ -81,7 +84,12 @@ static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
     case VALUE:
         s->step = SETTING;
         break;
+    case ELEMENT:
+        s->step = PRIORITY;
+        break;
+    case PRIORITY:
     case SKIP:
+        s->step = SKIP;
         break;
     }
     if (s->left == 0)
@@ -89,16 +97,40 @@ static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
     return error;
 }
 
+/* Sets s->stream if `data` completes the type of the control stream, and sets *at to the position after that type. The
+ * type is 0, but may be encoded in up to eight bytes, which may arrive separately. */
+static uint64_t find_control_stream(struct gn_h3_screen *s, size_t *at, int64_t stream, uint64_t offset,
+                                    struct gn_slice data)
+{
+    if (data.len == 0 || (offset > 0 && stream != s->candidate))
+        return 0;
+    const size_t type_len = offset == 0 ? (size_t)1 << (data.data[0] >> 6U) : s->candidate_type_len;
+    if (stream == s->candidate)
+        s->candidate = 0;
+    for (; *at < data.len && offset + *at < type_len; (*at)++)
+        if ((data.data[*at] & (offset + *at == 0 ? 0x3fU : 0xffU)) != 0)
+            return 0;
+    if (offset + *at == type_len) {
+        s->stream = stream;
+        return 0;
+    }
+    if (s->candidate != 0)
+        return NGHTTP3_H3_EXCESSIVE_LOAD;
+    s->candidate = stream;
+    s->candidate_type_len = type_len;
+    return 0;
+}
+
 uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, struct gn_slice data)
 {
-    uint64_t error = 0;
     size_t at = 0;
-    if (s->stream == 0 && offset == 0 && data.len > 0 && data.data[0] == 0) {
-        /* Stream type 0 identifies the control stream. */
-        s->stream = stream;
-        at = 1;
-    }
+    uint64_t error = s->stream == 0 ? find_control_stream(s, &at, stream, offset, data) : 0;
     while (stream == s->stream && at < data.len && error == 0)
         error = parse_frame_byte(s, data.data[at++]);
     return error;
+}
+
+bool gn_h3_screen_is_mid_priority(const struct gn_h3_screen *s, int64_t stream)
+{
+    return stream == s->stream && s->step == PRIORITY;
 }

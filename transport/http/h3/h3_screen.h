@@ -1,7 +1,7 @@
-/* transport/http/h3/h3_screen.h - checks the peer's control stream for RFC 9114 violations that nghttp3 accepts.
+/* transport/http/h3/h3_screen.h - checks the peer's control stream before nghttp3 reads that stream.
  *
- * It detects frames with trailing bytes, duplicate settings and a decreasing MAX_PUSH_ID. A zeroed struct is ready
- * to use.
+ * The screen detects violations of RFC 9114 that nghttp3 accepts: frames with trailing bytes, duplicate settings and a
+ * decreasing MAX_PUSH_ID. The screen also finds a legal input that aborts nghttp3. A zeroed struct is ready to use.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
 #define GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
@@ -15,7 +15,9 @@
 #define GN_H3_SCREEN_SETTINGS_MAX 32U /* Only this many settings are remembered for the duplicate check. */
 
 struct gn_h3_screen {
-    int64_t stream; /* The control stream's id, or 0 until it is known. A unidirectional stream never has id 0. */
+    int64_t stream;    /* The control stream's id, or 0 until it is known. A unidirectional stream never has id 0. */
+    int64_t candidate; /* A stream whose incomplete type may still be that of the control stream, or 0. */
+    size_t candidate_type_len; /* The size of that type in bytes. */
     uint8_t number[8];
     size_t number_len; /* Number of bytes collected in `number`. */
     unsigned step;
@@ -28,5 +30,8 @@ struct gn_h3_screen {
 
 /* Checks the next bytes of a unidirectional stream. Returns 0, or the error code with which to close the connection. */
 uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, struct gn_slice data);
+/* Returns true if the stream's bytes so far end between the two fields of a PRIORITY_UPDATE frame. Before version 1.10,
+ * nghttp3 aborts the process if its input ends there. */
+bool gn_h3_screen_is_mid_priority(const struct gn_h3_screen *s, int64_t stream);
 
 #endif
