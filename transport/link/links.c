@@ -3,10 +3,10 @@
 
 #include <sodium.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/fair_pool.h"
 #include "transport/link/link_info.h"
 #include "transport/link/link_stream.h"
 
@@ -652,30 +652,18 @@ static size_t count_waiting_streams(const struct gn_link_conn *c)
 
 /* ---- Events of the endpoint ------------------------------------------------------------------------------------ */
 
-struct inbound_conn {
-    uint64_t group;
-    size_t at; /* Position in the list of connections, from oldest to newest, or 0 if it has held streams. */
-    struct gn_link_conn *conn;
-};
-
-static int compare_inbound(const void *left, const void *right)
-{
-    const struct inbound_conn *a = left, *b = right;
-    if (a->group != b->group)
-        return a->group < b->group ? -1 : 1;
-    return a->at < b->at ? -1 : a->at > b->at;
-}
-
-/* Returns the number of inbound connections, and writes them to the array unless it is NULL. */
-static size_t list_inbound(const struct gn_links *l, struct inbound_conn *conns_in)
+/* Returns the number of inbound connections, and writes them to the array unless it is NULL. The newest connection
+ * without held streams has the highest rank. */
+static size_t list_inbound(const struct gn_links *l, struct gn_fair_place *places)
 {
     size_t len = 0;
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (!c->inbound || c->closing)
             continue;
-        if (conns_in)
-            conns_in[len] = (struct inbound_conn){.group = c->group, .at = c->held_len > 0 ? 0 : len + 1, .conn = c};
+        if (places)
+            places[len] = (struct gn_fair_place){
+                .holder = c->group, .size = 1, .rank = c->held_len > 0 ? len : l->len + len, .item = c};
         len++;
     }
     return len;
@@ -686,26 +674,14 @@ static size_t list_inbound(const struct gn_links *l, struct inbound_conn *conns_
  * peers. */
 static void evict_inbound(struct gn_links *l, struct gn_link_conn *latest)
 {
-    size_t len = list_inbound(l, NULL), most = 0;
+    const size_t len = list_inbound(l, NULL);
     if (len <= l->inbound_max)
         return;
-    struct inbound_conn *conns_in = gn_alloc_zeroed(l->alloc, len, sizeof *conns_in);
-    /* If the array could not be allocated, the newest connection is the one that is closed. */
-    struct inbound_conn last = {.conn = latest};
-    if (conns_in) {
-        (void)list_inbound(l, conns_in);
-        qsort(conns_in, len, sizeof *conns_in, compare_inbound);
-    }
-    for (size_t i = 0, same = 0; conns_in && i < len; i++) {
-        same = i > 0 && conns_in[i].group == conns_in[i - 1].group ? same + 1 : 1;
-        if (same > most || (same == most && conns_in[i].at > last.at)) {
-            most = same;
-            last = conns_in[i];
-        }
-    }
-    gn_alloc_free(l->alloc, conns_in);
-    last.conn->closing = true;
-    (void)gn_quic_close(l->quic, last.conn->conn, GN_LINK_BUSY, gn_links_now(l));
+    struct gn_fair_place *places = gn_alloc_zeroed(l->alloc, len, sizeof *places);
+    struct gn_link_conn *c = places ? gn_fair_pool_choose(places, list_inbound(l, places)) : latest;
+    gn_alloc_free(l->alloc, places);
+    c->closing = true;
+    (void)gn_quic_close(l->quic, c->conn, GN_LINK_BUSY, gn_links_now(l));
 }
 
 /* Moves the waiting streams of the unfinished dial `from` to the connection `to`, and frees `from`. */
