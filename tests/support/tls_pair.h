@@ -32,5 +32,7 @@ void gn_tls_pair_begin(struct gn_tls_pair *p, struct gn_tls_cred *server, struct
 void gn_tls_pair_end(struct gn_tls_pair *p);
 /* Moves bytes until neither has any for the other. */
 void gn_tls_pair_run(struct gn_tls_pair *p);
+/* Queues a TLS 1.3 record of any content type, with at most 16 KiB. The side's handshake must be complete. */
+void gn_tls_pair_forge(struct gn_tls_side *side, uint8_t type, struct gn_slice content);
 
 #endif

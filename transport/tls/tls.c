@@ -166,6 +166,7 @@ static bool step_handshake(struct gn_tls *t)
     t->handshake_bytes += before - t->in->len;
     if (rc == 0) {
         t->phase = GN_TLS_ESTABLISHED;
+        t->handshake_bytes = 0;
         return true;
     }
     if (gnutls_error_is_fatal(rc) || t->handshake_bytes > GN_TLS_HANDSHAKE_MAX) {
@@ -184,6 +185,7 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
     if (rc > 0) {
         gnutls_packet_get(t->packet, &plain, NULL);
         *data = gn_slice_of(plain.data, plain.size);
+        t->handshake_bytes = 0;
         return true;
     }
     if (rc == 0) {
@@ -193,6 +195,12 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
     /* TLS 1.2 renegotiation is refused because it is expensive and not needed. */
     if (gnutls_error_is_fatal((int)rc) || rc == GNUTLS_E_REHANDSHAKE) {
         fail_tls(t, (int)rc);
+        return true;
+    }
+    /* GnuTLS buffers an unfinished handshake message of up to 16 MiB, whatever MESSAGE_MAX says. */
+    t->handshake_bytes += before - t->in->len;
+    if (t->handshake_bytes > GN_TLS_HANDSHAKE_MAX) {
+        fail_tls(t, GNUTLS_E_HANDSHAKE_TOO_LARGE);
         return true;
     }
     /* GnuTLS also returns AGAIN after it has processed a session ticket. */

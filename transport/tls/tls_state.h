@@ -36,7 +36,7 @@ struct gn_tls {
     struct gn_slice *in;    /* The peer's ciphertext, set only during gn_tls_read. */
     gnutls_packet_t packet; /* Owns the plaintext of the last event. */
     struct gn_buffer out;   /* Ciphertext that is waiting to be sent. */
-    size_t handshake_bytes; /* Bytes consumed by the handshake so far. */
+    size_t handshake_bytes; /* Bytes consumed by the handshake, or since the latest application data. */
     bool close_sent;
     bool no_memory;
     bool is_rejected;           /* See struct gn_tls_event. */

@@ -339,6 +339,41 @@ static void a_changed_byte_ends_the_session(void **state)
     }
 }
 
+static void an_unfinished_message_after_the_handshake_ends_the_session(void **state)
+{
+    static const uint8_t first[16384] = {4, 0xff, 0xff, 0xff}, more[16384];
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        struct gn_tls_pair p;
+        struct gn_tls_side *attacker = i % 2U ? &p.client : &p.server, *victim = i % 2U ? &p.server : &p.client;
+        size_t sent = 0;
+        connect_pair(&p, plain_server(), plain_client(), "localhost");
+        for (; victim->end == GN_TLS_MORE && sent <= 2U * GN_TLS_HANDSHAKE_MAX; sent += sizeof more) {
+            gn_tls_pair_forge(attacker, 22, gn_slice_of(sent == 0 ? first : more, sizeof more));
+            if (i >= 2) /* Application data between the pieces must not hide the message. */
+                gn_tls_pair_forge(attacker, 23, gn_slice_str("x"));
+            gn_tls_pair_run(&p);
+        }
+        assert_int_equal(victim->end, GN_TLS_FAILED);
+        gn_tls_pair_end(&p);
+    }
+}
+
+static void tickets_between_application_data_never_end_the_session(void **state)
+{
+    static const uint8_t ticket[4U + 13U + 8192U] = {4, 0, 0x20, 13, [7] = 60, [13] = 0x20};
+    struct gn_tls_pair p;
+    (void)state;
+    connect_pair(&p, plain_server(), plain_client(), "localhost");
+    for (size_t i = 1; i <= 4U * GN_TLS_HANDSHAKE_MAX / sizeof ticket; i++) {
+        gn_tls_pair_forge(&p.server, 22, gn_slice_of(ticket, sizeof ticket));
+        assert_int_equal(gn_tls_write(p.server.tls, gn_slice_str("x")), GN_OK);
+        gn_tls_pair_run(&p);
+        assert_int_equal(p.client.got_len, i);
+    }
+    gn_tls_pair_end(&p);
+}
+
 static void what_is_no_tls_is_refused_with_an_alert(void **state)
 {
     struct gn_tls_cred *server = plain_server();
@@ -397,6 +432,8 @@ int main(void)
         cmocka_unit_test(a_ticket_is_no_certificate),
         cmocka_unit_test(a_staple_must_be_good_and_belong_to_its_certificate),
         cmocka_unit_test(a_changed_byte_ends_the_session),
+        cmocka_unit_test(an_unfinished_message_after_the_handshake_ends_the_session),
+        cmocka_unit_test(tickets_between_application_data_never_end_the_session),
         cmocka_unit_test(what_is_no_tls_is_refused_with_an_alert),
         cmocka_unit_test(tls_without_memory_ends_and_leaves_nothing),
     };
