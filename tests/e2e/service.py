@@ -167,6 +167,7 @@ def a_member_owns_a_download_and_loses_no_file():
         check(tree(target)["big"][0] == b"mine", "a file was overwritten")
         m.member("fetch", "--force", link.replace("&kind=folder", ""))
         check(tree(target) == tree(photos), "--force with a truncated link did not restore the file")
+        m.member("fetch", link.replace("&kind=folder", "").replace("name=Photos", "name=photo.jpg"), "-o", m.home, code=6, text="kind=folder")
         m.member("fetch", link, "-o", "part", "--only", "deep/run")
         check(list(tree(m.home + "/part")) == ["deep", "deep/run"], "--only selected other entries")
 

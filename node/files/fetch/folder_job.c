@@ -246,6 +246,7 @@ enum gn_err gn_files_folder_job_new(struct gn_files_folder_job **out, const stru
                                      .guard = config->env->guard,
                                      .dir = config->env->dir,
                                      .prunes = config->prunes,
+                                     .shows_file = config->shows_file,
                                      .trusts_files = config->trusts_files};
     return GN_OK;
 }

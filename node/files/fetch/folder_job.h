@@ -41,6 +41,7 @@ struct gn_files_folder_job_config {
     const char *only;  /* The patterns that select a part of the folder, or NULL. */
     bool list;         /* No entry is selected. */
     bool prunes;       /* Unlisted entries at the target are deleted. */
+    bool shows_file;   /* See struct gn_update. */
     bool trusts_files; /* The owner decides whether an existing file is a conflict. */
     void (*read)(void *owner, const struct gn_files_folder_read *result);
     void (*synced)(void *owner, const struct gn_files_folder_synced *result);

@@ -11,6 +11,7 @@
 #include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
+#include "node/files/fetch/target.h"
 #include "node/files/fetch/tree.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest_path.h"
@@ -46,6 +47,7 @@ struct update_walk {
     struct gn_os_tree disk;
     enum update_pass pass;
     size_t files, obstacles, spared, deleted; /* Numbers of entries in the current pass. */
+    bool has_unlisted;                        /* An entry is neither listed nor a part file. */
     struct update_tally omitted;              /* The symbolic links that were not created. */
     struct update_tally denied;               /* The entries that this user may not read or delete. */
     struct update_tally hidden;               /* The files that are private here, but not in the shared folder. */
@@ -486,6 +488,7 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
 {
     const struct gn_manifest_entry *e = gn_files_tree_find(&w->tree, gn_slice_str(w->relative));
     struct stat st;
+    w->has_unlisted |= !e && !gn_path_is_part(name);
     if (!w->u->prunes && (!e || gn_own_files_belongs_to_node("", w->path)))
         return GN_OK;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
@@ -564,6 +567,32 @@ static enum gn_err close_walk(struct update_walk *w, enum gn_err err)
     return err && !w->u->message[0] ? fail_update(w->u, err, "cannot update", w->u->root, gn_err_text(err)) : err;
 }
 
+/* ---- links that show a file ---- */
+
+static bool lists_hidden_entry(const struct gn_files_tree *tree)
+{
+    for (size_t i = 0; i < tree->len; i++) {
+        const char *path = (const char *)tree->entries[i].path.data;
+        if (path[0] == '.' || strstr(path, "/."))
+            return true;
+    }
+    return false;
+}
+
+/* A shell cuts the label `kind` off, but so does an author who wants to write among the user's files. A directory
+ * without other entries counts as an earlier attempt. Needs the result of PASS_CHECK. */
+static enum gn_err check_disguised(struct update_walk *w)
+{
+    struct gn_update *u = w->u;
+    const bool has_others = w->has_unlisted || w->denied.count > 0 || w->disk.fd < 0;
+    const bool is_harmless = gn_files_target_has_name(u->link, u->root) && !lists_hidden_entry(&w->tree);
+    if ((!has_others || is_harmless) && !gn_os_part_is_home(u->root))
+        return GN_OK;
+    return fail_update(u, GN_E_REFUSED, "refusing to merge a folder into", u->root,
+                       "the link shows a file, because it lacks kind=folder. Use the complete link in quotes, or "
+                       "fetch to a new directory");
+}
+
 /* ---- the steps ---- */
 
 enum gn_err gn_os_update_begin(struct gn_update *u)
@@ -575,6 +604,8 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
     enum gn_err err = open_walk(&w, u);
     if (!err)
         err = run_pass(&w, PASS_CHECK);
+    if (!err && u->shows_file && !u->prunes)
+        err = check_disguised(&w);
     if (u->obstacles_len > 0)
         qsort(u->obstacles, u->obstacles_len, sizeof *u->obstacles, compare_obstacles);
     u->had_files = w.files > 0;

@@ -25,6 +25,7 @@ struct gn_update {
     const struct gn_blob_dir *dir; /* The node's blob folder, or NULL outside a node. */
     bool overwrite;
     bool prunes;       /* Unlisted entries are deleted. This needs `overwrite`, and a selection of all entries. */
+    bool shows_file;   /* The link shows a file, so the user does not expect a folder to be merged with other files. */
     bool trusts_files; /* The caller decides whether an existing file is a conflict. */
     atomic_bool stop;  /* Any thread may set this field to end a step with GN_E_CANCELLED. */
     char message[320]; /* Explains an error. After a success, reports deletions and differences from the folder. */

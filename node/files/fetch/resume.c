@@ -127,7 +127,7 @@ static void load_transfer(const struct gn_files_env *env, struct stored_list *li
 {
     struct gn_reader *r = &list->entries;
     const bool selections = list->selections;
-    struct gn_files_saved saved = {.id = gn_reader_u64(r)};
+    struct gn_files_saved saved = {.id = gn_reader_u64(r), .is_chosen = true};
     const uint8_t overwrite = gn_reader_u8(r);
     saved.overwrite = overwrite != 0;
     saved.prunes = overwrite == SAVED_PRUNES;

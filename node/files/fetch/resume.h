@@ -15,6 +15,7 @@ struct gn_files_saved {
     uint64_t id;
     const char *link;
     const char *path; /* The target path, or NULL for the data folder. */
+    bool is_chosen;   /* An earlier transfer has chosen `path`, so the link's name must not be appended. */
     bool overwrite;
     bool prunes;         /* Entries that the folder does not list are deleted. This requires `overwrite`. */
     bool is_attached;    /* The transfer ends with its caller, and is not stored. This requires `prunes`. */

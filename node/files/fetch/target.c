@@ -52,3 +52,13 @@ enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_fi
         snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s%s%s", (int)len, path, inside ? "/" : "", inside ? name : "");
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX || out[0] != '/' ? GN_E_INVALID : GN_OK;
 }
+
+bool gn_files_target_shows_file(const struct gn_file_link *link)
+{
+    return link->name[0] && !link->folder;
+}
+
+bool gn_files_target_has_name(const struct gn_file_link *link, const char *target)
+{
+    return strcmp(strrchr(target, '/') + 1, link->file_name[0] ? link->file_name : link->name) == 0;
+}

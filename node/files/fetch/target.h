@@ -15,5 +15,9 @@ void gn_files_target_unhide(struct gn_file_link *link, const char *folder);
  * the result is relative or too long. */
 GN_MUST_CHECK enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_file_link *link,
                                                  const char *path);
+/* Returns true if the link has a name, but does not say that it names a folder. The labels may be false or cut off. */
+bool gn_files_target_shows_file(const struct gn_file_link *link);
+/* Returns true if the last component of the absolute path `target` is the link's name. */
+bool gn_files_target_has_name(const struct gn_file_link *link, const char *target);
 
 #endif

@@ -57,6 +57,8 @@ struct gn_files_transfer {
     char *only;        /* The patterns that select a part of the folder, or NULL. */
     bool list;         /* Only the folder's manifest is fetched. */
     bool link_is_file; /* The link of a partial transfer describes a single file. */
+    bool shows_file;   /* The result of gn_files_target_shows_file for the link as it was given. */
+    bool is_chosen;    /* `path` is the target of an earlier transfer, and its last name may come from the link. */
     bool overwrite;    /* The user allows different files at the target to be replaced. */
     bool prunes;       /* Entries at the target that the folder does not list are deleted. */
     bool is_attached;
@@ -577,10 +579,30 @@ static bool may_reuse(const struct gn_files_transfer *t, const char *path)
     return t->link.restricted || !gn_files_reuse_is_restricted(t->shared->catalog, path);
 }
 
+/* Keeps the target of an earlier transfer. If that transfer expected a file and has not started to write a folder, a
+ * hidden name from the link is replaced as in gn_files_target_choose. */
+static enum gn_err restore_target(struct gn_files_transfer *t, char out[GN_BLOB_PATH_MAX + 1U])
+{
+    if (t->path[0] != '/' || (size_t)snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s", t->path) > GN_BLOB_PATH_MAX)
+        return GN_E_INVALID;
+    char *name = strrchr(out, '/') + 1;
+    if (name[0] != '.' || !t->link.folder || !t->shows_file || !gn_files_target_has_name(&t->link, out))
+        return GN_OK;
+    const struct gn_files_anchor existing = gn_files_plan_anchor(out);
+    if (existing.len == strlen(out) && existing.ino == t->folder_ino)
+        return GN_OK;
+    gn_path_unhide(name);
+    if (t->anchor.len == strlen(out))
+        t->anchor = gn_files_plan_anchor(out);
+    return GN_OK;
+}
+
 static enum gn_err choose_target(struct gn_files_transfer *t)
 {
     char target[GN_BLOB_PATH_MAX + 1U];
-    const enum gn_err err = t->path ? gn_files_target_choose(target, &t->link, t->path) : GN_OK;
+    const enum gn_err err = !t->path       ? GN_OK
+                            : t->is_chosen ? restore_target(t, target)
+                                           : gn_files_target_choose(target, &t->link, t->path);
     if (err || !t->path)
         return err;
     t->target = gn_files_text(t->shared->env, target);
@@ -1143,6 +1165,7 @@ static enum gn_err create_folder_job(struct gn_files_transfer *t)
         .only = t->only,
         .list = t->list,
         .prunes = t->prunes,
+        .shows_file = t->shows_file,
         .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && t->folder_ino != 0,
         .read = on_manifest_read,
         .synced = on_small_files_synced,
@@ -1156,6 +1179,8 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
     if (err)
         return err;
+    t->shows_file = gn_files_target_shows_file(&t->link) && !params->only;
+    t->is_chosen = params->is_chosen;
     const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
     if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
         t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
@@ -1450,6 +1475,7 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
     *out = (struct gn_files_saved){.id = t->id,
                                    .link = t->link_text,
                                    .path = t->target,
+                                   .is_chosen = true,
                                    .overwrite = t->overwrite,
                                    .prunes = t->prunes,
                                    .is_attached = t->is_attached,
