@@ -91,7 +91,7 @@ struct gn_fetch_provider {
     bool useful;          /* The provider has delivered a complete range since trial_at. */
     bool want_close, want_dropped;
     enum gn_fetch_reason reason;
-    gn_time_us received_at;
+    gn_time_us dropped_at, received_at;
     uint64_t rate;     /* Smoothed download rate from this provider in bytes per second, or 0 if it was not measured. */
     uint64_t measured; /* Bytes received since measure_at. */
     gn_time_us measure_at;
@@ -482,10 +482,11 @@ static bool is_more_promising(const struct gn_fetch_provider *a, const struct gn
     return a->search != b->search ? a->search > b->search : a->report < b->report;
 }
 
-/* A full table forgets the least promising provider that is waiting for a dial since an earlier search. */
-static struct gn_fetch_provider *free_slot(struct gn_fetch *f)
+/* A full table forgets the least promising provider that is waiting for a dial since an earlier search, or else the
+ * provider that was dropped first. A recently dropped provider stays, because the caller may still report its data. */
+static struct gn_fetch_provider *free_slot(struct gn_fetch *f, gn_time_us now)
 {
-    struct gn_fetch_provider *worst = NULL;
+    struct gn_fetch_provider *worst = NULL, *dropped = NULL;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
         if (p->state == GN_FETCH_P_FREE)
@@ -493,9 +494,14 @@ static struct gn_fetch_provider *free_slot(struct gn_fetch *f)
         if (p->state == GN_FETCH_P_IDLE && !p->has_connected && p->search != f->searches &&
             (!worst || is_more_promising(worst, p)))
             worst = p;
+        if (p->state == GN_FETCH_P_DROPPED && !p->want_dropped &&
+            gn_time_sub(now, p->dropped_at) >= GN_FETCH_SEARCH_AGAIN &&
+            (!dropped || p->dropped_at < dropped->dropped_at))
+            dropped = p;
     }
     if (f->providers_len < GN_FETCH_PROVIDERS_MAX)
         return &f->providers[f->providers_len++];
+    worst = worst ? worst : dropped;
     if (worst)
         fetch_provider_free(f, worst);
     return worst;
@@ -524,7 +530,7 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
         fetch_provider_free(f, p);
         break;
     }
-    struct gn_fetch_provider *p = *provider == GN_FETCH_NONE ? free_slot(f) : &f->providers[*provider];
+    struct gn_fetch_provider *p = *provider == GN_FETCH_NONE ? free_slot(f, now) : &f->providers[*provider];
     if (!p)
         return GN_E_FULL;
     p->have = gn_alloc_zeroed(f->config.alloc, GN_FETCH_FILES_MAX, sizeof *p->have);
@@ -571,6 +577,7 @@ static void drop_provider(struct gn_fetch *f, struct gn_fetch_provider *p, enum 
     p->state = GN_FETCH_P_DROPPED;
     p->want_dropped = true;
     p->reason = reason;
+    p->dropped_at = now;
     p->next_at = reason == GN_FETCH_LIED      ? GN_TIME_NEVER
                  : reason == GN_FETCH_STALLED ? gn_time_add(now, GN_FETCH_FORGIVE)
                                               : gn_time_add(now, GN_FETCH_SEARCH_AGAIN);

@@ -30,7 +30,8 @@
  * - When every range is requested, idle providers are asked for ranges that they would deliver sooner. At most
  *   GN_FETCH_COPIES providers are asked for one range.
  * - A provider that lacks the content or is unreachable is dropped until a later search finds it again.
- * - A provider that sends a wrong hash or byte is dropped permanently.
+ * - A provider that sends a wrong hash or byte is dropped permanently. Only a full table forgets it, after
+ *   GN_FETCH_SEARCH_AGAIN.
  */
 #ifndef GN_OVERLAY_FILES_FETCH_H
 #define GN_OVERLAY_FILES_FETCH_H

@@ -538,6 +538,28 @@ static void no_more_than_eight_are_connected(void **state)
     assert_int_equal(connects, GN_FETCH_CONNECTED_MAX);
 }
 
+static void a_table_full_of_liars_admits_a_new_provider_and_still_refuses_the_others(void **state)
+{
+    struct gn_fetch_act act;
+    uint32_t number = 0;
+    (void)state;
+    open_file(8U * MIB);
+    for (uint8_t i = 1; i <= GN_FETCH_PROVIDERS_MAX; i++, now_ms++) {
+        assert_int_equal(gn_fetch_provider_add(f, &number, &(struct gn_id){{7, i}}, now()), GN_OK);
+        gn_fetch_failed(f, number, file, 0, GN_FETCH_F_LIE, now());
+        while (gn_fetch_next(f, &act, now()))
+            assert_int_not_equal(act.type, GN_FETCH_CONNECT);
+    }
+    /* A worker thread may still report wrong data under the number of a provider that was just dropped. */
+    assert_int_equal(gn_fetch_provider_add(f, &number, &(struct gn_id){{9}}, now()), GN_E_FULL);
+    now_ms += GN_FETCH_SEARCH_AGAIN / GN_MS(1);
+    assert_int_equal(gn_fetch_provider_add(f, &number, &(struct gn_id){{9}}, now()), GN_OK);
+    assert_true(gn_fetch_next(f, &act, now()));
+    assert_true(act.type == GN_FETCH_CONNECT && act.provider == number);
+    for (uint8_t i = 2; i <= GN_FETCH_PROVIDERS_MAX; i++)
+        assert_int_equal(gn_fetch_provider_add(f, &number, &(struct gn_id){{7, i}}, now()), GN_E_REFUSED);
+}
+
 static void a_busy_downloader_is_replaced_immediately(void **state)
 {
     struct gn_fetch_act act;
@@ -775,6 +797,7 @@ int main(void)
         T(the_rarest_range_comes_first),
         T(the_window_bounds_what_is_in_flight),
         T(no_more_than_eight_are_connected),
+        T(a_table_full_of_liars_admits_a_new_provider_and_still_refuses_the_others),
         T(a_busy_downloader_is_replaced_immediately),
         T(eight_providers_that_are_always_busy_make_room_for_the_ninth),
         T(three_providers_that_let_bytes_drip_do_not_keep_a_range),
