@@ -10,6 +10,7 @@
 /* While other streams wait for buffers, a peer has this long to read PACE bytes for each buffer that it occupies. */
 #define SLOW_READ_TIMEOUT GN_SECONDS(5)
 #define PACE ((uint64_t)8U * 1024U)
+#define COPIED_MAX ((uint64_t)64U * 1024U) /* Unacknowledged bytes that a stream may have without lending a buffer. */
 
 bool gn_transfer_stream_is_open(const struct gn_transfer_stream *s)
 {
@@ -143,6 +144,23 @@ static void note_progress(struct gn_transfer_stream *s)
     s->read = 0;
 }
 
+/* Records that `len` bytes were passed to QUIC. The peer's time starts now if it had nothing to read. */
+static void note_sent(struct gn_transfer_stream *s, size_t len)
+{
+    if (s->unacked == 0)
+        s->active_at = gn_os_clock_now();
+    s->unacked += len;
+    gn_alarm_within(&s->server->tick, TICK);
+}
+
+bool gn_transfer_stream_may_copy(const struct gn_transfer_stream *s)
+{
+    uint64_t in_flight = 0;
+    const uint64_t size = s->server->buffers->size;
+    /* The additional eighth covers the heads of the lent buffers. */
+    return gn_link_unacked(s->link, &in_flight) < COPIED_MAX + s->lent * (size + size / 8U);
+}
+
 /* Detects that peers are reading by checking whether each stream has fewer unacknowledged bytes. Waiting for
  * released buffers is not enough, because a slow peer can take minutes to read one. */
 static void note_readers(struct gn_transfer_server *server)
@@ -166,11 +184,11 @@ static void note_readers(struct gn_transfer_server *server)
 static bool is_not_reading(const struct gn_transfer_stream *s, gn_time_us now)
 {
     const struct gn_budget *budget = s->server->budget;
-    if (!gn_transfer_stream_is_open(s) || count_unread(s) == 0)
+    if (!gn_transfer_stream_is_open(s) || (count_unread(s) == 0 && s->unacked == 0))
         return false;
     if (budget && gn_budget_binds(budget, GN_BUDGET_UP, now))
         return gn_time_sub(now, s->active_at) >= UNREAD_TIMEOUT_LIMITED;
-    const bool crowded = !gn_list_is_empty(&s->server->starved);
+    const bool crowded = count_unread(s) > 0 && !gn_list_is_empty(&s->server->starved);
     return gn_time_sub(now, s->active_at) >= UNREAD_TIMEOUT ||
            (crowded && gn_time_sub(now, s->paced_at) >= SLOW_READ_TIMEOUT);
 }
@@ -202,11 +220,12 @@ static void on_server_tick(void *data)
         feed_peer(s, 1);
         break; /* feed_peer has changed the list, so other peers wait for the next tick. */
     }
-    GN_LIST_FOR (n, &server->streams) {
+    GN_LIST_FOR_SAFE (n, after, &server->streams) {
         struct gn_transfer_stream *s = GN_CONTAINER_OF(n, struct gn_transfer_stream, node);
+        gn_transfer_stream_pump(s); /* No event reports that copied replies were acknowledged. */
         if (server->protocol->tick && gn_transfer_stream_is_open(s))
             server->protocol->tick(s, now);
-        if (s->done || count_unread(s) > 0 || gn_list_is_linked(&s->starved))
+        if (s->done || count_unread(s) > 0 || s->unacked > 0 || gn_list_is_linked(&s->starved))
             gn_alarm_within(&server->tick, TICK);
     }
 }
@@ -231,11 +250,27 @@ static void free_stream_if_over(struct gn_transfer_stream *s)
     gn_alloc_free(server->alloc, s);
 }
 
+/* Updates the field `siblings` of all streams of the stream's peer. */
+static void count_siblings(const struct gn_transfer_stream *s)
+{
+    unsigned count = 0;
+    GN_LIST_FOR (n, &s->server->streams) {
+        const struct gn_transfer_stream *other = GN_CONTAINER_OF(n, struct gn_transfer_stream, node);
+        count += gn_transfer_stream_is_open(other) && gn_id_eq(&other->peer, &s->peer);
+    }
+    GN_LIST_FOR (n, &s->server->streams) {
+        struct gn_transfer_stream *other = GN_CONTAINER_OF(n, struct gn_transfer_stream, node);
+        if (gn_id_eq(&other->peer, &s->peer))
+            other->siblings = count;
+    }
+}
+
 static void on_stream_closed(void *user, enum gn_err err)
 {
     struct gn_transfer_stream *s = user;
     (void)err;
     s->link = NULL;
+    count_siblings(s);
     free_stream_if_over(s);
 }
 
@@ -256,13 +291,21 @@ void gn_transfer_server_close(struct gn_transfer_server *server)
 
 /* ---- frames ---- */
 
+static enum gn_err copy_to_quic(struct gn_transfer_stream *s, struct gn_slice bytes)
+{
+    const enum gn_err err = gn_link_write(s->link, bytes, false);
+    if (!err)
+        note_sent(s, bytes.len);
+    return err;
+}
+
 bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32])
 {
     if (s->has_requested || memcmp(name, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) != 0)
         return false;
     s->is_framed = true;
     s->allows_compression = !s->server->no_compression && (name[GN_FRAMES_OFFER_FLAGS_AT] & GN_FRAMES_OFFER_ZSTD);
-    if (gn_link_write(s->link, gn_slice_str(GN_FRAMES_ACCEPT), false))
+    if (copy_to_quic(s, gn_slice_str(GN_FRAMES_ACCEPT)))
         gn_link_abort(s->link, GN_LINK_INTERNAL);
     return true;
 }
@@ -270,14 +313,14 @@ bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t
 enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes)
 {
     if (!s->is_framed)
-        return gn_link_write(s->link, bytes, false);
+        return copy_to_quic(s, bytes);
     /* The frame needs a single write, because the header alone could fill the send buffer. */
     uint8_t *frame = gn_alloc_resize(s->server->alloc, NULL, GN_FRAMES_HEADER + bytes.len);
     if (!frame)
         return GN_E_NO_MEMORY;
     gn_frames_write_header(frame, bytes.len, bytes.len);
     memcpy(frame + GN_FRAMES_HEADER, bytes.data, bytes.len);
-    const enum gn_err err = gn_link_write(s->link, gn_slice_of(frame, GN_FRAMES_HEADER + bytes.len), false);
+    const enum gn_err err = copy_to_quic(s, gn_slice_of(frame, GN_FRAMES_HEADER + bytes.len));
     gn_alloc_free(s->server->alloc, frame);
     return err;
 }
@@ -373,7 +416,7 @@ static enum gn_err send_first_buf(struct gn_transfer_stream *s)
     struct gn_transfer_buf *b = s->bufs[0];
     const struct gn_slice bytes =
         b->framed_len > 0 ? gn_slice_of(b->data - GN_FRAMES_HEADER, b->framed_len) : gn_slice_of(b->data, b->len);
-    const bool copy = b->len <= s->server->protocol->copy_max;
+    const bool copy = b->len <= s->server->protocol->copy_max && gn_transfer_stream_may_copy(s);
     b->owner = s;
     b->lend.released = on_released;
     const enum gn_err err = copy ? gn_link_write(s->link, bytes, false) : gn_link_lend(s->link, bytes, &b->lend);
@@ -381,6 +424,7 @@ static enum gn_err send_first_buf(struct gn_transfer_stream *s)
         return err;
     if (s->lent == 0)
         note_progress(s);
+    note_sent(s, bytes.len);
     memmove(s->bufs, s->bufs + 1, --s->bufs_len * sizeof s->bufs[0]);
     if (copy) {
         give_buf(s->server, b);
@@ -458,7 +502,7 @@ static void on_requests(void *user, struct gn_slice data, bool fin)
         s->has_requested = true;
         gn_collect_begin(&s->in, s->in_bytes, protocol->encoded_size);
     }
-    if (count_unread(s) == 0)
+    if (count_unread(s) == 0 && s->unacked == 0)
         note_progress(s);
     s->ended = s->ended || fin;
     if (code != GN_LINK_DONE || (fin && s->in.got > 0))
@@ -471,18 +515,23 @@ static void on_stream_writable(void *user)
     gn_transfer_stream_pump(user);
 }
 
-/* Resets the least recently active stream if there is no space for a new stream. */
-static void end_oldest_stream(struct gn_transfer_server *server)
+/* Resets the least recently active stream if there are too many. If another peer has clearly more streams than that
+ * stream's peer, the peer with the most streams loses its least recently active stream instead. */
+static void end_surplus_stream(struct gn_transfer_server *server)
 {
-    const struct gn_transfer_stream *oldest = NULL;
+    const struct gn_transfer_stream *oldest = NULL, *largest = NULL;
     size_t open = 0;
     GN_LIST_FOR (n, &server->streams) {
         const struct gn_transfer_stream *s = GN_CONTAINER_OF(n, struct gn_transfer_stream, node);
-        if (gn_transfer_stream_is_open(s) && open++ == 0)
+        if (!gn_transfer_stream_is_open(s))
+            continue;
+        if (open++ == 0)
             oldest = s;
+        if (!largest || s->siblings > largest->siblings)
+            largest = s;
     }
-    if (oldest && open >= server->protocol->streams_max)
-        gn_link_abort(oldest->link, GN_LINK_BUSY);
+    if (oldest && open > server->protocol->streams_max)
+        gn_link_abort((largest->siblings >= oldest->siblings + 2U ? largest : oldest)->link, GN_LINK_BUSY);
 }
 
 static const struct gn_link_stream_ops stream_ops = {
@@ -491,7 +540,6 @@ static const struct gn_link_stream_ops stream_ops = {
 struct gn_transfer_stream *gn_transfer_server_adopt(struct gn_transfer_server *server, struct gn_link_stream *link)
 {
     const struct gn_transfer_protocol *protocol = server->protocol;
-    end_oldest_stream(server);
     struct gn_transfer_stream *s = gn_alloc_zeroed(server->alloc, 1, protocol->stream_size);
     void *items = s ? gn_alloc_resize(server->alloc, NULL, protocol->requests_max * protocol->request_size) : NULL;
     if (!items) {
@@ -508,6 +556,8 @@ struct gn_transfer_stream *gn_transfer_server_adopt(struct gn_transfer_server *s
     gn_collect_begin(&s->in, s->in_bytes, protocol->encoded_size);
     note_progress(s);
     gn_link_hand_over(link, &stream_ops, s);
+    count_siblings(s);
+    end_surplus_stream(server);
     return s;
 }
 

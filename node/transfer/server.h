@@ -2,8 +2,9 @@
  *
  * A protocol parses the requests and fills the replies. A stream has one job at a time, which reads the next data
  * while earlier data is in flight. All streams together may use `bufs_max` buffers, and the streams of one peer may
- * use half of them. Streams wait for free buffers in FIFO order, so that every download makes progress. A stream whose
- * peer stops reading is reset. All functions must be called on the event loop's thread.
+ * use half of them. Streams wait for free buffers in FIFO order, so that every download makes progress. Small replies
+ * are copied to QUIC within a budget for each stream. A stream whose peer stops reading is reset. All functions must be
+ * called on the event loop's thread.
  */
 #ifndef GN_NODE_TRANSFER_SERVER_H
 #define GN_NODE_TRANSFER_SERVER_H
@@ -26,10 +27,10 @@ struct gn_transfer_protocol {
     size_t encoded_size;   /* Maximum size of an encoded request. */
     size_t request_size;   /* Size of a request in the queue. */
     unsigned requests_max; /* Capacity of the queue. */
-    unsigned streams_max;  /* Beyond this number, a new stream replaces the least recently active stream. */
+    unsigned streams_max;  /* Beyond this number, a new stream replaces an older stream. */
     unsigned bufs_max;     /* Maximum number of buffers of all streams. */
     unsigned read_bufs;    /* Number of buffers that one job fills. */
-    size_t copy_max;       /* A buffer with at most this many bytes is copied to QUIC, which frees the buffer. */
+    size_t copy_max;       /* A buffer with at most this many bytes is copied to QUIC if the budget allows that. */
     /* Collects the bytes of one request, like gn_collect_feed. */
     bool (*collect)(struct gn_collect *in, struct gn_slice *data);
     /* Decodes a request, and usually appends it to the queue. Any result but GN_LINK_DONE resets the stream. */
@@ -39,7 +40,7 @@ struct gn_transfer_protocol {
     bool (*serve)(struct gn_transfer_stream *s);
     /* Frees the protocol's resources, after the stream has closed and its job has finished. */
     void (*release)(struct gn_transfer_stream *s);
-    /* Called regularly for an open stream while any stream has a job or needs buffers. May be NULL. */
+    /* Called regularly for an open stream while any stream has a job or unfinished replies. May be NULL. */
     void (*tick)(struct gn_transfer_stream *s, gn_time_us now);
 };
 
@@ -72,6 +73,7 @@ struct gn_transfer_stream {
     struct gn_transfer_server *server;
     struct gn_link_stream *link; /* The QUIC stream, or NULL once it has closed. */
     struct gn_id peer;
+    unsigned siblings; /* Number of the peer's open streams, including this stream. */
     /* The buffers of the next replies, in order. The server sends them as soon as the stream has no job. */
     struct gn_transfer_buf *bufs[GN_TRANSFER_READ_BUFS];
     unsigned bufs_len;
@@ -86,7 +88,7 @@ struct gn_transfer_stream {
     /* True if the stream was just removed from server->held_back, so it may get buffers before the other streams of
      * its peer. */
     bool turn;
-    uint64_t unacked; /* Number of bytes that the peer had not acknowledged at the last tick. */
+    uint64_t unacked; /* Number of bytes that the peer had not acknowledged at the last tick, or were sent since. */
     /* Time at which the peer last read any data, or sent a request while none of its data was waiting to be sent. */
     gn_time_us active_at;
     /* Time at which the peer last read fast enough. Unlike for active_at, reads count only once they add up to PACE
@@ -117,6 +119,9 @@ void gn_transfer_server_close(struct gn_transfer_server *server);
 bool gn_transfer_stream_is_open(const struct gn_transfer_stream *s);
 /* Returns true if a request for the content `name` is an offer of frames, which this function then answers. */
 bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32]);
+/* Returns false while too many copied bytes are unacknowledged. A protocol must then start no request that it may
+ * answer without a buffer. The server calls `serve` again later. */
+bool gn_transfer_stream_may_copy(const struct gn_transfer_stream *s);
 /* Copies `bytes` to QUIC, ahead of any unsent buffers. Returns GN_E_NO_MEMORY or an error of gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes);
 /* Returns true if enough compressed data waits for the network. Compressed buffers take little space in the send

@@ -665,7 +665,7 @@ static bool serve_stream(struct gn_transfer_stream *base)
             gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_read_bufs, on_bufs_read);
         return false;
     }
-    if (!can_lend(s, 0, 0) || begin_bundle(s))
+    if (!can_lend(s, 0, 0) || !gn_transfer_stream_may_copy(base) || begin_bundle(s))
         return false;
     begin_next_request(s);
     return true;

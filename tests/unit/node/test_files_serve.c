@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/files/state.h"
+#include "node/transfer/server.h"
 #include "overlay/files/wire.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
@@ -238,6 +239,145 @@ static void checksums_are_read_within_the_peers_share_of_buffers(void **state)
     close_all(clients, DEAF);
 }
 
+/* ---- refusals that are not read ---- */
+
+#define BATCH 500U /* Number of requests that a client sends together. */
+
+/* The file server starts with its transfer server. */
+static struct gn_transfer_server *transfer_server(void)
+{
+    return (struct gn_transfer_server *)w.nodes[0].files->server;
+}
+
+static struct gn_transfer_stream *only_stream(void)
+{
+    struct gn_list_node *n = gn_list_first(&transfer_server()->streams);
+    return n ? GN_CONTAINER_OF(n, struct gn_transfer_stream, node) : NULL;
+}
+
+static uint64_t count_unacked(void)
+{
+    uint64_t in_flight = 0;
+    return only_stream() && only_stream()->link ? gn_link_unacked(only_stream()->link, &in_flight) : 0;
+}
+
+static void open_unread(struct client *c)
+{
+    static const struct gn_link_stream_ops ops = {.data = client_keeps, .closed = client_closed};
+    gn_links_quic(gn_host_links(w.nodes[2].host))->config.stream_window = 1024;
+    open_client(c);
+    gn_link_hand_over(c->stream, &ops, c);
+}
+
+static bool has_delivered(void *data)
+{
+    const struct client *c = data;
+    uint64_t in_flight = 0;
+    return c->closed || gn_link_unacked(c->stream, &in_flight) == 0;
+}
+
+static void request_unknown(struct client *c)
+{
+    static uint8_t bytes[BATCH * GN_FILE_WIRE_BLIND];
+    for (size_t i = 0; i < sizeof bytes; i += GN_FILE_WIRE_BLIND)
+        gn_file_wire_blind_write(bytes + i, &(struct gn_file_wire_request){.op = GN_FILE_WIRE_OP_INFO},
+                                 gn_host_id(w.nodes[2].host), gn_host_id(w.nodes[0].host));
+    assert_int_equal(gn_link_write(c->stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
+    assert_true(world_run_until(&w, has_delivered, c));
+}
+
+static void unread_refusals_take_little_memory(void **state)
+{
+    struct client c;
+    (void)state;
+    open_unread(&c);
+    for (unsigned i = 0; i < 40U && !c.closed; i++) {
+        request_unknown(&c);
+        assert_in_range(count_unacked(), 0, 65U * 1024U);
+    }
+    assert_true(c.closed);
+}
+
+static void a_client_that_reads_its_refusals_late_gets_all_of_them(void **state)
+{
+    struct client c;
+    (void)state;
+    open_unread(&c);
+    for (unsigned i = 0; i < 18U; i++) /* The replies to the last batch exceed the budget. */
+        request_unknown(&c);
+    assert_false(c.closed);
+    gn_link_hand_over(c.stream, &client_ops, &c);
+    gn_link_consume(c.stream, c.got);
+    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&c, (size_t)18 * BATCH * GN_FILE_WIRE_REPLY}));
+    gn_link_drop(c.stream, GN_LINK_DONE);
+}
+
+/* Lets the timeout expire without a wait. */
+static bool is_closed_after_aging(void *data)
+{
+    if (only_stream())
+        only_stream()->active_at = 0;
+    return ((struct client *)data)->closed;
+}
+
+static void unread_refusals_time_out(void **state)
+{
+    struct client c;
+    (void)state;
+    open_unread(&c);
+    request_unknown(&c);
+    assert_true(world_run_until(&w, is_closed_after_aging, &c));
+    assert_int_equal(c.err, GN_E_REFUSED);
+}
+
+static bool is_acknowledged(void *data)
+{
+    (void)data;
+    return count_unacked() == 0 && !gn_alarm_is_set(&transfer_server()->tick);
+}
+
+static void a_reply_after_a_long_silence_gets_the_whole_timeout(void **state)
+{
+    static const uint8_t reply[4096];
+    struct client c;
+    (void)state;
+    open_unread(&c);
+    assert_true(world_run_until(&w, has_delivered, &c));
+    assert_true(world_run_until(&w, is_acknowledged, NULL));
+    only_stream()->active_at = 0;
+    assert_int_equal(gn_transfer_stream_write(only_stream(), gn_slice_of(reply, sizeof reply)), GN_OK);
+    world_run_for(&w, 300);
+    assert_false(c.closed);
+    gn_link_drop(c.stream, GN_LINK_DONE);
+}
+
+/* ---- a full table of streams ---- */
+
+static void a_peer_with_many_streams_replaces_only_its_own(void **state)
+{
+    static struct client many[8];
+    struct gn_transfer_protocol small = *transfer_server()->protocol;
+    const struct gn_transfer_protocol *usual = transfer_server()->protocol;
+    struct client waiting, late;
+    (void)state;
+    assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
+    small.streams_max = 6;
+    transfer_server()->protocol = &small;
+    open_deaf(&waiting, 3, &a.root);
+    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&waiting, 1}));
+    world_run_for(&w, 300);
+    for (size_t i = 0; i < GN_ARRAY_LEN(many); i++)
+        open_client(&many[i]);
+    assert_true(world_run(&w, &many[2].closed) || waiting.closed);
+    open_deaf(&late, 1, &a.root);
+    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&late, 1}));
+    transfer_server()->protocol = usual;
+    assert_false(waiting.closed || late.closed || many[7].closed);
+    close_all(many, GN_ARRAY_LEN(many));
+    close_all(&waiting, 1);
+    close_all(&late, 1);
+}
+
 /* ---- slow ones ---- */
 
 #define SLOW 30U /* streams of each of two peers: more than all buffers are for */
@@ -316,6 +456,11 @@ int main(void)
         T(a_client_that_reads_nothing_holds_no_more_than_its_share),
         T(clients_that_read_nothing_do_not_stop_the_others),
         T(checksums_are_read_within_the_peers_share_of_buffers),
+        T(unread_refusals_take_little_memory),
+        T(a_client_that_reads_its_refusals_late_gets_all_of_them),
+        T(unread_refusals_time_out),
+        T(a_reply_after_a_long_silence_gets_the_whole_timeout),
+        T(a_peer_with_many_streams_replaces_only_its_own),
         T(clients_that_read_next_to_nothing_do_not_stop_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

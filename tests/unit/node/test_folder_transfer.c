@@ -14,7 +14,7 @@
 #include "node/folders/pull.h"
 #include "node/folders/serve.h"
 #include "node/folders/staging.h"
-#include "node/transfer/frames.h"
+#include "node/transfer/server.h"
 #include "overlay/folder/wire.h"
 #include "storage/blob/os_sha256.h"
 #include "tests/support/files_world.h"
@@ -646,12 +646,12 @@ static void ignore_end(void *user, enum gn_err err)
 }
 
 /* Node 2 requests the start of file 0 from the author many times, and reads nothing. */
-static void open_unread_stream(bool offers_frames)
+static void open_unread_stream(uint8_t op, uint16_t count, bool offers_frames)
 {
     static const struct gn_link_stream_ops ops = {.closed = ignore_end};
     static const uint8_t key[32] = {1}, nonce[GN_FOLDER_WIRE_NONCE];
     const struct gn_folder_wire_parties parties = {key, &t.members[2].env.self, &t.members[1].env.self};
-    struct gn_folder_wire_request r = {.op = GN_FOLDER_WIRE_DATA, .count = 16, .length = t.files[0].length};
+    struct gn_folder_wire_request r = {.op = op, .count = count, .length = t.files[0].length};
     uint8_t bytes[GN_FOLDER_WIRE_GREETING + 64U * GN_FOLDER_WIRE_REQUEST];
     struct gn_folder_wire_session session;
     struct gn_contact members[NODES];
@@ -682,7 +682,7 @@ static void a_member_that_reads_nothing_gets_half_of_the_buffers(void **state)
     (void)add_file(2 * MIB, false);
     gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
     for (unsigned i = 0; i < 16; i++)
-        open_unread_stream(false);
+        open_unread_stream(GN_FOLDER_WIRE_DATA, 16, false);
     uint64_t least = half / 2U; /* A block may be partly filled. */
     assert_true(world_run_until(&w, has_served, &least));
     world_run_for(&w, 300);
@@ -703,12 +703,29 @@ static void a_slow_member_occupies_few_compressed_blocks(void **state)
     /* A server compresses over loopback only under an upload limit. */
     gn_budget_set(t.members[1].budget, &(struct gn_budget_limits){.all[GN_BUDGET_UP] = MIB}, 0);
     gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
-    open_unread_stream(true);
+    open_unread_stream(GN_FOLDER_WIRE_DATA, 16, true);
     uint64_t least = MIB;
     assert_true(world_run_until(&w, has_served, &least));
     (void)fetch_all(false);
     assert_all_staged_like(1);
     assert_in_range(gn_folder_serve_bytes(t.members[1].served) - 8 * MIB, least, 6 * MIB);
+}
+
+static bool has_lent_a_block(void *server)
+{
+    /* The folder server starts with its transfer server. */
+    return ((const struct gn_transfer_server *)server)->bufs_lent > 0;
+}
+
+/* Only the replies in blocks count towards a member's share of the memory. */
+static void unread_small_replies_occupy_blocks_too(void **state)
+{
+    (void)state;
+    (void)add_file(2 * MIB, false);
+    gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
+    open_unread_stream(GN_FOLDER_WIRE_LEAVES, 64, false);
+    assert_true(world_run_until(&w, has_served, &(uint64_t){UINT64_C(64) * 2048U}));
+    assert_true(world_run_until(&w, has_lent_a_block, t.members[1].server));
 }
 
 static void *accept_silently(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
@@ -778,6 +795,7 @@ int main(void)
         TEST(the_other_member_continues_when_the_first_one_leaves),
         TEST(a_member_that_reads_nothing_gets_half_of_the_buffers),
         TEST(a_slow_member_occupies_few_compressed_blocks),
+        TEST(unread_small_replies_occupy_blocks_too),
         TEST(a_silent_author_is_replaced_and_then_asked_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
