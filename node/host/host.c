@@ -1089,8 +1089,10 @@ static enum gn_err make_seal(struct gn_host *h)
                                     .hidden = h->config.hidden};
     memcpy(config.identity_seed, h->config.identity_seed, sizeof config.identity_seed);
     memcpy(config.net_id, h->config.net_id, sizeof config.net_id);
-    gn_rng_bytes(&h->rng, config.rng_seed, sizeof config.rng_seed);
-    enum gn_err err = gn_seal_new(&h->seal, &config, gn_os_clock_now(), gn_os_clock_wall());
+    /* h->rng keeps its seed, which would reveal every erased key. */
+    enum gn_err err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
+    if (!err)
+        err = gn_seal_new(&h->seal, &config, gn_os_clock_now(), gn_os_clock_wall());
     sodium_memzero(&config, sizeof config);
     if (err)
         return err;

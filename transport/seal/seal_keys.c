@@ -20,6 +20,9 @@ void gn_seal_keys_pair(struct gn_seal_keypair *pair, struct gn_rng *rng)
 
     gn_rng_bytes(rng, seed, sizeof seed);
     (void)crypto_kx_seed_keypair(pair->pk, pair->sk, seed);
+    gn_rng_bytes(rng, seed, sizeof seed);
+    gn_rng_wipe(rng);
+    gn_rng_init(rng, seed);
     sodium_memzero(seed, sizeof seed);
 }
 

@@ -32,7 +32,8 @@ struct gn_seal_net {
 };
 
 void gn_seal_keys_net(struct gn_seal_net *net, const uint8_t net_id[16]);
-/* Generates an X25519 key pair from 32 bytes of `rng`. */
+/* Generates an X25519 key pair from 32 bytes of `rng`. The next 32 bytes replace the generator's seed, so that the
+ * key cannot be derived again after it has been erased. */
 void gn_seal_keys_pair(struct gn_seal_keypair *pair, struct gn_rng *rng);
 /* Computes the tag by which queries refer to the short-lived public key `epk`. The tag is the first 4 bytes of
  * BLAKE2b-128(epk). */

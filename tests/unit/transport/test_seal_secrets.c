@@ -105,6 +105,23 @@ static void third_epoch_after_it_wipes_an_epoch_key_and_all_that_came_of_it(void
     assert_false(seal_memory_has(&t->b.memory, t->keys.r));
 }
 
+static void the_generator_cannot_repeat_a_key_that_it_has_made(void **state)
+{
+    struct pair *t = *state;
+    struct gn_seal_keypair made, again;
+    struct gn_rng rng, stolen;
+
+    assert_false(seal_memory_has(&t->a.memory, t->a.config.rng_seed));
+    gn_rng_init_test(&rng, 1, 1);
+    gn_seal_keys_pair(&made, &rng);
+    gn_rng_init(&stolen, rng.seed);
+    gn_seal_keys_pair(&again, &stolen);
+    assert_memory_not_equal(made.sk, again.sk, sizeof made.sk);
+    gn_rng_init_test(&stolen, 1, 1);
+    (void)gn_rng_u32(&stolen);
+    assert_null(memmem(&rng, sizeof rng, stolen.buf, 32)); /* These bytes were the seed of the key pair. */
+}
+
 static void answered_cancelled_and_expired_queries_leave_no_body_behind(void **state)
 {
     struct pair *t = *state;
@@ -167,6 +184,7 @@ int main(void)
         T(secrets_in_use_are_found_by_this_test),
         T(new_client_key_wipes_the_old_one_and_all_that_came_of_it),
         T(third_epoch_after_it_wipes_an_epoch_key_and_all_that_came_of_it),
+        T(the_generator_cannot_repeat_a_key_that_it_has_made),
         T(answered_cancelled_and_expired_queries_leave_no_body_behind),
         T(memory_is_given_back_wiped),
     };
