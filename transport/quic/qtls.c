@@ -70,13 +70,14 @@ enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
     return GN_OK;
 }
 
-/* Checks the peer's key during a full handshake, before the peer has proved that it holds the private key. */
+/* Checks the peer's key during a full handshake, before the peer has proved that it holds the private key. GnuTLS
+ * accepts keys of small order, for which anybody can make a signature. */
 static int verify_node_peer(gnutls_session_t session)
 {
     struct gn_quic_link *link = link_of(session);
     struct gn_id peer;
 
-    if (gn_qtls_peer(link, &peer) != GN_OK) {
+    if (gn_qtls_peer(link, &peer) != GN_OK || !crypto_core_ed25519_is_valid_point(peer.b)) {
         link->fail = GN_E_AUTH;
         return GNUTLS_E_CERTIFICATE_ERROR;
     }

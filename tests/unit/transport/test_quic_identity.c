@@ -1,6 +1,7 @@
 /* tests/unit/transport/test_quic_identity.c - which peers are let in: ids, keys, networks, protocols, tickets. */
 #include <string.h>
 
+#include <gnutls/abstract.h>
 #include <sodium.h>
 
 #include "tests/support/gn_cmocka.h"
@@ -108,6 +109,56 @@ static void a_dialler_with_a_stolen_public_key_is_refused(void **state)
     assert_int_equal(p->side[1].events[GN_QUIC_CONNECTED], 0);
     assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_REFUSED);
     quic_pair_fini(p);
+}
+
+/* The neutral element is a public key without a private key. A signature of the neutral element and 0 fits any message.
+ */
+static const uint8_t neutral_signature[64] = {1};
+
+static int sign_without_key(gnutls_privkey_t key, gnutls_sign_algorithm_t algorithm, void *user, unsigned flags,
+                            const gnutls_datum_t *data, gnutls_datum_t *signature)
+{
+    (void)key, (void)algorithm, (void)user, (void)flags, (void)data;
+    signature->size = sizeof neutral_signature;
+    signature->data = memcpy(gnutls_malloc(signature->size), neutral_signature, signature->size);
+    return 0;
+}
+
+static int describe_key(gnutls_privkey_t key, unsigned flags, void *user)
+{
+    (void)key, (void)user;
+    return flags & GNUTLS_PRIVKEY_INFO_PK_ALGO        ? GNUTLS_PK_EDDSA_ED25519
+           : flags & GNUTLS_PRIVKEY_INFO_PK_ALGO_BITS ? 256
+                                                      : 1;
+}
+
+static void an_id_without_a_private_key_is_refused(void **state)
+{
+    uint8_t spki[44] = {0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00, 1};
+    const struct gn_id neutral = {.b = {1}};
+
+    (void)state;
+    for (unsigned side = 0; side < 2; side++) {
+        struct quic_pair *p = begin(13);
+        gnutls_pcert_st public;
+        gnutls_privkey_t private;
+
+        quic_pair_start(p);
+        gnutls_certificate_free_keys(p->side[side].q->credentials);
+        assert_int_equal(gnutls_privkey_init(&private), 0);
+        assert_int_equal(
+            gnutls_privkey_import_ext4(private, NULL, sign_without_key, sign_without_key, NULL, NULL, describe_key, 0),
+            0);
+        assert_int_equal(gnutls_pcert_import_rawpk_raw(&public, &(gnutls_datum_t){.data = spki, .size = sizeof spki},
+                                                       GNUTLS_X509_FMT_DER, 0, 0),
+                         0);
+        assert_true(gnutls_certificate_set_key(p->side[side].q->credentials, NULL, 0, &public, 1, private) >= 0);
+        (void)dial(p, side == 1 ? &neutral : gn_quic_id(p->side[1].q));
+        (void)quic_pair_run(p, GN_SECONDS(1), NULL);
+        assert_int_equal(p->side[1 - side].events[GN_QUIC_CONNECTED], 0);
+        assert_int_equal(p->side[1 - side].q->counters.wrong_id, 1);
+        quic_pair_fini(p);
+    }
 }
 
 static void another_network_gets_no_answer_at_all(void **state)
@@ -257,6 +308,7 @@ int main(void)
         cmocka_unit_test(a_dialler_that_wants_another_id_gets_no_connection),
         cmocka_unit_test(a_listener_with_a_stolen_public_key_is_refused),
         cmocka_unit_test(a_dialler_with_a_stolen_public_key_is_refused),
+        cmocka_unit_test(an_id_without_a_private_key_is_refused),
         cmocka_unit_test(another_network_gets_no_answer_at_all),
         cmocka_unit_test(a_right_connection_id_without_the_network_key_learns_nothing),
         cmocka_unit_test(another_protocol_name_is_refused),
