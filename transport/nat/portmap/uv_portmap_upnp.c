@@ -7,13 +7,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/select.h>
+#include <sys/socket.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 
 #define DISCOVERY_MS 2000
 #define TTL 2
 #define OTHER_PORTS 8U /* Number of further ports to try if another host has mapped the requested port. */
 #define IP_TEXT 48U
+#define SPARE_DESCRIPTORS 128 /* Other threads may open this many descriptors during one request. */
 
 /* An error code of AddPortMapping (UPnP WANIPConnection:1, table 2.4.16). */
 enum { CONFLICT = 718 };
@@ -231,10 +235,22 @@ static void free_work(struct work *w)
     free(w);
 }
 
-static void *run_upnp_work(void *arg)
+/* Returns true if new descriptors of this thread are below FD_SETSIZE. miniupnpc aborts in FD_SET otherwise. */
+static bool get_low_descriptors(void)
+{
+    if (gn_os_leave_descriptors())
+        return true;
+    const int next = socket(AF_UNIX, SOCK_STREAM, 0);
+    if (next >= 0)
+        (void)close(next);
+    return next >= 0 && next < FD_SETSIZE - SPARE_DESCRIPTORS;
+}
+
+static void *ask_router(void *arg)
 {
     struct work *w = arg;
-    w->answer = (struct gn_portmap_answer){.err = GN_E_UNREACHABLE};
+    if (!get_low_descriptors())
+        return NULL;
     if (!gn_addr_eq(&w->found_at, &w->question.gateway))
         forget_router(w);
     if (w->only_prepare) {
@@ -246,6 +262,17 @@ static void *run_upnp_work(void *arg)
         unmap_port(w);
     }
     w->searched = w->only_prepare;
+    return NULL;
+}
+
+/* ask_router needs a thread of its own, because that thread loses the descriptor that wakes the event loop. */
+static void *run_upnp_work(void *arg)
+{
+    struct work *w = arg;
+    pthread_t thread;
+    w->answer = (struct gn_portmap_answer){.err = GN_E_UNREACHABLE};
+    if (pthread_create(&thread, NULL, ask_router, w) == 0)
+        (void)pthread_join(thread, NULL);
     uv_mutex_lock(&w->lock);
     w->running = false;
     bool orphan = !w->wake;
