@@ -13,17 +13,30 @@
 
 #define TEMPORARY_NAMES_MAX 1000U
 
+#define ACL_ATTRIBUTE "system.posix_acl_access"
+
+bool gn_os_owned_set_acl(int fd, const void *acl, size_t len)
+{
+#if GN_LINUX
+    if (len > 0)
+        return fsetxattr(fd, ACL_ATTRIBUTE, acl, len, 0) == 0;
+    return fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0) <= 0 || fremovexattr(fd, ACL_ATTRIBUTE) == 0;
+#else
+    (void)fd, (void)acl, (void)len;
+    return true;
+#endif
+}
+
 /* With an ACL, the group bits of the mode are only a mask, so the mode must not be kept without the ACL. */
 static bool copy_acl(int fd, int dir, const char *name)
 {
 #if GN_LINUX
-    static const char attribute[] = "system.posix_acl_access";
     char acl[4096];
     const int old = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    const ssize_t len = old >= 0 ? fgetxattr(old, attribute, acl, sizeof acl) : 0;
+    const ssize_t len = old >= 0 ? fgetxattr(old, ACL_ATTRIBUTE, acl, sizeof acl) : 0;
     if (old >= 0)
         (void)close(old);
-    return len <= 0 || fsetxattr(fd, attribute, acl, (size_t)len, 0) == 0;
+    return gn_os_owned_set_acl(fd, acl, len > 0 ? (size_t)len : 0);
 #else
     (void)fd, (void)dir, (void)name;
     return true;

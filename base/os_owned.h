@@ -7,6 +7,7 @@
 #ifndef GN_BASE_OS_OWNED_H
 #define GN_BASE_OS_OWNED_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 
@@ -26,5 +27,8 @@ GN_MUST_CHECK enum gn_err gn_os_owned_write(const char *path, const void *data, 
 /* Gives root's open file `fd`, which is `name` in `dir`, the owner and group of `like`. Root keeps the file if it lacks
  * the privilege to change the owner or to use the file afterwards, as in some containers. */
 void gn_os_owned_give(int fd, int dir, const char *name, const struct stat *like);
+/* Gives the open file `fd` this ACL, in the form in which Linux stores it. If `len` is 0, removes the ACL that the file
+ * has inherited from its directory. Returns false and sets errno on failure. */
+bool gn_os_owned_set_acl(int fd, const void *acl, size_t len);
 
 #endif

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/os_compat.h"
+#include "base/os_owned.h"
 #include "storage/folder/os_tree.h"
 
 #if GN_LINUX
@@ -32,14 +33,6 @@ static enum gn_err read_acl(struct gn_os_access *out, int fd)
     return errno == ERANGE ? GN_E_LIMIT : gn_os_tree_error(errno);
 }
 
-/* The file may have an ACL from the directory in which it was built. */
-static bool write_acl(int fd, const struct gn_os_access *like)
-{
-    if (like->acl_len > 0)
-        return fsetxattr(fd, acl_name(false), like->acl, like->acl_len, 0) == 0;
-    return fgetxattr(fd, acl_name(false), NULL, 0) <= 0 || fremovexattr(fd, acl_name(false)) == 0;
-}
-
 #else
 
 static enum gn_err read_acl(struct gn_os_access *out, int fd)
@@ -47,13 +40,6 @@ static enum gn_err read_acl(struct gn_os_access *out, int fd)
     (void)fd;
     out->acl_len = 0;
     return GN_OK;
-}
-
-static bool write_acl(int fd, const struct gn_os_access *like)
-{
-    (void)fd;
-    (void)like;
-    return true;
 }
 
 #endif
@@ -105,7 +91,7 @@ enum gn_err gn_os_access_copy(int fd, const struct stat *st, const struct gn_os_
     /* A mode that grants the group as much as all other users means the same for every group. */
     if (!group_set && !like->is_default && (like->acl_len > 0 || (mode >> 3U & 7U) != (mode & 7U)))
         bits.is_private = true;
-    if (!write_acl(fd, like) || (like->acl_len > 0 && fstat(fd, &now) != 0))
+    if (!gn_os_owned_set_acl(fd, like->acl, like->acl_len) || (like->acl_len > 0 && fstat(fd, &now) != 0))
         bits.is_private = true;
     else if (like->acl_len > 0 && like->is_default) /* A default ACL replaces the umask. */
         mode = (now.st_mode & 0666) | S_IRUSR | S_IWUSR;
