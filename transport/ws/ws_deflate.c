@@ -108,8 +108,8 @@ static enum gn_err expand_step(struct gn_ws_deflate *d, struct gn_buffer *out, s
         return GN_E_LIMIT;
     if (rc == Z_MEM_ERROR)
         return GN_E_NO_MEMORY;
-    if (rc == Z_STREAM_END) /* A new deflate stream follows a final block (RFC 7692 section 7.2.3.4). */
-        rc = inflateReset(&d->in);
+    if (rc == Z_STREAM_END) /* The window survives a final block (RFC 7692 section 7.2.3.4). */
+        rc = inflateResetKeep(&d->in);
     if (rc != Z_OK && rc != Z_BUF_ERROR)
         return GN_E_MALFORMED;
     *more = d->in.avail_in > 0 || d->in.avail_out == 0;

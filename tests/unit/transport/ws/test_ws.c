@@ -393,6 +393,10 @@ static void what_does_not_expand_is_refused_with_1007(void **state)
     in = gn_slice_of(bytes, put(bytes, 0xc1, "\xf3\x48\xcd\xc9\xc9\x07\x00\x00", 8));
     ev = next(w, &in);
     assert_true(ev.type == GN_WS_MESSAGE && gn_slice_eq(ev.data, gn_slice_str("Hello")));
+    /* The window survives a final block, so the next message may refer to the previous one. */
+    in = gn_slice_of(bytes, put(bytes, 0xc1, "\xf2\x00\x11\x00\x00", 5));
+    ev = next(w, &in);
+    assert_true(ev.type == GN_WS_MESSAGE && gn_slice_eq(ev.data, gn_slice_str("Hello")));
     gn_ws_free(w);
 }
 

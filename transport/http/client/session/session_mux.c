@@ -101,9 +101,9 @@ bool gn_session_mux_field(struct gn_session_mux_stream *s, struct gn_slice name,
 
 void gn_session_mux_head(struct gn_session_mux_stream *s)
 {
-    if (s->too_big) {
+    if (s->too_big || s->status < 100) {
         s->mux->wire->abandon(s);
-        gn_session_mux_end_stream(s, GN_E_LIMIT, false);
+        gn_session_mux_end_stream(s, s->too_big ? GN_E_LIMIT : GN_E_MALFORMED, false);
     } else if (s->status < 200) {
         if (s->stream->handler->on_interim)
             s->stream->handler->on_interim(s->stream, s->status, gn_http_fields_all(&s->head));
