@@ -28,6 +28,7 @@ struct stream {
     struct gn_topic_streams *set;
     struct gn_link_stream *link;
     struct gn_contact peer;
+    bool inbound;
     bool open;     /* True if this inbound stream has received data and the peer has not ended it. */
     bool replaced; /* True if the peer has moved to a new connection. The end of this stream is then not reported. */
     bool ending;   /* True if the gossip engine no longer needs this outbound stream. */
@@ -405,13 +406,31 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
 
 static const struct gn_link_stream_ops inbound_ops = {.data = on_frames, .closed = on_closed};
 
+/* Leaves only the newest inbound stream on the connection of `link`, because each can hold an unfinished frame. A peer
+ * sends on one stream at a time, but the end of its previous stream may still be on its way. */
+static void abort_surplus_streams(struct gn_topic_streams *set, const struct gn_link_stream *link)
+{
+    const struct stream *previous = NULL;
+    GN_LIST_FOR (n, &set->all) {
+        const struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        if (!s->inbound || !gn_link_is_beside(s->link, link))
+            continue;
+        if (previous)
+            gn_link_abort(previous->link, GN_LINK_BUSY);
+        previous = s;
+    }
+}
+
 static void *on_accept(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
                        const struct gn_link_stream_ops **ops)
 {
     struct gn_topic_streams *set = owner;
     struct stream *s = set->closing ? NULL : stream_new(set, peer);
-    if (s)
+    if (s) {
+        abort_surplus_streams(set, link);
         s->link = link;
+        s->inbound = true;
+    }
     *ops = &inbound_ops;
     return s;
 }

@@ -1,9 +1,11 @@
-/* tests/unit/node/test_topic_streams.c - a stream is full while more than 64 KiB are unsent. */
+/* tests/unit/node/test_topic_streams.c - the limits on the unsent and the unfinished frames of a peer. */
 #include "tests/support/gn_cmocka.h"
 
+#include "base/check.h"
 #include "node/topics/streams.h"
 #include "overlay/gossip/frame.h"
 #include "tests/support/files_world.h"
+#include "tests/support/raw_stream.h"
 
 struct side {
     struct gn_group group;
@@ -103,10 +105,38 @@ static void a_stream_is_full_until_its_messages_are_sent(void **state)
     }
 }
 
+static struct raw_stream unfinished[200];
+
+static bool has_two_unfinished_streams(void *data)
+{
+    size_t open = 0;
+    (void)data;
+    for (size_t i = 0; i < GN_ARRAY_LEN(unfinished); i++)
+        open += !unfinished[i].is_closed;
+    return open == 2;
+}
+
+static void a_connection_holds_only_two_unfinished_frames(void **state)
+{
+    static const uint8_t half_frame[30000] = {0xea, 0x60, GN_GOSSIP_MESSAGE};
+    (void)state;
+    assert_int_equal(world_node_start(&w, 2, false), GN_OK);
+    for (size_t i = 0; i < GN_ARRAY_LEN(unfinished); i++) {
+        raw_stream_open(&unfinished[i], gn_host_links(w.nodes[2].host), &receiver, GN_LINK_GOSSIP,
+                        gn_slice_of(half_frame, i % 2U ? sizeof half_frame : 0));
+        while (i == 0 && !gn_link_stands(unfinished[0].link))
+            world_run_for(&w, 1);
+    }
+    assert_true(world_run_until(&w, has_two_unfinished_streams, NULL));
+    send_message(1);
+    assert_true(world_run_until(&w, has_caught_up, NULL));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_stream_is_full_until_its_messages_are_sent, connect_sides, close_sides),
+        cmocka_unit_test_setup_teardown(a_connection_holds_only_two_unfinished_frames, connect_sides, close_sides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
