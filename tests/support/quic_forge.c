@@ -13,7 +13,6 @@ static const char marker[] = "These bytes are overwritten with zeros, and forged
 #define DATAGRAM_HEADER 3U
 
 #if NGTCP2_VERSION_NUM < 0x010000
-#define ngtcp2_encryption_level ngtcp2_crypto_level
 #define NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE NGTCP2_CRYPTO_LEVEL_HANDSHAKE
 #define NGTCP2_ENCRYPTION_LEVEL_1RTT NGTCP2_CRYPTO_LEVEL_APPLICATION
 #endif
@@ -58,6 +57,8 @@ int ngtcp2_crypto_encrypt_cb(uint8_t *dest, const ngtcp2_crypto_aead *aead, cons
     if (dest == plaintext) /* Only the tag of a Retry packet is not computed in place. */
         for (uint8_t *at; (at = memmem(dest, plaintextlen, marker, sizeof marker));)
             memset(at - DATAGRAM_HEADER, 0, DATAGRAM_HEADER + sizeof marker);
+    if (dest == plaintext && editor && editor->packet)
+        editor->packet(editor->user, dest, plaintextlen);
     return original(dest, aead, aead_ctx, plaintext, plaintextlen, nonce, noncelen, aad, aadlen);
 }
 

@@ -14,6 +14,7 @@ enum quic_forge_level { QUIC_FORGE_INITIAL, QUIC_FORGE_HANDSHAKE, QUIC_FORGE_APP
 struct quic_forge_editor {
     /* Edits encoded transport parameters, and returns their new length. The length 0 omits the TLS extension. */
     size_t (*parameters)(void *user, bool is_server, uint8_t *bytes, size_t len, size_t cap);
+    void (*packet)(void *user, uint8_t *frames, size_t len); /* Edits the frames of a packet before the encryption. */
     void *user;
 };
 

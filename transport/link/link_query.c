@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/fair_pool.h"
 
 struct gn_link_query {
     struct gn_list_node node;
@@ -43,23 +44,31 @@ static void end_old_queries(struct gn_link_queries *queries)
     }
 }
 
-/* Aborts the oldest incomplete inbound query to make space for a new query. */
-static void end_slowest_query(const struct gn_link_queries *queries)
+/* Aborts an inbound query of the subnet that has the most, to make space for a query from `peer`. Within a subnet, the
+ * oldest incomplete query goes first. The new query is next, so a complete query yields only to another subnet. */
+static void make_room_for_query(const struct gn_link_queries *queries, const struct gn_contact *peer)
 {
+    struct gn_fair_place places[GN_LINK_QUERIES_MAX + 1U];
+    const uint64_t middle = GN_LINK_QUERIES_MAX + 1U;
+    size_t len = 0;
+    places[len++] = (struct gn_fair_place){.holder = gn_addr_group(&peer->addr), .size = 1, .rank = middle};
     GN_LIST_FOR (n, &queries->list) {
         struct gn_link_query *q = GN_CONTAINER_OF(n, struct gn_link_query, node);
-        if (!q->outgoing && !q->complete) {
-            abort_query(q, GN_LINK_BUSY);
-            return;
-        }
+        const uint64_t rank = (q->complete ? middle : 2U * middle) - len;
+        if (!q->outgoing)
+            places[len++] =
+                (struct gn_fair_place){.holder = gn_addr_group(&q->peer.addr), .size = 1, .rank = rank, .item = q};
     }
+    struct gn_link_query *loser = gn_fair_pool_choose(places, len);
+    if (loser)
+        abort_query(loser, GN_LINK_BUSY);
 }
 
 static struct gn_link_query *query_new(struct gn_link_queries *queries, const struct gn_contact *peer, bool outgoing)
 {
     end_old_queries(queries);
     if (!outgoing && queries->len[outgoing] >= GN_LINK_QUERIES_MAX)
-        end_slowest_query(queries);
+        make_room_for_query(queries, peer);
     if (queries->len[outgoing] >= GN_LINK_QUERIES_MAX)
         return NULL;
     struct gn_link_query *q = gn_alloc_zeroed(queries->alloc, 1, sizeof *q);

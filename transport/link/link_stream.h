@@ -68,7 +68,8 @@ struct gn_link_conn {
     bool relays_held; /* True if the connection leads to a relay that held streams may depend on. */
     struct gn_list streams;
     size_t streams_len;
-    size_t held_len; /* Number of streams that were passed to gn_link_hold. */
+    size_t uncounted_control; /* The bytes that gn_link_write_control has written since its last count. */
+    size_t held_len;          /* Number of streams that were passed to gn_link_hold. */
 };
 
 struct gn_link_stream {

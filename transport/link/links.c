@@ -9,6 +9,7 @@
 #include "base/fair_pool.h"
 #include "transport/link/link_info.h"
 #include "transport/link/link_stream.h"
+#include "transport/quic/quic_stream.h"
 
 /* Keep-alive interval of a connection with held streams. It is shorter than SILENCE_TIMEOUT, so that a keep-alive in
  * flight does not look like an outage. */
@@ -159,6 +160,30 @@ enum gn_err gn_link_write(struct gn_link_stream *s, struct gn_slice data, bool f
         return write_early(s, data, fin);
     gn_links_touch(s->conn->links);
     return gn_quic_stream_write(quic_of(s), s->conn->conn, s->id, data, fin);
+}
+
+static uint64_t count_unacked(const struct gn_link_conn *c, uint8_t kind)
+{
+    uint64_t bytes = 0, in_flight = 0;
+    GN_LIST_FOR (n, &c->streams) {
+        const struct gn_link_stream *s = GN_CONTAINER_OF(n, struct gn_link_stream, node);
+        bytes += s->kind == kind ? gn_link_unacked(s, &in_flight) : 0;
+    }
+    return bytes;
+}
+
+enum gn_err gn_link_write_control(struct gn_link_stream *s, struct gn_slice data, bool fin)
+{
+    if (s->ended)
+        return GN_E_CLOSED;
+    struct gn_link_conn *c = s->conn;
+    if (c->uncounted_control >= GN_LINK_CONTROL_MAX) { /* Counting at every write would be too expensive. */
+        if (count_unacked(c, s->kind) >= GN_LINK_CONTROL_MAX)
+            return GN_E_FULL;
+        c->uncounted_control = 0;
+    }
+    c->uncounted_control += data.len;
+    return gn_link_write(s, data, fin);
 }
 
 enum gn_err gn_link_lend(struct gn_link_stream *s, struct gn_slice data, struct gn_link_lend *lend)
@@ -958,10 +983,10 @@ void gn_links_sweep(struct gn_links *l)
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         end_expired_streams(c, now);
-        if (c->connected && !c->closing && gn_list_is_empty(&c->streams) &&
-            gn_time_sub(now, c->idle_since) >= GN_LINKS_IDLE) {
+        const bool is_idle = gn_list_is_empty(&c->streams) && gn_time_sub(now, c->idle_since) >= GN_LINKS_IDLE;
+        if (c->connected && !c->closing && (is_idle || gn_quic_has_stuck_stream(l->quic, c->conn, now))) {
             c->closing = true;
-            (void)gn_quic_close(l->quic, c->conn, GN_LINK_DONE, now);
+            (void)gn_quic_close(l->quic, c->conn, is_idle ? GN_LINK_DONE : GN_LINK_BUSY, now);
         }
     }
     gn_links_touch(l);

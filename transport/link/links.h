@@ -29,6 +29,7 @@
 #include "base/slice.h"
 #include "transport/quic/quic.h"
 
+#define GN_LINK_CONTROL_MAX ((size_t)64 << 10)
 #define GN_LINKS_IDLE GN_SECONDS(20)
 #define GN_LINKS_SWEEP GN_SECONDS(5) /* Interval at which the driver calls gn_links_sweep. */
 /* Maximum number of streams per connection that wait for the handshake, or for the peer to allow more streams. */
@@ -127,8 +128,8 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
 /* Calls `closed` for the streams that have ended. The driver calls this function soon after each `wake`, when no
  * callback is running. */
 void gn_links_rest(struct gn_links *l);
-/* Closes idle and dead connections, and expired streams. The driver calls this function every GN_LINKS_SWEEP while
- * connections exist. */
+/* Closes idle, dead and stuck connections, and expired streams. The driver calls this function every GN_LINKS_SWEEP
+ * while connections exist. */
 void gn_links_sweep(struct gn_links *l);
 
 /* Opens a stream to the peer with the id peer->id and sends the kind byte. Borrows `ops`, and calls no callback
@@ -169,6 +170,10 @@ uint64_t gn_link_unacked(const struct gn_link_stream *s, uint64_t *in_flight);
  * Returns GN_E_FULL if the buffer is full, in which case the caller waits for `writable`. Returns GN_E_CLOSED if the
  * stream has ended, or another error of gn_quic_stream_write. */
 GN_MUST_CHECK enum gn_err gn_link_write(struct gn_link_stream *s, struct gn_slice data, bool fin);
+/* Works like gn_link_write, for a protocol of short messages that a peer has no reason to leave unread. Fails with
+ * GN_E_FULL before the connection's streams of this kind have twice GN_LINK_CONTROL_MAX unacknowledged bytes, but never
+ * below that limit. No `writable` follows, so the caller aborts the stream. */
+GN_MUST_CHECK enum gn_err gn_link_write_control(struct gn_link_stream *s, struct gn_slice data, bool fin);
 /* Queues `data` without copying it. The bytes must stay valid until lend->released is called. The stream must be
  * open (see gn_link_stands). Returns the same errors as gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_link_lend(struct gn_link_stream *s, struct gn_slice data, struct gn_link_lend *lend);

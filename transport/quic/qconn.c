@@ -16,7 +16,8 @@
 #include "transport/tls/tls_cred.h"
 
 #define UNANSWERED_AFTER GN_SECONDS(1)
-#define GRANTED_EARLY_MAX 64U /* A peer must not gain any number of streams by staying silent. */
+#define GRANTED_EARLY_MAX 64U               /* A peer must not gain any number of streams by staying silent. */
+#define TLS_BYTES_MAX (UINT64_C(128) << 10) /* The most bytes of TLS messages at one encryption level. */
 
 /* ---- Closing a connection ---- */
 
@@ -340,6 +341,16 @@ static int on_recv_client_initial(ngtcp2_conn *conn, const ngtcp2_cid *dcid, voi
 static int on_recv_retry(ngtcp2_conn *conn, const ngtcp2_pkt_hd *hd, void *user)
 {
     return install_initial_keys(conn, user, &hd->scid);
+}
+
+/* CRYPTO frames have no flow control, and GnuTLS buffers an unfinished message of any length. */
+static int on_crypto_data(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_t offset, const uint8_t *data,
+                          size_t len, void *user)
+{
+    if (offset + len > TLS_BYTES_MAX) {
+        return NGTCP2_ERR_CRYPTO_BUFFER_EXCEEDED;
+    }
+    return ngtcp2_crypto_recv_crypto_data_cb(conn, level, offset, data, len, user);
 }
 
 static int on_handshake_completed(ngtcp2_conn *conn, void *user)
@@ -737,7 +748,7 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
         out->client_initial = on_client_initial;
         out->recv_retry = on_recv_retry;
     }
-    out->recv_crypto_data = ngtcp2_crypto_recv_crypto_data_cb;
+    out->recv_crypto_data = on_crypto_data;
     out->encrypt = ngtcp2_crypto_encrypt_cb;
     out->decrypt = gn_qscreen_callback();
     out->hp_mask = ngtcp2_crypto_hp_mask_cb;
@@ -936,7 +947,7 @@ static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool i
     link->q = q;
     link->id = q->last_id + 1;
     link->inbound = inbound;
-    gn_qheap_init(&link->heap, q->alloc);
+    gn_qheap_init(&link->heap, q->alloc, &q->held);
     link->ref = (ngtcp2_crypto_conn_ref){.get_conn = get_conn, .user_data = link};
     gn_map_init(&link->streams, q->alloc, sizeof(int64_t), sizeof(struct gn_quic_stream *), 0);
     gn_list_init(&link->sendable);

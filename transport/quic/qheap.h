@@ -16,11 +16,13 @@
 struct gn_qheap {
     const struct gn_alloc *alloc;
     struct gn_list blocks;
-    ngtcp2_mem mem; /* The allocator that is passed to ngtcp2. */
+    uint64_t bytes;  /* The size of all blocks. */
+    uint64_t *total; /* The sum of `bytes` over all heaps of the endpoint. */
+    ngtcp2_mem mem;  /* The allocator that is passed to ngtcp2. */
 };
 
-/* Initializes the heap. `alloc` must outlive the heap. */
-void gn_qheap_init(struct gn_qheap *h, const struct gn_alloc *alloc);
+/* Initializes the heap. `alloc` and `total` must outlive the heap. */
+void gn_qheap_init(struct gn_qheap *h, const struct gn_alloc *alloc, uint64_t *total);
 /* Frees all remaining blocks. It is safe to call this function more than once. */
 void gn_qheap_fini(struct gn_qheap *h);
 

@@ -64,13 +64,11 @@ static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
 /* Handles the peer's STOP_SENDING, to which ngtcp2 has responded with RESET_STREAM (RFC 9000 section 3.5). */
 static void on_stream_stopped(struct gn_quic_stream *s)
 {
-    gn_list_remove(&s->send_node);
-    gn_qmtu_forget(&s->link->path.mtu, s->id);
     if (!s->out_over) {
-        s->out_over = true;
         s->stopped = true;
         gn_qstream_notify(s, GN_QUIC_WANT_STOPPED);
     }
+    gn_qstream_end_output(s);
 }
 
 /* Writes one packet with stream data. Returns its length, 0 if there is nothing to write, or a negative ngtcp2

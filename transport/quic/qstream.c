@@ -89,6 +89,25 @@ void gn_qstream_drop_input(struct gn_quic_stream *s)
     s->consumed = s->received;
 }
 
+void gn_qstream_end_output(struct gn_quic_stream *s)
+{
+    s->out_over = true;
+    gn_list_remove(&s->send_node);
+    gn_qmtu_forget(&s->link->path.mtu, s->id);
+    for (; s->cursor; s->cursor_at = 0) {
+        struct gn_quic_segment *segment = segment_of(s->cursor);
+        const size_t unsent = segment->cap > 0 ? segment->len - s->cursor_at : 0;
+
+        s->cursor = gn_list_next(&s->segments, s->cursor);
+        s->queued -= unsent;
+        s->link->unacked -= unsent;
+        segment->len -= unsent;
+        if (segment->len == 0) {
+            release_segment(s->link->q, segment);
+        }
+    }
+}
+
 void gn_qstream_drop_output(struct gn_quic_stream *s)
 {
     while (!gn_list_is_empty(&s->segments)) {

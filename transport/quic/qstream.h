@@ -29,6 +29,8 @@ void gn_qstream_sent(struct gn_quic_stream *s, size_t len, bool fin);
 void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len);
 /* Returns how many unacknowledged bytes the stream should hold at most, given the load on its connection. */
 uint64_t gn_qstream_send_max(const struct gn_quic_stream *s);
+/* Stops sending after a reset, and frees the copied bytes that ngtcp2 has not seen. */
+void gn_qstream_end_output(struct gn_quic_stream *s);
 /* Releases the whole send buffer. Call this function only after ngtcp2 has closed the stream. */
 void gn_qstream_drop_output(struct gn_quic_stream *s);
 

@@ -8,6 +8,7 @@
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
 #include "transport/quic/qevent.h"
+#include "transport/quic/qmemory.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qsend.h"
@@ -117,6 +118,7 @@ enum gn_err gn_quic_new(struct gn_quic **out, const struct gn_quic_config *confi
     q->alloc = config->alloc;
     q->send_buffer_grows = config->send_buffer == 0;
     q->stream_window_grows = config->stream_window == 0 && config->conn_window == 0;
+    q->held_max = GN_QMEMORY_SHARED + config->conn_window; /* A configured window may be larger than the default. */
     set_defaults(&q->config);
     gn_rng_init(&q->rng, config->rng_seed);
     sodium_memzero(q->config.rng_seed, sizeof q->config.rng_seed);
@@ -190,6 +192,7 @@ static gn_time_us advance_clock(struct gn_quic *q, gn_time_us now)
 void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now)
 {
     gn_qreceive_packet(q, packet, advance_clock(q, now));
+    gn_qmemory_enforce(q);
 }
 
 bool gn_quic_send(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)

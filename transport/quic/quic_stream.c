@@ -8,6 +8,8 @@
 #include "transport/quic/qwindow.h"
 
 #define DATAGRAM_OVERHEAD 29U /* Overhead of a 1-RTT packet with one DATAGRAM frame and an 8-byte connection id. */
+/* A reset stream may outlast the idle timeout by this long, so that a connection survives the same outages. */
+#define STUCK_MARGIN GN_SECONDS(10)
 
 static struct gn_quic_link *find_stream_link(const struct gn_quic *q, gn_quic_conn conn)
 {
@@ -246,12 +248,30 @@ enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t s
     if (s->out_over || s->forgotten) {
         return GN_OK;
     }
-    s->out_over = true;
-    gn_qmtu_forget(&s->link->path.mtu, stream);
-    gn_list_remove(&s->send_node);
+    gn_qstream_end_output(s);
     (void)ngtcp2_conn_shutdown_stream_write(s->link->conn, 0, stream, app_error);
     gn_qconn_wake(s->link);
     return GN_OK;
+}
+
+bool gn_quic_has_stuck_stream(struct gn_quic *q, gn_quic_conn conn, gn_time_us now)
+{
+    const struct gn_quic_link *link = find_stream_link(q, conn);
+    uint32_t cursor = 0;
+    void *value = NULL;
+
+    while (link && link->unacked > 0 && gn_map_next(&link->streams, &cursor, NULL, &value)) {
+        struct gn_quic_stream *s = *(struct gn_quic_stream **)value;
+
+        if (!s->out_over || s->forgotten || s->acked == s->queued || ngtcp2_conn_is_local_stream(link->conn, s->id)) {
+            continue;
+        }
+        s->stuck_since = s->stuck_since > 0 ? s->stuck_since : now;
+        if (gn_time_sub(now, s->stuck_since) > q->config.idle_timeout + STUCK_MARGIN) {
+            return true;
+        }
+    }
+    return false;
 }
 
 enum gn_err gn_quic_stream_stop(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error)

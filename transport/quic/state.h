@@ -88,6 +88,7 @@ struct gn_quic_stream {
     uint64_t queued, sent, acked;
     uint64_t first; /* Stream offset of the first segment. */
     uint64_t close_error;
+    gn_time_us stuck_since; /* See gn_quic_has_stuck_stream. It is 0 until that function has found the stream. */
     bool fin_wanted, fin_sent;
     bool out_over; /* True if this side reset the stream or the peer stopped it. */
     bool want_room;
@@ -246,7 +247,9 @@ struct gn_quic {
      * product. */
     bool send_buffer_grows, stream_window_grows;
     uint64_t extra_windows; /* Sum of the `extra` windows of all streams of the endpoint. */
-    bool creating;          /* True while ngtcp2 is creating a connection (see qcallback_rand). */
+    /* The sum of the connections' `heap.bytes`, and the limit on the part beyond their allowances; see qmemory.h. */
+    uint64_t held, held_max;
+    bool creating; /* True while ngtcp2 is creating a connection (see qcallback_rand). */
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
     struct gn_quic_chunk *lent_chunk; /* The receive buffer chunk that the data of the most recent event points into. */

@@ -379,7 +379,7 @@ enum gn_err gn_traversal_io_open(struct gn_traversal_io *n, struct gn_traversal_
 enum gn_err gn_traversal_stream_write(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
 {
     struct gn_traversal_io *n = s->io;
-    const enum gn_err err = io_is_live(n) ? gn_link_write(s->link, data, fin) : GN_OK;
+    const enum gn_err err = io_is_live(n) ? gn_link_write_control(s->link, data, fin) : GN_OK;
 
     return (enum gn_err)code_number(n, WRITE, hash_call(n, NULL, NULL, data, s->number << 1U | fin), (uint64_t)err);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/delay.h"
+#include "transport/nat/relay/relay.h"
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
 #include "transport/traversal/relay_limit.h"
@@ -39,6 +40,9 @@
 #define SLOTS (2U + GN_TRAVERSAL_RELAYS)
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
 _Static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
+/* Each relay has an equal share of the circuits, and one share remains for the circuits that this node requests. */
+#define CIRCUITS_PER_RELAY (GN_CIRCUITS_MAX / (SLOTS + 1U))
+_Static_assert(CIRCUITS_PER_RELAY >= GN_RELAY_PER_TARGET_MAX, "an honest relay must not exceed its share");
 
 enum state { FREE, RESERVING, UP };
 
@@ -252,6 +256,17 @@ static void on_public_addr(struct slot *p, const struct gn_addr *addr)
         p->client->config.changed(p->client->config.owner);
 }
 
+static size_t count_inbound_circuits(const struct slot *p)
+{
+    const struct gn_circuit *c = NULL;
+    uint32_t cursor = 0;
+    size_t len = 0;
+
+    while (gn_circuits_next(p->client->config.env->circuits, &cursor, NULL, &c))
+        len += c->inbound && gn_id_eq(&c->relay.id, &p->relay.id);
+    return len;
+}
+
 static void on_incoming(const struct slot *p, const struct gn_relay_frame *f)
 {
     const struct gn_circuit circuit = {
@@ -260,6 +275,8 @@ static void on_incoming(const struct slot *p, const struct gn_relay_frame *f)
 
     if (gn_circuits_seen(p->client->config.env->circuits, &p->relay.id, f->token, &f->addr))
         return; /* A repeated INCOMING reports the peer's new address. */
+    if (count_inbound_circuits(p) >= CIRCUITS_PER_RELAY)
+        return;
     const enum gn_err err = gn_circuits_add(p->client->config.env->circuits, &name, &circuit);
 
     if (err)

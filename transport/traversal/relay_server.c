@@ -201,7 +201,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     struct gn_relay_frame frame;
     enum gn_err err = GN_OK;
 
-    while (v->stream && (err = gn_relay_frame_read(&v->reader, &frame, &data)) == GN_OK) {
+    while (v->stream && !v->write_failed && (err = gn_relay_frame_read(&v->reader, &frame, &data)) == GN_OK) {
         if (frame.type == GN_RELAY_RESERVE) {
             v->is_spare = frame.is_spare;
             on_reserve(v);
@@ -209,8 +209,8 @@ static void on_data(void *user, struct gn_slice data, bool fin)
             on_connect(v, &frame.id);
         }
     }
-    if (v->stream && (fin || err == GN_E_MALFORMED))
-        gn_traversal_stream_abort(v->stream, fin ? GN_LINK_DONE : GN_LINK_BAD_REQUEST);
+    if (v->stream && (fin || v->write_failed || err == GN_E_MALFORMED))
+        gn_traversal_stream_abort(v->stream, fin || v->write_failed ? GN_LINK_DONE : GN_LINK_BAD_REQUEST);
 }
 
 static void notify_circuit_ended(const struct gn_relay_end *end)

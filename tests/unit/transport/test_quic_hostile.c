@@ -7,6 +7,7 @@
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_forge.h"
 #include "tests/support/quic_pair.h"
+#include "transport/quic/state.h"
 #include "transport/tls/tls_cred.h"
 
 #define ARRANGEMENTS 4U
@@ -155,6 +156,56 @@ static void an_unknown_frame_hides_no_frames_from_the_screen(void **state)
     }
 }
 
+static void an_unfinished_tls_message_is_limited(void **state)
+{
+    static const uint8_t first[100000] = {4, 0xff, 0xff, 0xff}, more[40000];
+
+    (void)state;
+    for (unsigned i = 0; i < ARRANGEMENTS; i++) {
+        start_pair(i);
+        dial();
+        assert_true(
+            quic_forge_tls(attacker->q, attacker->conn, QUIC_FORGE_APPLICATION, gn_slice_of(first, sizeof first)));
+        expect_working_connection();
+        assert_true(
+            quic_forge_tls(attacker->q, attacker->conn, QUIC_FORGE_APPLICATION, gn_slice_of(more, sizeof more)));
+        expect_only_the_connection_closed();
+    }
+}
+
+/* ngtcp2 allocates 8 KiB for each byte that lies far behind a gap. */
+static void send_bytes_behind_gaps(uint8_t streams)
+{
+    for (uint8_t stream = 0; stream < streams; stream++) {
+        for (uint8_t offset = 0x10; offset < 0xf0; offset += 0x20) {
+            const uint8_t frame[] = {0x0e, 0x40, (uint8_t)(4U * stream), 0x80, 0, offset, 0, 1, 'x'};
+
+            (void)quic_forge_frames(attacker->q, attacker->conn, gn_slice_of(frame, sizeof frame));
+        }
+        run_for(GN_MS(50));
+    }
+}
+
+static void the_largest_holder_loses_its_connection_when_memory_runs_short(void **state)
+{
+    (void)state;
+    for (unsigned i = 1; i < ARRANGEMENTS; i += 2) {
+        start_pair(i);
+        victim->q->held_max = 0; /* Only the allowance of each connection remains. */
+        dial();
+        const gn_quic_conn honest = attacker->conn;
+
+        dial();
+        send_bytes_behind_gaps(2);
+        assert_int_equal(gn_quic_conns(victim->q), 2);
+        send_bytes_behind_gaps(20);
+        assert_int_equal(gn_quic_conns(victim->q), 1);
+        attacker->conn = honest;
+        expect_working_connection();
+        quic_pair_fini(&pair);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +213,8 @@ int main(void)
         cmocka_unit_test(a_tls_key_update_closes_the_connection),
         cmocka_unit_test(a_forged_frame_of_a_known_type_is_accepted),
         cmocka_unit_test(an_unknown_frame_hides_no_frames_from_the_screen),
+        cmocka_unit_test(an_unfinished_tls_message_is_limited),
+        cmocka_unit_test(the_largest_holder_loses_its_connection_when_memory_runs_short),
     };
 
     return cmocka_run_group_tests(tests, make_cert, free_cert);
