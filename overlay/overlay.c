@@ -721,6 +721,7 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
     if (copy.purpose.owner == GN_CALL_PROVIDER) {
         gn_providers_replied(k, &copy);
     } else if (err == GN_OK && reply.status == GN_MSG_CLIENT) {
+        reply.contacts_len = 0; /* An honest client lists no contacts, and these have not been filtered. */
         gn_probe_declined(k, &r->from.id);
     } else if (err == GN_OK) {
         drop_contacts_out_of_scope(k, &reply, &gn_book_get(k->book, to)->addr);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/warm_start.h"
 #include "tests/support/step_script.h"
 
 static size_t put_until_writes(struct script *s, unsigned peers, uint32_t flags)
@@ -602,6 +603,85 @@ static void duplicate_of_an_unsynced_record_counts_only_after_its_commit(void **
     }
 }
 
+/* The peer's reply lists the peer itself at another port, where only the write is then acknowledged. */
+static void put_beside_a_declining_peer(unsigned hostile)
+{
+    static uint8_t bytes[256];
+    struct gn_command c = {.type = GN_CMD_PUT};
+    struct gn_id target;
+    struct script s;
+
+    script_begin(&s, GN_MODE_CLIENT);
+    script_meet(&s, 40);
+    gn_overlay_assume_size(s.o, 40, s.now);
+    const size_t first = s.sent_len;
+    c.record = script_record(&s, bytes, GN_RECORD_MUTABLE, 5, "v", &target);
+    script_command(&s, &c);
+    struct gn_contact moved = script_peer(hostile);
+    unsigned asked = 0;
+
+    moved.addr.port++;
+    for (size_t i = first; i < s.sent_len; i++) {
+        struct gn_msg_reply r = {.status = GN_MSG_OK, .has_token = true, .contacts = {moved}};
+        const bool is_hostile = gn_id_eq(&s.sent[i].to.id, &moved.id);
+
+        asked += is_hostile;
+        if (is_hostile && asked <= 2) {
+            r.status = asked == 1 ? GN_MSG_BAD_TOKEN : GN_MSG_CLIENT;
+        }
+        r.contacts_len = asked == 2;
+        if (!is_hostile || asked <= 2 || s.sent[i].q.method == GN_MSG_PUT)
+            script_answer(&s, &s.sent[i], &r);
+    }
+    script_wait_us(&s, GN_SECONDS(30));
+    assert_true(s.done);
+    assert_int_equal(s.end.err, GN_OK);
+    script_end(&s);
+}
+
+static void a_peer_that_declines_and_returns_at_another_port_has_one_query(void **state)
+{
+    (void)state;
+    for (unsigned hostile = 1; hostile <= 40; hostile++)
+        put_beside_a_declining_peer(hostile);
+}
+
+/* Keeps the write of the query `at` pending beyond the deadline, although no single query times out. */
+static void stall_write(struct script *s, size_t at)
+{
+    static const uint8_t statuses[] = {GN_MSG_TOO_BIG, GN_MSG_OK, GN_MSG_BAD_TOKEN, GN_MSG_OK};
+    const struct gn_id holder = s->sent[at].to.id;
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(statuses) && !s->done && s->stores_len == 0; i++) {
+        while (!s->sent[at].open || !gn_id_eq(&s->sent[at].to.id, &holder))
+            assert_true(++at < s->sent_len);
+        script_answer(s, &s->sent[at], &(struct gn_msg_reply){.status = statuses[i], .has_token = i % 2U});
+        script_wait_us(s, GN_SECONDS(4));
+    }
+}
+
+static void a_stalling_holder_does_not_decide_a_compare_and_set(void **state)
+{
+    (void)state;
+    for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
+        struct script s;
+
+        script_begin(&s, GN_MODE_CLIENT);
+        const size_t first = put_until_writes(&s, 4, GN_CMDF_KEEP | GN_CMDF_CAS);
+        s.stores_len = 0;
+        for (unsigned i = 0; i < 3; i++)
+            script_answer(&s, &s.sent[first + i],
+                          &(struct gn_msg_reply){.status = is_lost && i > 0 ? GN_MSG_CONFLICT : GN_MSG_OK});
+        stall_write(&s, first + 3);
+        assert_int_equal(s.stores_len, !is_lost); /* The publisher keeps the record only after a success. */
+        if (!is_lost)
+            script_store_answer(&s, GN_OK, NULL);
+        assert_true(s.done);
+        assert_int_equal(s.end.err, is_lost ? GN_E_CONFLICT : GN_OK);
+        script_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -624,6 +704,8 @@ int main(void)
         cmocka_unit_test(late_answer_of_an_older_node_is_followed_by_a_write_whatever_others_name),
         cmocka_unit_test(commands_without_peers_end_at_once),
         cmocka_unit_test(announcing_needs_an_address),
+        cmocka_unit_test(a_peer_that_declines_and_returns_at_another_port_has_one_query),
+        cmocka_unit_test(a_stalling_holder_does_not_decide_a_compare_and_set),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -193,6 +193,27 @@ static void a_lookup_queries_private_addresses_only_from_local_peers(void **stat
     assert_true(is_queried(&service, &local));
 }
 
+static void a_peer_that_declines_a_query_directs_no_lookup(void **state)
+{
+    const struct gn_addr service = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = 11211};
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = {.id = script_peer(1).id, .addr = stranger}};
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_CLIENT, &home);
+    script_command(&s, &c);
+    for (size_t i = 0; i < s.sent_len; i++) {
+        struct gn_msg_reply r = {.status = i == 0 ? GN_MSG_OK : GN_MSG_CLIENT,
+                                 .contacts_len = 1,
+                                 .contacts = {{.id = script_peer(2).id, .addr = service}}};
+
+        assert_false(gn_addr_eq(&s.sent[i].to.addr, &service));
+        script_answer(&s, &s.sent[i], &r);
+    }
+    assert_true(s.sent_len >= 2);
+    script_end(&s);
+}
+
 static void an_announced_private_port_is_sent_only_to_private_peers(void **state)
 {
     const struct gn_addr known[] = {home, {.family = GN_ADDR_V4, .ip = {240, 0, 5, 2}, .port = 24747}};
@@ -313,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_translated_node_serves_a_private_network_only_after_a_dial_back),
         cmocka_unit_test(a_lookup_removes_former_servers_and_counts_silent_ones),
         cmocka_unit_test(a_client_declines_reads_after_another_client_has_declined),
+        cmocka_unit_test(a_peer_that_declines_a_query_directs_no_lookup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

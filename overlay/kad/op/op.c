@@ -397,7 +397,15 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));
         return;
     }
-    gn_op_done(k, op, has_result ? GN_OK : op->awaits_capacity ? GN_E_FULL : GN_E_TIMEOUT);
+    /* One copy does not decide a compare-and-set, because other nodes may have reported a conflict. */
+    const bool is_undecided = has_result && gn_op_is_write(op) && (op->flags & GN_CMDF_CAS) != 0 && !op->reported;
+
+    if (is_undecided && op->write.pending > 0) {
+        gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, GN_OP_TIMEOUT_US));
+        gn_op_write_give_up(k, op);
+        return;
+    }
+    gn_op_done(k, op, has_result && !is_undecided ? GN_OK : op->awaits_capacity ? GN_E_FULL : GN_E_TIMEOUT);
 }
 
 void gn_op_wake(struct gn_kad *k, struct gn_op *op)

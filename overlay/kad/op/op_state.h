@@ -80,6 +80,8 @@ void gn_op_lookup_restart(struct gn_kad *k, struct gn_op *op);
 
 /* Decides whether the write phase is complete, and then reports or finishes the operation. */
 void gn_op_write_settle(struct gn_kad *k, struct gn_op *op);
+/* Counts all pending writes as missed, and then works like gn_op_write_settle. */
+void gn_op_write_give_up(struct gn_kad *k, struct gn_op *op);
 /* Handles a write that could not be sent. After a shortage of this node's own resources, the write stays pending. */
 void gn_op_write_unsent(struct gn_kad *k, struct gn_op *op, struct gn_lookup_node *n, enum gn_err err);
 /* Returns true if a caller's put must wait for slow nodes, because the `copies` on other nodes are too few for the

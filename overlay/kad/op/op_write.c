@@ -158,6 +158,19 @@ static void count_missed_holder(struct gn_op *op, struct gn_lookup_node *n)
     settle_holder(op, n);
 }
 
+void gn_op_write_give_up(struct gn_kad *k, struct gn_op *op)
+{
+    for (unsigned i = 0; i < op->lookup.len; i++) {
+        struct gn_lookup_node *n = &op->lookup.nodes[op->lookup.order[i]];
+
+        if (is_put_pending(n)) {
+            gn_rpc_disown(k, n->call);
+            count_missed_holder(op, n);
+        }
+    }
+    gn_op_write_settle(k, op);
+}
+
 void gn_op_write_unsent(struct gn_kad *k, struct gn_op *op, struct gn_lookup_node *n, enum gn_err err)
 {
     if (gn_rpc_is_shortage(err)) {
@@ -547,7 +560,9 @@ void gn_op_write_early(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     const struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
-    if (gn_op_may_write_early(k, op) && n->has_token && n->holds == GN_LOOKUP_HOLDS_UNKNOWN &&
+    /* A dead node may be queried again at another address, and a slot can track only one query. */
+    if (gn_op_may_write_early(k, op) && n->state == GN_LOOKUP_ANSWERED && n->has_token &&
+        n->holds == GN_LOOKUP_HOLDS_UNKNOWN &&
         (n->distance < op->lookup.goal.writes || n->distance < gn_netsize_reach(&k->size, GN_OP_EARLY_TENTHS))) {
         gn_op_write_to(k, op, slot);
     }
