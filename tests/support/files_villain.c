@@ -12,6 +12,7 @@
 struct stream {
     struct gn_list_node node;
     struct villain *villain;
+    bool is_trickling;
     struct gn_link_stream *stream;
     uint8_t in[GN_FILE_WIRE_BLIND];
     struct gn_collect part;
@@ -78,8 +79,12 @@ static void say_info(struct stream *s)
     if (v->how == VILLAIN_WRONG_ROOT)
         root.b[5] ^= 1U;
     const bool longer = v->how == VILLAIN_WRONG_LENGTH && v->requests > 0;
-    gn_file_wire_reply_write(
-        reply, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_INFO, .flags = GN_FILE_WIRE_ALL, .len = sizeof info});
+    const bool trickles = v->how == VILLAIN_TRICKLING;
+    const uint8_t promise = v->how == VILLAIN_WRONG_ROOT ? GN_FILE_WIRE_PROMISED : 0;
+    s->is_trickling = trickles;
+    gn_file_wire_reply_write(reply, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_INFO,
+                                                                 .flags = trickles ? 0 : GN_FILE_WIRE_ALL | promise,
+                                                                 .len = trickles ? 100000U : sizeof info});
     gn_file_wire_info_write(info, v->entry.length + longer, root.b);
     say(s, reply, sizeof reply);
     say(s, info, sizeof info);
@@ -248,6 +253,15 @@ bool villain_has_unsent(const struct villain *v)
             return true;
     }
     return false;
+}
+
+void villain_trickle(struct villain *v)
+{
+    GN_LIST_FOR (n, &v->streams) {
+        struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        say(s, "", s->is_trickling);
+        flush(s);
+    }
 }
 
 void villain_stop(struct villain *v)

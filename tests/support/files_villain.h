@@ -20,6 +20,7 @@ enum villainy {
     VILLAIN_HALF,         /* stops in the middle of each range */
     VILLAIN_GARBAGE,      /* answers with bytes that are no reply */
     VILLAIN_LATE_INFO,    /* replies to INFO only when a request for a range has followed it */
+    VILLAIN_TRICKLING,    /* Announces a long reply to INFO, whose bytes only villain_trickle sends. */
     VILLAIN_EAGER,        /* answers what was not asked */
     /* The following providers accept the offer of frames. */
     VILLAIN_COMPRESSING,  /* Compresses all replies correctly. */
@@ -44,6 +45,8 @@ struct villain {
 void villain_start(struct villain *v, struct world *w, unsigned i, const char *path, enum villainy how);
 /* Returns true if flow control is holding back some of the replies. */
 bool villain_has_unsent(const struct villain *v);
+/* Sends one byte on each stream that has had a request. */
+void villain_trickle(struct villain *v);
 void villain_stop(struct villain *v);
 
 #endif

@@ -14,7 +14,7 @@
 
 /* Maximum number of providers that are asked whether they have a file that this node wants to evict. */
 #define PROVIDERS_MAX 8U
-#define REPLY_TIMEOUT GN_SECONDS(10) /* A provider that sends nothing for this long is skipped. */
+#define REPLY_TIMEOUT GN_SECONDS(10) /* A provider that completes no reply for this long is skipped. */
 #define TICK_SLICE GN_MS(10)         /* Maximum time per tick that is spent on choosing files to evict. */
 
 struct gn_files_eviction {
@@ -206,20 +206,28 @@ static void give_up_provider(struct gn_files_eviction *k)
     try_next_provider(k);
 }
 
+/* Returns true if the provider's first promise to keep the content could expire before the eviction is complete. */
+static bool is_too_slow(const struct gn_files_eviction *k)
+{
+    return gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U;
+}
+
 /* Decides whether to evict the item after the current provider has promised to keep all of its files. */
 static void finish_provider(struct gn_files_eviction *k)
 {
-    if (gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U)
-        /* Do not rely on this provider, because its first promise to keep the content could expire before the
-         * eviction is complete. */
+    if (is_too_slow(k))
         give_up_provider(k);
     else
         decide_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
 }
 
-static bool is_enough(const struct gn_files_eviction *k, const struct gn_file_wire_info *info)
+/* The root proves that the provider knows more than the discovery key. */
+static bool is_enough(const struct gn_files_eviction *k, const struct gn_files_channel_event *ev)
 {
-    return info->all && (info->promised || k->dry);
+    struct gn_merkle_hash root;
+    memcpy(root.b, ev->info->root, sizeof root.b);
+    return ev->info->all && (ev->info->promised || k->dry) &&
+           gn_merkle_verify_id(&k->contents[ev->file], ev->info->length, &root) == GN_OK;
 }
 
 static void on_channel_event(void *owner, const struct gn_files_channel_event *ev)
@@ -227,7 +235,8 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     struct gn_files_eviction *k = owner;
     if (!k->channel || ev->provider != k->provider)
         return; /* The event comes from the channel of an earlier provider. */
-    k->received_at = gn_os_clock_now();
+    if (ev->type == GN_FILES_CHANNEL_UP || ev->type == GN_FILES_CHANNEL_INFO)
+        k->received_at = gn_os_clock_now();
     if (ev->type == GN_FILES_CHANNEL_UP) {
         request_promises(k);
     } else if (ev->type == GN_FILES_CHANNEL_LOST) {
@@ -237,7 +246,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
          * again. */
         k->provider -= k->reveal;
         try_next_provider(k);
-    } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev->info)) ||
+    } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev)) ||
                (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
         give_up_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_INFO) {
@@ -403,7 +412,7 @@ static gn_time_us reply_timeout(const struct gn_files_eviction *k)
 bool gn_files_eviction_tick(struct gn_files_eviction *k)
 {
     try_next_candidates(k);
-    if (k->channel && gn_os_clock_now() - k->received_at > reply_timeout(k))
+    if (k->channel && (gn_os_clock_now() - k->received_at > reply_timeout(k) || is_too_slow(k)))
         give_up_provider(k);
     return !gn_list_is_empty(&k->waiting);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/files/state.h"
+#include "tests/support/files_villain.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -310,6 +311,46 @@ static void who_asks_for_promises_again_and_again_keeps_no_copy_there(void **sta
     assert_int_equal(clean_all(), 1);
 }
 
+static struct villain liar;
+
+static bool trickle_until_cleaned(void *data)
+{
+    static uint64_t sent_at;
+    if (uv_now(&w.loop) - sent_at >= 100) {
+        sent_at = uv_now(&w.loop);
+        villain_trickle(&liar);
+    }
+    return ((const struct cleaning *)data)->over;
+}
+
+/* Node 0 stays announced, but the liar serves its streams. */
+static void expect_copy_to_survive(enum villainy how)
+{
+    struct cleaning now = {.clean = {.decided = on_judged, .done = on_cleaned}};
+    meet();
+    world_file(src, 100000, 3);
+    share(0, src);
+    assert_int_equal(world_fetch_all(&w, 1, &a, uri, NULL), GN_OK);
+    gn_links_serve(gn_host_links(w.nodes[0].host), GN_LINK_FILE, NULL, NULL);
+    villain_start(&liar, &w, 0, src, how);
+    gn_files_eviction_start(w.nodes[1].files->eviction, &now.clean);
+    assert_true(world_run_until(&w, trickle_until_cleaned, &now));
+    villain_stop(&liar);
+    assert_true(now.removed == 0 && now.only_here == 1);
+}
+
+static void a_promise_without_the_root_of_the_content_removes_nothing(void **state)
+{
+    (void)state;
+    expect_copy_to_survive(VILLAIN_WRONG_ROOT);
+}
+
+static void a_trickling_provider_does_not_stall_a_cleanup(void **state)
+{
+    (void)state;
+    expect_copy_to_survive(VILLAIN_TRICKLING);
+}
+
 static bool keeps_data_files(void *data)
 {
     char path[1200];
@@ -405,6 +446,8 @@ int main(void)
         T(a_file_that_the_user_has_too_is_shared_when_our_copy_goes),
         T(a_folder_that_the_user_has_too_is_shared_when_our_copy_goes),
         T(a_file_that_a_folder_of_the_user_has_leaves_our_own),
+        T(a_promise_without_the_root_of_the_content_removes_nothing),
+        T(a_trickling_provider_does_not_stall_a_cleanup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
