@@ -13,6 +13,7 @@
 
 #define PAGE_TIMES 20000U /* A page of this many times fits into one message. */
 #define SECOND_NS INT64_C(1000000000)
+#define PARENT_BYTES_MAX ((size_t)64 << 20U)
 
 static bool add_folder(struct gn_contents *l, size_t *cap, const char *path, size_t path_len)
 {
@@ -26,18 +27,21 @@ static bool add_folder(struct gn_contents *l, size_t *cap, const char *path, siz
 }
 
 /* Appends a folder item itself and its folders that are not empty, because a manifest does not list them. Both sides
- * derive the same order. If memory runs out, the remaining folders get no time. */
+ * derive the same order. Beyond PARENT_BYTES_MAX, or if memory runs out, the remaining folders get no time. */
 static void add_parent_folders(struct gn_contents *l)
 {
     const size_t listed = l->len;
-    size_t cap = listed;
+    size_t cap = listed, bytes = 0;
     if ((listed > 0 && !*l->entries[0].path) || !add_folder(l, &cap, "", 0))
         return;
     for (size_t i = 0; i < listed; i++) {
         const char *path = l->entries[i].path, *previous = i > 0 ? l->entries[i - 1U].path : "";
         for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
             const size_t len = (size_t)(slash - path);
-            if (strncmp(path, previous, len + 1U) != 0 && !add_folder(l, &cap, path, len))
+            if (strncmp(path, previous, len + 1U) == 0)
+                continue;
+            bytes += len + sizeof *l->entries;
+            if (bytes > PARENT_BYTES_MAX || !add_folder(l, &cap, path, len))
                 return;
         }
     }
