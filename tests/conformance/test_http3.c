@@ -153,7 +153,7 @@ static const struct row {
      "u 80;+ 00;+ 0000 0400 800f070004 00;+ 753d31;" GET, ANSWER, 200},
     {"9218 7.2", "a split PRIORITY_UPDATE after a split unknown stream type",
      "u 40;+ 21;" SETTINGS "+ 800f070004 00;+ 753d31;" GET, ANSWER, 200},
-    {"9218 7.2", "a split PRIORITY_UPDATE with an invalid value", SETTINGS "+ 800f070002 00;+ 3d", CLOSE, GENERAL},
+    {"9218 7", "a split PRIORITY_UPDATE with an invalid value", SETTINGS "+ 800f070002 00;+ 3d;" GET, ANSWER, 200},
     {"9218 7.2", "PRIORITY_UPDATE of a stream that cannot be", SETTINGS "+ 800f070002 7fff", CLOSE, ID},
     {"9220 3", "a WebSocket asks for its stream",
      SETTINGS "b [:method=CONNECT|:protocol=websocket|:scheme=https|:authority=localhost|:path=/tunnel]", ANSWER, 200},

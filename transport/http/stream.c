@@ -550,12 +550,18 @@ void gn_http_streams_drain(struct gn_http_streams *m)
 static void sweep_stream(struct gn_http_stream *s, uint64_t body_ms, uint64_t write_ms)
 {
     struct gn_http_streams *m = s->all;
+    if (s->response == GN_RESPONSE_RESET) { /* An HTTP/3 client can keep a reset stream open. */
+        end_exchange(s, false);
+        return;
+    }
     if (s->progress_ms == AT_NEXT_SWEEP)
         s->progress_ms = m->now_ms;
     uint64_t stalled_ms = m->now_ms - s->progress_ms;
     bool body = s->request == GN_REQUEST_BODY && s->use != TUNNEL && !s->paused && stalled_ms >= body_ms;
     bool head = s->request == GN_REQUEST_HEAD && s->response == GN_RESPONSE_AWAITED && stalled_ms >= body_ms;
-    bool response = s->waiting > 0 && !gn_http_stream_is_lasting(s) && stalled_ms >= write_ms;
+    /* Over HTTP/2, even the end of an empty response needs the client's window. */
+    bool response =
+        (s->waiting > 0 || s->response == GN_RESPONSE_ENDED) && !gn_http_stream_is_lasting(s) && stalled_ms >= write_ms;
     if (s->response == GN_RESPONSE_LINGERING && stalled_ms >= m->config.linger_ms) {
         reset_stream(s, GN_HTTP_BODY_UNWANTED);
     } else if (body && s->response == GN_RESPONSE_AWAITED) {
@@ -704,6 +710,8 @@ static void carrier_end(struct gn_exchange *x)
 {
     struct gn_http_stream *s = stream_of(x);
     advance_response(s, GN_RESPONSE_ENDED);
+    if (s->waiting == 0)
+        restart_clock(s);  /* The handler may have been silent for longer than the write timeout. */
     s->paused = false;     /* The rest of the request body is discarded. */
     if (s->use != COLLECT) /* The handler may still be using a collected body. */
         gn_buffer_clear(&s->in, s->all->config.alloc);

@@ -194,7 +194,7 @@ static void flush_link(struct gn_http_link *l)
         gn_http_link_close(l, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
         return;
     }
-    if (l->flight.len == 0)
+    if (!is_open(l) || l->flight.len == 0) /* A callback of the session may have closed the connection. */
         return;
     uv_buf_t buf = uv_buf_init((char *)l->flight.data + l->flight.at, (unsigned)l->flight.len);
     if (uv_write(&l->write, &l->socket->u.stream, &buf, 1, on_write) != 0) {

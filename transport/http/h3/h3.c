@@ -279,8 +279,7 @@ void gn_h3_free(struct gn_h3 *h)
 
 /* ---- Functions for the driver ---- */
 
-/* Raises nghttp3's stream limit, because a client may prioritize streams that it could open but has not yet (RFC
- * 9218 section 7.2). */
+/* Tells nghttp3 how many streams the client may have opened by now. */
 static void see_stream(struct gn_h3 *h, uint64_t number)
 {
     if (number <= h->streams_seen)

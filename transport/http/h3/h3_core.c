@@ -158,41 +158,37 @@ static void feed_nghttp3(struct gn_h3_core *c, int64_t stream, struct gn_slice d
     if (n >= 0)
         c->quic.consume(c->quic.ctx, stream, (uint64_t)n);
     /* A malformed message fails only its own stream (RFC 9114 section 4.1.2). */
-    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING)
+    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING && stream % 4 == 0)
         gn_h3_core_abandon(c, stream, NGHTTP3_H3_MESSAGE_ERROR);
     else
         gn_h3_core_fail(c, (int)n);
 }
 
-/* Passes the control stream to nghttp3 in pieces of which none ends between the two fields of a PRIORITY_UPDATE. */
-static void feed_control_stream(struct gn_h3_core *c, int64_t stream, struct gn_slice data, bool fin)
+/* The screen edits the bytes of a unidirectional stream, so it needs a copy. */
+static void screen_and_feed(struct gn_h3_core *c, const struct gn_quic_event *e)
 {
-    if (c->is_holding && data.len > 0) {
-        const uint8_t pair[2] = {c->held, data.data[0]};
-        feed_nghttp3(c, stream, gn_slice_of(pair, sizeof pair), false);
-        data = gn_slice_of(data.data + 1, data.len - 1);
-    }
-    c->is_holding = gn_h3_screen_is_mid_priority(&c->screen, stream);
-    if (c->is_holding && data.len > 0)
-        c->held = data.data[--data.len];
-    if (!c->over)
-        feed_nghttp3(c, stream, data, fin);
+    uint8_t piece[512];
+    size_t at = 0;
+    do {
+        const size_t len = e->data.len - at < sizeof piece ? e->data.len - at : sizeof piece;
+        if (len > 0)
+            memcpy(piece, e->data.data + at, len);
+        const uint64_t error = gn_h3_screen_read(&c->screen, e->stream, e->offset + at, piece, len);
+        at += len;
+        if (error)
+            gn_h3_core_close(c, error);
+        else
+            feed_nghttp3(c, e->stream, gn_slice_of(piece, len), e->fin && at == e->data.len);
+    } while (at < e->data.len && !c->over);
 }
 
 static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
 {
-    const uint64_t error = e->stream % 4 < 2 ? 0 : gn_h3_screen_read(&c->screen, e->stream, e->offset, e->data);
-    if (error) {
-        gn_h3_core_close(c, error);
-        return;
-    }
-    if (e->fin && e->offset + e->data.len == 0 && e->stream % 4 == 0) {
+    if (e->stream % 4 >= 2)
+        screen_and_feed(c, e);
+    else if (e->fin && e->offset + e->data.len == 0 && e->stream % 4 == 0)
         /* A request stream ended without any data (RFC 9114 section 4.1). */
         gn_h3_core_abandon(c, e->stream, NGHTTP3_H3_REQUEST_INCOMPLETE);
-        return;
-    }
-    if (e->stream % 4 >= 2 && e->stream == c->screen.stream)
-        feed_control_stream(c, e->stream, e->data, e->fin);
     else
         feed_nghttp3(c, e->stream, e->data, e->fin);
 }

@@ -19,8 +19,6 @@ struct gn_h3_core {
     nghttp3_conn *conn;
     struct gn_h3_screen screen;
     void (*on_written)(struct gn_h3_core *c, int64_t stream);
-    uint8_t held;      /* The last received byte of the control stream, if `is_holding` is set. */
-    bool is_holding;   /* That byte waits for the next byte; see gn_h3_screen_is_mid_priority. */
     bool over;         /* The connection has been closed. */
     bool stream_empty; /* The stream that nghttp3 last polled had nothing to send. */
 };

@@ -6,8 +6,9 @@
 #define FRAME_GOAWAY 7U
 #define FRAME_MAX_PUSH_ID 13U
 #define FRAME_PRIORITY_UPDATE 0xf0700U
+#define UNKNOWN_TYPE_END 0x7fU /* This last byte turns that type into 0xf077f, which nghttp3 skips. */
 
-enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, ELEMENT, PRIORITY, SKIP };
+enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, ELEMENT, SKIP };
 
 /* Adds one byte to a variable-length integer (RFC 9000 section 16). Returns true and sets *out when the integer is
  * complete. */
@@ -64,7 +65,7 @@ static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
     uint64_t n = 0;
     if (step >= NUMBER)
         s->left--;
-    if (step < PRIORITY && !parse_varint(s, &n, byte))
+    if (step != SKIP && !parse_varint(s, &n, byte))
         return step >= NUMBER && s->left == 0 ? NGHTTP3_H3_FRAME_ERROR : 0;
     switch (step) {
     case TYPE:
@@ -85,11 +86,10 @@ static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
         s->step = SETTING;
         break;
     case ELEMENT:
-        s->step = PRIORITY;
-        break;
-    case PRIORITY:
-    case SKIP:
+        error = n % 4 == 0 ? 0 : NGHTTP3_H3_ID_ERROR;
         s->step = SKIP;
+        break;
+    case SKIP:
         break;
     }
     if (s->left == 0)
@@ -121,16 +121,16 @@ static uint64_t find_control_stream(struct gn_h3_screen *s, size_t *at, int64_t 
     return 0;
 }
 
-uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, struct gn_slice data)
+uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, uint8_t *bytes, size_t len)
 {
     size_t at = 0;
-    uint64_t error = s->stream == 0 ? find_control_stream(s, &at, stream, offset, data) : 0;
-    while (stream == s->stream && at < data.len && error == 0)
-        error = parse_frame_byte(s, data.data[at++]);
+    uint64_t error = s->stream == 0 ? find_control_stream(s, &at, stream, offset, gn_slice_of(bytes, len)) : 0;
+    for (; stream == s->stream && at < len && error == 0; at++) {
+        const bool is_in_type = s->step == TYPE;
+        error = parse_frame_byte(s, bytes[at]);
+        /* A client's control stream has an even id. A client must reject the frame, which nghttp3 does. */
+        if (is_in_type && s->step == LENGTH && s->type == FRAME_PRIORITY_UPDATE && stream % 2 == 0)
+            bytes[at] = UNKNOWN_TYPE_END;
+    }
     return error;
-}
-
-bool gn_h3_screen_is_mid_priority(const struct gn_h3_screen *s, int64_t stream)
-{
-    return stream == s->stream && s->step == PRIORITY;
 }

@@ -1,7 +1,10 @@
 /* transport/http/h3/h3_screen.h - checks the peer's control stream before nghttp3 reads that stream.
  *
  * The screen detects violations of RFC 9114 that nghttp3 accepts: frames with trailing bytes, duplicate settings and a
- * decreasing MAX_PUSH_ID. The screen also finds a legal input that aborts nghttp3. A zeroed struct is ready to use.
+ * decreasing MAX_PUSH_ID. A zeroed struct is ready to use.
+ *
+ * The screen also hides a client's PRIORITY_UPDATE frames, which a server may ignore (RFC 9218 section 10). nghttp3
+ * keeps memory for every closed stream that such a frame names, and aborts on a split frame before version 1.10.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
 #define GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
@@ -28,10 +31,8 @@ struct gn_h3_screen {
     size_t settings_len;
 };
 
-/* Checks the next bytes of a unidirectional stream. Returns 0, or the error code with which to close the connection. */
-uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, struct gn_slice data);
-/* Returns true if the stream's bytes so far end between the two fields of a PRIORITY_UPDATE frame. Before version 1.10,
- * nghttp3 aborts the process if its input ends there. */
-bool gn_h3_screen_is_mid_priority(const struct gn_h3_screen *s, int64_t stream);
+/* Checks and edits the next bytes of a unidirectional stream. Returns 0, or the error code with which to close the
+ * connection. */
+uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, uint8_t *bytes, size_t len);
 
 #endif

@@ -526,6 +526,24 @@ static void time_ends_what_does_not_move(void **state)
     gn_h2_peer_finish(&p);
 }
 
+static void a_response_without_a_body_times_out_behind_a_closed_window(void **state)
+{
+    const nghttp2_settings_entry no_window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, 0};
+    (void)state;
+    start();
+    assert_int_equal(nghttp2_submit_settings(p.client, 0, &no_window, 1), 0);
+    gn_h2_peer_run(&p);
+    size_t i = gn_h2_peer_ask(&p, "HEAD", "/hello", 0, NULL);
+    for (p.now_ms = 0; p.now_ms <= 100; p.now_ms += 50) {
+        gn_h2_peer_run(&p);
+        assert_false(p.streams[i].closed);
+        gn_h2_sweep(p.server, p.now_ms, 30, 60);
+    }
+    gn_h2_peer_run(&p);
+    assert_true(p.streams[i].closed && p.streams[i].code == NGHTTP2_CANCEL);
+    gn_h2_peer_finish(&p);
+}
+
 /* An event stream, or a long poll: the clock of what waits starts when there is something to send. */
 static void a_handler_may_be_silent_for_long(void **state)
 {
@@ -664,6 +682,7 @@ int main(void)
         cmocka_unit_test(half_a_head_is_given_up),
         cmocka_unit_test(what_is_no_http2_is_told),
         cmocka_unit_test(every_failing_allocation_ends_cleanly),
+        cmocka_unit_test(a_response_without_a_body_times_out_behind_a_closed_window),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -233,6 +233,49 @@ static void silence_ends_requests_and_answers(void **state)
     h3_pair_finish(p);
 }
 
+static void a_client_that_ignores_a_reset_does_not_keep_the_handler(void **state)
+{
+    struct h3_pair *p = start(10);
+    (void)state;
+    p->wanted = 8U << 20;
+    (void)h3_pair_ask(p, "GET", "/stream", 0, NULL);
+    h3_pair_run(p, GN_MS(30));
+    p->quic.cut[0] = true;
+    for (unsigned i = 0; i < 3; i++) {
+        h3_pair_run(p, GN_SECONDS(2));
+        gn_h3_sweep(p->server, p->quic.now / 1000, 1000, 1000);
+    }
+    assert_int_equal(p->closed, 1);
+    h3_pair_finish(p);
+}
+
+static void priorities_of_closed_streams_occupy_no_memory(void **state)
+{
+    struct h3_pair *p = &pair;
+    struct gn_failing_alloc memory;
+    int64_t control = 0, stream = 0;
+    (void)state;
+    gn_failing_alloc_init(&memory, 0);
+    h3_pair_begin(p, 12);
+    p->raw = true;
+    p->config.http.alloc = &memory.alloc;
+    assert_true(h3_pair_start(p));
+    struct quic_side *client = &p->quic.side[0];
+    assert_int_equal(gn_quic_stream_open_oneway(client->q, &control, client->conn), GN_OK);
+    assert_int_equal(gn_quic_stream_write(client->q, client->conn, control, gn_slice_of("\0\4\0", 3), false), GN_OK);
+    for (unsigned i = 0; i < 1000; i++) {
+        assert_int_equal(gn_quic_stream_open(client->q, &stream, client->conn), GN_OK);
+        assert_int_equal(gn_quic_stream_finish(client->q, client->conn, stream), GN_OK);
+        h3_pair_run(p, GN_MS(100));
+        const uint8_t update[] = {0x80, 0x0f, 0x07, 0, 5, (uint8_t)(0x40 | stream >> 8), (uint8_t)stream,
+                                  'u',  '=',  '1'};
+        assert_int_equal(
+            gn_quic_stream_write(client->q, client->conn, control, gn_slice_of(update, sizeof update), false), GN_OK);
+    }
+    assert_in_range(memory.bytes, 0, 100000);
+    h3_pair_finish(p);
+}
+
 static void heads_of_http3_have_limits(void **state)
 {
     static char value[20000];
@@ -344,6 +387,8 @@ int main(void)
         cmocka_unit_test(an_answer_304_has_no_body),
         cmocka_unit_test(interim_answers_come_first),
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
+        cmocka_unit_test(a_client_that_ignores_a_reset_does_not_keep_the_handler),
+        cmocka_unit_test(priorities_of_closed_streams_occupy_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* tests/unit/transport/http/test_uv_http_client_h2.c - the client against our server, with HTTP/2 and HTTP/1.1. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/os_clock.h"
 #include "tests/support/client_rig.h"
@@ -124,6 +125,34 @@ static void a_server_that_wants_http1_may_have_done_what_came_before(void **stat
         assert_int_equal(got[i].unseen, i == 1);
     }
     assert_true(gn_client_rig_nobody(&rig));
+    gn_client_rig_finish(&rig);
+}
+
+/* nghttp2 ends the request while it writes its reset. The retry then finds that the connection has been closed. */
+static void a_stream_error_before_a_close_leads_to_a_retry(void **state)
+{
+    static const char response[] = "\0\0\0\4\0\0\0\0\0"                   /* SETTINGS */
+                                   "\0\0\1\1\5\0\0\0\1\x88";              /* HEADERS, 1, 200 */
+    static const char overflow[] = "\0\0\4\x8\0\0\0\0\3\x7f\xff\xff\xff"; /* WINDOW_UPDATE, 3 */
+    const struct gn_http_request get = {.url = "/", .version = GN_HTTP_2};
+    struct gn_client_got got[2] = {{0}};
+    (void)state;
+    gn_client_rig_begin(&rig, NULL);
+    assert_int_equal(gn_client_rig_ask(&rig, &got[0], &get), GN_OK);
+    struct gn_http_peer *server = gn_client_rig_accept(&rig);
+    assert_true(gn_http_peer_expect(server, "PRI * HTTP/2.0"));
+    gn_http_peer_settle(&rig.loop);
+    assert_true(gn_http_peer_send(server, response, sizeof response - 1));
+    assert_int_equal(gn_client_rig_wait(&rig, &got[0]), GN_OK);
+    assert_int_equal(gn_client_rig_ask(&rig, &got[1], &get), GN_OK);
+    gn_http_peer_settle(&rig.loop);
+    assert_int_equal(send(server->fd, overflow, sizeof overflow - 1, 0), sizeof overflow - 1);
+    assert_int_equal(shutdown(server->fd, SHUT_WR), 0);
+    server = gn_client_rig_accept(&rig);
+    assert_true(gn_http_peer_expect(server, "PRI * HTTP/2.0"));
+    gn_http_peer_settle(&rig.loop);
+    assert_true(gn_http_peer_send(server, response, sizeof response - 1));
+    assert_int_equal(gn_client_rig_wait(&rig, &got[1]), GN_OK);
     gn_client_rig_finish(&rig);
 }
 
@@ -352,6 +381,7 @@ int main(void)
         cmocka_unit_test(a_server_that_drains_loses_no_request),
         cmocka_unit_test(a_grown_window_still_holds_the_sender_back_and_returns_to_the_budget),
         cmocka_unit_test(only_fast_readers_get_larger_windows_and_they_share_a_budget),
+        cmocka_unit_test(a_stream_error_before_a_close_leads_to_a_retry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
