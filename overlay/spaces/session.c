@@ -12,7 +12,6 @@
 #define GN_KV_HEADER 4U         /* Size of a frame header: type u8, length u24. */
 #define GN_KV_ANSWERED_TASK 200 /* A task type in addition to enum gn_ranges_act. The task sends an ANSWERED frame. */
 #define GN_KV_MARKER 4U         /* Number of bytes at the end of a nonce that identify the release. */
-#define GN_KV_SKIPS_MAX 4096U   /* Number of entries that one call of gn_kv_session_write may read without sending. */
 #define GN_KV_GROUPS_MAX \
     262144U /* Number of sent groups that a session remembers. Further groups may be sent twice. \
              */
@@ -69,7 +68,7 @@ struct gn_kv_session {
     bool cut;
     bool is_push;
     bool is_peer_incomplete, is_peer_older, has_withheld;
-    unsigned skips;            /* Number of entries that the current call of gn_kv_session_write has not had to send. */
+    bool has_yielded;
     struct gn_map sent_groups; /* The set of groups with several entries that have been sent. */
     uint64_t peer_writers_mark, peer_wall_ms;
     struct gn_kv_history peer_history;
@@ -87,7 +86,7 @@ struct gn_kv_session {
     /* The remaining fields hold the frame that is being received. */
     /* Bytes received, and the size of the frame. `in_want` is 0 until the header is complete. */
     size_t in_len, in_want;
-    struct gn_reader items; /* Entries, grants or members in `in` that have not been returned as events yet. */
+    struct gn_reader items; /* The items or records in `in` that have not been returned as events yet. */
     uint8_t items_type;
     size_t frame_max; /* The capacity of `in`. */
     uint8_t in[];
@@ -268,6 +267,11 @@ static void write_opening(struct gn_kv_session *s, struct gn_writer *w)
     s->sending++;
 }
 
+static void check_yield(struct gn_kv_session *s)
+{
+    s->has_yielded = s->config.must_yield && s->config.must_yield(s->config.data);
+}
+
 /* Writes either an ANSWERED frame, or a RANGES frame with the queued tasks that fit and precede the next ANSWERED
  * task. */
 static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
@@ -281,12 +285,14 @@ static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
         return GN_OK;
     }
     const size_t at = begin_kv_frame(w, GN_KV_RANGES_FRAME);
-    while (task && task->act != GN_KV_ANSWERED_TASK && w->len - at + GN_RANGES_RECORD_MAX <= GN_KV_FRAME) {
+    while (task && !s->has_yielded && task->act != GN_KV_ANSWERED_TASK &&
+           w->len - at + GN_RANGES_RECORD_MAX <= GN_KV_FRAME) {
         enum gn_err err = gn_ranges_write(&s->ranges, w, task);
         if (err)
             return err;
         gn_kv_tasks_pop(&s->range_tasks);
         task = gn_kv_tasks_first(&s->range_tasks);
+        check_yield(s);
     }
     GN_CHECK(w->len - at > GN_KV_HEADER && w->len - at <= GN_KV_FRAME);
     end_kv_frame(w, at);
@@ -300,20 +306,15 @@ static void finish_entry_task(struct gn_kv_session *s)
     memset(s->entry_cursor, 0, sizeof s->entry_cursor);
 }
 
-/* Finds the next entry that the peer lacks. Returns GN_E_NOT_FOUND if no entry is left to send. */
+/* Finds the next entry in the range of the first task. Returns GN_E_NOT_FOUND if that range has no further entry. */
 static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, uint64_t *group,
                               uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_source *source = s->config.source;
-    for (const struct gn_ranges_task *task; (task = gn_kv_tasks_first(&s->entry_tasks)); finish_entry_task(s)) {
-        const uint8_t *from =
-            memcmp(s->entry_cursor, task->range.place, GN_KV_PLACE) < 0 ? task->range.place : s->entry_cursor;
-        *group = 0;
-        enum gn_err err = source->next(source->ctx, entry, group, place, &task->range, from);
-        if (err != GN_E_NOT_FOUND)
-            return err;
-    }
-    return GN_E_NOT_FOUND;
+    const struct gn_sync_range *range = &gn_kv_tasks_first(&s->entry_tasks)->range;
+    const uint8_t *from = memcmp(s->entry_cursor, range->place, GN_KV_PLACE) < 0 ? range->place : s->entry_cursor;
+    *group = 0;
+    return source->next(source->ctx, entry, group, place, range, from);
 }
 
 static bool has_peer_forgotten(const struct gn_kv_session *s)
@@ -323,7 +324,7 @@ static bool has_peer_forgotten(const struct gn_kv_session *s)
 
 static enum gn_err screen_for_peer(const struct gn_kv_session *s, struct gn_slice entry)
 {
-    return has_peer_forgotten(s) ? s->config.screen(s->config.screen_data, entry, s->peer_history.forgotten) : GN_OK;
+    return has_peer_forgotten(s) ? s->config.screen(s->config.data, entry, s->peer_history.forgotten) : GN_OK;
 }
 
 /* Returns GN_E_STALE if the screen may have removed entries from the encoded `group`. */
@@ -375,31 +376,34 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
     uint64_t group = 0;
     uint8_t place[GN_KV_PLACE];
     const size_t at = begin_kv_frame(w, GN_KV_ENTRIES_FRAME);
-    enum gn_err err = GN_OK;
     GN_CHECK(s->sending >= SEND_GIVEN && !s->is_push);
-    while (!gn_kv_session_has_yielded(s) && !(err = next_entry(s, &item, &group, place))) {
-        const bool is_first = w->len - at == GN_KV_HEADER;
-        err = screen_for_peer(s, item);
+    for (; s->entry_tasks.len > 0 && !s->has_yielded; check_yield(s)) {
+        enum gn_err err = next_entry(s, &item, &group, place);
+        if (err == GN_E_NOT_FOUND) {
+            finish_entry_task(s);
+            continue;
+        }
+        if (!err)
+            err = screen_for_peer(s, item);
         if (!err && group)
             err = item_for_group(s, &item, group);
         if (err && err != GN_E_STALE)
             return err;
-        if (err || item.len == 0)
-            s->skips++;
-        else if (is_first || w->len - at + 3U + item.len <= GN_KV_FRAME)
+        if (!err && item.len > 0) {
+            if (w->len - at > GN_KV_HEADER && w->len - at + 3U + item.len > GN_KV_FRAME)
+                break;
             write_item(s, w, item, group);
-        else
-            break;
+        }
         memcpy(s->entry_cursor, place, sizeof place);
         if (!gn_sync_next_place(s->entry_cursor))
             finish_entry_task(s);
     }
     /* An empty frame is dropped, unless it must show the peer that this side is still working. */
-    if (w->len - at == GN_KV_HEADER && !gn_kv_session_has_yielded(s))
+    if (w->len - at == GN_KV_HEADER && !s->has_yielded)
         w->len = at;
     else
         end_kv_frame(w, at);
-    return err == GN_E_NOT_FOUND || err == GN_E_STALE ? GN_OK : err;
+    return GN_OK;
 }
 
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
@@ -463,8 +467,8 @@ enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *out, size_t *l
     enum gn_err err = GN_OK;
     GN_CHECK(cap >= s->frame_max);
     gn_writer_init(&w, out, cap);
-    s->skips = 0;
-    while (!err && cap - w.len >= s->frame_max && !gn_kv_session_has_yielded(s) && write_next(s, &w, &err)) {
+    s->has_yielded = false;
+    while (!err && cap - w.len >= s->frame_max && !s->has_yielded && write_next(s, &w, &err)) {
     }
     *len = w.len;
     return err;
@@ -635,11 +639,6 @@ bool gn_kv_session_has_withheld(const struct gn_kv_session *s)
     return s->has_withheld;
 }
 
-bool gn_kv_session_has_yielded(const struct gn_kv_session *s)
-{
-    return s->skips >= GN_KV_SKIPS_MAX;
-}
-
 struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s)
 {
     return s->peer_history;
@@ -762,23 +761,27 @@ static void queue_task(struct gn_kv_session *s, const struct gn_ranges_task *tas
     s->cut |= !gn_kv_tasks_push(queue, s->config.alloc, task, GN_KV_TASKS_MAX);
 }
 
-static enum gn_err handle_ranges(struct gn_kv_session *s, struct gn_reader *body)
+/* Queues an ANSWERED frame if the current RANGES frame has no further record. The queue is FIFO, so that frame follows
+ * all replies. */
+static enum gn_err queue_answered(struct gn_kv_session *s)
 {
     static const struct gn_ranges_task answered = {.act = GN_KV_ANSWERED_TASK};
+    if (s->config.begins || gn_reader_left(&s->items) > 0)
+        return GN_OK;
+    return gn_kv_tasks_push(&s->range_tasks, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX) ? GN_OK : GN_E_NO_MEMORY;
+}
+
+static enum gn_err read_record(struct gn_kv_session *s)
+{
     struct gn_ranges_tasks tasks;
-    while (gn_reader_left(body) > 0) {
-        enum gn_err err = gn_ranges_step(&s->ranges, &tasks, body);
-        if (err)
-            return err;
-        if (++s->records > GN_KV_RECORDS_MAX)
-            return GN_E_LIMIT;
-        for (size_t i = 0; i < tasks.len; i++)
-            queue_task(s, &tasks.items[i]);
-    }
-    /* The queue is FIFO, so the ANSWERED frame is sent after all replies to this RANGES frame. */
-    if (!s->config.begins && !gn_kv_tasks_push(&s->range_tasks, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX))
-        return GN_E_NO_MEMORY;
-    return GN_OK;
+    const enum gn_err err = gn_ranges_step(&s->ranges, &tasks, &s->items);
+    if (err)
+        return err;
+    if (++s->records > GN_KV_RECORDS_MAX)
+        return GN_E_LIMIT;
+    for (size_t i = 0; i < tasks.len; i++)
+        queue_task(s, &tasks.items[i]);
+    return queue_answered(s);
 }
 
 static enum gn_err handle_result(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
@@ -817,8 +820,8 @@ static enum gn_err handle_answered(struct gn_kv_session *s, const struct gn_read
     return GN_OK;
 }
 
-/* Handles the complete frame in s->in. Entries, grants and members stay in the buffer, and read_item returns them
- * one at a time. */
+/* Handles the complete frame in s->in. Records, entries, grants and members stay in the buffer, and read_item returns
+ * them one at a time. */
 static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *event)
 {
     struct gn_reader body;
@@ -848,7 +851,9 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         event->forget_list = gn_reader_take(&body, gn_reader_left(&body));
         return GN_OK;
     case GN_KV_RANGES_FRAME:
-        return handle_ranges(s, &body);
+        s->items = body;
+        s->items_type = type;
+        return queue_answered(s);
     case GN_KV_ANSWERED_FRAME:
         return handle_answered(s, &body);
     case GN_KV_WRITERS_FRAME:
@@ -879,6 +884,10 @@ static enum gn_err read_member(struct gn_kv_session *s, struct gn_contact *membe
 
 static enum gn_err read_item(struct gn_kv_session *s, struct gn_kv_event *event)
 {
+    if (s->items_type == GN_KV_RANGES_FRAME) {
+        event->type = GN_KV_EVENT_RECORD;
+        return read_record(s);
+    }
     if (s->items_type == GN_KV_WRITERS_FRAME) {
         event->type = GN_KV_EVENT_GRANT;
         return gn_kv_grant_decode(&event->grant, &s->items);

@@ -107,7 +107,10 @@ struct gn_kv_session_config {
     /* Called before an entry is sent to a peer that has forgotten deletions. Returns GN_E_STALE to skip the
      * entry, and may then remove it. Any other error ends the session. If this is NULL, HISTORY is not exchanged. */
     enum gn_err (*screen)(void *data, struct gn_slice entry, gn_wall_s forgotten);
-    void *screen_data;
+    /* Called after each step of gn_kv_session_write that has read the replica. If it returns true, that function stops
+     * early, and the caller must call it again soon. The callback may be NULL. */
+    bool (*must_yield)(void *data);
+    void *data; /* The argument of both callbacks. */
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
@@ -154,6 +157,7 @@ enum gn_kv_event_type {
     GN_KV_EVENT_MEMBER_PROFILE,
     GN_KV_EVENT_FORGET, /* The peer sent the unverified `forget_list`, which is valid until the next call. */
     GN_KV_EVENT_ENTRY,  /* The peer sent the item `entry`. Validate and store it, then call gn_kv_session_judged. */
+    GN_KV_EVENT_RECORD, /* One reconciliation record has been handled. The event only lets the caller pause. */
     GN_KV_EVENT_RESULT, /* `result` says how many of the sent entries the peer accepted and refused. */
 };
 struct gn_kv_event {
@@ -230,9 +234,6 @@ bool gn_kv_session_has_withheld(const struct gn_kv_session *s);
 /* Returns true if the session ends without this node's RESULT, because the peer would otherwise report its replica as
  * equal although entries were withheld. The caller must reset the stream when the session is over. */
 bool gn_kv_session_omits_result(const struct gn_kv_session *s);
-/* Returns true if the last gn_kv_session_write stopped early to limit its running time. The caller must then call that
- * function again soon, from the event loop. */
-bool gn_kv_session_has_yielded(const struct gn_kv_session *s);
 /* Returns how many of the entries received so far were accepted and refused. */
 const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s);
 /* Returns the number of entries sent so far. */

@@ -158,6 +158,11 @@ struct end {
     size_t out_len, out_at;
 };
 
+static bool must_yield(void *replica)
+{
+    return ((const struct gn_kv_replica *)replica)->always_yields;
+}
+
 static struct gn_kv_session *open_session(struct gn_kv_replica *own, const struct gn_kv_replica *other, bool begins)
 {
     static const struct gn_contact third = {.id = {{3}}, .addr = {.ip = {127, 0, 0, 1}, .port = 9, .family = 4}};
@@ -166,6 +171,8 @@ static struct gn_kv_session *open_session(struct gn_kv_replica *own, const struc
                                                 .crypto = &own->crypto,
                                                 .source = &own->source,
                                                 .writers = &own->writers,
+                                                .must_yield = must_yield,
+                                                .data = own,
                                                 .read_key = {'r'},
                                                 .self = own->self,
                                                 .peer = other->self,

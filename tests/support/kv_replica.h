@@ -28,6 +28,7 @@ struct gn_kv_replica {
     struct gn_crypto crypto;
     struct gn_id self;
     uint64_t wall_ms, seen;
+    bool always_yields; /* If true, its sessions write one record or entry at a time. */
 };
 
 /* `writer_seed` is that of the writer here; a writer of the space by its seed being 's', else by a grant. */

@@ -14,9 +14,10 @@ struct gn_sync_stream {
     gn_sync_stream_feed_fn feed;
     void *owner;
     struct gn_buffer gathered; /* The received bytes that have not been read yet. */
-    /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node's disk. */
+    /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node. */
     size_t withheld;
-    bool is_paused; /* True if the gathered bytes wait for gn_sync_resume. */
+    bool has_owner_paused; /* True if the last call of `feed` has left work. */
+    bool awaits_store;     /* True if the input waits for gn_sync_resume. */
     size_t out_len, out_cap, out_sent;
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
@@ -43,16 +44,21 @@ void gn_sync_stream_free(struct gn_sync_stream *s)
 
 /* ---- Input ---- */
 
-/* Consumes `in` until the store is congested. */
+/* Consumes `in` until the store is congested or the owner pauses. */
 static enum gn_err feed_while_room(struct gn_sync_stream *s, struct gn_slice *in)
 {
-    enum gn_err err = GN_OK;
-    while (!err && in->len > 0 && !gn_spaces_store_is_congested(s->store, 1)) {
+    while (in->len > 0 || s->has_owner_paused) {
+        s->awaits_store = gn_spaces_store_is_congested(s->store, 1);
+        if (s->awaits_store)
+            break;
         const size_t len = (size_t)gn_min(in->len, GN_KV_FRAME_MAX);
-        err = s->feed(s->owner, gn_slice_of(in->data, len));
-        *in = gn_slice_of(in->data + len, in->len - len);
+        struct gn_slice piece = gn_slice_of(in->data, len);
+        const enum gn_err err = s->feed(s->owner, &s->has_owner_paused, &piece);
+        *in = gn_slice_of(piece.data, in->len - len + piece.len);
+        if (err || s->has_owner_paused)
+            return err;
     }
-    return err;
+    return GN_OK;
 }
 
 bool gn_sync_stream_gather(struct gn_sync_stream *s, struct gn_slice data)
@@ -64,9 +70,10 @@ enum gn_err gn_sync_stream_read(struct gn_sync_stream *s, size_t *credit, struct
 {
     struct gn_slice earlier = gn_buffer_slice(&s->gathered);
     s->withheld += data.len;
+    s->awaits_store = false;
     enum gn_err err = feed_while_room(s, &earlier);
     gn_buffer_consume(&s->gathered, s->gathered.len - earlier.len);
-    if (!err && s->gathered.len == 0) {
+    if (!err && s->gathered.len == 0 && !gn_sync_stream_is_paused(s)) {
         gn_buffer_fini(&s->gathered, s->alloc);
         err = feed_while_room(s, &data);
     }
@@ -74,8 +81,7 @@ enum gn_err gn_sync_stream_read(struct gn_sync_stream *s, size_t *credit, struct
         err = GN_E_NO_MEMORY;
     *credit = (size_t)gn_time_sub(s->withheld, s->gathered.len);
     s->withheld -= *credit;
-    s->is_paused = s->gathered.len > 0;
-    if (s->is_paused)
+    if (s->awaits_store)
         gn_spaces_store_commit_soon(s->store);
     return err;
 }
@@ -87,7 +93,12 @@ bool gn_sync_stream_has_input(const struct gn_sync_stream *s)
 
 bool gn_sync_stream_is_paused(const struct gn_sync_stream *s)
 {
-    return s->is_paused;
+    return s->has_owner_paused || s->awaits_store;
+}
+
+bool gn_sync_stream_awaits_store(const struct gn_sync_stream *s)
+{
+    return s->awaits_store;
 }
 
 /* ---- Output ---- */

@@ -1,7 +1,8 @@
 /* node/spaces/sync/stream.h - buffers the input and output of one sync session, and withholds flow-control credit.
  *
- * Input is gathered while the store is congested. The peer gets no credit for those bytes, so it waits for this node's
- * disk, and the flow-control window limits the buffer. All functions must be called on the event loop's thread.
+ * Input is gathered while the store is congested or the owner has paused. The peer gets no credit for those bytes, so
+ * it waits, and the flow-control window limits the buffer. Other streams of the connection continue. All functions must
+ * be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_SYNC_STREAM_H
 #define GN_NODE_SPACES_SYNC_STREAM_H
@@ -12,8 +13,9 @@
 
 struct gn_sync_stream;
 
-/* Passes received bytes to the session. Must not free the stream. */
-typedef enum gn_err (*gn_sync_stream_feed_fn)(void *owner, struct gn_slice in);
+/* Passes bytes from the front of `*in` to the session. Sets `*has_paused` if it must be called again later, which can
+ * be the case even if `*in` is empty. Must not free the stream. */
+typedef enum gn_err (*gn_sync_stream_feed_fn)(void *owner, bool *has_paused, struct gn_slice *in);
 
 /* Borrows `alloc` and `store`. Returns NULL if there is no memory. */
 struct gn_sync_stream *gn_sync_stream_new(const struct gn_alloc *alloc, struct gn_spaces_store *store,
@@ -24,13 +26,15 @@ void gn_sync_stream_free(struct gn_sync_stream *s);
 /* Keeps `data` for a later read. The caller gives the credit for `data` immediately. Returns false, and keeps nothing,
  * if the buffer would exceed 1 MiB or there is no memory. */
 bool gn_sync_stream_gather(struct gn_sync_stream *s, struct gn_slice data);
-/* Feeds the gathered bytes and then `data`, and gathers the bytes that the store cannot accept yet. Always sets
+/* Feeds the gathered bytes and then `data`, and gathers the bytes that cannot be fed yet. Always sets
  * `*credit` to the number of bytes for gn_link_consume. Returns GN_E_NO_MEMORY or the error of `feed`. */
 GN_MUST_CHECK enum gn_err gn_sync_stream_read(struct gn_sync_stream *s, size_t *credit, struct gn_slice data);
 /* Returns true if gathered bytes are waiting for a read. */
 bool gn_sync_stream_has_input(const struct gn_sync_stream *s);
-/* Returns true if the last read could not feed all bytes. */
+/* Returns true if the last read has left work, so that the owner must read again. */
 bool gn_sync_stream_is_paused(const struct gn_sync_stream *s);
+/* Returns true if the reason for that pause is the congested store. */
+bool gn_sync_stream_awaits_store(const struct gn_sync_stream *s);
 
 /* Allocates the output buffer. Call this once, when the session opens. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_sync_stream_open_output(struct gn_sync_stream *s, bool has_large_values);

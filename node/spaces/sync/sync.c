@@ -3,6 +3,9 @@
  * An exchange is one stream together with the session (overlay/spaces/session.h) that runs on it. Each space has at
  * most one exchange with each member, apart from pushes. A replica that is catching up syncs with one member at a
  * time, so that it does not download the same entries several times.
+ *
+ * An exchange stops reading while it has used up its turn, or while too many of its entries wait for verification or
+ * for the disk. Reading never waits for the peer, so two members that both send cannot block each other.
  */
 #include "node/spaces/sync/sync.h"
 
@@ -38,6 +41,9 @@
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
 #define SILENCE_MIN GN_SECONDS(3)
 #define TURN_BYTES (128U * 1024U) /* A sync yields to the event loop after writing this many bytes. */
+#define TURN_TIME GN_MS(10)       /* An exchange also yields when its session has run for this long. */
+#define NEXT_TURN GN_MS(1)        /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
+#define VERIFYING_MAX 8U          /* An exchange stops reading while this many of its batches are unverified. */
 /* While the replica is catching up, it syncs with one member at a time. A sync may block the other members for this
  * long, however slow it is. */
 #define CATCH_UP_GRACE GN_SECONDS(5)
@@ -62,7 +68,7 @@ struct gn_sync {
     struct gn_list recent; /* All spaces, in the order of their last incoming streams. */
     size_t exchanges_len;  /* Number of sync streams whose space is known. */
     struct gn_link_admission admission;
-    struct gn_alarm push; /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
+    struct gn_alarm push; /* Timer that resumes the exchanges that have yielded or paused. */
     struct gn_pings pings;
     struct gn_verifier verifier;
 };
@@ -115,6 +121,8 @@ struct exchange {
     struct gn_verify_batch *batch; /* The batch to which received entries are being added, or NULL. */
     gn_time_us authenticated_at;   /* When the peer proved its membership, or 0 if it has not done so. */
     gn_time_us heard_at, sent_at;
+    gn_time_us turn_time; /* The session's running time in the current turn, which was last updated at `timed_at`. */
+    gn_time_us timed_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
     uint8_t member_profiles[GN_MEMBERS_MAX * (GN_ID_BYTES + sizeof(struct gn_kv_profile))];
     uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
@@ -155,7 +163,7 @@ static bool is_exchange_active(const struct exchange *m)
 
 static bool awaits_disk(const struct exchange *m)
 {
-    return gn_sync_stream_is_paused(m->buffers) || gn_list_is_linked(&m->disk.node);
+    return gn_sync_stream_awaits_store(m->buffers) || gn_list_is_linked(&m->disk.node);
 }
 
 static bool is_exchange_with(const struct exchange *m, const struct gn_sync_space *sp, const struct gn_id *id)
@@ -474,6 +482,17 @@ static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s
     return err || forgotten == 0 ? err : gn_absence_screen(r, bytes, forgotten);
 }
 
+/* Charges the session's last step to the turn, and returns true if the turn is over. The limit is a time, because the
+ * cost of reading a row depends on its size and on the disk. */
+static bool charge_turn(void *exchange)
+{
+    struct exchange *m = exchange;
+    const gn_time_us now = gn_os_clock_now();
+    m->turn_time += now - m->timed_at;
+    m->timed_at = now;
+    return m->turn_time >= TURN_TIME;
+}
+
 /* The profiles are exchanged in the first sync after a start or a new forget list, so they add no idle traffic. The
  * members of a folder do not learn the host name, because nothing shows it there. */
 static void configure_profile(struct gn_kv_session_config *config, struct exchange *m, const struct gn_sync_space *sp)
@@ -512,7 +531,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     gn_purge_begin_sync(sp->replica, &m->purge);
     config->purge = m->purge.own;
     config->screen = screen_entry;
-    config->screen_data = m;
+    config->must_yield = charge_turn;
+    config->data = m;
     enum gn_err err = gn_sync_stream_open_output(m->buffers, config->has_large_values);
     if (!err)
         err = gn_kv_session_new(&m->session, config);
@@ -677,8 +697,8 @@ static void on_batch_verified(struct gn_verify_batch *p)
                            : may                 ? store_entry(m, p->items[i].bytes)
                                                  : GN_E_CLOSED,
                            p->items[i].bytes.len);
-    if (m->stream)
-        gn_link_consume(m->stream, p->credit);
+    if (gn_sync_stream_is_paused(m->buffers))
+        gn_alarm_within(&m->sync->push, NEXT_TURN);
     gn_alloc_free(m->sync->env->alloc, p);
     m->heard_at = gn_os_clock_now();
     write_exchange(m);
@@ -686,15 +706,12 @@ static void on_batch_verified(struct gn_verify_batch *p)
     free_ended_exchange(m);
 }
 
-/* Submits the current batch for verification. `credit` bytes of the stream are consumed only when the batch is done,
- * so flow control stops the peer from sending faster than this node can verify. */
-static void submit_verify_batch(struct exchange *m, uint64_t credit)
+static void submit_verify_batch(struct exchange *m, bool may_finish)
 {
     struct gn_verify_batch *p = m->batch;
     m->batch = NULL;
-    p->credit += credit;
     m->verifying++;
-    gn_verifier_submit(p, credit > 0);
+    gn_verifier_submit(p, may_finish);
 }
 
 static void receive_entry(struct exchange *m, struct gn_slice entry)
@@ -715,7 +732,7 @@ static void receive_entry(struct exchange *m, struct gn_slice entry)
     if (m->batch && gn_verifier_add(m->batch, entry))
         return;
     if (m->batch)
-        submit_verify_batch(m, 0);
+        submit_verify_batch(m, false);
     m->batch = gn_verifier_begin(&m->sync->verifier, m->space->replica, entry.len, m);
     if (!m->batch || !gn_verifier_add(m->batch, entry))
         record_entry_result(m, GN_E_NO_MEMORY);
@@ -787,6 +804,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
     enum gn_err err;
     switch (event->type) {
     case GN_KV_EVENT_NONE:
+    case GN_KV_EVENT_RECORD:
         return;
     case GN_KV_EVENT_HELLO:
         if (!m->is_push)
@@ -833,18 +851,26 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
     }
 }
 
-static enum gn_err feed_session(void *exchange, struct gn_slice in)
+static enum gn_err read_event(struct exchange *m, struct gn_kv_event *event, struct gn_slice *in)
+{
+    const enum gn_err err = gn_kv_session_read(m->session, event, in);
+    if (err)
+        return err;
+    gn_purge_receive(m->space->replica, &m->purge, m->session);
+    on_session_event(m, event);
+    return GN_OK;
+}
+
+static enum gn_err feed_session(void *exchange, bool *has_paused, struct gn_slice *in)
 {
     struct exchange *m = exchange;
     struct gn_kv_event event;
     enum gn_err err = GN_OK;
+    m->timed_at = gn_os_clock_now();
     do {
-        err = gn_kv_session_read(m->session, &event, &in);
-        if (err)
-            break;
-        gn_purge_receive(m->space->replica, &m->purge, m->session);
-        on_session_event(m, &event);
-    } while (event.type != GN_KV_EVENT_NONE);
+        *has_paused = charge_turn(m) || m->verifying >= VERIFYING_MAX;
+        err = *has_paused ? GN_OK : read_event(m, &event, in);
+    } while (!err && !*has_paused && event.type != GN_KV_EVENT_NONE);
     return err;
 }
 
@@ -902,6 +928,7 @@ static enum gn_err fill_output(struct exchange *m)
     const uint64_t given = gn_kv_session_given(m->session);
     GN_CHECK(m->has_awaited_entries || !gn_kv_session_is_ending(m->session)); /* See invariant 1 in commit.h. */
     const uint64_t lost = gn_spaces_store_lost(store);
+    m->timed_at = gn_os_clock_now();
     const enum gn_err err = gn_sync_stream_fill(m->buffers, m->session);
     if (err || !has_atomic || gn_kv_session_given(m->session) == given)
         return err;
@@ -930,7 +957,7 @@ static void write_exchange(struct exchange *m)
     if (gn_list_is_linked(&m->disk.node))
         return;
     while (!err && written < TURN_BYTES) {
-        if (!gn_sync_stream_has_output(m->buffers))
+        if (!gn_sync_stream_has_output(m->buffers) && m->turn_time < TURN_TIME)
             err = fill_output(m);
         if (err || !gn_sync_stream_has_output(m->buffers) || gn_list_is_linked(&m->disk.node))
             break;
@@ -938,15 +965,15 @@ static void write_exchange(struct exchange *m)
         err = gn_sync_stream_send(m->buffers, &len, m->stream);
         if (err == GN_E_FULL)
             return; /* on_exchange_writable resumes the write. */
-        written += gn_kv_session_has_yielded(m->session) ? TURN_BYTES : len;
+        written += len;
         m->sent_at = gn_os_clock_now();
     }
     if (err) {
         abort_exchange(m, err);
         return;
     }
-    if (written >= TURN_BYTES) /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
-        yield_exchange(m, GN_MS(1));
+    if (written >= TURN_BYTES || m->turn_time >= TURN_TIME)
+        yield_exchange(m, NEXT_TURN);
     if (gn_sync_stream_has_output(m->buffers))
         return;
     if (gn_kv_session_is_over(m->session) && gn_kv_session_omits_result(m->session)) {
@@ -979,17 +1006,18 @@ static void on_exchange_writable(void *user)
     write_exchange(m);
 }
 
-/* Reads the gathered bytes, and then `data`. The bytes that the store cannot accept yet are gathered. */
+/* Reads the gathered bytes, and then `data`. The bytes that cannot be handled yet are gathered. */
 static void read_exchange(struct exchange *m, struct gn_slice data)
 {
     size_t credit = 0;
     const enum gn_err err = gn_sync_stream_read(m->buffers, &credit, data);
     if (m->authenticated_at)
         gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
+    gn_link_consume(m->stream, credit);
     if (m->batch)
-        submit_verify_batch(m, credit);
-    else
-        gn_link_consume(m->stream, credit);
+        submit_verify_batch(m, true);
+    if (m->turn_time >= TURN_TIME)
+        gn_alarm_within(&m->sync->push, NEXT_TURN);
     if (err)
         abort_exchange(m, err);
     else
@@ -997,13 +1025,19 @@ static void read_exchange(struct exchange *m, struct gn_slice data)
     send_keepalive(m);
 }
 
+/* Starts the next turn. Replies are written first, so that an exchange reads no requests while replies use its time. */
 static void on_sync_push(void *owner)
 {
     struct gn_sync *s = owner;
     GN_LIST_FOR (n, &s->exchanges) {
         struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        m->turn_time = 0;
         if (m->more)
             write_exchange(m);
+        if (gn_sync_stream_is_paused(m->buffers) && is_exchange_active(m)) {
+            send_keepalive(m);
+            read_exchange(m, gn_slice_of(NULL, 0));
+        }
     }
 }
 
@@ -1035,7 +1069,7 @@ static void tend_slow_exchanges(struct gn_sync *s)
 {
     GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
         struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        if (awaits_disk(m)) { /* The peer is silent because of this node. */
+        if (awaits_disk(m) || gn_sync_stream_is_paused(m->buffers)) { /* The peer is silent because of this node. */
             m->heard_at = gn_os_clock_now();
             send_keepalive(m);
         }
@@ -1093,9 +1127,10 @@ static void admit_exchange(void *owner, struct gn_link_stream *stream, struct gn
     }
     m->stream = stream;
     gn_link_hand_over(stream, &stream_ops, m);
+    struct gn_kv_event event;
     enum gn_err err = identify_space(m, hello.data);
     if (!err && m->session)
-        err = feed_session(m, hello);
+        err = read_event(m, &event, &hello);
     if (err)
         abort_exchange(m, err);
 }

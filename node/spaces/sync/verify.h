@@ -19,7 +19,6 @@ struct gn_verify_batch {
     void *owner;
     struct gn_id space;
     const struct gn_crypto *crypto;
-    uint64_t credit; /* The owner's flow-control credit in bytes, which it returns when the batch is done. */
     size_t len, bytes_len, bytes_cap;
     struct {
         struct gn_slice bytes;

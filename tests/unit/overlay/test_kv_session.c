@@ -62,6 +62,18 @@ static void two_replicas_become_equal_in_pieces_of_any_size(void **state)
     assert_true(gn_id_is_zero(&talk.vouches));
 }
 
+static void replicas_that_yield_after_every_step_become_equal(void **state)
+{
+    (void)state;
+    a.always_yields = b.always_yields = true;
+    gn_kv_replica_grant(&b, &b, 1, GN_KV_VERSION_MAX);
+    put_many(&a, "a", 0, 700);
+    put_many(&b, "b", 0, 700);
+    assert_true(gn_kv_replica_talk(&a, &b, 1200, &talk));
+    assert_true(gn_sync_pair_equal(&a.side, &b.side));
+    assert_int_equal(a.side.len, 1400);
+}
+
 /* `b` may write, but only its own replica knows: the grant travels before the entries. */
 static void a_grant_travels_with_what_it_allows(void **state)
 {
@@ -160,6 +172,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(two_replicas_become_equal_in_pieces_of_any_size, setup, teardown),
+        cmocka_unit_test_setup_teardown(replicas_that_yield_after_every_step_become_equal, setup, teardown),
         cmocka_unit_test_setup_teardown(a_grant_travels_with_what_it_allows, setup, teardown),
         cmocka_unit_test_setup_teardown(a_writer_hears_why_its_entries_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(a_peer_without_the_read_key_learns_nothing, setup, teardown),
