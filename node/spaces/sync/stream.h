@@ -11,6 +11,10 @@
 #include "overlay/spaces/session.h"
 #include "transport/link/links.h"
 
+/* This reset code asks a member to try again soon, because another member is delivering the same entries, or because
+ * another space needs the slot. */
+#define GN_SYNC_POSTPONED ((enum gn_link_code)5)
+
 struct gn_sync_stream;
 
 /* Passes bytes from the front of `*in` to the session. Sets `*has_paused` if it must be called again later, which can

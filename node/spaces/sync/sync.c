@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/fair_pool.h"
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
@@ -37,6 +38,7 @@
 #define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
 #define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
 #define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response or the disk. */
+#define SESSIONS_MAX 64U   /* This limit also counts the evicted sessions whose entries are still being verified. */
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
 #define SILENCE_MIN GN_SECONDS(3)
@@ -50,8 +52,6 @@
 /* After CATCH_UP_GRACE, a sync keeps blocking the other members only if it delivers this many new entries per
  * second. */
 #define CATCH_UP_RATE_MIN 100U
-/* This reset code asks a member to sync later, because another member is delivering the same entries. */
-#define CODE_POSTPONED ((enum gn_link_code)5)
 #define DIAL_MAX GN_SECONDS(45)
 #define LOG_INTERVAL GN_MINUTES(1)
 /* A member of an older release waits at most this long while this node signs its grouped entries again. */
@@ -66,7 +66,7 @@ struct gn_sync {
     struct gn_spaces_store *store;
     struct gn_list spaces, exchanges;
     struct gn_list recent; /* All spaces, in the order of their last incoming streams. */
-    size_t exchanges_len;  /* Number of sync streams whose space is known. */
+    size_t sessions_len;   /* Number of sync streams whose space is known. */
     struct gn_link_admission admission;
     struct gn_alarm push; /* Timer that resumes the exchanges that have yielded or paused. */
     struct gn_pings pings;
@@ -133,7 +133,7 @@ struct exchange {
     uint64_t taken_before;        /* The value of space->taken at that time. */
     struct gn_purge_sync purge;
     struct gn_overlap_sample sample;
-    bool is_postponed; /* True if either side has ended the sync with CODE_POSTPONED. */
+    bool is_postponed; /* True if either side has ended the sync with GN_SYNC_POSTPONED. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -281,8 +281,8 @@ static void free_ended_exchange(struct exchange *m)
     gn_list_remove(&m->node);
     gn_list_remove(&m->disk.node);
     if (m->space) {
-        GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
-        s->exchanges_len--;
+        GN_CHECK(s->sessions_len > 0 && m->space->held > 0);
+        s->sessions_len--;
         m->space->held--;
         if (!m->is_push)
             gn_absence_end_sync(m->space->replica);
@@ -417,7 +417,7 @@ static void note_end(struct exchange *m, enum gn_err err, bool equal)
 static void on_exchange_closed(void *user, enum gn_err err)
 {
     struct exchange *m = user;
-    m->is_postponed |= err == GN_E_REFUSED && gn_link_peer_code(m->stream) == CODE_POSTPONED;
+    m->is_postponed |= err == GN_E_REFUSED && gn_link_peer_code(m->stream) == GN_SYNC_POSTPONED;
     m->stream = NULL;
     const bool equal = !m->has_departed && m->session && gn_kv_session_is_over(m->session);
     if (equal && !err && !m->begins && !m->is_push)
@@ -433,6 +433,78 @@ static void end_exchange(struct exchange *m, enum gn_link_code code)
 {
     gn_link_drop(m->stream, code);
     on_exchange_closed(m, GN_E_CANCELLED);
+}
+
+/* ---- Sharing the slots between the spaces ---- */
+
+/* The holder of a slot is a space. Ids are free, so a limit for each peer would not help. */
+struct slots {
+    size_t len;
+    struct gn_fair_place places[SESSIONS_MAX + 1U];
+};
+
+/* Lists the sessions that use a slot. Up to `exempt` sessions that are overdue or wait for the disk need none. The
+ * session that takes longest for each entry has the highest rank. */
+static void list_slots(struct slots *slots, const struct gn_sync *s, size_t exempt)
+{
+    const gn_time_us now = gn_os_clock_now();
+    slots->len = 0;
+    GN_LIST_FOR (n, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (!m->space)
+            continue;
+        const bool is_overdue = m->begins && !m->authenticated_at && now - m->began_at >= GN_MEMBERS_OVERDUE;
+        if (exempt > 0 && (is_overdue || awaits_disk(m))) {
+            exempt--;
+            continue;
+        }
+        const uint64_t entries = 1U + m->taken + gn_kv_session_given(m->session);
+        const uint64_t slowness = m->stream ? 1U + (now - m->began_at) / entries : 0;
+        GN_CHECK(slots->len < SESSIONS_MAX);
+        slots->places[slots->len] = (struct gn_fair_place){
+            .holder = (uintptr_t)m->space, .size = 1, .rank = slowness * SESSIONS_MAX + slots->len, .item = m};
+        slots->len++;
+    }
+}
+
+/* Returns true if fewer than `limit` slots are in use. For a space without a slot, all slots of another space count as
+ * one, so that no space can keep the others waiting. */
+static bool is_below_limit(const struct gn_sync_space *sp, size_t limit, size_t exempt)
+{
+    struct slots slots;
+    size_t holders = 0;
+    list_slots(&slots, sp->sync, exempt);
+    if (slots.len < limit)
+        return true;
+    for (size_t i = 0; i < slots.len && holders < limit; i++) {
+        size_t first = 0;
+        if (slots.places[i].holder == (uintptr_t)sp)
+            return false;
+        while (slots.places[first].holder != slots.places[i].holder)
+            first++;
+        holders += first == i;
+    }
+    return holders < limit && sp->sync->sessions_len < SESSIONS_MAX;
+}
+
+/* Returns false if all slots are in use, and no other space must give one up. */
+static bool free_slot_for(const struct gn_sync_space *sp)
+{
+    struct slots slots;
+    if (sp->sync->sessions_len == SESSIONS_MAX)
+        return false;
+    list_slots(&slots, sp->sync, OVERDUE_MAX);
+    if (slots.len < EXCHANGES_MAX)
+        return true;
+    slots.places[slots.len] = (struct gn_fair_place){.holder = (uintptr_t)sp, .size = 1, .rank = UINT64_MAX};
+    struct exchange *m = gn_fair_pool_choose(slots.places, slots.len + 1U);
+    if (!m)
+        return false;
+    if (m->stream) { /* Otherwise the exchange ends as soon as its entries are verified. */
+        m->is_postponed = true;
+        end_exchange(m, GN_SYNC_POSTPONED);
+    }
+    return true;
 }
 
 /* ---- Receiving ---- */
@@ -459,19 +531,6 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
     gn_absence_configure(&c, sp->replica);
     c.is_incomplete |= gn_repair_is_marked(sp->replica);
     return c;
-}
-
-/* Returns the number of sessions that count towards EXCHANGES_MAX. */
-static size_t count_used_slots(const struct gn_sync *s)
-{
-    const gn_time_us now = gn_os_clock_now();
-    size_t overdue = 0;
-    GN_LIST_FOR (n, &s->exchanges) {
-        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        overdue += overdue < OVERDUE_MAX && m->space &&
-                   (awaits_disk(m) || (m->begins && !m->authenticated_at && now - m->began_at >= GN_MEMBERS_OVERDUE));
-    }
-    return s->exchanges_len - overdue;
 }
 
 static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s forgotten)
@@ -518,7 +577,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
 {
     struct gn_sync *s = m->sync;
     GN_CHECK(!m->space && !sp->leaving);
-    if (count_used_slots(s) >= EXCHANGES_MAX)
+    if (!free_slot_for(sp))
         return GN_E_FULL;
     if (!m->is_push) {
         config->members = m->members;
@@ -538,7 +597,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
         err = gn_kv_session_new(&m->session, config);
     if (err)
         return err;
-    s->exchanges_len++;
+    s->sessions_len++;
     m->space = sp;
     m->change = gn_spaces_store_last_durable(s->store);
     m->lost = gn_spaces_store_lost(s->store);
@@ -570,7 +629,7 @@ static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_
             return GN_OK;
         }
         if (is_catching_up(sp, &m->peer.id)) {
-            gn_link_abort(m->stream, CODE_POSTPONED);
+            gn_link_abort(m->stream, GN_SYNC_POSTPONED);
             return GN_OK;
         }
         enum gn_err err = open_session(m, sp, &config);
@@ -635,7 +694,7 @@ static void record_entry_result(struct exchange *m, enum gn_err verdict)
     gn_kv_session_judged(m->session, verdict);
 }
 
-/* A member of an earlier release is not interrupted, because it would take CODE_POSTPONED for a refusal. */
+/* A member of an earlier release is not interrupted, because it would take GN_SYNC_POSTPONED for a refusal. */
 static void record_item_result(struct exchange *m, enum gn_err err, size_t bytes)
 {
     record_entry_result(m, err);
@@ -646,7 +705,7 @@ static void record_item_result(struct exchange *m, enum gn_err err, size_t bytes
     m->is_postponed = err == GN_E_STALE && gn_kv_session_is_peer_current(m->session) &&
                       gn_overlap_duplicate(&m->space->overlap, &m->sample, bytes, &m->peer.id);
     if (m->is_postponed)
-        gn_link_abort(m->stream, CODE_POSTPONED);
+        gn_link_abort(m->stream, GN_SYNC_POSTPONED);
 }
 
 /* Decodes an item, and finds out whether its writer is being revoked and this node still accepts that writer's entries
@@ -1181,10 +1240,10 @@ static void ping_lost(struct gn_sync_space *sp)
 
 /* Half of the slots are reserved for incoming sessions. Retries of members that ignore pings have a lower limit, which
  * includes the overdue sessions. */
-static bool has_slot_for(const struct gn_sync *s, const struct gn_member *m)
+static bool has_slot_for(const struct gn_sync_space *sp, const struct gn_member *m)
 {
-    return m->schedule.failures > 0 && m->schedule.silent ? s->exchanges_len < EXCHANGES_MAX * 3U / 8U
-                                                          : count_used_slots(s) < EXCHANGES_MAX / 2U;
+    return m->schedule.failures > 0 && m->schedule.silent ? is_below_limit(sp, EXCHANGES_MAX * 3U / 8U, 0)
+                                                          : is_below_limit(sp, EXCHANGES_MAX / 2U, OVERDUE_MAX);
 }
 
 static void sync_due_members(struct gn_sync_space *sp)
@@ -1195,7 +1254,7 @@ static void sync_due_members(struct gn_sync_space *sp)
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (m->schedule.polled_at && m->schedule.meeting)
             gn_links_search_fully(gn_host_links(s->env->host), &m->id);
-        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||
+        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(sp, m) ||
             is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);

@@ -7,6 +7,7 @@
 #include "base/collect.h"
 #include "base/os_clock.h"
 #include "node/spaces/sync/outgoing.h"
+#include "node/spaces/sync/stream.h"
 
 /* Maximum size of a small push, chosen so that an entry with a value of 64 KiB fits. */
 #define SMALL_BYTES (GN_KV_FRAME_MAX + 4096U)
@@ -146,6 +147,8 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
 static void on_push_closed(void *user, enum gn_err err)
 {
     struct push *p = user;
+    if (err == GN_E_REFUSED && gn_link_peer_code(p->stream) == GN_SYNC_POSTPONED)
+        err = GN_E_AGAIN; /* A refusal would stop the pushes to this member for minutes. */
     p->stream = NULL;
     set_push_result(p, err ? err : GN_E_CLOSED);
     free_ended_pushes(p->all);
