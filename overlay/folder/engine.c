@@ -48,6 +48,7 @@ struct gn_folder_engine {
     struct gn_rng rng;
     struct gn_folder_store store;
     struct gn_folder_index index;
+    struct gn_folder_removals removals;
     struct gn_folder_groups groups;
     struct gn_folder_author author;
     struct gn_folder_tree tree;
@@ -80,6 +81,18 @@ static uint64_t count_of(const struct gn_folder_engine *e, enum gn_folder_table 
     return gn_folder_store_count(&e->store, table);
 }
 
+/* Returns false if the path is ignored, cannot be written on this disk, or was abandoned by its author. */
+static bool expects_download(void *engine, const char *path)
+{
+    struct gn_folder_engine *e = engine;
+    const struct gn_folder_problem failure = gn_folder_problems_failure(&e->store, path);
+    if (gn_folder_rules_ignore(&e->rules, path, GN_FOLDER_FILE))
+        return false;
+    if (failure.path)
+        return failure.reason == GN_FOLDER_UNAVAILABLE && failure.error != GN_E_NOT_FOUND;
+    return count_of(e, GN_FOLDER_T_QUEUE) > 0 || gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path);
+}
+
 enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_folder_config *config)
 {
     struct gn_folder_engine *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
@@ -95,6 +108,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     e->store = (struct gn_folder_store){.db = config->db, .alloc = config->alloc};
     e->index.store = &e->store;
     gn_folder_actors_init(&e->index.actors, &e->store, hash_key);
+    gn_folder_removals_init(&e->removals, &e->index, hash_key, expects_download, e);
     gn_folder_groups_init(&e->groups, &e->index, &e->rng);
     e->groups.follows_takeover = config->is_successor;
     gn_folder_author_init(&e->author, &e->groups, &config->member, config->writable);
@@ -128,6 +142,7 @@ void gn_folder_engine_free(struct gn_folder_engine *e)
     gn_folder_tree_fini(&e->tree);
     gn_folder_author_reset(&e->author);
     gn_folder_groups_reset(&e->groups);
+    gn_folder_removals_reset(&e->removals);
     gn_folder_actors_fini(&e->index.actors);
     gn_alloc_free(alloc, e);
 }
@@ -141,6 +156,7 @@ static void begin(struct gn_folder_engine *e)
         return;
     gn_folder_rebuild_start(&e->store);
     gn_folder_actors_load(&e->index.actors);
+    gn_folder_removals_reset(&e->removals);
     gn_folder_groups_reset(&e->groups);
     gn_folder_author_reset(&e->author);
     if (e->config.writable)
@@ -440,25 +456,13 @@ static void sync_expected_rules(struct gn_folder_engine *e)
         e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
 }
 
-/* Returns false if the path is ignored, cannot be written on this disk, or was abandoned by its author. */
-static bool expects_download(void *engine, const char *path)
-{
-    struct gn_folder_engine *e = engine;
-    const struct gn_folder_problem failure = gn_folder_problems_failure(&e->store, path);
-    if (gn_folder_rules_ignore(&e->rules, path, GN_FOLDER_FILE))
-        return false;
-    if (failure.path)
-        return failure.reason == GN_FOLDER_UNAVAILABLE && failure.error != GN_E_NOT_FOUND;
-    return count_of(e, GN_FOLDER_T_QUEUE) > 0 || gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path);
-}
-
 static void sync_all_paths(struct gn_folder_engine *e)
 {
     scan_tree(e);
     e->author.inherits_files &= e->store.meta.joining != 0;
     /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
     change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
-    if (gn_folder_removals_advance(&e->index, expects_download, e))
+    if (gn_folder_removals_advance(&e->removals, e->tree.now))
         e->stalled = false;
     track_watching(e);
     if (awaits_review(e) && e->has_met)
@@ -528,7 +532,8 @@ static gn_time_us tree_deadline(const struct gn_folder_engine *e)
         return due;
     const gn_time_us trash_due =
         gn_time_min(gn_folder_trash_deadline(&e->trash), gn_folder_retention_deadline(&e->retention));
-    return gn_time_min(gn_time_min(due, gn_folder_scan_deadline(&e->scan)), gn_time_min(e->deletions.due, trash_due));
+    const gn_time_us removals_due = gn_time_min(e->deletions.due, gn_folder_removals_deadline(&e->removals));
+    return gn_time_min(gn_time_min(due, gn_folder_scan_deadline(&e->scan)), gn_time_min(removals_due, trash_due));
 }
 
 gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e)
@@ -900,6 +905,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
         .damage_found = e->tree.damage_found,
         .undelivered = count_undelivered(meta),
+        .cancelled_removals = e->groups.cancelled_removals,
         .check = e->scan.check,
         .is_publishing = count_of(e, GN_FOLDER_T_OUTBOX) > 0 || e->repair_due,
         .needs_restart = e->store.has_bad_value,

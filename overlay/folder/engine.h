@@ -252,9 +252,10 @@ struct gn_folder_status {
     uint64_t conflicts;          /* Files on this disk that have a conflict name. */
     uint64_t problems;           /* Number of entries that gn_folder_engine_problems can list. */
     uint64_t trash_files, trash_bytes;
-    uint64_t damaged;      /* Files that are damaged and not repaired yet. */
-    uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
-    uint64_t undelivered;  /* Counts own changes and merged files. It is 0 if other members have them all. */
+    uint64_t damaged;            /* Files that are damaged and not repaired yet. */
+    uint64_t damage_found;       /* Files that were found to be damaged since the engine started. */
+    uint64_t undelivered;        /* Counts own changes and merged files. It is 0 if other members have them all. */
+    uint64_t cancelled_removals; /* Files whose waiting removal a takeover has cancelled since the engine started. */
     struct gn_folder_check check;
     bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */

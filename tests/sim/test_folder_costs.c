@@ -173,7 +173,7 @@ TEST(the_cost_of_a_waiting_removal_does_not_grow_with_their_number)
     put_many(a, "d", 200);
     settle();
     b->holds_fetches = true;
-    put(a, "pack", "pack");
+    put(a, "d/pack", "pack");
     b->db.seeks = 0;
     for (unsigned i = 0; i < 200U; i++) {
         first_quarter = i == 50U ? b->db.seeks : first_quarter;

@@ -33,8 +33,7 @@ struct gn_folder_plan;
 struct gn_folder_index {
     struct gn_folder_store *store;
     struct gn_folder_actors actors;
-    uint64_t arrival;       /* The serial number that dates the records that are being merged, or 0. */
-    uint64_t arrivals_kept; /* The length of GN_FOLDER_T_ARRIVALS after its finished entries were last dropped. */
+    uint64_t arrival; /* The serial number that dates the records that are being merged, or 0. */
     /* The ids of recently used directories. The length of a path selects its slot, and longer paths are not cached. */
     struct gn_folder_cached_dir {
         struct gn_folder_path_id id;

@@ -111,7 +111,7 @@ static const struct {
     [GN_FOLDER_FOREIGN_LOG] =
         {"foreign_log", "belongs to another version of its SQLite database. Close the database on the other members"},
     [GN_FOLDER_LEAVING] = {"leaving",
-                           "was deleted by another member, and stays until that member's earlier changes have arrived"},
+                           "was deleted by another member, and stays until that member's related changes have arrived"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

@@ -321,7 +321,7 @@ static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch
     const size_t before_len = row.records_len;
     gn_folder_index_add(x, &row, &b->record);
     gn_folder_index_save(x, &row);
-    gn_folder_removals_track(x, &row, &b->record, writer);
+    gn_folder_removals_track(x, &row, &b->record, writer, published_at);
     for (size_t i = 0; i < before_len; i++) {
         if (before[i].live && !gn_folder_plan_find(&row, &before[i].record.content))
             release_copy(x, b->path, &before[i].record);
@@ -425,7 +425,7 @@ void gn_folder_groups_republish(struct gn_folder_groups *g)
                 put_in_outbox(s, group.id, (uint16_t)last_number(&c), c.value);
     }
     if (g->follows_takeover) { /* The replacements of the waiting files may be lost. */
-        gn_folder_removals_cancel(g->index);
+        g->cancelled_removals = gn_folder_removals_cancel(g->index);
         g->needs_scan = true;
     }
 }

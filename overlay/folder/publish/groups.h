@@ -16,7 +16,8 @@ struct gn_folder_groups {
     struct gn_map incomplete; /* Ids of up to 1024 recent groups that cannot be merged yet. */
     uint64_t output_serial;   /* The last entry of the outbox that was output in this run. */
     uint32_t unacked;
-    uint64_t compact_next; /* The group at which a compaction continues. */
+    uint64_t compact_next;       /* The group at which a compaction continues. */
+    uint64_t cancelled_removals; /* See struct gn_folder_status. */
     bool needs_scan;       /* A takeover has left bases that the scanner must publish. The engine clears this flag. */
     bool follows_takeover; /* True from a takeover until the groups that the new space lacks are repaired. */
 };
