@@ -24,6 +24,7 @@ struct takeover {
     struct gn_api_call *call, replacing;
     struct gn_id folder; /* The old folder, and then the new folder. */
     char path[PATH_MAX];
+    uint64_t cancelled_removals;
     size_t pending;                       /* The unfinished calls, including `replacing`. */
     struct gn_api_takeover_offer *offers; /* One for each recipient. */
     size_t len;
@@ -40,10 +41,12 @@ static void release_takeover(struct takeover *t)
 {
     if (--t->pending > 0)
         return;
-    gn_api_done(
-        t->call,
-        &(struct gn_api_takeover){
-            .id = t->folder, .path = t->path, .keeps_history = true, .offers = t->offers, .offers_len = t->len});
+    gn_api_done(t->call, &(struct gn_api_takeover){.id = t->folder,
+                                                   .path = t->path,
+                                                   .keeps_history = true,
+                                                   .cancelled_removals = t->cancelled_removals,
+                                                   .offers = t->offers,
+                                                   .offers_len = t->len});
     free_takeover(t);
 }
 
@@ -84,6 +87,7 @@ static void on_folder_replaced(struct gn_api_call *call, enum gn_err err, const 
         return;
     }
     t->folder = folder->id;
+    t->cancelled_removals = folder->cancelled_removals;
     (void)snprintf(t->path, sizeof t->path, "%s", folder->path);
     for (size_t i = 0; i < t->len; i++)
         offer_new_folder(t, &t->recipients[i], &t->offers[i]);

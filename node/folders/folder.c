@@ -245,6 +245,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                                               : "reader",
                                   .state = gn_folders_state_name(state),
                                   .detail = texts->detail,
+                                  .cancelled_removals = f->last.cancelled_removals,
                                   .blocked_by = blocked_by,
                                   .files = f->last.files,
                                   .bytes = f->last.bytes,

@@ -49,8 +49,9 @@ struct gn_api_folder {
     const char *state;   /* One of GN_API_FOLDER_STATES. */
     const char *detail;  /* A sentence that explains the state, or "". */
     const char *warning; /* Names private files in the directory of a folder that was just added or resumed, or NULL. */
-    struct gn_id blocked_by; /* The member that causes the state "blocked", or zero if this node causes it. */
-    uint64_t files;          /* Files and symbolic links that are in sync. */
+    uint64_t cancelled_removals; /* As in struct gn_api_takeover, for a folder that a takeover has just created. */
+    struct gn_id blocked_by;     /* The member that causes the state "blocked", or zero if this node causes it. */
+    uint64_t files;              /* Files and symbolic links that are in sync. */
     uint64_t bytes;
     uint64_t pending;       /* Paths that wait to be scanned or changed. */
     uint64_t pending_bytes; /* Content that must still be downloaded. */
@@ -106,6 +107,7 @@ struct gn_api_takeover {
     struct gn_id id; /* The new folder. */
     const char *path;
     bool keeps_history;
+    uint64_t cancelled_removals; /* Deleted files that return, because their removal was still waiting. */
     const struct gn_api_takeover_offer *offers;
     size_t offers_len;
 };

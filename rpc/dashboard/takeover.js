@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { h, actionButton, sentence, showDialog } from "./dom.js";
+import { count } from "./format.js";
 import { nameOf } from "./names.js";
 import { baseName } from "./picker.js";
 import { state } from "./state.js";
@@ -20,7 +21,9 @@ export const takeoverButton = ({ id, path }, onDone) => actionButton("Take over"
   const force = h("input", { type: "checkbox" });
   async function takeOver() {
     const result = await api.ask("POST", `/v1/folders/${id}/takeover`, { force: force.checked });
-    output.replaceChildren(h("p", {}, "This device now owns the folder."), h("ul", {}, result.offers.map(outcome)));
+    const cancelled = result.cancelled_removals > 0
+      && ` The takeover has cancelled ${count(result.cancelled_removals, "waiting removal")}, so deleted files return on all members. Delete unwanted files again.`;
+    output.replaceChildren(h("p", {}, "This device now owns the folder.", cancelled), h("ul", {}, result.offers.map(outcome)));
     await onDone(result);
   }
   const output = h("div", { class: "choice" },

@@ -225,7 +225,7 @@ static GN_JSON_TABLE(takeover_offer_json, struct gn_api_takeover_offer, NULL, GN
                      GN_FIELD(name, GN_NULL_IF_ZERO), GN_FIELD(write), GN_FIELD(error, GN_NULL_IF_ZERO),
                      GN_FIELD(waits));
 static GN_JSON_TABLE(taken_over_json, struct gn_api_takeover, NULL, GN_FIELD(id),
-                     GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(keeps_history),
+                     GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(keeps_history), GN_FIELD(cancelled_removals),
                      GN_FIELD_LIST("offers", offers, offers_len, takeover_offer_json));
 
 static void begin_takeover(struct gn_rpc_task *t, void *request)

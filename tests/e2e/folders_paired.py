@@ -86,6 +86,7 @@ def devices_that_were_off_get_their_offers_and_catch_up():
         del expected["stale"]
         desk.node.kill()
         new = json.loads(server.folder("takeover", "--yes", "--json"))
+        check(new["cancelled_removals"] == 0, f"{new}")
         check(new["keeps_history"] and [o["waits"] for o in new["offers"]] == [True, True], f"{new}")
         check("laptop has not received the offer of Notes" in say(server.node, "folder", "status", "Notes", cwd="/"), "no offer is shown")
         server.node.kill()
@@ -150,10 +151,13 @@ def a_forced_takeover_does_not_wait_for_the_lost_owners_files():
         say(server.node, "limits", "down=100KB")
         (desk.root / "video").write_bytes(os.urandom(5_000_000))
         wait_for("the download", lambda: server.status()["pending_bytes"])
+        (desk.root / "thesis").unlink()
+        wait_for("the waiting removal", lambda: "related changes" in server.folder("status"))
         desk.folder("pause")
         wait_for("the author's name", lambda: "written by the member desk" in server.folder("status"), 60)
         desk.node.kill()
-        check(json.loads(server.folder("takeover", "--yes", "--force", "--json"))["keeps_history"], "the history was discarded")
+        takeover = server.node.cli("folder", "takeover", server.root, "--yes", "--force")
+        check(b"cancelled 1 waiting removal," in takeover.stderr, f"{takeover}")
         check(server.reach("alone")["files"] == 1, f"{server.status()}")
         server.node.stop()
 

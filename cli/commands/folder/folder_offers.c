@@ -101,7 +101,12 @@ static void explain_takeover(const struct gn_cli *cli, const json_t *takeover)
 {
     const json_t *offers = json_object_get(takeover, "offers");
     const char *id = gn_cli_text(takeover, "id");
+    const double cancelled = gn_cli_number(takeover, "cancelled_removals");
     gn_cli_say(cli, "this device now owns the folder");
+    if (cancelled > 0)
+        gn_cli_warn("the takeover has cancelled %.0f waiting removal%s, so deleted files return on all members. Delete "
+                    "unwanted files again",
+                    cancelled, cancelled > 1 ? "s" : "");
     for (size_t i = 0; i < json_array_size(offers); i++) {
         const json_t *offer = json_array_get(offers, i);
         const char *name = gn_cli_text(offer, "name"), *error = gn_cli_text(offer, "error");
