@@ -156,6 +156,7 @@ enum gn_input_type {
     GN_IN_STOP,   /* The node is about to stop, so the overlay saves the routing table and notifies its neighbours. */
     GN_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. All contacts are pinged. */
     GN_IN_LISTED,      /* A bootstrap name has an address of this node, so all nodes are meant to reach that address. */
+    GN_IN_CONNECTED,   /* The node `peer` has a new connection, or a PING without an address has found a connection. */
 };
 
 struct gn_input_query {
@@ -220,6 +221,7 @@ struct gn_input {
         gn_op_id cancel;
         struct gn_input_self self;
         struct gn_slice table;
+        struct gn_id peer;
     } u;
 };
 
@@ -318,6 +320,8 @@ struct gn_effect {
     union {
         struct {
             uint64_t txid;
+            /* A PING to a provider can lack an address. The driver then sends nothing, but reports GN_IN_CONNECTED if
+             * it has a connection to that node. */
             struct gn_contact to;
             enum gn_via via;
             enum gn_query_why why;

@@ -123,7 +123,7 @@ static void code_self(struct coder *x, struct gn_input_self *s)
 
 static void code_input(struct coder *x, struct gn_input *in)
 {
-    in->type = (enum gn_input_type)gn_codec_up_to(&x->codec, in->type, GN_IN_LISTED);
+    in->type = (enum gn_input_type)gn_codec_up_to(&x->codec, in->type, GN_IN_CONNECTED);
     in->now = gn_codec_num(&x->codec, in->now);
     in->wall = gn_codec_num(&x->codec, in->wall);
     switch (in->type) {
@@ -151,6 +151,9 @@ static void code_input(struct coder *x, struct gn_input *in)
         return;
     case GN_IN_TABLE:
         gn_codec_slice(&x->codec, &in->u.table);
+        return;
+    case GN_IN_CONNECTED:
+        gn_codec_raw(&x->codec, in->u.peer.b, sizeof in->u.peer.b);
         return;
     case GN_IN_TIMER:
     case GN_IN_STOP:

@@ -937,6 +937,12 @@ static enum gn_err on_listed(struct gn_overlay *o, const struct gn_input *in)
     return GN_OK;
 }
 
+static enum gn_err on_connected(struct gn_overlay *o, const struct gn_input *in)
+{
+    gn_providers_connected(&o->kad, &in->u.peer);
+    return GN_OK;
+}
+
 static enum gn_err on_table(struct gn_overlay *o, const struct gn_input *in)
 {
     return gn_maintain_restore(&o->kad, &o->maintain, in->u.table);
@@ -1080,12 +1086,13 @@ static enum gn_err on_stop(struct gn_overlay *o, const struct gn_input *in)
 }
 
 static enum gn_err (*const inputs[])(struct gn_overlay *o, const struct gn_input *in) = {
-    [GN_IN_TIMER] = on_timer,   [GN_IN_QUERY] = on_query,
-    [GN_IN_REPLY] = on_reply,   [GN_IN_QUERY_FAILED] = on_query_failed,
-    [GN_IN_STORE] = on_store,   [GN_IN_COMMAND] = on_command,
-    [GN_IN_CANCEL] = on_cancel, [GN_IN_SELF] = on_self,
-    [GN_IN_TABLE] = on_table,   [GN_IN_NET_CHANGED] = on_net_changed,
-    [GN_IN_STOP] = on_stop,     [GN_IN_LISTED] = on_listed,
+    [GN_IN_TIMER] = on_timer,         [GN_IN_QUERY] = on_query,
+    [GN_IN_REPLY] = on_reply,         [GN_IN_QUERY_FAILED] = on_query_failed,
+    [GN_IN_STORE] = on_store,         [GN_IN_COMMAND] = on_command,
+    [GN_IN_CANCEL] = on_cancel,       [GN_IN_SELF] = on_self,
+    [GN_IN_TABLE] = on_table,         [GN_IN_NET_CHANGED] = on_net_changed,
+    [GN_IN_STOP] = on_stop,           [GN_IN_LISTED] = on_listed,
+    [GN_IN_CONNECTED] = on_connected,
 };
 
 enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const struct gn_input *in)

@@ -26,6 +26,7 @@
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
 #include "overlay/sodium_crypto.h"
+#include "transport/link/link_info.h"
 #include "transport/link/link_paths.h"
 #include "transport/link/link_query.h"
 #include "transport/link/uv_links.h"
@@ -818,6 +819,13 @@ void gn_host_leave(struct gn_host *h)
 
 /* ---- Effects of the overlay ---- */
 
+static void report_connection(void *owner, const struct gn_id *peer)
+{
+    struct gn_host *h = owner;
+    if (!gn_group_is_closing(&h->group))
+        host_input(h, &(struct gn_input){.type = GN_IN_CONNECTED, .u.peer = *peer});
+}
+
 static void send_query(struct gn_host *h, const struct gn_effect *fx)
 {
     uint8_t packet[GN_SEAL_DATAGRAM_MAX];
@@ -827,6 +835,11 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
         return;
     if (fx->u.query.via == GN_VIA_STREAM) {
         host_query_send(h, txid, &fx->u.query.to, fx->u.query.body);
+        return;
+    }
+    if (fx->u.query.to.addr.family == GN_ADDR_NONE) {
+        if (h->links && gn_links_connected(h->links, &fx->u.query.to.id))
+            report_connection(h, &fx->u.query.to.id);
         return;
     }
     gn_time_us now = gn_os_clock_now();
@@ -1224,6 +1237,7 @@ static enum gn_err make_links(struct gn_host *h)
     h->links = gn_uv_links_links(h->uv_links);
     gn_quic_set_keyed(gn_links_quic(h->links), has_network_key(h));
     gn_links_set_directory(h->links, list_table_addrs, h);
+    gn_link_info_watch(h->links, report_connection, h);
     host_query_start(h);
     return GN_OK;
 }

@@ -75,8 +75,9 @@ void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const
 }
 
 /* Prefers an address in the subnet of the record's writer. Any other private address is used only in a private
- * network, so that a record cannot direct pings into this node's LAN. Returns false if no address is suitable. */
-static bool choose_ping_address(const struct gn_kad *k, struct gn_addr *out, const struct gn_store_entry *e)
+ * network, so that a record cannot direct pings into this node's LAN. Leaves `out` unchanged if no address is suitable.
+ */
+static void choose_ping_address(const struct gn_kad *k, struct gn_addr *out, const struct gn_store_entry *e)
 {
     struct gn_record r;
     unsigned best = 0;
@@ -92,15 +93,13 @@ static bool choose_ping_address(const struct gn_kad *k, struct gn_addr *out, con
             *out = *a;
         }
     }
-    return best > 0;
 }
 
-/* Returns false if no further ping can be sent now. A provider without a suitable address counts as silent. */
+/* Returns false if no further ping can be sent now. */
 static bool ping_provider(struct gn_kad *k, struct gn_providers *p, const struct gn_store_entry *e)
 {
     struct gn_contact contact = {.id = e->sub};
-    const bool has_address = choose_ping_address(k, &contact.addr, e);
-    const struct ping_result result = {k->wall, !has_address || gn_providers_is_silent(p, e)};
+    const struct ping_result result = {k->wall, gn_providers_is_silent(p, e)};
     struct gn_call_for purpose = {.owner = GN_CALL_PROVIDER, .why = GN_WHY_LIVENESS};
     gn_book_handle to;
 
@@ -110,13 +109,14 @@ static bool ping_provider(struct gn_kad *k, struct gn_providers *p, const struct
     if (purpose.slot == PINGS_MAX || !gn_rpc_admits(&k->rpc, 0) || !gn_ratelimit_take(&p->rate, 1, k->now)) {
         return false;
     }
+    choose_ping_address(k, &contact.addr, e);
     p->pings[purpose.slot].listing = (struct listing){e->target, e->sub};
     const struct ping_result *earlier = gn_map_get(&p->results, &p->pings[purpose.slot].listing);
     p->pings[purpose.slot].expects_failure = earlier && earlier->has_failed && !result.has_failed;
     enum gn_err err = gn_map_set(&p->results, &p->pings[purpose.slot].listing, &result);
     if (err != GN_OK) {
         gn_map_fini(&p->results);
-    } else if (has_address && gn_book_take(k->book, &to, &contact) == GN_OK) {
+    } else if (gn_book_take(k->book, &to, &contact) == GN_OK) {
         err = gn_rpc_send(k, &p->pings[purpose.slot].call, to, GN_VIA_DATAGRAM,
                           &(struct gn_msg_query){.method = GN_MSG_PING}, purpose);
         gn_book_drop(k->book, to);
@@ -176,6 +176,25 @@ static void end_ping(struct gn_providers *p, const struct gn_call *call, bool ha
 void gn_providers_replied(struct gn_kad *k, const struct gn_call *call)
 {
     end_ping(k->providers, call, false);
+}
+
+void gn_providers_connected(struct gn_kad *k, const struct gn_id *peer)
+{
+    struct gn_providers *p = k->providers;
+    const void *listing;
+    void *result;
+
+    for (size_t i = 0; p && i < PINGS_MAX; i++) {
+        if (p->pings[i].call != 0 && gn_id_eq(&p->pings[i].listing.provider, peer)) {
+            gn_rpc_end(k, gn_rpc_get(k, p->pings[i].call));
+            p->pings[i].call = 0;
+        }
+    }
+    for (uint32_t at = 0; p && gn_map_next(&p->results, &at, &listing, &result);) {
+        if (gn_id_eq(&((const struct listing *)listing)->provider, peer)) {
+            ((struct ping_result *)result)->has_failed = false;
+        }
+    }
 }
 
 void gn_providers_stalled(struct gn_kad *k, const struct gn_call *call, uint32_t req)

@@ -3,7 +3,8 @@
  * A record outlives its provider by up to a day. Each use of a long list therefore pings one of its providers, and each
  * failed ping causes several more. A healthy list costs few pings, and a list of departed nodes is checked in seconds.
  *
- * A provider is silent if it has failed a ping since its record was stored. A running provider behind a NAT can be
+ * A provider is silent if it has failed a ping since its record was stored, and has not connected to this node since.
+ * If the record has no suitable address, only a connection counts as a reply. A running provider behind a NAT can be
  * silent too, so its record is still served, and is deleted only to make room in a full list.
  */
 #ifndef GN_OVERLAY_KAD_PROVIDERS_H
@@ -19,6 +20,8 @@ struct gn_providers;
 /* Pings up to `count` providers of one key, if `list` is too long for a reply and the rate limit permits the pings. */
 void gn_providers_check(struct gn_kad *k, const struct gn_store_answer *list, unsigned count);
 void gn_providers_replied(struct gn_kad *k, const struct gn_call *call);
+/* Handles GN_IN_CONNECTED: the peer's pending pings succeed, and its failed pings no longer count. */
+void gn_providers_connected(struct gn_kad *k, const struct gn_id *peer);
 /* Handles a ping that is overdue or has failed. After a failure, the list is read with the store request `req` plus
  * a count. The caller passes the response and that count to gn_providers_check. */
 void gn_providers_stalled(struct gn_kad *k, const struct gn_call *call, uint32_t req);

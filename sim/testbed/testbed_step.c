@@ -38,6 +38,9 @@ static void send_query(struct gn_shard *l, struct gn_testbed_node *n, const stru
 {
     const struct gn_testbed *w = l->testbed;
 
+    if (fx->u.query.via == GN_VIA_DATAGRAM && fx->u.query.to.addr.family == GN_ADDR_NONE) {
+        return; /* The testbed's nodes keep no connections, so the ping times out. */
+    }
     if (w->sealed && fx->u.query.via == GN_VIA_DATAGRAM) {
         enum gn_err err = gn_sealed_query(l, n, fx);
         if (err != GN_OK) {

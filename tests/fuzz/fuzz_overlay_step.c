@@ -104,7 +104,9 @@ static void note_effect(struct world *w, const struct gn_effect *fx)
 
         enum gn_err err = gn_msg_query_decode(&q, NULL, fx->u.query.body);
         GN_CHECK(err == GN_OK && q.txid == fx->u.query.txid);
-        GN_CHECK(gn_addr_is_usable(&fx->u.query.to.addr));
+        GN_CHECK(gn_addr_is_usable(&fx->u.query.to.addr) ||
+                 (fx->u.query.to.addr.family == GN_ADDR_NONE && q.method == GN_MSG_PING &&
+                  fx->u.query.why == GN_WHY_LIVENESS));
         w->asked[w->asked_len++ % ASKED_MAX] =
             (struct asked){.txid = fx->u.query.txid, .to = fx->u.query.to, .via = fx->u.query.via};
     } else if (fx->type == GN_FX_STORE && fx->u.store.op != GN_STORE_SAVE_TABLE) {
@@ -336,6 +338,10 @@ static void do_other(struct world *w)
         in.u.table = gn_slice_of(table, sizeof table);
         break;
     default:
+        if (u8(w) % 2U) {
+            in.type = GN_IN_CONNECTED;
+            in.u.peer = w->asked[u8(w) % ASKED_MAX].to.id;
+        }
         break;
     }
     (void)step(w, &in);

@@ -192,6 +192,45 @@ static void a_crowded_subnet_is_evicted_before_a_provider_behind_a_nat(void **st
                               0);
 }
 
+/* The mirror and the jobs publish only private addresses, but are connected to the holders. */
+static void start_without_addresses(unsigned jobs, struct step_net_config config)
+{
+    start(jobs, config);
+    for (unsigned i = MIRROR; i < LASTING + jobs; i++) {
+        step_net_hide_address(n, i);
+        step_net_connect(n, i, true);
+        assert_int_equal(provide(i), GN_OK);
+        step_net_run(n, GN_SECONDS(i == MIRROR ? 2 : 0));
+    }
+    step_net_run(n, GN_SECONDS(5));
+}
+
+static void a_connected_provider_without_an_address_is_reported_first_soon_after_100_others_have_stopped(void **state)
+{
+    (void)state;
+    start_without_addresses(100, (struct step_net_config){.seed = 9});
+    stop_jobs(100);
+    (void)search();
+    step_net_run(n, GN_SECONDS(8));
+    assert_true(is_found_first(MIRROR));
+}
+
+static void a_provider_without_an_address_is_replaced_only_while_it_has_no_connection(void **state)
+{
+    const unsigned jobs = 23, late = LASTING + jobs;
+
+    (void)state;
+    start_without_addresses(jobs, (struct step_net_config){.seed = 10, .providers_per_key_max = jobs + 1U});
+    join(late);
+    step_net_connect(n, LASTING, false);
+    search_for(100);
+    step_net_connect(n, LASTING, true);
+    assert_int_not_equal(provide(late), GN_OK);
+    step_net_connect(n, LASTING, false);
+    search_for(100);
+    assert_int_equal(provide(late), GN_OK);
+}
+
 static uint64_t count_queries_of_renewals(unsigned jobs)
 {
     const uint64_t before = step_net_queries(n);
@@ -227,6 +266,9 @@ int main(void)
         cmocka_unit_test_teardown(the_newest_provider_is_listed_early_although_a_nat_blocks_its_pings, end),
         cmocka_unit_test_teardown(a_renewal_does_not_make_a_provider_behind_a_nat_the_next_to_be_evicted, end),
         cmocka_unit_test_teardown(a_crowded_subnet_is_evicted_before_a_provider_behind_a_nat, end),
+        cmocka_unit_test_teardown(
+            a_connected_provider_without_an_address_is_reported_first_soon_after_100_others_have_stopped, end),
+        cmocka_unit_test_teardown(a_provider_without_an_address_is_replaced_only_while_it_has_no_connection, end),
         cmocka_unit_test_teardown(lasting_providers_behind_nats_cause_few_pings, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

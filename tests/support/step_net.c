@@ -112,10 +112,27 @@ static struct node *find_by_addr(struct step_net *n, const struct gn_addr *a)
     return NULL;
 }
 
+static void report_connection(struct step_net *n, const struct node *from, const struct gn_id *peer)
+{
+    for (const struct node *to = n->nodes; to < n->nodes + n->config.nodes; to++) {
+        if (to->up && to->connected && gn_id_eq(&to->contact.id, peer)) {
+            push(n, (struct event){.at = n->now,
+                                   .type = EV_CONNECTED,
+                                   .node = from->index,
+                                   .life = from->lives,
+                                   .from_contact = to->contact});
+        }
+    }
+}
+
 static void send_query(struct step_net *n, struct node *from, const struct gn_effect *fx)
 {
     struct node *to = find_by_addr(n, &fx->u.query.to.addr);
 
+    if (fx->u.query.to.addr.family == GN_ADDR_NONE) {
+        report_connection(n, from, &fx->u.query.to.id);
+        return;
+    }
     if (from->refused_percent > 0 && gn_rng_below(&n->links, 100) < from->refused_percent) {
         push(n,
              (struct event){
@@ -378,6 +395,9 @@ static void deliver(struct step_net *n, struct event *ev)
         in.type = GN_IN_QUERY_FAILED;
         in.u.failed.txid = ev->txid;
         in.u.failed.err = GN_E_FULL;
+    } else if (ev->type == EV_CONNECTED) {
+        in.type = GN_IN_CONNECTED;
+        in.u.peer = ev->from_contact.id;
     } else if (ev->type == EV_STORE) {
         in.type = GN_IN_STORE;
         in.u.store = ev->answer->answer;

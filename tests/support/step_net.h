@@ -107,6 +107,10 @@ void step_net_set_loss(struct step_net *n, unsigned percent);
 void step_net_slow_down(struct step_net *n, unsigned node, gn_time_us extra_us); /* its answers take longer */
 /* As behind a strict NAT: answers reach it, queries do not. */
 void step_net_block_queries(struct step_net *n, unsigned node, bool block);
+/* Makes the node publish only a private address, like a node behind a NAT that has not learned its public address. */
+void step_net_hide_address(struct step_net *n, unsigned node);
+/* Opens or closes the node's connections to all other nodes. */
+void step_net_connect(struct step_net *n, unsigned node, bool connected);
 /* The node's transport refuses this share of its queries with GN_E_FULL. */
 void step_net_refuse_queries(struct step_net *n, unsigned node, unsigned percent);
 void step_net_move(struct step_net *n, unsigned node); /* another address, NET_CHANGED */

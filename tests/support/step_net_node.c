@@ -379,6 +379,25 @@ void step_net_block_queries(struct step_net *n, unsigned node, bool block)
     n->nodes[node].closed = block;
 }
 
+void step_net_hide_address(struct step_net *n, unsigned node)
+{
+    const struct gn_addr addr = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 2}, .port = 4000};
+    struct gn_input in = {.type = GN_IN_SELF,
+                          .u.self = {.contact = n->nodes[node].contact, .addrs = &addr, .addrs_len = 1}};
+
+    GN_CHECK(step_net_step(n, &n->nodes[node], &in) == GN_OK);
+}
+
+void step_net_connect(struct step_net *n, unsigned node, bool connected)
+{
+    n->nodes[node].connected = connected;
+    for (unsigned i = 0; connected && i < n->config.nodes; i++) {
+        struct gn_input in = {.type = GN_IN_CONNECTED, .u.peer = n->nodes[node].contact.id};
+
+        GN_CHECK(!n->nodes[i].up || step_net_step(n, &n->nodes[i], &in) == GN_OK);
+    }
+}
+
 void step_net_refuse_queries(struct step_net *n, unsigned node, unsigned percent)
 {
     n->nodes[node].refused_percent = percent;

@@ -29,10 +29,10 @@ struct node {
     unsigned lives; /* generation: events of an earlier life are void */
     unsigned part;  /* of a network that fell apart */
     unsigned refused_percent;
-    bool up, mute, closed;
+    bool up, mute, closed, connected;
 };
 
-enum event_type { EV_QUERY, EV_REPLY, EV_STORE, EV_TIMER, EV_REFUSED };
+enum event_type { EV_QUERY, EV_REPLY, EV_STORE, EV_TIMER, EV_REFUSED, EV_CONNECTED };
 
 struct event {
     gn_time_us at;

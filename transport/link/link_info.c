@@ -6,6 +6,12 @@
 /* Probe timeout to use before the round-trip time has been measured (RFC 9002 section 6.2.2). */
 #define INITIAL_PTO GN_SECONDS(1)
 
+void gn_link_info_watch(struct gn_links *l, void (*on_connected)(void *owner, const struct gn_id *peer), void *owner)
+{
+    l->on_connected = on_connected;
+    l->on_connected_owner = owner;
+}
+
 void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_time_us now)
 {
     if (c->since == 0)

@@ -32,6 +32,9 @@ bool gn_link_info_is_better(const struct gn_link_info *a, const struct gn_link_i
 /* Returns the lowest round-trip time of the stream's connection, or 0 if it is unknown or the stream has ended. */
 gn_time_us gn_link_info_min_rtt(const struct gn_link_stream *s);
 
+/* Sets the function that is called for each new connection. The function must not call into the links. */
+void gn_link_info_watch(struct gn_links *l, void (*on_connected)(void *owner, const struct gn_id *peer), void *owner);
+
 struct gn_link_conn;
 /* Records that the connection was established at `addr` or has migrated to `addr`. Only links.c calls this function. */
 void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_time_us now);

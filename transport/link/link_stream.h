@@ -27,6 +27,8 @@ struct gn_links {
     void *finder_owner;
     gn_links_directory_fn directory; /* Callback that supplies a peer's verified addresses, or NULL if none is set. */
     void *directory_owner;
+    void (*on_connected)(void *owner, const struct gn_id *peer); /* See gn_link_info_watch. It may be NULL. */
+    void *on_connected_owner;
     struct gn_link_hints hints;
     struct {
         gn_link_accept_fn accept;

@@ -808,6 +808,8 @@ static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
     c->connected = true;
     c->peer.id = ev->peer;
     gn_link_info_moved(c, &ev->addr, gn_links_now(l));
+    if (l->on_connected)
+        l->on_connected(l->on_connected_owner, &c->peer.id);
     if (c->inbound)
         evict_inbound(l, c);
     if (c->inbound && !c->closing)

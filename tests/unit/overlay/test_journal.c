@@ -44,6 +44,8 @@ static struct gn_journal_item input_of(enum gn_input_type type, const struct gn_
         in->u.table = gn_slice_str("table");
     } else if (type == GN_IN_CANCEL) {
         in->u.cancel = 12;
+    } else if (type == GN_IN_CONNECTED) {
+        in->u.peer = test_id(6);
     }
     return item;
 }
@@ -82,7 +84,7 @@ static void every_input_comes_back_as_it_was(void **state)
                                         {.kind = 3, .sub = test_id(4), .seq = UINT64_MAX, .group = 7}};
 
     (void)state;
-    for (unsigned type = 0; type <= GN_IN_NET_CHANGED; type++) {
+    for (unsigned type = 0; type <= GN_IN_CONNECTED; type++) {
         struct gn_journal_item item = input_of((enum gn_input_type)type, entries);
 
         there_and_back(&item);
