@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ghostnet import aio, sim
 
-READER, PROVIDER = 1, 4  # Machines 0 to 3 are never behind a NAT.
+READER, PROVIDER = 1, 4  # Machine 0 is the bootstrap node.
 JOB_SLOTS = 20  # One job starts each second. Its slot is reused after this many seconds.
 JOB_SECONDS = 10
 PATIENCE = 120
@@ -65,13 +65,15 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
         await provide(node, machine, kind)
 
 
-def measure(kind: str, lasting: int, departures: int, order: str, *, nat: bool = False, seed: int = 1) -> float | None:
-    """Returns the virtual seconds of the search, or None if it has failed. The provider starts "before" or "after" the jobs."""
+def measure(kind: str, lasting: int, departures: int, order: str, *, nat: str = "none", seed: int = 1) -> float | None:
+    """Returns the virtual seconds of the search, or None if it has failed. The provider starts "before" or "after" the jobs.
+    `nat` selects the machines behind NATs: "none", the "providers", or "all" except for the bootstrap node."""
     first_job = 60
     last_stop = first_job + departures + JOB_SECONDS
     begin = last_stop + 10
     entries = [(20 * i / lasting, i, "start fresh") for i in range(lasting)]
-    entries += [(0, slot, "nat port") for slot in (PROVIDER, *range(lasting, lasting + JOB_SLOTS)) if nat]
+    jobs = range(lasting, lasting + JOB_SLOTS)
+    entries += [(0, slot, "nat port") for slot in {"none": [], "providers": [PROVIDER, *jobs], "all": range(1, jobs.stop)}[nat]]
     for job in range(departures):
         slot = lasting + job % JOB_SLOTS
         entries += [(first_job + job, slot, "start fresh"), (first_job + job + JOB_SECONDS, slot, "leave")]
@@ -100,11 +102,14 @@ def report() -> int:
     parser.add_argument("--nat", action="store_true", help="put the provider and the jobs behind port-restricted NATs")
     parser.add_argument("--seed", type=int, default=1)
     args = parser.parse_args()
+    rows = [(*size, "providers" if args.nat else "none") for size in itertools.product(args.lasting, args.departures)]
+    # With one public node, the other nodes cannot learn their public addresses, so their records have only private addresses.
+    rows.append((min(args.lasting), min(args.departures), "all"))
     has_failed = False
-    for lasting, departures, order in itertools.product(args.lasting, args.departures, ("before", "after")):
-        seconds = measure(args.kind, lasting, departures, order, nat=args.nat, seed=args.seed)
+    for (lasting, departures, nat), order in itertools.product(rows, ("before", "after")):
+        seconds = measure(args.kind, lasting, departures, order, nat=nat, seed=args.seed)
         has_failed |= seconds is None
-        metric = f"{args.kind}_provided_{order}_{departures}_departures_among_{lasting}_nodes"
+        metric = f"{args.kind}_provided_{order}_{departures}_departures_among_{lasting}_nodes" + ("_with_one_public_node" if nat == "all" else "")
         row = {"bench": "departed", "system": "ghostnet", "metric": metric, "value": seconds, "unit": "s"}
         print(json.dumps(row) if args.json else f"{metric}: {'not found' if seconds is None else f'{seconds} s'}", flush=True)
     return int(has_failed)
