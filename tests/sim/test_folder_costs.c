@@ -185,7 +185,46 @@ TEST(the_cost_of_a_waiting_removal_does_not_grow_with_their_number)
     assert_in_range(b->db.seeks, first_quarter, 5U * first_quarter);
 }
 
+static uint64_t count_reads_of_edits(const char *prefix)
+{
+    char path[64];
+    b->db.seeks = b->db.gets = 0;
+    for (unsigned i = 0; i < 50U; i++) {
+        (void)snprintf(path, sizeof path, "%s%u", prefix, i);
+        put(b, path, path);
+        run(GN_MS(50));
+    }
+    settle();
+    return b->db.seeks + b->db.gets;
+}
+
+TEST(removals_that_wait_for_many_different_downloads_do_not_slow_other_edits)
+{
+    char path[64];
+    gn_fmember_stop(c);
+    for (unsigned phase = 0; phase < 2U; phase++) {
+        b->holds_fetches = phase == 1U;
+        for (unsigned i = 0; i < 400U; i++) {
+            (void)snprintf(path, sizeof path, "%u/%s", i, phase == 0 ? "old" : "new");
+            put(a, path, path);
+        }
+        run(GN_SECONDS(60));
+    }
+    const uint64_t without_removals = count_reads_of_edits("x");
+    for (unsigned i = 0; i < 400U; i++) {
+        (void)snprintf(path, sizeof path, "%u/old", i);
+        rm(a, path);
+    }
+    settle();
+    assert_int_equal(status(b).problems, 400);
+    assert_in_range(count_reads_of_edits("y"), 0, 5U * without_removals);
+    put(b, GN_FOLDER_LOCAL_IGNORE, "/200/new");
+    settle();
+    assert_false(has(b, "200/old"));
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(removals_that_wait_for_many_different_downloads_do_not_slow_other_edits),
     CASE(the_cost_of_a_waiting_removal_does_not_grow_with_their_number),
     CASE(a_moved_tree_is_neither_hashed_nor_copied_nor_sent),
     CASE(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand),

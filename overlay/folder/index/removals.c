@@ -7,8 +7,9 @@
 #include "overlay/folder/index/problems.h"
 
 #define CLOSE_S 12U
-/* A complete pass reads every entry. A pause in proportion to their number limits its share of the CPU time. */
-#define REST_PER_ENTRY_US 200U
+/* A complete pass reads every entry, and a check reads every download for which a removal waits. A pause in proportion
+ * to the number of those entries limits their share of the CPU time. */
+#define REST_PER_ENTRY GN_MS(1)
 
 /* A key has the table, the writer, the time of arrival, a byte that is 1 for a removal, and a serial number. The value
  * has the path, the time of publication and a tag. The tag is the start of a download's root, or a removal's time of
@@ -36,7 +37,7 @@ void gn_folder_removals_reset(struct gn_folder_removals *r)
     gn_map_fini(&r->latest);
     gn_map_fini(&r->blockers);
     r->examined = r->kept = 0;
-    r->needs_pass = false;
+    r->needs_pass = r->needs_check = false;
 }
 
 void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_row *row,
@@ -202,8 +203,8 @@ static bool has_ended_blocker(const struct gn_folder_removals *r)
 
 gn_time_us gn_folder_removals_deadline(const struct gn_folder_removals *r)
 {
-    return r->needs_pass && gn_folder_store_count(r->index->store, GN_FOLDER_T_LEAVING) > 0 ? r->rests_until
-                                                                                            : GN_TIME_NEVER;
+    const bool has_work = r->needs_pass || r->needs_check;
+    return has_work && gn_folder_store_count(r->index->store, GN_FOLDER_T_LEAVING) > 0 ? r->rests_until : GN_TIME_NEVER;
 }
 
 bool gn_folder_removals_advance(struct gn_folder_removals *r, gn_time_us now)
@@ -212,17 +213,21 @@ bool gn_folder_removals_advance(struct gn_folder_removals *r, gn_time_us now)
     const uint64_t leaving = gn_folder_store_count(s, GN_FOLDER_T_LEAVING);
     const uint64_t entries = gn_folder_store_count(s, GN_FOLDER_T_ARRIVALS);
     /* A download has two scopes, so the second condition means that half of the summary is outdated. */
-    const bool is_complete =
-        entries > 2U * r->kept || gn_map_len(&r->latest) > 4U * entries || now >= gn_folder_removals_deadline(r);
+    const bool is_complete = entries > 2U * r->kept || gn_map_len(&r->latest) > 4U * entries ||
+                             (r->needs_pass && now >= gn_folder_removals_deadline(r));
     r->index->arrival = 0;
     if (is_complete)
         gn_folder_removals_reset(r);
     const bool has_waiting_entries = examine_lists(r);
     const bool has_released = gn_folder_store_count(s, GN_FOLDER_T_LEAVING) < leaving;
-    r->needs_pass = r->needs_pass || (has_waiting_entries && has_released) || has_ended_blocker(r);
+    r->needs_pass = r->needs_pass || (has_waiting_entries && has_released);
+    r->needs_check = !is_complete && now < r->rests_until && gn_map_len(&r->blockers) > 0;
     if (is_complete) {
         r->kept = gn_folder_store_count(s, GN_FOLDER_T_ARRIVALS);
-        r->rests_until = now + r->kept * REST_PER_ENTRY_US;
+        r->rests_until = now + r->kept * REST_PER_ENTRY;
+    } else if (!r->needs_pass && now >= r->rests_until) {
+        r->needs_pass = has_ended_blocker(r);
+        r->rests_until = r->needs_pass ? now : now + gn_map_len(&r->blockers) * REST_PER_ENTRY;
     }
     return has_released;
 }

@@ -24,7 +24,8 @@ struct gn_folder_removals {
     uint64_t examined;      /* The summary includes the entries that have arrived up to this serial number. */
     uint64_t kept;          /* The number of entries after the last complete pass. */
     gn_time_us rests_until;
-    bool needs_pass; /* Some waits may have ended. */
+    bool needs_pass;  /* Some waits may have ended. */
+    bool needs_check; /* A step during the pause has not checked the blockers. */
 };
 
 void gn_folder_removals_init(struct gn_folder_removals *r, struct gn_folder_index *x, const uint8_t hash_key[16],

@@ -168,6 +168,7 @@ static void db_abort(void *ctx)
 
 static enum gn_err db_get(void *ctx, struct gn_slice key, struct gn_slice *value)
 {
+    ((struct gn_fdb *)ctx)->gets++;
     return gn_fdb_get(ctx, key, value) ? GN_OK : GN_E_NOT_FOUND;
 }
 

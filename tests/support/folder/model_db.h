@@ -19,7 +19,7 @@ struct gn_fdb {
     struct gn_buffer log;       /* Pointers to the previous states of the changed entries. */
     struct gn_fmodel_hook hook; /* Sees the operation "commit". */
     uint64_t commits;           /* Number of commits that changed something. */
-    uint64_t seeks;
+    uint64_t seeks, gets;
 };
 
 void gn_fdb_fini(struct gn_fdb *db);
