@@ -1,6 +1,7 @@
 /* node/transfer/buffers.c - allocates, reuses and frees the buffers of transfers. */
 #include "node/transfer/buffers.h"
 
+#include "base/poison.h"
 #include "node/transfer/frames.h"
 
 #define ALIGNMENT 4096U
@@ -19,6 +20,8 @@ struct gn_transfer_buf *gn_transfer_buf_take(struct gn_transfer_buffers *p)
         p->idle = p->kept;
     uint8_t *end = (uint8_t *)(b + 1) + GN_FRAMES_HEADER;
     *b = (struct gn_transfer_buf){.alloc = p->alloc, .data = end + (ALIGNMENT - (uintptr_t)end % ALIGNMENT)};
+    gn_poison(b + 1, GN_FRAMES_HEADER + ALIGNMENT + p->size);
+    gn_unpoison(b->data - GN_FRAMES_HEADER, GN_FRAMES_HEADER + p->size);
     p->used++;
     return b;
 }
@@ -29,6 +32,7 @@ void gn_transfer_buf_give(struct gn_transfer_buffers *p, struct gn_transfer_buf 
         return;
     GN_CHECK(p->used > 0);
     p->used--;
+    gn_poison(b + 1, GN_FRAMES_HEADER + ALIGNMENT + p->size);
     /* The most recently used buffer is reused first, because it may still be in the CPU cache. */
     gn_list_push_front(&p->free, &b->node);
     p->kept++;

@@ -66,7 +66,7 @@ static void *alloc_block(struct gn_http_pool *p, size_t size, bool zeroed)
 {
     if (is_spare_size(size) && !zeroed)
         return alloc_spare(p, size);
-    if (size > GN_HTTP_POOL_SIZE_MAX)
+    if (size > GN_HTTP_POOL_SIZE_MAX || GN_POISONS)
         return alloc_new_block(p, size, zeroed);
     size = size ? (size + GN_HTTP_POOL_STEP - 1) / GN_HTTP_POOL_STEP * GN_HTTP_POOL_STEP : GN_HTTP_POOL_STEP;
     struct gn_http_pool_block **list = &p->waiting[size / GN_HTTP_POOL_STEP], *b = *list;
@@ -93,7 +93,7 @@ static void pool_free(void *ctx, void *ptr)
         p->spares_len++;
         return;
     }
-    if (b->size > GN_HTTP_POOL_SIZE_MAX || p->held + b->size > GN_HTTP_POOL_HELD) {
+    if (GN_POISONS || b->size > GN_HTTP_POOL_SIZE_MAX || p->held + b->size > GN_HTTP_POOL_HELD) {
         gn_alloc_free(p->from, b);
         return;
     }

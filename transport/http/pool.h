@@ -1,8 +1,8 @@
 /* transport/http/pool.h - a caching allocator for the small objects that a server allocates for each request.
  *
  * Freed blocks are kept in per-size free lists, which is cheaper than calling the C library. At most
- * GN_HTTP_POOL_HELD bytes are in those lists. With AddressSanitizer nothing is cached, so that every use after free is
- * detected.
+ * GN_HTTP_POOL_HELD bytes are in those lists. With AddressSanitizer nothing is cached, and no size is rounded up, so
+ * that every use after free and every overflow is detected.
  *
  * A pool belongs to one thread. Free all blocks before calling gn_http_pool_fini.
  */
@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "base/alloc.h"
+#include "base/poison.h"
 
 #define GN_HTTP_POOL_STEP 16U
 #define GN_HTTP_POOL_SIZE_MAX 4096U /* Blocks larger than this have no free lists. */
@@ -19,17 +20,7 @@
  * response would then cause page faults. */
 #define GN_HTTP_POOL_SPARES 8U
 
-#ifdef __has_feature
-#if __has_feature(address_sanitizer)
-#define GN_HTTP_POOL_HELD ((size_t)0)
-#endif
-#endif
-#if !defined GN_HTTP_POOL_HELD && defined __SANITIZE_ADDRESS__
-#define GN_HTTP_POOL_HELD ((size_t)0)
-#endif
-#ifndef GN_HTTP_POOL_HELD
-#define GN_HTTP_POOL_HELD ((size_t)256 << 10)
-#endif
+#define GN_HTTP_POOL_HELD (GN_POISONS ? (size_t)0 : (size_t)256 << 10)
 
 struct gn_http_pool_block;
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/poison.h"
 #include "transport/quic/qwindow.h"
 
 #define SEGMENT_MIN 512U /* Minimum capacity of a send buffer segment, so that small writes share one allocation. */
@@ -61,6 +62,7 @@ static void release_segment(struct gn_quic *q, struct gn_quic_segment *segment)
 void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk)
 {
     if (q->chunks_free_len < GN_QUIC_CHUNKS_KEPT) {
+        gn_poison(chunk->bytes, sizeof chunk->bytes);
         gn_list_push_front(&q->chunks_free, &chunk->node);
         q->chunks_free_len++;
     } else {
@@ -342,6 +344,7 @@ static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
     if (chunk) {
         chunk->node = (struct gn_list_node){.prev = NULL};
         chunk->len = 0;
+        gn_poison(chunk->bytes, sizeof chunk->bytes);
     }
     return chunk;
 }
@@ -370,6 +373,7 @@ enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, s
         const size_t room = GN_QUIC_CHUNK - chunk->len;
         const size_t part = len < room ? len : room;
 
+        gn_unpoison(chunk->bytes + chunk->len, part);
         memcpy(chunk->bytes + chunk->len, data, part);
         chunk->len += part;
         data += part;

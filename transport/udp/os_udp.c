@@ -9,6 +9,7 @@
 
 #include "base/addr_zone.h"
 #include "base/os_compat_socket.h"
+#include "base/poison.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define HEADERS 48           /* Size of the IPv6 and UDP headers. */
@@ -202,7 +203,13 @@ static bool deliver_datagrams(struct gn_os_udp *s, struct mmsghdr *m,
         p.data = bytes + at;
         p.len = len - at < segment ? len - at : segment;
         s->counters.packets_in++;
-        if (!receive(data, &p)) {
+        const size_t after = m->msg_hdr.msg_iov->iov_len - at - p.len;
+
+        gn_poison(p.data + p.len, after);
+        const bool goes_on = receive(data, &p);
+
+        gn_unpoison(p.data + p.len, after);
+        if (!goes_on) {
             return false;
         }
         at += p.len;

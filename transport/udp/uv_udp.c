@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/list.h"
+#include "base/poison.h"
 #include "transport/udp/os_sources.h"
 
 #define STAGE_BYTES ((size_t)4 * 65536U)
@@ -115,6 +116,7 @@ enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop, con
     if (!pool->stage) {
         goto free_received;
     }
+    gn_poison(pool->stage, STAGE_BYTES);
     (void)uv_prepare_init(loop, &pool->prepare); /* uv_prepare_init cannot fail in libuv 1.x. */
     pool->prepare.data = pool;
     *out = pool;
@@ -430,6 +432,7 @@ static void flush_pool(struct gn_uv_udp_pool *pool)
         from = to;
     }
     pool->staged_count = 0;
+    gn_poison(pool->stage, pool->stage_len);
     pool->stage_len = 0;
     pool->flushing = false;
     (void)uv_prepare_stop(&pool->prepare);
@@ -452,6 +455,7 @@ uint8_t *gn_uv_udp_reserve(struct gn_uv_udp *u)
     if (pool->staged_count == GN_OS_UDP_SEND_BATCH || STAGE_BYTES - pool->stage_len < GN_UV_UDP_TRAIN_MAX) {
         flush_pool(pool);
     }
+    gn_unpoison(pool->stage + pool->stage_len, GN_UV_UDP_TRAIN_MAX);
     return pool->stage + pool->stage_len;
 }
 
@@ -510,6 +514,7 @@ enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *tra
         pool->staged_for[pool->staged_count++] = s;
     }
     pool->stage_len += train->len;
+    gn_poison(pool->stage + pool->stage_len, GN_UV_UDP_TRAIN_MAX - train->len);
     (void)uv_prepare_start(&pool->prepare, on_prepare);
     return GN_OK;
 }
