@@ -50,6 +50,10 @@ function(gn_test_program name source)
     if(forges)
         target_link_libraries(${name} PRIVATE gn_quic_forge)
     endif()
+    file(STRINGS ${source} is_hostile REGEX "#include \"tests/support/hostile_peer")
+    if(is_hostile)
+        target_link_libraries(${name} PRIVATE gn_hostile_peer)
+    endif()
     # Tests are linked without LTO to save build time, unless they use cli, which has only LTO objects. Benchmarks
     # keep LTO, so that they measure the code as it is shipped.
     if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_cli")
@@ -182,7 +186,7 @@ gn_third(gn_cmocka cmocka)
 
 # The test helpers form a static library, so a test links only the helpers that it uses.
 file(GLOB_RECURSE support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
-list(FILTER support EXCLUDE REGEX "/(fuzz_main|quic_forge)\\.c$")
+list(FILTER support EXCLUDE REGEX "/(fuzz_main|hostile_peer|quic_forge)\\.c$")
 if(support)
     add_library(gn_test_support STATIC EXCLUDE_FROM_ALL ${support})
     target_compile_definitions(gn_test_support PRIVATE _GNU_SOURCE)
@@ -200,6 +204,13 @@ endif()
 add_library(gn_quic_forge OBJECT EXCLUDE_FROM_ALL ${tests_dir}/support/quic_forge.c)
 target_compile_definitions(gn_quic_forge PRIVATE _GNU_SOURCE)
 target_link_libraries(gn_quic_forge PRIVATE gn_flags gn_transport)
+
+add_library(gn_hostile_peer OBJECT EXCLUDE_FROM_ALL ${tests_dir}/support/hostile_peer.c)
+target_compile_definitions(gn_hostile_peer PRIVATE _GNU_SOURCE)
+target_link_libraries(gn_hostile_peer PRIVATE gn_flags gn_transport)
+foreach(function qstream_new qstream_append qstream_lend qstream_wake qstream_take qwindow_consumed)
+    target_link_options(gn_hostile_peer INTERFACE LINKER:--wrap=gn_${function})
+endforeach()
 
 file(GLOB fuzz_sources CONFIGURE_DEPENDS ${tests_dir}/fuzz/fuzz_*.c)
 if(GN_FUZZ)

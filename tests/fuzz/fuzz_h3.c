@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "transport/http/h3/h3.h"
 
 #define STREAMS_MAX 16U
@@ -196,5 +197,36 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     gn_h3_free(h);
     GN_CHECK(app.open == 0);
+    return 0;
+}
+
+static void put_event(unsigned what, const char *bytes, size_t len)
+{
+    fuzz_seed_put_u8(what);
+    fuzz_seed_put_u8((unsigned)len);
+    fuzz_seed_put(bytes, len);
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    static const char *const control_frames[] = {"\15\1\5\3\1\1", "\200\17\7\1\4\4u=1", "\41\2gr\7\1\4"};
+    static const char priority[] = "\200\17\7\0\4\4u=1";
+    (void)argc, (void)argv;
+    for (unsigned i = 0; i <= GN_ARRAY_LEN(control_frames); i++) {
+        put_event(1, "\0\4\4\1\0\6\77", 7); /* The control stream, with SETTINGS. */
+        put_event(3, "\2\40", 2);           /* The QPACK encoder stream. */
+        put_event(5, "\3\100", 2);          /* The QPACK decoder stream. */
+        if (i < GN_ARRAY_LEN(control_frames))
+            put_event(1, control_frames[i], strlen(control_frames[i]));
+        else
+            put_event(1, priority, sizeof priority - 1U);
+        for (unsigned path_len = 1; path_len <= 5; path_len++) {
+            const char head[] = {1,    (char)(9 + path_len), 0,   0,   '\324', '\327', 0x50, 1, 'a',
+                                 0x51, (char)path_len,       '/', 'a', 'b',    'c',    'd'};
+            put_event(2 * path_len, head, 11 + path_len);
+            put_event(3U << 5U | 2 * path_len, "\0\2ab\1\6\0\0\41t\1v", 12); /* DATA, trailers and the end. */
+        }
+        fuzz_seed_end();
+    }
     return 0;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "transport/nat/portmap/portmap.h"
 
 #define STEPS 64
@@ -40,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         uint8_t packet[64];
         size_t len = size - at < sizeof packet ? size - at : sizeof packet;
         memcpy(packet, data + at, len);
-        if (len > 36 && packet[0] & 4U) /* as if the sender had seen the request */
+        if (len > 36 && packet[24] % 2U == 0) /* as if the sender had seen the request */
             memcpy(packet + 24, p.map.nonce, sizeof p.map.nonce);
         settle(&p, now, packet[0]);
         gn_portmap_receive(&p, packet, len, now);
@@ -52,5 +53,28 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     gn_portmap_remove(&p, now);
     settle(&p, now, 0);
+    return 0;
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    const struct gn_addr client = {.ip = {192, 168, 1, 9}, .port = 4747, .family = GN_ADDR_V4};
+    const struct gn_pcp_map map = {
+        .client = client, .external = {.ip = {99, 1, 2, 3}, .port = 4747, .family = GN_ADDR_V4}, .lifetime_s = 120};
+    (void)argc, (void)argv;
+    /* A response has the layout of its request, with the highest bit of the opcode set. */
+    for (uint8_t result = 0; result <= 13; result++) {
+        uint8_t packet[GN_PCP_MAP];
+        for (unsigned is_map = 0; is_map < 2; is_map++) {
+            if (is_map)
+                gn_pcp_write_map(packet, &map);
+            else
+                gn_pcp_write_announce(packet, &client);
+            packet[1] |= 0x80U;
+            packet[3] = result;
+            fuzz_seed_put(packet, is_map ? GN_PCP_MAP : GN_PCP_HEADER);
+            fuzz_seed_end();
+        }
+    }
     return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "transport/nat/candidates.h"
 #include "transport/nat/punch.h"
 #include "transport/nat/relay/relay_wire.h"
@@ -73,5 +74,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_ways(gn_slice_of(data, size));
     check_probe(gn_slice_of(data, size));
     check_tunnel(gn_slice_of(data, size));
+    return 0;
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    const struct gn_addr addr = {.family = GN_ADDR_V4, .ip = {9, 9, 9, 9}, .port = 9};
+    const struct gn_nat_candidates ways = {
+        .addrs = {addr}, .addrs_len = 1, .seen = {addr}, .seen_len = 1, .search = true};
+    uint8_t bytes[GN_RELAY_FRAME_MAX + GN_NAT_CANDIDATES_BYTES_MAX] = {0};
+
+    (void)argc, (void)argv;
+    for (uint8_t type = GN_RELAY_RESERVE; type <= GN_RELAY_ADDRESS; type++) {
+        fuzz_seed_put(bytes, gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = type, .addr = addr}));
+        fuzz_seed_end();
+    }
+    fuzz_seed_put(bytes, gn_nat_candidates_encode(bytes, &ways));
+    fuzz_seed_end();
+    fuzz_seed_put(bytes, gn_tunnel_header(bytes, &addr));
+    fuzz_seed_put(bytes, GN_PUNCH_BYTES);
+    fuzz_seed_end();
     return 0;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "transport/nat/stun/stun_client.h"
 #include "transport/nat/stun/stun_server.h"
 
@@ -62,6 +63,33 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(copy + 8, client.questions[0].id, GN_STUN_ID);
         gn_stun_client_receive(&client, &ev, copy, size, &from);
         must(ev.type != GN_STUN_ANSWER || ev.error || ev.mapped.family != GN_ADDR_NONE);
+    }
+    return 0;
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    const struct gn_addr v4 = {.ip = {192, 0, 2, 7}, .port = 9, .family = GN_ADDR_V4};
+    const struct gn_addr v6 = {.ip = {0x20, 1, 0xd, 0xb8}, .port = 9, .family = GN_ADDR_V6};
+    uint8_t bytes[GN_STUN_MAX];
+    struct gn_writer w;
+
+    (void)argc, (void)argv;
+    for (enum gn_stun_class class = GN_STUN_REQUEST; class <= GN_STUN_ERROR; class ++) {
+        gn_stun_begin(&w, bytes, sizeof bytes, class, GN_STUN_BINDING, (const uint8_t[GN_STUN_ID]){1});
+        if (class == GN_STUN_ERROR)
+            gn_stun_put_error(&w, 420);
+        if (class == GN_STUN_INDICATION)
+            gn_stun_put_u32(&w, GN_STUN_CHANGE_REQUEST, GN_STUN_CHANGE_PORT);
+        if (class != GN_STUN_REQUEST) {
+            gn_stun_put_addr(&w, GN_STUN_XOR_MAPPED_ADDRESS, &v4);
+            gn_stun_put_addr(&w, GN_STUN_OTHER_ADDRESS, &v6);
+            gn_stun_put_integrity(&w, "other", 5);
+            gn_stun_put_integrity_sha256(&w, "other", 5);
+        }
+        gn_stun_put_fingerprint(&w);
+        fuzz_seed_put(bytes, gn_stun_end(&w));
+        fuzz_seed_end();
     }
     return 0;
 }

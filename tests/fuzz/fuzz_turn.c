@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "transport/nat/stun/turn.h"
 
 static void must(bool claim)
@@ -56,5 +57,44 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             gn_turn_close(&t, now);
     }
     gn_turn_wipe(&t);
+    return 0;
+}
+
+/* Appends the byte `what` and a message of 128 bytes with the attributes that any response needs. */
+static void put_message(unsigned what, enum gn_stun_class class, enum gn_stun_method method, unsigned error)
+{
+    const struct gn_addr peer = {.ip = {203, 0, 113, 5}, .port = 4747, .family = GN_ADDR_V4};
+    static const uint8_t zeros[128];
+    uint8_t bytes[128];
+    struct gn_writer w;
+    gn_stun_begin(&w, bytes, sizeof bytes, class, method, zeros);
+    if (error) {
+        gn_stun_put_error(&w, error);
+        gn_stun_put(&w, GN_STUN_REALM, "realm", 5);
+        gn_stun_put(&w, GN_STUN_NONCE, "nonce", 5);
+        gn_stun_put_addr(&w, GN_STUN_ALTERNATE_SERVER, &peer);
+    }
+    gn_stun_put_addr(&w, GN_STUN_XOR_RELAYED_ADDRESS, &peer);
+    gn_stun_put_addr(&w, GN_STUN_XOR_MAPPED_ADDRESS, &peer);
+    gn_stun_put_addr(&w, GN_STUN_XOR_PEER_ADDRESS, &peer);
+    gn_stun_put_u32(&w, GN_STUN_LIFETIME, 600);
+    gn_stun_put(&w, GN_STUN_DATA, zeros, sizeof bytes - w.len - 4U);
+    fuzz_seed_put_u8(what);
+    fuzz_seed_put(bytes, gn_stun_end(&w));
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc, (void)argv;
+    put_message(1, GN_STUN_SUCCESS, GN_STUN_ALLOCATE, 0);
+    put_message(3, GN_STUN_SUCCESS, GN_STUN_CHANNEL_BIND, 0);
+    put_message(17, GN_STUN_INDICATION, GN_STUN_DATA_FROM, 0);
+    put_message(1, GN_STUN_SUCCESS, GN_STUN_REFRESH, 0);
+    fuzz_seed_put("\0\x40\0\0\4data", 9); /* ChannelData */
+    fuzz_seed_end();
+    put_message(1, GN_STUN_ERROR, GN_STUN_ALLOCATE, 401);
+    put_message(1, GN_STUN_ERROR, GN_STUN_ALLOCATE, 438);
+    put_message(1, GN_STUN_ERROR, GN_STUN_ALLOCATE, 300);
+    fuzz_seed_end();
     return 0;
 }

@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tests/support/fuzz_seeds.h"
+
 #define INPUT_MAX 70000 /* a little more than the largest datagram, and than the largest value */
 #define CORPUS_MAX 4096
 #define RUNS_DEFAULT 4000
@@ -90,6 +92,17 @@ static void load_file(const char *path)
     (void)fclose(f);
     uint8_t *smaller = realloc(in->bytes, in->len > 0 ? in->len : 1);
     in->bytes = smaller != NULL ? smaller : in->bytes;
+}
+
+static void load_seeds(void)
+{
+    for (struct gn_slice seed; fuzz_seed_get(&seed, corpus_len); corpus_len++) {
+        corpus[corpus_len] = (struct input){.bytes = malloc(seed.len), .len = seed.len};
+        if (corpus[corpus_len].bytes == NULL) {
+            exit(2);
+        }
+        memcpy(corpus[corpus_len].bytes, seed.data, seed.len);
+    }
 }
 
 static int not_hidden(const struct dirent *e)
@@ -185,6 +198,7 @@ int main(int argc, char **argv)
     if (LLVMFuzzerInitialize(&argc, &argv) != 0) {
         return 2;
     }
+    load_seeds();
     for (int i = 1; i < argc; i++) {
         load_path(argv[i]);
     }
@@ -195,7 +209,7 @@ int main(int argc, char **argv)
         run_current();
     }
     const char *wanted = getenv("GN_FUZZ_RUNS");
-    unsigned long runs = wanted != NULL ? strtoul(wanted, NULL, 10) : RUNS_DEFAULT;
+    unsigned long runs = (wanted != NULL ? strtoul(wanted, NULL, 10) : RUNS_DEFAULT) / fuzz_cost();
     for (unsigned long i = 0; i < runs; i++) {
         make_input();
         run_current();

@@ -122,7 +122,9 @@ static void on_request(void *ctx, struct gn_exchange *x)
     } else {
         gn_exchange_respond(x, gn_http_slice_is(path, "/ignore") ? 200 : 404, no_headers, gn_slice_str("no"));
     }
-    GN_CHECK(!err);
+    GN_CHECK(!err || p->is_hostile);
+    if (err)
+        gn_exchange_abort(x);
 }
 
 static void on_kick(void *ctx)
