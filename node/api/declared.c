@@ -188,7 +188,7 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node is asking the members of %.8s for the writes that it has missed", text);
     else if (behind)
-        (void)snprintf(out, GN_API_DETAIL_MAX, "the node has refused entries of %.8s, because %s", text, behind);
+        (void)snprintf(out, GN_API_DETAIL_MAX, "the replica of %.8s is behind, because %s", text, behind);
     else if (missing > 0)
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node waits for a member that has a copy of %.8s, or for %zu more of its founders", text,

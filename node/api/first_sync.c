@@ -53,6 +53,23 @@ static bool awaits_missed_writes(const struct gn_node *n, const struct gn_id *sp
     return gn_spaces_state(n->spaces, space).is_starting || gn_api_awaits_first_sync(n, space);
 }
 
+/* Fails the call if it returns true. */
+static bool refuse_condition(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
+{
+    const bool is_receiving = gn_spaces_state(n->spaces, space).is_receiving;
+    if (is_receiving)
+        gn_api_fail(call, GN_E_UNREACHABLE, GN_API_SPACE_REFUSES_CONDITIONS);
+    return is_receiving;
+}
+
+static bool has_condition(const struct gn_api_kv_batch_request *req)
+{
+    for (size_t i = 0; i < req->len; i++)
+        if (req->items[i].cond != GN_API_KV_ALWAYS)
+            return true;
+    return false;
+}
+
 static void fail_delayed(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
 {
     if (gn_api_awaits_first_sync(n, space))
@@ -92,6 +109,8 @@ static void resume_request(struct delayed *d)
 static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *detail, const void *result)
 {
     struct delayed *d = wait->asker;
+    const bool is_conditional =
+        d->kind == WRITE ? d->req.write.cond != GN_API_KV_ALWAYS : d->kind == BATCH && has_condition(&d->req.batch);
     (void)result;
     d->call->cancel = NULL;
     d->node->delayed_bytes -= d->size;
@@ -99,7 +118,7 @@ static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *det
         gn_api_fail(d->call, err, detail);
     else if (d->kind != LIST && gn_api_awaits_first_sync(d->node, &d->space))
         gn_api_fail_incomplete(d->call);
-    else
+    else if (!is_conditional || !refuse_condition(d->node, d->call, &d->space))
         resume_request(d);
     free(d);
 }
@@ -198,9 +217,11 @@ static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struc
 bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                         bool del, gn_api_write_fn resume)
 {
-    const bool is_conditional = req->cond != GN_API_KV_ALWAYS;
-    return (is_conditional || del) && awaits_missed_writes(n, &req->space) &&
-           (is_conditional || is_missing(n, &req->space, req->key)) && delay_write(n, call, req, del, resume);
+    if (req->cond != GN_API_KV_ALWAYS)
+        return awaits_missed_writes(n, &req->space) ? delay_write(n, call, req, del, resume)
+                                                    : refuse_condition(n, call, &req->space);
+    return del && awaits_missed_writes(n, &req->space) && is_missing(n, &req->space, req->key) &&
+           delay_write(n, call, req, del, resume);
 }
 
 bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
@@ -216,7 +237,7 @@ bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struc
     bool must_wait = false;
     size_t bytes = 0;
     if (!awaits_missed_writes(n, &req->space))
-        return false;
+        return has_condition(req) && refuse_condition(n, call, &req->space);
     for (size_t i = 0; i < req->len; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
         must_wait = must_wait || op->cond != GN_API_KV_ALWAYS || (op->del && is_missing(n, &req->space, op->key));

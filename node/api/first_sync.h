@@ -5,7 +5,8 @@
  * fails with GN_E_UNREACHABLE. On a full replica, such a write fails immediately with GN_E_NO_SPACE.
  *
  * The same writes, except for unconditional holds, also wait while a replica is catching up after the node's start.
- * Their timeout ends that wait without an error, so `resume` must not delay a write again.
+ * Their timeout ends that wait without an error, so `resume` must not delay a write again. After that wait, a
+ * conditional write fails with GN_E_UNREACHABLE while the first sync is still delivering entries.
  */
 #ifndef GN_NODE_API_FIRST_SYNC_H
 #define GN_NODE_API_FIRST_SYNC_H

@@ -159,7 +159,7 @@ static void finish_deletion(struct deletion *d)
     if (!d->err && d->state.behind)
         set_error(d, d->state.is_full ? GN_E_NO_SPACE : GN_E_UNREACHABLE,
                   GN_API_SPACE_INCOMPLETE
-                  ", because it has refused entries. Other members may have further keys with this prefix");
+                  ", because it is behind. Other members may have further keys with this prefix");
     (void)snprintf(why, sizeof why, "%.160s. %llu keys were deleted before this error", d->detail,
                    (unsigned long long)d->deleted);
     d->call->cancel = NULL;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/units.h"
 #include "node/api/replicas.h"
@@ -58,7 +59,10 @@ static bool check_replica(struct gn_machine_report *report, const struct gn_api_
     for (size_t i = 0; i < r->members_len; i++)
         if ((gn_api_member_is_down(&r->members[i]) || is_lagging(&r->members[i])) && affected++ == 0)
             first = &r->members[i];
-    if (r->state.behind)
+    if (r->state.behind && strcmp(r->state.behind, GN_API_SPACE_RECEIVING) == 0)
+        gn_machine_say(report, "spaces", "warn", "wait with 'ghostnet kv space wait'",
+                       "the space %s refuses conditional writes, because %s", space, r->state.behind);
+    else if (r->state.behind)
         gn_machine_say(report, "spaces", r->is_full ? "fail" : "warn",
                        r->is_full ? "delete keys, free disk space, or raise spaces-max and restart the node"
                                   : "correct the clocks",

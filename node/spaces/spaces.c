@@ -265,8 +265,7 @@ static const char *explain_missing_key(const struct space *sp, char why[GN_API_D
         return "no such key here, but the space was rekeyed without this node";
     if (!state.behind)
         return "no such key";
-    (void)snprintf(why, GN_API_DETAIL_MAX, "no such key here, but this node has refused entries, because %s",
-                   state.behind);
+    (void)snprintf(why, GN_API_DETAIL_MAX, "no such key here, but this replica is behind, because %s", state.behind);
     return why;
 }
 

@@ -669,6 +669,11 @@ const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s)
     return &s->result;
 }
 
+bool gn_kv_session_expects_entries(const struct gn_kv_session *s)
+{
+    return s->receiving < AWAIT_RESULT;
+}
+
 uint64_t gn_kv_session_given(const struct gn_kv_session *s)
 {
     return s->given;

@@ -236,6 +236,8 @@ bool gn_kv_session_has_withheld(const struct gn_kv_session *s);
 bool gn_kv_session_omits_result(const struct gn_kv_session *s);
 /* Returns how many of the entries received so far were accepted and refused. */
 const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s);
+/* Returns true until the peer has announced that it has sent all of its entries. */
+bool gn_kv_session_expects_entries(const struct gn_kv_session *s);
 /* Returns the number of entries sent so far. */
 uint64_t gn_kv_session_given(const struct gn_kv_session *s);
 

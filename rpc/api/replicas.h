@@ -6,17 +6,21 @@
 #include "rpc/api/spaces.h"
 
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
+#define GN_API_SPACE_RECEIVING "the node is still receiving the writes that it has missed"
+#define GN_API_SPACE_REFUSES_CONDITIONS \
+    "cannot run a conditional write, because " GN_API_SPACE_RECEIVING ". Nothing was changed. Try again later"
 
 struct gn_api_replica_state {
     bool is_member;
     /* The space was joined, and its replica has not yet synced with a complete replica. Keys may be missing. */
     bool incomplete;
-    bool offline;     /* The replica is incomplete, and the user has chosen to use it anyway. */
-    bool damaged;     /* The replica is incomplete, because damage on the disk may have removed entries. */
-    bool is_full;     /* The replica is behind for lack of space. */
-    bool is_removed;  /* A rekey has left this node out, so the replica receives no changes. */
-    bool is_starting; /* The node has just started, and conditions must wait for the writes that it has missed. */
-    /* The reason why the replica has refused entries, or NULL. Such a replica works as if it were cut off. */
+    bool offline;      /* The replica is incomplete, and the user has chosen to use it anyway. */
+    bool damaged;      /* The replica is incomplete, because damage on the disk may have removed entries. */
+    bool is_full;      /* The replica is behind for lack of space. */
+    bool is_removed;   /* A rekey has left this node out, so the replica receives no changes. */
+    bool is_starting;  /* The node has just started, and conditions must wait for the writes that it has missed. */
+    bool is_receiving; /* The first sync after the start is delivering entries, so conditions must fail. */
+    /* The reason why the replica has refused entries, GN_API_SPACE_RECEIVING after `is_starting` has ended, or NULL. */
     const char *behind;
     uint64_t cursor;             /* A watch that resumes after this cursor reports every later change. */
     uint32_t key_max, value_max; /* The limits of the space in bytes. */
@@ -32,8 +36,8 @@ struct gn_api_space_create {
 struct gn_api_space_wait {
     struct gn_id space;
     uint64_t timeout_s; /* 0 selects GN_API_FIRST_SYNC_S. */
-    /* The wait delays another request. It then also lasts while the replica is starting, but fails early if no member
-     * sends entries to an incomplete replica. */
+    /* The wait delays another request. It then ignores `is_receiving`, and fails early if no member sends entries to
+     * an incomplete replica. */
     bool delays_request;
 };
 

@@ -20,7 +20,7 @@ struct gn_redis_backend {
 struct gn_redis_login {
     bool is_authenticated;
     bool is_limited;    /* False for the token in api.token. */
-    bool has_caught_up; /* True if a command has found that the replica is no longer starting. */
+    bool has_caught_up; /* True if a command has found that the replica is neither starting nor receiving. */
     struct gn_id token_hash, space;
 };
 

@@ -74,6 +74,14 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
     return !b->error[0];
 }
 
+bool gn_redis_batch_admit_condition(struct gn_redis_batch *b)
+{
+    const bool is_receiving = b->backend->ops.replica_state(b->backend->node, b->space).is_receiving;
+    if (is_receiving)
+        gn_redis_batch_fail(b, GN_E_UNREACHABLE, GN_API_SPACE_REFUSES_CONDITIONS);
+    return !is_receiving;
+}
+
 static uint8_t bucket_of(struct gn_slice key)
 {
     return (uint8_t)gn_hash_table(key.data, key.len);

@@ -43,6 +43,8 @@ void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *
 void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
 bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
+/* Returns false, and records a failure, while a restarted node is receiving the writes that it has missed. */
+bool gn_redis_batch_admit_condition(struct gn_redis_batch *b);
 
 /* Borrows `key` until the batch is cleared. */
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);

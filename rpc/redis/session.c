@@ -156,13 +156,20 @@ static void run_multi(struct gn_redis_context *c)
     gn_resp_status(&c->reply, "OK");
 }
 
+static bool admit_condition(struct gn_redis_context *c)
+{
+    return c->login.has_caught_up || gn_redis_batch_admit_condition(&c->batch);
+}
+
 static void dispatch_request(struct gn_redis_context *c, const struct gn_redis_command *command)
 {
     GN_CHECK(command != NULL);
     c->command = command;
     c->args = c->backend->request.args;
     c->len = c->backend->request.len;
-    command->run(c);
+    /* EXEC fails instead of WATCH, because a refused WATCH would also fail the connection's next transaction. */
+    if (!(command->flags & GN_REDIS_PRIMARY) || command->run == run_watch || admit_condition(c))
+        command->run(c);
 }
 
 static void run_queued_commands(struct gn_redis_context *c, struct transaction *t)
@@ -194,7 +201,7 @@ static void end_transaction(struct gn_redis_context *c)
         gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
     else if (gn_redis_watched_has_changed(&t->watched, &c->batch))
         gn_resp_null_array(&c->reply);
-    else
+    else if (t->watched.len == 0 || admit_condition(c))
         run_queued_commands(c, t);
     t->state = NO_TRANSACTION;
     end_watch(t);
@@ -387,8 +394,9 @@ static bool delay_command(struct gn_redis_session *s, const struct gn_redis_comm
     if (c->login.has_caught_up || !c->login.is_authenticated || c->batch.error[0] || s->is_abandoned ||
         !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_KEYSPACE)))
         return false;
-    c->login.has_caught_up = !c->backend->ops.replica_state(c->backend->node, &c->login.space).is_starting;
-    if (c->login.has_caught_up)
+    const struct gn_api_replica_state state = c->backend->ops.replica_state(c->backend->node, &c->login.space);
+    c->login.has_caught_up = !state.is_starting && !state.is_receiving;
+    if (!state.is_starting)
         return false;
     GN_CHECK(s->group_len == 0);
     s->awaits_start = true;

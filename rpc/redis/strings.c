@@ -87,7 +87,7 @@ static bool admit_option(struct gn_redis_context *c, unsigned option, struct gn_
     if (reason)
         gn_resp_error(&c->reply, "NOPERM ghostnet refuses '%s' with '%.*s', because %s", c->command->name,
                       GN_RESP_QUOTE(word), reason);
-    return !reason;
+    return !reason && (!(option & CONDITIONS) || c->login.has_caught_up || gn_redis_batch_admit_condition(&c->batch));
 }
 
 /* Parses the options of SET or GETEX, which start at the word `first`. */

@@ -1,5 +1,6 @@
 """In primary mode, conditional Redis commands are atomic on one member, and web frameworks work without changes."""
 import contextlib
+import os
 import pathlib
 import re
 import signal
@@ -130,6 +131,56 @@ def a_restarted_member_catches_up_before_it_uses_keys():
         check(replies == [None, 101, [b"lock"], 412], f"{replies}")
 
 
+def return_over_a_slow_link(swarm):
+    """Restarts a member that needs a minute to receive the writes that it has missed. The counter is 100 on the other member."""
+    (sender, returned), space = make_team(swarm, ["write"])
+    Client(returned.redis, space, token_of(returned)).pipeline("MSET n 1 old 1", "WAIT 1 0")
+    returned.stop()
+    Client(sender.redis, space, token_of(sender)).pipeline("SET n 100", *(["SET", key, os.urandom(10000)] for key in range(600)))
+    check(sender.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
+    returned.start().wait_ready()
+    wait_for("the state", lambda: "receiving" in str(returned.json("GET", "/v1/replicas")["replicas"][0]["behind"]), 30)
+    return sender, returned, space
+
+
+def a_member_refuses_only_conditions_while_it_receives_missed_writes():
+    with Swarm(PRIMARY) as swarm:
+        sender, returned, space = return_over_a_slow_link(swarm)
+        client = Client(returned.redis, space, token_of(returned))
+        for command in "INCR n", "SET lock 1 NX", "EXPIRE old 100 NX", "FLUSHDB":
+            client.refuses(command, "LOADING")
+        for commands in (["MULTI", "SET lost 1", "INCR n"], ["WATCH old", "MULTI", "SET lost 1"]):
+            client.pipeline(*commands)
+            client.refuses("EXEC", "LOADING")
+        replies = client.pipeline("SET plain 1", "INCR n", "GET plain", "GET lost", "MULTI", "DEL old", "EXEC")
+        check(replies[0] == OK and replies[2:4] == [b"1", None] and replies[6] == [1], f"{replies}")
+        returned.json("POST", f"/v1/kv/{space}", {"operations": [{"key": "plain", "value": "2"}, {"key": "missing", "delete": True}]})
+        status, _, body = returned.ask("POST", f"/v1/kv/{space}", b'{"operations": [{"key": "lock", "value": "1", "if_version": 0}]}',
+                                       {"Content-Type": "application/json"})
+        check(status >= 500 and b"still receiving" in body, f"{status} {body}")
+        for words in (["kv", "put", "--space", space, "lock", "1", "--if-version", "0"], ["kv", "export", "--space", space],
+                      ["kv", "space", "wait", space, "--timeout", "1s"]):
+            done = returned.cli(*words)
+            check(done.returncode != 0 and b"still receiving" in done.stderr, f"{words}: {done.stderr}")
+        check(b"refuses conditional writes" in returned.cli("doctor").stdout, "doctor does not report the state")
+        check(b"still receiving" in returned.cli("kv", "space", "list").stderr, "the list does not report the state")
+        Client(sender.redis, space, token_of(sender)).expect("INCR other", 1)
+        check(sender.cli("limits", "up=0").returncode == 0, "the limit was not removed")
+        check(returned.cli("kv", "space", "wait", space).returncode == 0, "the wait has failed")
+        client.expect("INCR n", 101)
+
+
+@extended
+def refusals_end_when_the_sender_dies_or_the_user_works_offline():
+    for is_offline in False, True:
+        with Swarm(PRIMARY) as swarm:
+            sender, returned, space = return_over_a_slow_link(swarm)
+            if not is_offline:
+                sender.kill()
+            check(returned.cli("kv", "space", "offline" if is_offline else "wait", space).returncode == 0, "the command has failed")
+            Client(returned.redis, space, token_of(returned)).expect("INCR new", 1)
+
+
 def commands_that_wait_do_not_run_after_their_client_has_closed_its_side():
     with Swarm(PRIMARY) as swarm:
         (b, a), space = make_team(swarm, ["write"])
@@ -231,6 +282,7 @@ def django_keeps_its_logins_when_its_member_is_killed():
 if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
-         a_restarted_member_catches_up_before_it_uses_keys,
+         a_restarted_member_catches_up_before_it_uses_keys, a_member_refuses_only_conditions_while_it_receives_missed_writes,
+         refusals_end_when_the_sender_dies_or_the_user_works_offline,
          commands_that_wait_do_not_run_after_their_client_has_closed_its_side, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

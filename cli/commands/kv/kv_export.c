@@ -109,7 +109,7 @@ static int report_export(const struct export *ex)
     if (*ex->behind)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because %s. The output has only %zu key%s. "
-                           "Export on another member",
+                           "Export on another member, or later",
                            ex->behind, ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,

@@ -39,8 +39,9 @@ static int space_wait(struct gn_cli *cli)
 const struct gn_cli_command gn_cli_cmd_kv_space_wait = {
     .name = "kv space wait",
     .args = "SPACE",
-    .summary = "wait for the first sync after a join",
-    .help = "Waits until the replica has synced with another member, for up to 60s or --timeout.\n\n" GN_CLI_SPACE_HELP,
+    .summary = "wait for the first sync after a join or a restart",
+    .help = "Waits until the replica has synced with another member, for up to 60s or --timeout.\n"
+            "After a restart, members that do not respond delay the command by at most 10s.\n\n" GN_CLI_SPACE_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = space_wait,
@@ -344,6 +345,9 @@ void gn_cli_warn_of_replicas(struct gn_cli *cli)
         const json_t *replica = json_array_get(replicas, i);
         if (describe_conflicts(text, replica))
             gn_cli_warn("a space has %s", text);
+        if (*gn_cli_why_behind(replica))
+            gn_cli_warn("the replica of %.8s is behind, because %s", gn_cli_text(replica, "id"),
+                        gn_cli_why_behind(replica));
         if (gn_cli_number(replica, "members_total") > (double)json_array_size(json_object_get(replica, "members")))
             gn_cli_say(cli, "this node contacts only some members of %.8s. 'ghostnet kv space members' checks all",
                        gn_cli_text(replica, "id"));

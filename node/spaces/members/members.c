@@ -34,6 +34,7 @@
 #define PING_MAX GN_SECONDS(15)
 /* Average pause between the pings to different members. An unanswered ping costs up to 900 bytes. */
 #define PING_SPACING GN_MS(1500)
+#define DELIVERY_PAUSE_MAX GN_SECONDS(10)
 #define NO_PUSH GN_MINUTES(10)
 #define NO_PUSH_SLOW GN_SECONDS(10) /* Pause after a large push has timed out, for example on a slow connection. */
 #define NO_PUSH_FAILED GN_MS(200)   /* Pause after any other failure of a push. */
@@ -1000,6 +1001,25 @@ void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us 
     notify_observer(ms, m, &m->writer);
 }
 
+void gn_members_note_delivery(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = find_record(ms, id);
+    if (m)
+        m->delivering_at = gn_os_clock_now();
+}
+
+bool gn_members_are_delivering(const struct gn_members *ms, bool only_first)
+{
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < gn_members_records_len(ms); i++) {
+        const struct gn_member *m = gn_members_record_at(ms, i);
+        if (m->delivering_at && now - m->delivering_at < DELIVERY_PAUSE_MAX &&
+            (!only_first || !m->schedule.synced_at || m->last.cut))
+            return true;
+    }
+    return false;
+}
+
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -1020,6 +1040,8 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (sync->refused_here != m->last.refused_here)
         gn_alarm_soon(ms->env->tick); /* The tick saves the refusal, which a crash would otherwise erase. */
     m->last = *sync;
+    if (!sync->cut)
+        m->delivering_at = 0;
     if (is_equal) {
         m->equal_at = now;
         m->mark = sync->mark;

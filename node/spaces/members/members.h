@@ -120,6 +120,7 @@ struct gn_member {
     gn_time_us listed_at; /* When the member was first reported, became active, or stopped being a neighbour. */
     bool is_active;
     bool is_neighbour;         /* True while the member is a neighbour in the space's gossip topic. */
+    gn_time_us delivering_at;  /* See gn_members_note_delivery. A completed sync resets this time to 0. */
     gn_time_us refused_at;     /* When the member last refused a session, or 0 if it never has. */
     gn_time_us refusing_since; /* When the current series of refusals began. */
     gn_time_us suspected_at;   /* When this node last sent or accepted a notice that the member is silent, or 0. */
@@ -282,6 +283,11 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting);
 /* Records that the member has sent data in a session, on a connection with the round-trip time `rtt`. */
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt);
+/* Records that a sync with the member has stored an entry, or may deliver more after doing so. Pushes do not count. */
+void gn_members_note_delivery(struct gn_members *ms, const struct gn_id *id);
+/* Returns true if an unfinished sync was delivering within the last ten seconds. With `only_first`, only the first
+ * sync with each member since the node's start counts. */
+bool gn_members_are_delivering(const struct gn_members *ms, bool only_first);
 /* Cancels every back-off and schedules a sync with all members. Call this after the node's network has changed. */
 void gn_members_retry(struct gn_members *ms);
 /* Records the outcome of a completed session with the member. */

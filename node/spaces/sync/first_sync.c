@@ -15,6 +15,7 @@
 /* Requests wait slightly less. A client that reconnects at the start, and retries every 1, 2, 5 or 10 s, would
  * otherwise give up just while its command is being committed, and would repeat that command. */
 #define REQUEST_DELAY_MAX (SEARCH - GN_MS(500))
+#define RECEIVING_MAX GN_MINUTES(5) /* A restarted node refuses conditional writes for at most this long. */
 #define STARTING_TICK GN_MS(50)
 #define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
@@ -29,7 +30,7 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     bool was_complete; /* True if the replica was complete when the node started. */
-    bool is_resumed;   /* True from gn_first_sync_resume until the replica has stopped starting. */
+    bool is_resumed;   /* True from gn_first_sync_resume until the replica is neither starting nor receiving. */
     gn_time_us opened_at;
     size_t founders; /* See gn_first_sync_set_founders. */
     uint64_t ticket_epoch;
@@ -167,6 +168,7 @@ enum gn_err gn_first_sync_require(struct gn_first_sync *f)
 
 enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
 {
+    f->is_resumed = false;
     const enum gn_err err = gn_id_is_zero(&f->refused) ? GN_OK : save_refusal(f, NULL);
     return !err && f->phase == AWAITED ? save_phase(f, OFFLINE) : err;
 }
@@ -175,15 +177,6 @@ void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
 {
     f->is_leaving = is_leaving;
     enter_phase(f, f->phase);
-}
-
-static const char *why_behind(const struct gn_first_sync *f)
-{
-    if (lacks_room(f))
-        return "the disk is full or spaces-max is reached";
-    return has_refused_entries(f->members) || !gn_id_is_zero(&f->refused)
-               ? "the members' clocks differ by more than 5 minutes"
-               : NULL;
 }
 
 void gn_first_sync_resume(struct gn_first_sync *f)
@@ -196,12 +189,30 @@ static bool is_replica_starting(const struct gn_first_sync *f)
     return f->is_resumed && gn_os_clock_now() - f->opened_at < REQUEST_DELAY_MAX && gn_first_sync_is_catching_up(f);
 }
 
+/* Only a sync that has stored entries counts, so that a member that is sending its writes to a slow member refuses
+ * nothing. */
+static bool is_replica_receiving(const struct gn_first_sync *f)
+{
+    return f->is_resumed && f->was_complete && gn_os_clock_now() - f->opened_at < RECEIVING_MAX &&
+           gn_members_are_delivering(f->members, true);
+}
+
+static const char *why_behind(const struct gn_first_sync *f)
+{
+    if (lacks_room(f))
+        return "the disk is full or spaces-max is reached";
+    if (has_refused_entries(f->members) || !gn_id_is_zero(&f->refused))
+        return "the members' clocks differ by more than 5 minutes";
+    return is_replica_receiving(f) && !is_replica_starting(f) ? GN_API_SPACE_RECEIVING : NULL;
+}
+
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
     return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
                                          .offline = f->phase == OFFLINE,
                                          .is_full = lacks_room(f),
                                          .is_starting = is_replica_starting(f),
+                                         .is_receiving = is_replica_receiving(f),
                                          .behind = why_behind(f),
                                          .cursor = gn_spaces_store_cursor(f->store)};
 }
@@ -338,12 +349,18 @@ size_t gn_first_sync_missing_founders(const struct gn_first_sync *f)
 
 /* ---- Waiting calls ---- */
 
+static const char *explain_timeout(const struct gn_first_sync *f)
+{
+    if (f->phase != COMPLETE)
+        return GN_API_SPACE_INCOMPLETE ", because its first sync has not finished";
+    return gn_repair_is_marked(f->replica) ? GN_API_SPACE_INCOMPLETE ", because " GN_REPAIR_DAMAGED
+                                           : GN_API_SPACE_INCOMPLETE ", because " GN_API_SPACE_RECEIVING;
+}
+
 static void end_wait(struct waiter *w, enum gn_err err)
 {
     struct gn_api_call *call = w->call;
-    const char *why = w->first_sync->phase == COMPLETE ? GN_API_SPACE_INCOMPLETE ", because " GN_REPAIR_DAMAGED
-                                                       : GN_API_SPACE_INCOMPLETE
-                          ", because its first sync has not finished";
+    const char *why = explain_timeout(w->first_sync);
     gn_list_remove(&w->node);
     w->first_sync->waiters_len--;
     gn_alloc_free(w->first_sync->env->alloc, w);
@@ -374,9 +391,10 @@ static void check_waiter(struct waiter *w)
 {
     const struct gn_first_sync *f = w->first_sync;
     const bool is_complete = f->phase == COMPLETE && !gn_repair_is_marked(f->replica);
-    if (is_complete && w->delays_request && is_replica_starting(f) && gn_os_clock_now() < w->until)
+    const bool awaits_entries = !w->delays_request && is_replica_receiving(f);
+    if (is_complete && (is_replica_starting(f) || awaits_entries) && gn_os_clock_now() < w->until)
         gn_alarm_within(f->env->tick, STARTING_TICK);
-    else if (is_complete)
+    else if (is_complete && !awaits_entries)
         end_wait(w, GN_OK);
     else if (gn_os_clock_now() >= w->until || (w->delays_request && (f->phase == OFFLINE || are_members_silent(f))))
         end_wait(w, GN_E_TIMEOUT);
@@ -409,7 +427,7 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
 void gn_first_sync_tick(struct gn_first_sync *f)
 {
     struct gn_list due;
-    f->is_resumed = is_replica_starting(f);
+    f->is_resumed = is_replica_starting(f) || is_replica_receiving(f);
     track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))

@@ -23,7 +23,8 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 
 /* Marks a new replica as incomplete, and commits that state together with the open batch. */
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
-/* Records on disk that an incomplete replica may be used as it is. Also forgets that entries were refused. */
+/* Records on disk that an incomplete replica may be used as it is. Also forgets that entries were refused, and
+ * ends the states of gn_first_sync_resume. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
 /* Sets the size of the fleet, including this node. The first sync then needs a majority of the other members, of which
  * at most GN_MEMBERS_MAX count, because a single member may have been removed since `ticket` was issued. If no node has
@@ -43,7 +44,8 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 /* Returns true while a replica that was complete at the node's start may be receiving the writes that it has missed. */
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
 /* Call this for a replica that was loaded at the node's start. Its state then has `is_starting` until the replica has
- * caught up, but for at most ten seconds. */
+ * caught up, but for at most ten seconds. It has `is_receiving` while a first sync delivers entries, for at most five
+ * minutes. */
 void gn_first_sync_resume(struct gn_first_sync *f);
 /* Returns true if the replica has refused entries in its last sync with a member, for lack of space or for their dates.
  */
@@ -53,9 +55,10 @@ bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct 
 /* Returns true if the finished `session` with `peer` must not count as a first sync. May schedule another sync. */
 bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session);
 
-/* Finishes `call` without a result when the replica is complete, or with GN_E_TIMEOUT after `timeout_s` seconds. If
- * `delays_request` is true, the call also waits while the replica is starting, and fails when no member has been
- * sending to an incomplete replica for a few seconds. Fails with GN_E_FULL if too many calls are waiting. */
+/* Finishes `call` without a result when the replica is complete and neither starting nor receiving. After `timeout_s`
+ * seconds, the call fails with GN_E_TIMEOUT unless the replica is only starting. If `delays_request` is true, the call
+ * ignores `is_receiving`, and fails when no member has been sending to an incomplete replica for a few seconds. Fails
+ * with GN_E_FULL if too many calls are waiting. */
 void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool delays_request);
 /* Saves a completed first sync or a refusal of entries, and finishes the calls that need not wait any longer. */
 void gn_first_sync_tick(struct gn_first_sync *f);

@@ -726,6 +726,8 @@ static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
         gn_members_changed(m->space->members, &m->peer.id);
     else if ((m->taken + in->stored) / BULK_ENTRIES > m->taken / BULK_ENTRIES)
         gn_members_changed_in_bulk(m->space->members, &m->peer.id);
+    if (in->stored > 0 && !m->is_push)
+        gn_members_note_delivery(m->space->members, &m->peer.id);
     m->taken += in->stored;
     m->space->taken += m->is_push ? 0 : in->stored;
     m->adopted += in->adopts_until ? in->stored : 0;
@@ -1122,6 +1124,9 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
     else
         read_exchange(m, data);
     m->heard_at = gn_os_clock_now();
+    /* A sender can need many seconds to pass the entries whose groups it has already sent. */
+    if (m->taken > 0 && !m->is_push && gn_kv_session_expects_entries(m->session))
+        gn_members_note_delivery(m->space->members, &m->peer.id);
 }
 
 static void tend_slow_exchanges(struct gn_sync *s)

@@ -383,6 +383,32 @@ static void unread_replies_cost_bounded_memory(void **state)
     assert_in_range(heap, 0, before + 16U * MIB);
 }
 
+/* ---- The end of a delivery ---- */
+
+/* Returns true if the frame has prolonged the reader's delivery. */
+static bool prolongs_delivery(enum frame type, size_t len)
+{
+    const struct gn_members *members = spaces_parts(&sw, 0, &space).members;
+    const gn_time_us began = gn_os_clock_now();
+    send_frame(&readers[0], type, len);
+    assert_true(world_run_until(&sw.w, is_delivered, &readers[0]));
+    return gn_members_record(members, gn_host_id(sw.w.nodes[READER].host))->delivering_at > began;
+}
+
+static void a_delivery_lasts_from_the_first_stored_entry_to_the_senders_last_frame(void **state)
+{
+    (void)state;
+    (void)forge_entries();
+    const size_t len = 3U + gn_load_u16(body + 1);
+    body[len - 20U] ^= 1U; /* The first entry is valid again. */
+    open_stream(&readers[0], false);
+    assert_false(prolongs_delivery(ENTRIES, 0));
+    assert_true(prolongs_delivery(ENTRIES, len));
+    assert_true(prolongs_delivery(ENTRIES, 0));
+    assert_false(prolongs_delivery(GIVEN, 0));
+    assert_false(prolongs_delivery(ENTRIES, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +418,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(costly_ranges_are_spread_over_many_iterations_of_the_loop, start, end),
         cmocka_unit_test_setup_teardown(a_stream_pauses_alone_while_its_entries_wait_for_verification, start, end),
         cmocka_unit_test_setup_teardown(unread_replies_cost_bounded_memory, start, end),
+        cmocka_unit_test_setup_teardown(a_delivery_lasts_from_the_first_stored_entry_to_the_senders_last_frame, start,
+                                        end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
