@@ -1145,6 +1145,7 @@ static void check_space(struct space *sp)
     if (!gn_replica_is_checking(sp->replica) || gn_rekeying_delays_check(sp->rekeying))
         return;
     enum gn_replica_check more = GN_REPLICA_CHECKS;
+    gn_recheck_expect_replacements(sp->replica, gn_members_are_delivering(sp->members, false));
     if (!gn_replica_can_wait(sp->replica) || !gn_sync_is_hearing(sp->sync))
         more = gn_replica_check(sp->replica, &removed, false);
     for (unsigned i = 0; i < REMOVED_MAX && more == GN_REPLICA_REMOVES; i++) {

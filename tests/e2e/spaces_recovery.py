@@ -5,7 +5,7 @@ import os
 import shutil
 
 from libswarm import Node, Swarm, check, extended, launch_here, main, wait_for
-from spaces import get, join, put, team, wait_equal
+from spaces import content, get, join, put, team, wait_equal
 
 
 def restart(node):
@@ -368,6 +368,38 @@ def a_restored_owner_names_a_member_whose_ticket_is_newer_than_the_backup():
         wait_for("the key", lambda: get(member, space, "k") == "1", 30)
 
 
+@extended
+def a_restored_member_keeps_a_revoked_writers_keys_until_their_replacements_arrive():
+    with Swarm() as swarm:
+        (owner, member, retired, erased), space, writers = team(swarm, 4)
+        for node in owner, member:
+            node.options += ["--listen", node.listen]
+        keys = {f"kept{number}" for number in range(400)}
+        for key in keys:
+            put(retired, space, key, os.urandom(10000).hex())
+        for number in range(20):
+            put(erased, space, f"erased{number}", "1")
+        wait_for("all keys", lambda: all(len(content(node, space)) == 420 for node in (owner, member)), 60)
+        member.stop()
+        folder, copy = os.path.join(member.dir, "spaces"), os.path.join(swarm.dir, "copy")
+        shutil.copytree(folder, copy)
+        restart(member)
+        for words in [writers[1]], [writers[2], "--erase"]:
+            check((done := owner.cli("kv", "space", "revoke", space, *words, timeout=150)).returncode == 0, f"{done}")
+        wait_for("the revocations", lambda: content(member, space) == content(owner, space), 60)
+        for node in retired, erased, member:
+            node.kill()
+        shutil.rmtree(folder)
+        os.rename(copy, folder)
+        check(owner.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
+        restart(member)
+        wait_for("the erasure", lambda: set(content(member, space)) <= keys, 40)
+        check(set(content(member, space)) == keys, "keys of the revoked writer are missing")
+        check(owner.cli("limits", "up=0").returncode == 0, "the limit was not removed")
+        wait_for("equal replicas", lambda: len({node.json("GET", "/v1/spaces")["spaces"][0]["mark"] for node in (owner, member)}) == 1, 60)
+        check(set(content(member, space)) == keys, "keys are missing after the sync")
+
+
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
@@ -379,4 +411,5 @@ if __name__ == "__main__":
          a_purge_during_a_partition_keeps_the_writes_of_the_other_side,
          leaving_in_several_steps_saves_each_write_once, a_restored_owner_names_a_member_whose_ticket_is_newer_than_the_backup,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
-         the_file_of_a_storage_only_member_that_has_left_can_be_imported)
+         the_file_of_a_storage_only_member_that_has_left_can_be_imported,
+         a_restored_member_keeps_a_revoked_writers_keys_until_their_replacements_arrive)

@@ -19,14 +19,18 @@
 #define REPAIR_COST 16U        /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
 #define PURGED_COST 3U         /* Examining a purged entry takes three lookups. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
+#define REMOVAL_DELAY_MAX GN_MINUTES(5)
 
 /* The progress of recheck.c through one replica. */
 struct gn_replica_recheck {
-    bool repaired;    /* True if the current check has changed or removed an entry. */
-    bool in_purged;   /* True if the check has passed the rows, and examines the purged entries (undo_store.h). */
-    bool converts;    /* True if old_releases.c has requested the check. */
-    bool redates;     /* True if gn_replica_redate has requested the check. */
-    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
+    bool repaired;      /* True if the current check has changed or removed an entry. */
+    bool in_purged;     /* True if the check has passed the rows, and examines the purged entries (undo_store.h). */
+    bool converts;      /* True if old_releases.c has requested the check. */
+    bool redates;       /* True if gn_replica_redate has requested the check. */
+    bool postpones;     /* See gn_recheck_expect_replacements. */
+    bool has_postponed; /* True if the current check has skipped a removal. */
+    bool is_waiting;    /* True if that check has passed all entries, and must be repeated when `postpones` ends. */
+    uint64_t dropped;   /* Number of entries that the check has turned into conflicts, and has not reported yet. */
     /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
     uint64_t abandoned_grants;
     gn_time_us ended;
@@ -41,7 +45,7 @@ static struct gn_replica_recheck *recheck_of(const struct gn_replica *r)
 static void rewind_check(struct gn_replica *r)
 {
     struct gn_replica_recheck *check = recheck_of(r);
-    check->repaired = check->in_purged = false;
+    check->repaired = check->in_purged = check->has_postponed = check->is_waiting = false;
     memset(check->from, 0, sizeof check->from);
 }
 
@@ -60,6 +64,12 @@ bool gn_replica_can_wait(struct gn_replica *r)
         if (gn_kv_grant_is_frozen(&gn_replica_writers(r)->items[i]))
             return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
     return !check->converts && gn_os_clock_now() - gn_replica_check_request(r)->began <= CHECK_DELAY_MAX;
+}
+
+void gn_recheck_expect_replacements(struct gn_replica *r, bool is_delivering)
+{
+    recheck_of(r)->postpones = is_delivering && !gn_replica_ticket(r)->is_owner &&
+                               gn_os_clock_now() - gn_replica_check_request(r)->began < REMOVAL_DELAY_MAX;
 }
 
 void gn_replica_redate(struct gn_replica *r)
@@ -251,8 +261,11 @@ static void end_check(struct gn_replica *r)
         GN_LOG(gn_replica_env(r)->log, GN_LOG_WARN, "spaces.dropped", GN_F_ID("space", &gn_replica_ticket(r)->space),
                GN_F_U64("entries", check->dropped), GN_F_STR("why", "their writer was revoked or removed"));
     check->dropped = 0;
-    check->ended = gn_os_clock_now();
     check->converts = check->redates = false;
+    check->is_waiting = check->has_postponed;
+    if (check->is_waiting)
+        return;
+    check->ended = gn_os_clock_now();
     gn_replica_end_check(r);
 }
 
@@ -270,7 +283,8 @@ static enum gn_replica_check check_purged(struct gn_replica *r)
         if (err == GN_E_STALE || (!err && !has_erased_writer(r, &e)))
             continue;
         if (err) {
-            gn_replica_suspend_check(r);
+            if (err != GN_E_NOT_FOUND || !check->has_postponed)
+                gn_replica_suspend_check(r);
             if (err == GN_E_NOT_FOUND)
                 end_check(r);
             return GN_REPLICA_CHECKED;
@@ -290,6 +304,10 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
 {
     struct gn_replica_recheck *check = recheck_of(r);
     GN_CHECK(gn_replica_is_checking(r));
+    if (check->is_waiting && check->postpones)
+        return GN_REPLICA_CHECKED;
+    if (check->is_waiting)
+        rewind_check(r);
     for (unsigned i = 0; i < CHECK_BUDGET;) {
         struct gn_space_entry row;
         struct gn_kv_entry e;
@@ -302,7 +320,11 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             return GN_REPLICA_CHECKED;
         }
         memcpy(place, row.place, sizeof place);
-        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
+        enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
+        if (fault == REVOKED && check->postpones && !has_erased_writer(r, &e)) {
+            check->has_postponed = true;
+            fault = INTACT;
+        }
         if (fault == REVOKED && !may_remove) {
             *removed = e;
             return GN_REPLICA_REMOVES;

@@ -10,6 +10,9 @@ GN_MUST_CHECK enum gn_err gn_recheck_open(struct gn_replica *r);
 /* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
  * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(struct gn_replica *r);
+/* Reports whether a sync is delivering entries. Meanwhile, for up to five minutes, the check of a node other than an
+ * owner removes only the entries of erased writers. That check stays pending, and is repeated afterwards. */
+void gn_recheck_expect_replacements(struct gn_replica *r, bool is_delivering);
 
 /* Starts a check that gives new versions to this node's entries after the shared date (dates.h), and advances that date
  * to all other entries. Call this if a member whose clock agrees has refused entries for their dates. */
