@@ -35,6 +35,7 @@
 #include "node/observe/history.h"
 #include "node/observe/sample.h"
 #include "node/rotation/sender.h"
+#include "node/spaces/marker.h"
 #include "node/spaces/service.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
@@ -535,9 +536,12 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .log = &n->log,
                                             .path = path,
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
+    if (!err && gn_spaces_marker_check(why, path))
+        return GN_E_IO;
     if (!err)
         err = gn_spaces_new(&n->spaces, detail, &config);
     if (!err) {
+        gn_spaces_keep_marker(n->spaces);
         gn_spaces_set_names(n->spaces, n->names);
         gn_spaces_set_meter(n->spaces, &n->disk.meter);
     }

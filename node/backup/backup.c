@@ -20,6 +20,7 @@
 #include "node/backup/os_sealed.h"
 #include "node/backup/settle.h"
 #include "node/backup/snapshot.h"
+#include "node/spaces/marker.h"
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
 #include "overlay/files/manifest.h"
@@ -403,7 +404,10 @@ static enum gn_err write_backup_file(char why[GN_BACKUP_WHY_MAX], const struct g
 
 enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
 {
+    char spaces[PATH_MAX];
     why[0] = '\0';
+    if (gn_datadir_join(spaces, job->folder, "spaces") == GN_OK && gn_spaces_marker_check(why, spaces))
+        return GN_E_IO;
     const enum gn_err err = job->has_fd ? write_backup(why, job, job->fd) : write_backup_file(why, job);
     if (!err || *why)
         return err;

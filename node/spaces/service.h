@@ -25,6 +25,8 @@ void gn_spaces_list_equal_writes(struct gn_spaces *s);
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);
 /* Returns the module of first_sync.h for a space or folder, which is valid until the node leaves the space, or NULL. */
 struct gn_first_sync *gn_spaces_first_sync(const struct gn_spaces *s, const struct gn_id *space);
+/* Makes the marker (marker.h) show from now on whether the store has been opened. */
+void gn_spaces_keep_marker(struct gn_spaces *s);
 /* Waits for the replica's first sync, as gn_first_sync_wait does. */
 void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req);
 /* Returns a peer that has recently presented a read key that no replica of this node has, or NULL. */

@@ -20,6 +20,7 @@
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/leaving.h"
+#include "node/spaces/marker.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/members/old_releases.h"
@@ -83,6 +84,7 @@ struct gn_spaces {
     struct gn_group group;
     struct gn_alarm tick;
     struct gn_rng rng;
+    bool keeps_marker;
     char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
     struct gn_spaces_expiry expiry;
@@ -808,6 +810,8 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
     if (gn_spaces_store_is_open(s->store))
         return GN_OK;
     enum gn_err err = gn_spaces_store_open(s->store, why);
+    if (!err && s->keeps_marker)
+        gn_spaces_marker_set(s->path, true);
     struct gn_replica *r = err ? NULL : gn_spaces_store_next(s->store, NULL);
     while (r && !err) {
         struct gn_replica *next = gn_spaces_store_next(s->store, r);
@@ -1304,16 +1308,10 @@ static void free_spaces(void *data)
     gn_alloc_free(s->env.alloc, s);
 }
 
-/* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
-static enum gn_err resume_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_MAX])
+void gn_spaces_keep_marker(struct gn_spaces *s)
 {
-    char file[PATH_MAX];
-    (void)snprintf(file, sizeof file, "%s/data.mdb", s->path);
-    if (access(s->path, F_OK) != 0)
-        return GN_OK;
-    if (access(file, F_OK) != 0)
-        GN_LOG(s->env.log, GN_LOG_WARN, "spaces.store.missing", GN_F_STR("path", file));
-    return load_spaces(s, why);
+    s->keeps_marker = true;
+    gn_spaces_marker_set(s->path, gn_spaces_store_is_open(s->store));
 }
 
 enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
@@ -1355,7 +1353,8 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     s->writes = s->store ? gn_writes_new(&s->env, s->store, need_writes, s) : NULL;
     if (!s->writes || !s->sync || !s->announce || !s->epoch_server)
         return GN_E_NO_MEMORY;
-    return resume_spaces(s, why);
+    /* A node without spaces uses no resources for the store. */
+    return gn_spaces_marker_has_database(path) ? load_spaces(s, why) : GN_OK;
 }
 
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)

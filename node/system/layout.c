@@ -33,6 +33,7 @@ static const struct gn_layout_entry layout[] = {
     {"api.sock", GN_LAYOUT_FILE, .is_disposable = true},
     {"lock", GN_LAYOUT_FILE, .is_disposable = true},
     {"mainline.nodes", GN_LAYOUT_FILE, .is_disposable = true},
+    {"spaces.used", GN_LAYOUT_FILE, .is_disposable = true},
     {"topics.unsent", GN_LAYOUT_FILE, .is_disposable = true},
     {".ids-v1", GN_LAYOUT_FILE, .is_disposable = true}, /* Only node 0 of a swarm has this file. */
     {"moved", GN_LAYOUT_FILE, .is_disposable = true},

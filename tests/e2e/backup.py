@@ -244,6 +244,49 @@ def every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout():
     check(not unknown, f"add {unknown} to node/system/layout.c")
 
 
+def a_vanished_database_of_spaces_prevents_the_start_and_the_backup():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        node.stop()
+        phrase = write(pathlib.Path(swarm.dir, "phrase"), b"correct horse battery\n")
+        link, marker, backup = pathlib.Path(node.dir, "spaces"), pathlib.Path(node.dir, "spaces.used"), pathlib.Path(swarm.dir, "backup")
+        disk, unmounted = pathlib.Path(swarm.dir, "disk"), pathlib.Path(swarm.dir, "unmounted")
+        disk.mkdir()
+        link.symlink_to(disk)
+        for _ in range(2):  # A new mount point stays usable while it is empty.
+            node.start().wait_ready().stop()
+
+        def create_space():
+            node.start().wait_ready()
+            say(node, "kv", "space", "new")
+            node.stop()
+
+        def expect_refusals():
+            for words in ["run", "--listen", "127.0.0.1:0"], ["backup", str(backup), "--passphrase-file", str(phrase)]:
+                done = node.cli(*words, timeout=20)
+                check(done.returncode == 1 and f"delete {marker}" in done.stderr.decode() and not backup.exists(), f"{done}")
+
+        def count_spaces():
+            count = len(node.start().wait_ready().json("GET", "/v1/spaces")["spaces"])
+            node.stop()
+            return count
+
+        create_space()
+        disk.rename(unmounted)
+        expect_refusals()
+        disk.mkdir()
+        expect_refusals()
+        unmounted.replace(disk)
+        check(count_spaces() == 1, "the space has not returned with its disk")
+        disk.rename(unmounted)
+        disk.mkdir()
+        marker.unlink()
+        check(count_spaces() == 0, "the node has a space without its disk")
+        create_space()
+        link.unlink()
+        check(count_spaces() == 0 and not marker.exists(), "the marker has outlasted the name 'spaces'")
+
+
 if __name__ == "__main__":
     main(a_moved_node_has_all_of_its_state, an_older_backup_of_a_running_node_undoes_no_change_and_names_every_gap,
-         every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout)
+         every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout, a_vanished_database_of_spaces_prevents_the_start_and_the_backup)
