@@ -600,6 +600,24 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     schedule_topic(t, topic);
 }
 
+static bool find_slow_neighbour(const struct gn_topics *t, struct gn_id *out, const struct gn_topics_topic *topic)
+{
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const size_t len = gn_gossip_neighbours(t->gossip, &topic->target, neighbours, GN_ARRAY_LEN(neighbours));
+    for (size_t i = 0; i < len && i < GN_ARRAY_LEN(neighbours); i++) {
+        *out = neighbours[i].contact.id;
+        if (gn_gossip_is_behind(t->gossip, &topic->target, out))
+            return true;
+    }
+    return false;
+}
+
+bool gn_topics_has_slow_neighbour(const struct gn_topics_subscription *s)
+{
+    struct gn_id peer;
+    return find_slow_neighbour(s->topics, &peer, s->topic);
+}
+
 static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data,
                                 enum gn_gossip_input_type type, size_t following)
 {

@@ -117,6 +117,8 @@ GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscripti
                                                      bool is_prompt, size_t following);
 /* Returns true if the stream to a neighbour in the subscribed topic is full, but makes progress. */
 bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s);
+/* Returns true if a neighbour is so far behind that it can make a publisher wait. */
+bool gn_topics_has_slow_neighbour(const struct gn_topics_subscription *s);
 
 /* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours
  * through which a subscriber may be reached. `err` is GN_E_CANCELLED if the service was closed first. */

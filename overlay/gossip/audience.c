@@ -147,6 +147,7 @@ struct gn_gossip_reach gn_gossip_audience_reach(const struct gn_gossip_audience 
     GN_CHECK(interest != 0);
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         reach.neighbours += (a->links[i].received.within[HOPS - 1U] & interest) == interest;
+        reach.is_adjacent |= (a->links[i].received.within[0] & interest) == interest;
         reach.is_pending |= a->links[i].awaited_until > 0;
     }
     return reach;

@@ -332,6 +332,18 @@ bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic)
     return t && gn_gossip_tree_is_sending(gn_gossip_view_tree(t->view));
 }
 
+bool gn_gossip_has_open_batch(const struct gn_gossip *g, const struct gn_id *topic)
+{
+    const struct topic *t = find_topic(g, topic);
+    return t && gn_gossip_tree_has_open_batch(gn_gossip_view_tree(t->view));
+}
+
+bool gn_gossip_is_behind(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer)
+{
+    const struct topic *t = find_topic(g, topic);
+    return t && gn_gossip_tree_is_behind(gn_gossip_view_tree(t->view), gn_gossip_peer_find(g->peers, peer));
+}
+
 uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
                                 uint64_t unacked)
 {

@@ -188,6 +188,10 @@ size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic
 uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic);
 /* Returns true if messages of the topic wait for their signature, or for the stream to a neighbour. */
 bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic);
+/* Returns true if this node's latest posts wait for their signature, and have not been delivered locally. */
+bool gn_gossip_has_open_batch(const struct gn_gossip *g, const struct gn_id *topic);
+/* Returns true if the neighbour `peer` is so far behind that it can make a publisher wait. */
+bool gn_gossip_is_behind(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer);
 /* Returns an upper bound on the number of this node's posts that the neighbour `peer` has yet to receive. The last
  * `unacked` bytes of this node's own frames count as not received. */
 uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
@@ -203,6 +207,7 @@ void gn_gossip_set_interest(struct gn_gossip *g, const struct gn_id *topic, uint
 struct gn_gossip_reach {
     size_t neighbours; /* The neighbours through which a subscriber may be reached. */
     bool is_pending;   /* A new neighbour has not reported yet, and is not counted. */
+    bool is_adjacent;  /* A neighbour may itself have a subscriber. */
 };
 /* Considers the subscribers whose interest has all bits of `interest`, which must not be 0. */
 struct gn_gossip_reach gn_gossip_reach(const struct gn_gossip *g, const struct gn_id *topic, uint64_t interest);

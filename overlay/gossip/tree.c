@@ -639,6 +639,19 @@ bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t)
     return gn_list_is_linked(&t->blocked) || t->batch_len > 0;
 }
 
+bool gn_gossip_tree_has_open_batch(const struct gn_gossip_tree *t)
+{
+    return t->batch_len > 0;
+}
+
+bool gn_gossip_tree_is_behind(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer)
+{
+    for (size_t i = 0; peer && i < GN_GOSSIP_LINKS; i++)
+        if (t->branches[i].sender.peer == peer)
+            return gn_gossip_sender_is_behind(&t->branches[i].sender);
+    return false;
+}
+
 uint64_t gn_gossip_tree_count_unsent(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer,
                                      uint64_t unacked)
 {

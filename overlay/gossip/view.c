@@ -919,7 +919,7 @@ struct gn_gossip_tree *gn_gossip_view_tree(const struct gn_gossip_view *v)
 struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest)
 {
     return v->audience ? gn_gossip_audience_reach(v->audience, interest)
-                       : (struct gn_gossip_reach){.neighbours = count_neighbours(v)};
+                       : (struct gn_gossip_reach){.neighbours = count_neighbours(v), .is_adjacent = true};
 }
 
 uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v)

@@ -46,6 +46,26 @@ def a_redis_burst_beyond_the_budget_loses_nothing() -> None:
         swarm.drain()
 
 
+def a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member() -> None:
+    """The member would need ten minutes for the messages."""
+    with Swarm() as swarm:
+        a, b = serve(swarm), swarm.start(1)[0]
+        publisher, local = (Client(a.redis, "app", token_of(a)) for _ in range(2))
+        local.call("SUBSCRIBE prices")
+        with join(b, a).subscribe("news") as remote:
+            wait_for("the subscriber", lambda: publisher.call("PUBLISH news first") == 1, 60)
+            limit(a, "memory=16MiB", "up=25kB")
+            for number in range(1000):
+                text = f"{number:15000}".encode()
+                publisher.call(["PUBLISH", "prices", text])
+                check(local.read()[2] == text, f"message {number} is missing")
+            limit(a, "up=0")
+            publisher.call("PUBLISH news last")
+            received = [remote.next(WAIT) for _ in range(2)]
+            check([m.missed for m in received] == [0, 0] and received[1].number < 500, f"{received}")
+        swarm.drain()
+
+
 def a_websocket_waits_instead_of_refusing() -> None:
     with Swarm() as swarm:
         subscriber, publisher = swarm.start(2)
@@ -122,4 +142,4 @@ if __name__ == "__main__":
     os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
     main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
-         an_incomplete_long_message_displaces_cached_messages)
+         an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member)

@@ -359,6 +359,44 @@ static bool awaits_subscriber(const struct waiting_message *m, struct gn_gossip_
            gn_os_clock_now() - since < JOIN_WAIT;
 }
 
+/* Returns true if no other member subscribes. Only a neighbour's own report is exact, because its report about further
+ * members includes this node's subscribers. */
+static bool is_unwanted(const struct gn_space_topics *t, struct gn_gossip_reach reach)
+{
+    for (size_t i = 0; i < gn_members_known_len(t->members); i++) {
+        const struct gn_member *m = gn_members_record_at(t->members, i);
+        if (!m->is_neighbour && !m->candidate && !gn_members_has_left(m))
+            return false;
+    }
+    return !reach.is_adjacent && !reach.is_pending;
+}
+
+/* A prompt message that no other member wants is not sent to a slow member, because it would enlarge the backlog for
+ * which later messages wait. The message must not overtake the messages of an open batch. */
+static bool stays_local(const struct waiting_message *m, struct gn_gossip_reach reach)
+{
+    const struct gn_space_topics *t = m->topics;
+    return m->req.is_prompt && gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip) &&
+           !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) && is_unwanted(t, reach);
+}
+
+/* The message uses no number, because the other members would count that number as a lost message. */
+static void deliver_locally(struct gn_space_topics *t, const struct gn_api_space_publish *req)
+{
+    const struct gn_id *self = gn_host_id(t->env->host);
+    const struct publisher *p = gn_map_get(&t->publishers, self);
+    struct gn_api_message message = {.topic = req->topic,
+                                     .publisher = *self,
+                                     .number = t->published,
+                                     .session = p ? p->session : 0,
+                                     .at = gn_host_wall(t->env->host),
+                                     .data = req->data};
+    gn_rng_bytes(t->env->rng, message.id.b, sizeof message.id.b);
+    if (t->subscribers.len > 0)
+        gn_topics_note_delivered(t->env->topics, 0, false);
+    gn_subscribers_deliver(&t->subscribers, &message);
+}
+
 /* Returns false if the message must keep waiting. */
 static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
 {
@@ -370,7 +408,11 @@ static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
     link_members(t);
     const struct gn_gossip_reach reach = reach_of_topic(t, m->req.topic);
     m->call->cancel = NULL; /* The callback of a local subscriber must not free the message. */
-    const enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : send_envelope(t, m);
+    enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : GN_OK;
+    if (!err && stays_local(m, reach))
+        deliver_locally(t, &m->req);
+    else if (!err)
+        err = send_envelope(t, m);
     m->call->cancel = on_message_cancel;
     if (!err)
         gn_api_done(dequeue_message(m), &(struct gn_api_published){.neighbours = reach.neighbours});
