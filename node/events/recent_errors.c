@@ -32,6 +32,8 @@ static const struct {
     {"files.transfer", "see 'ghostnet files'"},
     {"files.provider.dropped",
      "no action needed if other providers have the file. Otherwise check 'ghostnet files' and 'ghostnet ping'"},
+    {"topics.neighbour.slow", "publish less, or give that neighbour a faster connection"},
+    {"redis.messages.lost", "publish less, or check this node's connection to the other members"},
     {"gossip.banned", "no action needed. The peer was banned for violating the gossip protocol"},
     {"files.announce.failed",
      "the node retries automatically. If the error repeats, see the 'peers' line of 'ghostnet doctor'"},

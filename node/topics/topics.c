@@ -50,9 +50,11 @@ struct gn_topics_topic {
     gn_time_us keep_until; /* When to leave the topic if it has no subscribers. */
     struct gn_topic_listing *listing;
     enum gn_gossip_pace pace;
-    uint64_t unheard;           /* Number of messages that were published since the topic last had a neighbour. */
-    gn_time_us published_at;    /* When this node last published a user's message, or 0. */
-    bool has_published;         /* A post has been published since the topic was joined. */
+    uint64_t unheard;        /* Number of messages that were published since the topic last had a neighbour. */
+    gn_time_us published_at; /* When this node last published a user's message, or 0. */
+    gn_time_us waiting_since, waited_at; /* The first and last time of the current series of waits for a neighbour. */
+    gn_time_us warn_after;               /* The earliest time for the next warning about such waits. */
+    bool has_published;                  /* A post has been published since the topic was joined. */
     enum gn_topics_alone alone; /* The reason for having no neighbours that was last reported to the subscribers. */
     /* When to check why the topic has no neighbours. GN_TIME_NEVER if it has neighbours, or if no subscriber has an
      * `alone` callback. */
@@ -618,6 +620,23 @@ bool gn_topics_has_slow_neighbour(const struct gn_topics_subscription *s)
     return find_slow_neighbour(s->topics, &peer, s->topic);
 }
 
+#define WAIT_GAP_MAX GN_SECONDS(2) /* A longer pause between two waits for a neighbour ends their series. */
+#define WAIT_WARNING GN_SECONDS(5) /* A shorter series is a normal burst. */
+#define WAIT_WARNING_INTERVAL GN_MINUTES(1)
+
+static void note_publisher_wait(const struct gn_topics *t, struct gn_topics_topic *topic, gn_time_us now)
+{
+    struct gn_id peer;
+    if (topic->waited_at == 0 || now - topic->waited_at > WAIT_GAP_MAX)
+        topic->waiting_since = now;
+    topic->waited_at = now;
+    if (now - topic->waiting_since < WAIT_WARNING || now < topic->warn_after || !find_slow_neighbour(t, &peer, topic))
+        return;
+    topic->warn_after = now + WAIT_WARNING_INTERVAL;
+    GN_LOG(t->config.log, GN_LOG_WARN, "topics.neighbour.slow", GN_F_ID("peer", &peer),
+           GN_F_ID("topic", &topic->target), GN_F_STR("why", "a publisher is waiting for this neighbour"));
+}
+
 static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data,
                                 enum gn_gossip_input_type type, size_t following)
 {
@@ -628,6 +647,8 @@ static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *top
         return GN_E_AGAIN;
     const bool is_alone = gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
+    if (err == GN_E_AGAIN && is_for_user)
+        note_publisher_wait(t, topic, now);
     if (err)
         return err;
     t->counters.published += is_for_user;

@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/minmax.h"
+#include "base/os_clock.h"
 #include "rpc/api/kv_conflicts.h"
 #include "rpc/api/kv_watch.h"
 #include "rpc/api/space_topics.h"
@@ -108,6 +109,16 @@ static void end_connection(struct gn_redis_subscriber *s, enum gn_err err, const
 
 /* ---- The topics ---- */
 
+/* The connection stays open, because many clients stop listening when it closes. */
+static void warn_of_loss(struct gn_redis_backend *b, const struct gn_api_message *message)
+{
+    if (message->missed == 0 || gn_os_clock_now() < b->warn_after)
+        return;
+    b->warn_after = gn_os_clock_now() + GN_MINUTES(1);
+    GN_LOG(b->api->config.log, GN_LOG_WARN, "redis.messages.lost", GN_F_U64("messages", message->missed),
+           GN_F_STR("why", "messages of the space did not reach this node, and a Redis subscriber was not notified"));
+}
+
 static void on_topic_event(struct gn_api_call *call, const void *part)
 {
     struct gn_redis_subscriber *s = call->asker;
@@ -115,6 +126,7 @@ static void on_topic_event(struct gn_api_call *call, const void *part)
     if (!message || s->has_ended || gn_redis_publisher_is_reserved(message->topic) ||
         !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
+    warn_of_loss(s->context->backend, message);
     start_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), message->topic);
     if (s->output->bytes.len + message->data.len <= GN_RPC_BUDGET_SMALL &&
         (!s->unread.first || message->data.len < SHARED_MIN))

@@ -1,11 +1,14 @@
 """A publisher on a slow link waits for its neighbour, and hands over its messages when it stops."""
 import json
 import os
+import pathlib
 import re
+import signal
 import statistics
 import threading
 from typing import Any
 
+from kv_conflicts import make_team
 from libbursts import each, request, subscription
 from libredis import Client, serve, token_of
 from libswarm import Swarm, check, extended, main, wait_for
@@ -64,6 +67,31 @@ def a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member()
             received = [remote.next(WAIT) for _ in range(2)]
             check([m.missed for m in received] == [0, 0] and received[1].number < 500, f"{received}")
         swarm.drain()
+
+
+@extended
+def the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber() -> None:
+    def log_of(node: Any) -> str:
+        return pathlib.Path(node.dir + ".log").read_text()
+
+    with Swarm(["--redis", "127.0.0.1:0"]) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        publisher, subscriber = (Client(node.redis, space, token_of(node)) for node in (a, b))
+        subscriber.call("SUBSCRIBE news")
+        wait_for("the subscriber", lambda: publisher.call("PUBLISH news first") == 1, 60)
+        limit(a, "memory=16MiB", "up=100kB")
+        wait_for("the warning", lambda: publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 20) and "topics.neighbour.slow" in log_of(a), 60)
+        for text in log_of(a), a.cli("doctor").stdout.decode():
+            check(re.search(rf"topics\.neighbour\.slow.*\s+.*{b.id[:8]}|topics\.neighbour\.slow.*{b.id[:8]}", text), text)
+        check("redis.messages.lost" not in log_of(b), "a loss is reported although the publisher has waited")
+        b.process.send_signal(signal.SIGSTOP)
+        limit(a, "up=0")
+        for _ in range(20):
+            publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 50)
+        b.process.send_signal(signal.SIGCONT)
+        wait_for("the loss", lambda: publisher.call("PUBLISH news last") >= 0 and "redis.messages.lost" in log_of(b), 150)
+        while subscriber.read()[2] != b"last":
+            continue
 
 
 def a_websocket_waits_instead_of_refusing() -> None:
@@ -142,4 +170,5 @@ if __name__ == "__main__":
     os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
     main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
-         an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member)
+         an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,
+         the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber)
