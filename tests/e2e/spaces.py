@@ -553,6 +553,23 @@ def killed_while_writing_no_acknowledged_write_is_lost(rounds=int(os.environ.get
         return f"{kills} kills, {len(written)} keys"
 
 
+def a_standbys_first_write_does_not_publish_the_entries_that_it_has_received():
+    """Both nodes sign with the owner's key, so the gossip would repeat every entry that the write examines."""
+    with Swarm() as swarm:
+        main_node, standby = swarm.start(2)
+        space = main_node.json("POST", "/v1/spaces", {})["id"]
+        join(main_node, space, standby, "owner")
+        wait_for("the gossip", lambda: put(main_node, space, "first", "1") and get(standby, space, "first"), 30)
+        for number in range(100):
+            put(main_node, space, f"k{number}", os.urandom(1000).hex())
+        wait_equal([main_node, standby], space)
+        before = standby.json("GET", "/v1/node")["bytes_out"]
+        put(standby, space, "last", "1")
+        wait_equal([main_node, standby], space)
+        sent = standby.json("GET", "/v1/node")["bytes_out"] - before
+        check(sent < 100_000, f"the standby has sent {sent} bytes")
+
+
 if __name__ == "__main__":
     main(three_members_write_one_is_off_for_a_while_and_all_are_equal_again,
          who_was_away_is_told_everything_once, a_put_waits_until_members_have_it,
@@ -565,4 +582,4 @@ if __name__ == "__main__":
          one_member_with_a_slow_clock_blocks_no_writes, names_of_keys_do_not_drive_the_terminal,
          a_full_store_is_a_clear_error_and_the_rest_goes_on,
          a_cut_network_heals_in_seconds, the_example_is_a_store_that_survives_partitions,
-         killed_while_writing_no_acknowledged_write_is_lost)
+         killed_while_writing_no_acknowledged_write_is_lost, a_standbys_first_write_does_not_publish_the_entries_that_it_has_received)

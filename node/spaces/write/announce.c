@@ -427,9 +427,11 @@ const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp)
     return &sp->topic;
 }
 
-void gn_announce_wrote(struct gn_announce_space *sp)
+void gn_announce_wrote(struct gn_announce_space *sp, uint64_t first_change)
 {
-    GN_CHECK(!sp->leaving);
+    GN_CHECK(!sp->leaving && first_change > 0);
+    if (!sp->wrote) /* The changes since the last local write were received, and can be millions. */
+        sp->published = first_change - 1U;
     sp->wrote = true;
     mark_announce_busy(sp);
 }

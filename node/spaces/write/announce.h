@@ -49,7 +49,7 @@ void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which 
 void gn_announce_rekeyed(struct gn_announce_space *sp);
 const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp); /* Returns the id of the gossip topic. */
 /* Records a local write, which is sent to the members after it has been committed. */
-void gn_announce_wrote(struct gn_announce_space *sp);
+void gn_announce_wrote(struct gn_announce_space *sp, uint64_t first_change);
 /* Excludes the writes of the open batch from gossip. The caller must deliver all of them to the members. */
 void gn_announce_skip_gossip(struct gn_announce_space *sp);
 /* Marks the space as public, as part of the store's open write batch. From then on, the owner's node also publishes

@@ -382,7 +382,7 @@ static void await_commit(struct write *w, struct gn_writes_space *sp, size_t ent
     s->writes_len++;
     s->unsubmitted_len++;
     mark_writes_busy(sp);
-    gn_announce_wrote(sp->announce);
+    gn_announce_wrote(sp->announce, w->first_change);
     if (w->wanted > 1U && sp->first_unsubmitted == 0)
         sp->first_unsubmitted = w->first_change;
     w->skips_gossip = entries >= BULK_MIN || (w->wanted > 1U && gn_pushes_reach_all(sp->pushes));
