@@ -1,10 +1,12 @@
 """Moves and restores nodes that have every kind of state, and checks that nothing is lost silently."""
 import ctypes
+import fcntl
 import json
 import os
 import pathlib
 import re
 import shutil
+import threading
 
 from libswarm import Failure, Node, Swarm, check, extended, main, wait_for
 
@@ -287,6 +289,18 @@ def a_vanished_database_of_spaces_prevents_the_start_and_the_backup():
         check(count_spaces() == 0 and not marker.exists(), "the marker has outlasted the name 'spaces'")
 
 
+def a_backup_of_a_stopped_node_waits_for_another_backup():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        node.stop()
+        phrase = write(pathlib.Path(swarm.dir, "phrase"), b"correct horse battery\n")
+        with open(pathlib.Path(node.dir, "lock"), "r+") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            threading.Timer(1, fcntl.lockf, [lock, fcntl.LOCK_UN]).start()
+            say(node, "backup", pathlib.Path(swarm.dir, "backup"), "--passphrase-file", phrase)
+
+
 if __name__ == "__main__":
     main(a_moved_node_has_all_of_its_state, an_older_backup_of_a_running_node_undoes_no_change_and_names_every_gap,
-         every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout, a_vanished_database_of_spaces_prevents_the_start_and_the_backup)
+         every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout, a_vanished_database_of_spaces_prevents_the_start_and_the_backup,
+         a_backup_of_a_stopped_node_waits_for_another_backup)

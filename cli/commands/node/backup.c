@@ -14,6 +14,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/cmd.h"
@@ -22,6 +23,8 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
+#define LOCK_WAIT GN_MINUTES(2)
+#define LOCK_POLL_US 100000U
 #define PASSPHRASE_MAX 1024U
 #define PASSPHRASE_MIN 8U
 
@@ -311,6 +314,24 @@ static int save_stopped(const struct gn_cli *cli, json_t *report, struct gn_back
     return exit_code_of(err, why);
 }
 
+/* Sets `*is_running` if a node responds. A lock without a response belongs to a node that is starting or stopping, or
+ * to another backup. */
+static int find_node(struct gn_cli *cli, bool *is_running)
+{
+    const gn_time_us until = gn_os_clock_now() + LOCK_WAIT;
+    while (!(*is_running = gn_cli_has_node(cli)) && gn_datadir_is_locked(cli->data_dir)) {
+        if (!cli->client)
+            return GN_EXIT_FAILED; /* gn_cli_has_node has reported why the socket is unusable. */
+        if (gn_os_clock_now() > until)
+            return gn_cli_fail(GN_EXIT_TIMEOUT,
+                               "cannot back up %s: another backup, or a node that does not respond, has kept the "
+                               "folder locked for two minutes",
+                               cli->data_dir);
+        (void)usleep(LOCK_POLL_US);
+    }
+    return GN_EXIT_DONE;
+}
+
 static int cmd_backup(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "";
@@ -325,7 +346,9 @@ static int cmd_backup(struct gn_cli *cli)
         code = check_identity(cli);
     if (!code)
         code = read_passphrase(cli, passphrase, true);
-    const bool running = !code && (gn_datadir_is_locked(cli->data_dir) || gn_cli_has_node(cli));
+    bool running = false;
+    if (!code)
+        code = find_node(cli, &running);
     const struct gn_backup_job job = {.folder = cli->data_dir,
                                       .file = file,
                                       .has_fd = is_piped,
