@@ -915,8 +915,9 @@ static void on_topics_flushed(void *data)
 {
     struct gn_node *n = data;
     n->flushed_at = gn_os_clock_now();
-    if (gn_topics_unsent(n->topics) > 0)
-        gn_datadir_note_unsent(&n->dir, gn_topics_unsent(n->topics));
+    const struct gn_datadir_unsent unsent = {gn_topics_unsent(n->topics), gn_topics_undelivered(n->topics)};
+    if (unsent.slow > 0 || unsent.unreachable > 0)
+        gn_datadir_note_unsent(&n->dir, unsent);
     if (n->awaits_flush)
         close_topics(n);
 }

@@ -196,23 +196,28 @@ bool gn_datadir_is_locked(const char *path)
     return locked;
 }
 
-void gn_datadir_note_unsent(const struct gn_datadir *d, uint64_t messages)
+void gn_datadir_note_unsent(const struct gn_datadir *d, struct gn_datadir_unsent unsent)
 {
-    char path[PATH_MAX], text[32];
-    const int len = snprintf(text, sizeof text, "%llu\n", (unsigned long long)messages);
+    char path[PATH_MAX], text[48];
+    int len = snprintf(text, sizeof text, "%llu\n", (unsigned long long)unsent.slow);
+    if (unsent.unreachable > 0)
+        len += snprintf(text + len, sizeof text - (size_t)len, "%llu\n", (unsigned long long)unsent.unreachable);
     if (gn_datadir_join(path, d->path, UNSENT_NOTE) == GN_OK)
         (void)!gn_os_owned_write(path, text, (size_t)len, GN_OWNED_SECRET);
 }
 
-uint64_t gn_datadir_unsent(const char *path)
+struct gn_datadir_unsent gn_datadir_unsent(const char *path)
 {
-    char name[PATH_MAX], text[32] = "";
+    char name[PATH_MAX], text[48] = "", *rest = NULL;
+    struct gn_datadir_unsent unsent = {0};
     const int fd = gn_datadir_join(name, path, UNSENT_NOTE) ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
-        return 0;
+        return unsent;
     (void)!read(fd, text, sizeof text - 1U);
     (void)close(fd);
-    return strtoull(text, NULL, 10);
+    unsent.slow = strtoull(text, &rest, 10);
+    unsent.unreachable = strtoull(rest, NULL, 10);
+    return unsent;
 }
 
 static enum gn_err check_not_moved(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])

@@ -70,10 +70,14 @@ GN_MUST_CHECK enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d);
 const char *gn_datadir_system(void);
 /* Returns true if a process holds the lock of the data folder `path`. */
 bool gn_datadir_is_locked(const char *path);
-/* Records until the next start the number of topic messages that the shutdown had no time to send. */
-void gn_datadir_note_unsent(const struct gn_datadir *d, uint64_t messages);
-/* Returns that number for the last run in the data folder `path`, or 0 if the run has noted none. */
-uint64_t gn_datadir_unsent(const char *path);
+/* The numbers of topic messages that a shutdown has not sent, because neighbours were slow or unreachable. */
+struct gn_datadir_unsent {
+    uint64_t slow, unreachable;
+};
+/* Records those numbers until the next start. */
+void gn_datadir_note_unsent(const struct gn_datadir *d, struct gn_datadir_unsent unsent);
+/* Returns the numbers for the last run in the data folder `path`. They are 0 if the run has noted none. */
+struct gn_datadir_unsent gn_datadir_unsent(const char *path);
 /* Returns the name of the file system, such as "NFS", if `path` is on a known network file system. Otherwise returns
  * NULL. */
 const char *gn_datadir_remote(const char *path);

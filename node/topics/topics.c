@@ -321,10 +321,15 @@ static void unlink_topic(struct gn_topics *t, struct gn_topics_topic *topic)
     gn_timer_cancel(&t->topic_timers, &topic->timer);
 }
 
+static uint64_t count_undelivered(const struct gn_topics_topic *topic)
+{
+    return has_found_members(topic) ? topic->unheard : 0;
+}
+
 static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_LEAVE, .topic = topic->target};
-    if (owes_messages(topic) && has_found_members(topic))
+    if (count_undelivered(topic) > 0)
         GN_LOG(t->config.log, GN_LOG_WARN, "topics.undelivered", GN_F_ID("topic", &topic->target),
                GN_F_U64("messages", topic->unheard));
     unlink_topic(t, topic);
@@ -852,6 +857,16 @@ void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *d
 uint64_t gn_topics_unsent(const struct gn_topics *t)
 {
     return t ? t->unsent : 0;
+}
+
+uint64_t gn_topics_undelivered(const struct gn_topics *t)
+{
+    uint64_t messages = 0;
+    if (!t)
+        return 0;
+    GN_LIST_FOR (n, &t->topics)
+        messages += count_undelivered(GN_CONTAINER_OF(n, struct gn_topics_topic, node));
+    return messages;
 }
 
 static void free_topics(struct gn_topics *t)

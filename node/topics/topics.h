@@ -76,6 +76,9 @@ GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_
 void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *data), void *data);
 /* Returns an upper bound on the messages that were still being sent when the flush reached `until`. `t` may be NULL. */
 uint64_t gn_topics_unsent(const struct gn_topics *t);
+/* Returns the number of messages that no neighbour has received, although their topics have members. `t` may be NULL.
+ */
+uint64_t gn_topics_undelivered(const struct gn_topics *t);
 /* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
  * with GN_E_CANCELLED. Call this before gn_host_close. */
 void gn_topics_close(struct gn_topics *t);

@@ -135,6 +135,20 @@ def a_stop_that_runs_out_of_time_counts_the_unsent_messages() -> None:
 
 
 @extended
+def a_stop_during_an_outage_counts_the_undelivered_messages() -> None:
+    with Swarm() as swarm:
+        subscriber, publisher = swarm.start(3)[1:]
+        with subscription(subscriber, "news"):
+            await_subscriber(publisher)
+        subscriber.kill()
+        wait_for("the outage", lambda: not publisher.json("GET", "/v1/topics")["topics"][0]["neighbours"], 90)
+        check(publisher.cli("publish", "news", "lost").returncode == 0, "publish has failed")
+        result = publisher.cli("stop")
+        publisher.wait_end()
+        check(result.returncode == 0 and b"1 of the node's published messages" in result.stderr, result)
+
+
+@extended
 def simultaneous_long_messages_arrive_if_the_budget_holds_them() -> None:
     with Swarm() as swarm:
         owner, nodes = serve(swarm, large_values=True), swarm.start(7)
@@ -171,4 +185,4 @@ if __name__ == "__main__":
     main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
          an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,
-         the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber)
+         the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber, a_stop_during_an_outage_counts_the_undelivered_messages)

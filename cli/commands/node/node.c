@@ -123,12 +123,16 @@ static int cmd_stop(struct gn_cli *cli)
                                "timed out waiting for the node (pid %ld) to stop. Check the node's log", (long)pid);
         (void)usleep(STOP_POLL_US);
     }
-    const unsigned long long unsent = gn_datadir_unsent(cli->data_dir);
-    if (unsent > 0)
+    const struct gn_datadir_unsent unsent = gn_datadir_unsent(cli->data_dir);
+    if (unsent.unreachable > 0)
+        gn_cli_warn("%llu of the node's published messages reached no other node, because no member of their topic was "
+                    "reachable",
+                    (unsigned long long)unsent.unreachable);
+    if (unsent.slow > 0)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "the node has stopped, but up to %llu of its published messages had not reached a slow "
                            "neighbour after 20 s",
-                           unsent);
+                           (unsigned long long)unsent.slow);
     gn_cli_say(cli, "stopped");
     return GN_EXIT_DONE;
 }

@@ -136,13 +136,14 @@ static void the_unsent_count_lasts_until_the_next_start_and_leaves_the_lock_unch
     struct stat lock;
     char why[GN_DATADIR_WHY_MAX];
     assert_int_equal(gn_datadir_open(&d, why, *state), GN_OK);
-    gn_datadir_note_unsent(&d, 1400);
+    gn_datadir_note_unsent(&d, (struct gn_datadir_unsent){.slow = 1400, .unreachable = 7});
     assert_int_equal(fstat(d.lock_fd, &lock), 0);
     assert_int_equal(lock.st_size, snprintf(NULL, 0, "%ld\n", (long)getpid()));
     gn_datadir_close(&d);
-    assert_int_equal(gn_datadir_unsent(*state), 1400);
+    assert_int_equal(gn_datadir_unsent(*state).slow, 1400);
+    assert_int_equal(gn_datadir_unsent(*state).unreachable, 7);
     assert_int_equal(gn_datadir_open(&d, why, *state), GN_OK);
-    assert_int_equal(gn_datadir_unsent(*state), 0);
+    assert_int_equal(gn_datadir_unsent(*state).slow, 0);
     gn_datadir_close(&d);
 }
 
