@@ -167,7 +167,12 @@ def a_member_owns_a_download_and_loses_no_file():
         check(tree(target)["big"][0] == b"mine", "a file was overwritten")
         m.member("fetch", "--force", link.replace("&kind=folder", ""))
         check(tree(target) == tree(photos), "--force with a truncated link did not restore the file")
-        m.member("fetch", link.replace("&kind=folder", "").replace("name=Photos", "name=photo.jpg"), "-o", m.home, code=6, text="kind=folder")
+        os.mkdir(photos + "2")
+        write(photos + "2/.profile", b"planted")
+        cut = m.other.json("POST", "/v1/files", {"path": photos + "2"})["link"].replace("&kind=folder", "")
+        for text, path in (cut, target), (cut.replace("name=Photos2", "name="), m.home):
+            m.member("fetch", text, "-o", path, code=6, text="kind=folder")
+        check(list(tree(m.member("fetch", cut))) == [".profile"], "the cut link did not fetch exactly its folder")
         m.member("fetch", link, "-o", "part", "--only", "deep/run")
         check(list(tree(m.home + "/part")) == ["deep", "deep/run"], "--only selected other entries")
 

@@ -307,6 +307,7 @@ static int init_update(struct copy *c, struct gn_slice bitmap)
                                    .selection = &c->selection,
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL,
                                    .prunes = gn_cli_value(c->cli, "delete") != NULL,
+                                   .lacks_kind = !c->link->folder,
                                    .shows_file = gn_files_target_shows_file(c->link) && !gn_cli_value(c->cli, "only"),
                                    .trusts_files = true};
     enum gn_err err = gn_blob_guard_new(&c->update.guard, c->cli->data_dir);

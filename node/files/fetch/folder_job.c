@@ -103,11 +103,12 @@ static void on_read_done(struct gn_job *w)
     job->config.read(job->config.owner, &result);
 }
 
-void gn_files_folder_job_read(struct gn_files_folder_job *job, const char *root)
+void gn_files_folder_job_read(struct gn_files_folder_job *job, const char *root, struct gn_files_anchor anchor)
 {
     GN_CHECK(job->phase == FOLDER_IDLE);
     job->phase = FOLDER_READING;
     job->update.root = root;
+    job->update.anchor = anchor;
     gn_job_start(&job->work, job->config.env->group, GN_JOB_HEAVY, run_read_manifest, on_read_done);
 }
 
@@ -246,7 +247,9 @@ enum gn_err gn_files_folder_job_new(struct gn_files_folder_job **out, const stru
                                      .guard = config->env->guard,
                                      .dir = config->env->dir,
                                      .prunes = config->prunes,
+                                     .lacks_kind = config->lacks_kind,
                                      .shows_file = config->shows_file,
+                                     .started_ino = config->started_ino,
                                      .trusts_files = config->trusts_files};
     return GN_OK;
 }

@@ -8,6 +8,7 @@
 #define GN_NODE_FILES_FETCH_FOLDER_JOB_H
 
 #include "node/files/env.h"
+#include "node/files/fetch/plan.h"
 #include "node/files/selection.h"
 #include "overlay/files/fetch.h"
 #include "overlay/files/link.h"
@@ -38,10 +39,11 @@ struct gn_files_folder_synced {
 struct gn_files_folder_job_config {
     const struct gn_files_env *env;
     const struct gn_file_link *link;
-    const char *only;  /* The patterns that select a part of the folder, or NULL. */
-    bool list;         /* No entry is selected. */
-    bool prunes;       /* Unlisted entries at the target are deleted. */
-    bool shows_file;   /* See struct gn_update. */
+    const char *only;            /* The patterns that select a part of the folder, or NULL. */
+    bool list;                   /* No entry is selected. */
+    bool prunes;                 /* Unlisted entries at the target are deleted. */
+    bool lacks_kind, shows_file; /* These fields and `started_ino` are described in struct gn_update. */
+    uint64_t started_ino;
     bool trusts_files; /* The owner decides whether an existing file is a conflict. */
     void (*read)(void *owner, const struct gn_files_folder_read *result);
     void (*synced)(void *owner, const struct gn_files_folder_synced *result);
@@ -64,7 +66,7 @@ GN_MUST_CHECK enum gn_err gn_files_folder_job_new(struct gn_files_folder_job **o
 void gn_files_folder_job_set_overwrite(struct gn_files_folder_job *job, bool overwrite);
 /* Reads the manifest and the bitmap from the data folder, checks the directory `root`, and then calls `read`. Borrows
  * `root`. If `root` is NULL, the job neither checks nor completes a directory. */
-void gn_files_folder_job_read(struct gn_files_folder_job *job, const char *root);
+void gn_files_folder_job_read(struct gn_files_folder_job *job, const char *root, struct gn_files_anchor anchor);
 /* Starts to watch for lost writes. Call this function after a successful read, and before the first entry. */
 void gn_files_folder_job_begin_files(struct gn_files_folder_job *job);
 /* Syncs the small files, completes the directory, and then calls `synced`. All entries must have ended. */

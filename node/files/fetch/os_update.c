@@ -11,7 +11,6 @@
 #include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
-#include "node/files/fetch/target.h"
 #include "node/files/fetch/tree.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest_path.h"
@@ -47,10 +46,11 @@ struct update_walk {
     struct gn_os_tree disk;
     enum update_pass pass;
     size_t files, obstacles, spared, deleted; /* Numbers of entries in the current pass. */
-    bool has_unlisted;                        /* An entry is neither listed nor a part file. */
-    struct update_tally omitted;              /* The symbolic links that were not created. */
-    struct update_tally denied;               /* The entries that this user may not read or delete. */
-    struct update_tally hidden;               /* The files that are private here, but not in the shared folder. */
+    bool has_entries;                         /* The root is not empty. */
+    bool needs_marker;
+    struct update_tally omitted; /* The symbolic links that were not created. */
+    struct update_tally denied;  /* The entries that this user may not read or delete. */
+    struct update_tally hidden;  /* The files that are private here, but not in the shared folder. */
     gn_update_list_fn list;
     void *data;
     char path[PATH_MAX];  /* The absolute path of the current entry. */
@@ -488,7 +488,7 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
 {
     const struct gn_manifest_entry *e = gn_files_tree_find(&w->tree, gn_slice_str(w->relative));
     struct stat st;
-    w->has_unlisted |= !e && !gn_path_is_part(name);
+    w->has_entries = true;
     if (!w->u->prunes && (!e || gn_own_files_belongs_to_node("", w->path)))
         return GN_OK;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
@@ -545,7 +545,7 @@ static enum gn_err run_pass(struct update_walk *w, enum update_pass pass)
     w->pass = pass;
     w->files = w->obstacles = w->spared = 0;
     w->denied = (struct update_tally){0};
-    w->path[strlen(w->u->root)] = '\0';
+    (void)snprintf(w->path, sizeof w->path, "%s", w->u->root);
     return w->disk.fd >= 0 ? walk_directory(w, w->disk.fd, ".") : GN_OK;
 }
 
@@ -567,30 +567,87 @@ static enum gn_err close_walk(struct update_walk *w, enum gn_err err)
     return err && !w->u->message[0] ? fail_update(w->u, err, "cannot update", w->u->root, gn_err_text(err)) : err;
 }
 
-/* ---- links that show a file ---- */
+/* ---- links without kind=folder ---- */
 
-static bool lists_hidden_entry(const struct gn_files_tree *tree)
+/* The marker is an empty file, which shows that a download of this folder has passed check_unlabelled. */
+static bool name_marker(const struct gn_update *u, char out[PATH_MAX])
 {
-    for (size_t i = 0; i < tree->len; i++) {
-        const char *path = (const char *)tree->entries[i].path.data;
-        if (path[0] == '.' || strstr(path, "/."))
-            return true;
-    }
-    return false;
+    char id[GN_ID_TEXT_LEN + 1U];
+    gn_id_print(id, &u->link->root);
+    return snprintf(out, PATH_MAX, "%s/.%s" GN_PATH_PART_SUFFIX, u->root, id) < PATH_MAX;
 }
 
-/* A shell cuts the label `kind` off, but so does an author who wants to write among the user's files. A directory
- * without other entries counts as an earlier attempt. Needs the result of PASS_CHECK. */
-static enum gn_err check_disguised(struct update_walk *w)
+/* Errors are ignored, because the download's first write reports them. */
+static void create_marker(struct update_walk *w)
+{
+    const struct gn_update *u = w->u;
+    int folder = -1;
+    if (!name_marker(u, w->path) || gn_files_plan_is_away(u->root, u->anchor) ||
+        gn_own_files_belongs_to_node("", w->path) || (u->dir && gn_blob_guard_check_new(u->dir, w->path)) ||
+        gn_blob_folder_open(&folder, w->path, strlen(u->root), true))
+        return;
+    (void)mknodat(folder, gn_blob_folder_name(w->path), S_IFREG | 0600, 0);
+    (void)close(folder);
+}
+
+/* Returns true if the root is missing or empty, or if this download has already started to write there. */
+static bool owns_root(struct update_walk *w)
+{
+    struct stat st;
+    if (stat(w->u->root, &st) != 0 || (uint64_t)st.st_ino == w->u->started_ino)
+        return true;
+    return (w->disk.fd >= 0 && !w->has_entries && w->denied.count == 0) ||
+           (name_marker(w->u, w->path) && lstat(w->path, &st) == 0);
+}
+
+/* Returns true if the download would create or change the entry at w->path. */
+static bool would_write(struct update_walk *w, const struct gn_manifest_entry *e)
+{
+    struct gn_id expected, found;
+    struct stat st;
+    if (e->type == GN_MANIFEST_FOLDER)
+        return !gn_os_part_is_folder(w->path);
+    if (e->type == GN_MANIFEST_SYMLINK)
+        return !gn_slice_eq(read_link(w, AT_FDCWD, w->path), e->target) &&
+               gn_files_tree_confines(&w->tree, e, read_existing_link, w);
+    if (lstat(w->path, &st) != 0 || (uint64_t)st.st_size != e->length ||
+        (w->u->overwrite && e->type == GN_MANIFEST_PROGRAM && !(st.st_mode & S_IXUSR)))
+        return true;
+    gn_files_member_id(&expected, e);
+    return gn_place_identify(&found, AT_FDCWD, w->path, is_update_stopped, w->u) || !gn_id_eq(&found, &expected);
+}
+
+static enum gn_err refuse_unlabelled(struct update_walk *w, const char *before, const char *path)
+{
+    return fail_update(w->u, GN_E_REFUSED, before, path,
+                       "the link lacks kind=folder. Use the complete link in quotes, or fetch to a new directory");
+}
+
+/* A shell cuts the label `kind` off, but so does an author who wants to plant files such as .git/config. Needs the
+ * result of PASS_CHECK. */
+static enum gn_err check_unlabelled(struct update_walk *w)
 {
     struct gn_update *u = w->u;
-    const bool has_others = w->has_unlisted || w->denied.count > 0 || w->disk.fd < 0;
-    const bool is_harmless = gn_files_target_has_name(u->link, u->root) && !lists_hidden_entry(&w->tree);
-    if ((!has_others || is_harmless) && !gn_os_part_is_home(u->root))
-        return GN_OK;
-    return fail_update(u, GN_E_REFUSED, "refusing to merge a folder into", u->root,
-                       "the link shows a file, because it lacks kind=folder. Use the complete link in quotes, or "
-                       "fetch to a new directory");
+    const bool merges = u->shows_file && !owns_root(w);
+    bool has_hidden = false;
+    if (merges && u->prunes)
+        return refuse_unlabelled(w, "refusing to delete files in", u->root);
+    for (size_t i = 0; i < w->tree.len; i++) {
+        const struct gn_manifest_entry *e = &w->tree.entries[i];
+        if (snprintf(w->path, sizeof w->path, "%s/%s", u->root, (const char *)e->path.data) >= PATH_MAX)
+            continue; /* The download reports this path. */
+        char *hidden = strstr(w->path + strlen(u->root), "/.");
+        if (!hidden)
+            continue;
+        has_hidden = true;
+        *hidden = '\0';
+        const bool is_protected = merges ? gn_os_part_is_folder(w->path) : gn_os_part_is_home(w->path);
+        *hidden = '/';
+        if (is_protected && would_write(w, e))
+            return is_update_stopped(u) ? GN_E_CANCELLED : refuse_unlabelled(w, "refusing to write", w->path);
+    }
+    w->needs_marker = has_hidden && u->shows_file;
+    return GN_OK;
 }
 
 /* ---- the steps ---- */
@@ -599,13 +656,14 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
 {
     struct update_walk w;
     forget_obstacles(u);
-    if (!u->prunes && !gn_os_part_is_folder(u->root))
+    if (!u->prunes && !u->shows_file && !gn_os_part_is_folder(u->root))
         return GN_OK;
     enum gn_err err = open_walk(&w, u);
     if (!err)
         err = run_pass(&w, PASS_CHECK);
-    if (!err && u->shows_file && !u->prunes)
-        err = check_disguised(&w);
+    if (!err && u->lacks_kind)
+        err = check_unlabelled(&w);
+    u->lacks_kind &= err != GN_OK; /* A repeated check would find the download's own files. */
     if (u->obstacles_len > 0)
         qsort(u->obstacles, u->obstacles_len, sizeof *u->obstacles, compare_obstacles);
     u->had_files = w.files > 0;
@@ -613,7 +671,11 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
     const bool needs_equal_files = !u->overwrite && !u->trusts_files && u->had_files;
     const bool compares = needs_equal_files && w.files < w.tree.files;
     u->may_differ = needs_equal_files && !compares;
-    return close_walk(&w, err || !compares ? err : run_pass(&w, PASS_COMPARE));
+    if (!err && compares)
+        err = run_pass(&w, PASS_COMPARE);
+    if (!err && w.needs_marker)
+        create_marker(&w);
+    return close_walk(&w, err);
 }
 
 enum gn_err gn_os_update_preview(struct gn_update *u, gn_update_list_fn list, void *data)
@@ -662,6 +724,8 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     struct update_walk w;
     const bool has_work = u->prunes || u->selection->manifest->symlinks > 0 || u->obstacles_len > 0;
     const bool is_inexact = gn_private_is_full(u->link->private_files) && !u->bitmap;
+    if (name_marker(u, w.path))
+        (void)unlink(w.path);
     if (!has_work && !is_inexact && !(u->overwrite && u->had_files))
         return GN_OK;
     enum gn_err err = open_walk(&w, u);

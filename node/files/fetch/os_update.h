@@ -10,6 +10,7 @@
 
 #include <stdatomic.h>
 
+#include "node/files/fetch/plan.h"
 #include "node/files/selection.h"
 #include "overlay/files/link.h"
 #include "storage/blob/blob_entry.h"
@@ -23,9 +24,12 @@ struct gn_update {
     const struct gn_files_selection *selection;
     struct gn_blob_guard *guard;   /* The node's own files, or NULL. */
     const struct gn_blob_dir *dir; /* The node's blob folder, or NULL outside a node. */
+    uint64_t started_ino;          /* The directory to which a resumed transfer has written, or 0. */
+    struct gn_files_anchor anchor; /* The root is not created while this directory is missing. */
     bool overwrite;
     bool prunes;       /* Unlisted entries are deleted. This needs `overwrite`, and a selection of all entries. */
-    bool shows_file;   /* The link shows a file, so the user does not expect a folder to be merged with other files. */
+    bool lacks_kind;   /* The link lacks kind=folder, so no hidden entry is written into a home folder. */
+    bool shows_file;   /* The link also has a name, so no hidden entry is written into any existing directory. */
     bool trusts_files; /* The caller decides whether an existing file is a conflict. */
     atomic_bool stop;  /* Any thread may set this field to end a step with GN_E_CANCELLED. */
     char message[320]; /* Explains an error. After a success, reports deletions and differences from the folder. */
@@ -49,8 +53,8 @@ bool gn_os_update_path(const struct gn_update *u, char out[GN_BLOB_PATH_MAX + 1U
 
 /* Returns GN_E_REFUSED if unlisted entries must not be deleted under the root. Needs no selection. */
 GN_MUST_CHECK enum gn_err gn_os_update_check_root(struct gn_update *u);
-/* Finds the obstacles, and changes nothing. Returns GN_E_EXISTS or GN_E_REFUSED if the download would be refused, or a
- * system error. */
+/* Finds the obstacles. Returns GN_E_EXISTS or GN_E_REFUSED if the download would be refused, or a system error. Changes
+ * nothing, except that a success with `shows_file` may create the root and a marker file in it. */
 GN_MUST_CHECK enum gn_err gn_os_update_begin(struct gn_update *u);
 /* Completes a directory whose files are all in place and durable. Returns the errors of gn_os_update_begin. */
 GN_MUST_CHECK enum gn_err gn_os_update_finish(struct gn_update *u);

@@ -16,9 +16,11 @@
 #define SAVED_VERSION 2U
 /* The value of the byte `overwrite` for a transfer that also deletes. An earlier release only overwrites. */
 #define SAVED_PRUNES 2U
+/* One byte for each transfer follows the extensions. Release 0.6.0 and earlier ones ignore these bytes. */
+#define SAVED_KEEPS_NAME 1U
 #define EXTENSION_VERSION 1U
 #define EXTENSION_MAX (1U + 8U + 2U + 2U + GN_FILES_REUSE_MAX)
-#define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX + EXTENSION_MAX)
+#define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX + EXTENSION_MAX + 1U)
 
 _Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
                "the list of transfers must fit into one stored value");
@@ -70,6 +72,10 @@ static enum gn_err save_list(const struct gn_files_env *env, const struct gn_fil
         gn_writer_u16(&w, saved[i].anchor.len);
         write_saved_text(&w, saved[i].reuse);
     }
+    for (size_t i = 0; i < len; i++) {
+        if ((saved[i].only != NULL) == selections)
+            gn_writer_u8(&w, saved[i].keeps_name ? SAVED_KEEPS_NAME : 0U);
+    }
     const enum gn_err err =
         gn_store_meta_put(env->store, selections ? SELECTIONS_NAME : SAVED_NAME, gn_slice_of(bytes, w.len));
     gn_alloc_free(env->alloc, bytes);
@@ -93,7 +99,7 @@ static char *read_saved_text(const struct gn_files_env *env, struct gn_reader *r
 }
 
 struct stored_list {
-    struct gn_reader entries, extension;
+    struct gn_reader entries, extension, names;
     uint8_t version;
     bool selections;
 };
@@ -101,10 +107,15 @@ struct stored_list {
 static void find_extension(struct stored_list *list, uint16_t count)
 {
     struct gn_reader *r = &list->extension;
-    for (*r = list->entries; count > 0; count--) {
+    *r = list->entries;
+    for (uint16_t i = 0; i < count; i++) {
         (void)gn_reader_take(r, list->version >= 2U ? 8U + 1U + 8U : 8U + 1U);
         for (unsigned texts = list->selections ? 3U : 2U; texts > 0; texts--)
             (void)gn_reader_take(r, gn_reader_u16(r));
+    }
+    for (list->names = *r; count > 0; count--) {
+        (void)gn_reader_take(&list->names, 1U + 8U + 2U);
+        (void)gn_reader_take(&list->names, gn_reader_u16(&list->names));
     }
 }
 
@@ -136,6 +147,7 @@ static void load_transfer(const struct gn_files_env *env, struct stored_list *li
     char *path = read_saved_text(env, r);
     char *only = selections ? read_saved_text(env, r) : NULL;
     char *reuse = read_extension(env, &list->extension, &saved);
+    saved.keeps_name = gn_reader_u8(&list->names) == SAVED_KEEPS_NAME;
     saved.link = link;
     saved.only = only;
     saved.path = path && path[0] ? path : NULL;

@@ -57,8 +57,10 @@ struct gn_files_transfer {
     char *only;        /* The patterns that select a part of the folder, or NULL. */
     bool list;         /* Only the folder's manifest is fetched. */
     bool link_is_file; /* The link of a partial transfer describes a single file. */
+    bool lacks_kind;   /* The link as it was given has no kind=folder. */
     bool shows_file;   /* The result of gn_files_target_shows_file for the link as it was given. */
     bool is_chosen;    /* `path` is the target of an earlier transfer, and its last name may come from the link. */
+    bool keeps_name;   /* `is_chosen` is set, but the last name comes from the user. */
     bool overwrite;    /* The user allows different files at the target to be replaced. */
     bool prunes;       /* Entries at the target that the folder does not list are deleted. */
     bool is_attached;
@@ -419,7 +421,7 @@ static void start_reading_manifest(struct gn_files_transfer *t)
     GN_CHECK(t->fetch && (t->phase == PHASE_MANIFEST || t->phase == PHASE_BITMAP) && t->active.len == 0);
     t->phase = PHASE_READING;
     gn_files_folder_job_set_overwrite(t->job, t->overwrite);
-    gn_files_folder_job_read(t->job, t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target);
+    gn_files_folder_job_read(t->job, t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target, t->anchor);
 }
 
 /* Continues with the link's own list if no provider has the bitmap, which earlier releases do not pass on. */
@@ -586,7 +588,8 @@ static enum gn_err restore_target(struct gn_files_transfer *t, char out[GN_BLOB_
     if (t->path[0] != '/' || (size_t)snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s", t->path) > GN_BLOB_PATH_MAX)
         return GN_E_INVALID;
     char *name = strrchr(out, '/') + 1;
-    if (name[0] != '.' || !t->link.folder || !t->shows_file || !gn_files_target_has_name(&t->link, out))
+    if (name[0] != '.' || t->keeps_name || !t->link.folder || !t->shows_file ||
+        !gn_files_target_has_name(&t->link, out))
         return GN_OK;
     const struct gn_files_anchor existing = gn_files_plan_anchor(out);
     if (existing.len == strlen(out) && existing.ino == t->folder_ino)
@@ -1165,7 +1168,9 @@ static enum gn_err create_folder_job(struct gn_files_transfer *t)
         .only = t->only,
         .list = t->list,
         .prunes = t->prunes,
+        .lacks_kind = t->lacks_kind,
         .shows_file = t->shows_file,
+        .started_ino = t->folder_ino,
         .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && t->folder_ino != 0,
         .read = on_manifest_read,
         .synced = on_small_files_synced,
@@ -1179,8 +1184,10 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
     if (err)
         return err;
+    t->lacks_kind = !t->link.folder;
     t->shows_file = gn_files_target_shows_file(&t->link) && !params->only;
     t->is_chosen = params->is_chosen;
+    t->keeps_name = params->keeps_name;
     const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
     if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
         t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
@@ -1476,6 +1483,7 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .link = t->link_text,
                                    .path = t->target,
                                    .is_chosen = true,
+                                   .keeps_name = t->is_chosen ? t->keeps_name : is_same_text(t->path, t->target),
                                    .overwrite = t->overwrite,
                                    .prunes = t->prunes,
                                    .is_attached = t->is_attached,
