@@ -198,20 +198,35 @@ def delete_stays_inside_its_target_and_spares_secrets():
         expect(run("--data-dir", node.dir, *delete, live, env={**os.environ, "HOME": str(live / "app")}), 6, "home folder")
 
 
-@extended
-def a_failed_deletion_still_updates_the_links():
+def fetch_unprivileged(node, link, target):
+    unprivileged = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
+    return subprocess.run([*unprivileged, PROGRAM, "fetch", link, "--standalone", "--data-dir", node.dir, "--listen", "127.0.0.1:0", "-f",
+                           "--delete", "-o", target], capture_output=True, env={"HOME": str(target.parent / "home")}, timeout=30 * PATIENCE)
+
+
+def a_denied_deletion_fails_after_the_rest_of_the_update():
     with nodes(1) as (top, node):
         link = share(node, top / "app", {"a.2": b"2", "a": "a.2"})
-        live = make(top / "live", {"a.1": b"1", "a": "a.1", "locked/f": b"f", "lost+found": None})
-        (live / "lost+found").chmod(0)
+        live = make(top / "live", {"a.1": b"1", "a": "a.1", "locked/f": b"f"})
         (live / "locked").chmod(0o555)
-        unprivileged = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
-        done = subprocess.run([*unprivileged, PROGRAM, "fetch", link, "--standalone", "--data-dir", node.dir, "--listen", "127.0.0.1:0",
-                               "-f", "--delete", "-o", live], capture_output=True, env={"HOME": str(top / "home")}, timeout=30 * PATIENCE)
+        done = fetch_unprivileged(node, link, live)
         (live / "locked").chmod(0o755)
-        (live / "lost+found").chmod(0o755)
-        expect(done, text="deleted 1 unlisted path; had no permission to delete 2 paths: lo")
-        check(os.readlink(live / "a") == "a.2", "the link still leads to the old version")
+        expect(done, 6, "updated the files, but had no permission to delete 1 path: locked/f; deleted 1 unlisted path")
+        check(os.readlink(live / "a") == "a.2" and sorted(os.listdir(live)) == ["a", "a.2", "locked"], "the update is incomplete")
+        expect(fetch_unprivileged(node, link, live), text="deleted 2 unlisted paths")
+
+
+@extended
+def lost_and_found_stays_only_at_the_top():
+    with nodes(1) as (top, node):
+        link = share(node, top / "app", {"d/f": b"f"})
+        for mode in 0, 0o700:
+            live = make(top / "live", {"lost+found/#12": b"rescued", "d/lost+found": None})
+            (live / "lost+found").chmod(mode)
+            done = fetch_unprivileged(node, link, live)
+            (live / "lost+found").chmod(0o755)
+            expect(done, text="deleted 1 unlisted path; kept 1 protected path")
+            check((live / "lost+found/#12").exists() and os.listdir(live / "d") == ["f"], "the wrong entries were deleted")
 
 
 @extended
@@ -316,5 +331,6 @@ if __name__ == "__main__":
          only_links_that_stay_inside_are_created_and_none_is_written_through, share_counts_skipped_links_and_follows_none_to_a_secret,
          a_refused_update_adds_nothing_and_a_forced_one_applies_the_flags, delete_stays_inside_its_target_and_spares_secrets,
          delete_crosses_no_mount, a_reader_gets_no_byte_of_a_damaged_copy, a_standalone_fetch_needs_no_node_and_leaves_nothing,
-         a_reader_gets_no_byte_of_a_damaged_part_file, a_failed_deletion_still_updates_the_links,
-         a_limited_upload_neither_renames_nor_reveals_a_share, standalone_fetches_do_not_hide_the_lasting_providers)
+         a_reader_gets_no_byte_of_a_damaged_part_file, a_denied_deletion_fails_after_the_rest_of_the_update,
+         lost_and_found_stays_only_at_the_top, a_limited_upload_neither_renames_nor_reveals_a_share,
+         standalone_fetches_do_not_hide_the_lasting_providers)

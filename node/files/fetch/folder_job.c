@@ -207,7 +207,7 @@ static struct gn_files_folder_synced conclude_sync(struct gn_files_folder_job *j
     }
     if (job->work_err)
         return (struct gn_files_folder_synced){.err = job->work_err};
-    if (job->update_err)
+    if (job->update_err && !job->update.was_denied)
         return (struct gn_files_folder_synced){.err = job->update_err, .detail = job->update.message};
     if (job->attempt == ATTEMPT_OBSTRUCTED) {
         job->attempt = ATTEMPT_LAST;
@@ -307,6 +307,12 @@ const char *gn_files_folder_job_summary(const struct gn_files_folder_job *job)
 {
     GN_CHECK(!gn_files_folder_job_is_busy(job));
     return job->update.message;
+}
+
+bool gn_files_folder_job_was_denied(const struct gn_files_folder_job *job)
+{
+    GN_CHECK(!gn_files_folder_job_is_busy(job));
+    return job->update.was_denied;
 }
 
 bool gn_files_folder_job_has_staged(const struct gn_files_folder_job *job)

@@ -96,7 +96,7 @@ static void tally_path(struct update_tally *t, const char *path)
         t->names[len] = '\0';
 }
 
-/* Another user's entry, such as lost+found, is reported and does not stop the update. */
+/* Another user's entry does not stop the update, which fails only at its end. */
 static enum gn_err skip_or_fail(struct update_walk *w, const char *before)
 {
     if (errno == EACCES || errno == EPERM)
@@ -496,6 +496,10 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
     const enum update_role role = role_of(w, folder, name, &st, e);
     if (role == ROLE_KEPT)
         return GN_OK;
+    if (role == ROLE_UNLISTED && S_ISDIR(st.st_mode) && strcmp(w->relative, "lost+found") == 0) {
+        w->spared++; /* The target may be the root of a file system, where fsck needs this directory. */
+        return GN_OK;
+    }
     if (role == ROLE_UNLISTED)
         return visit_unwanted(w, folder, name);
     if (role == ROLE_OBSTACLE)
@@ -738,12 +742,13 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     if (is_inexact)
         (void)snprintf(u->message, sizeof u->message,
                        "too many files may be private, because their exact list is unavailable");
+    add_to_report(u, "updated the files, but had no permission to delete", w.denied.count, "path", w.denied.names);
     add_to_report(u, "deleted", w.deleted, "unlisted path", "");
     add_to_report(u, "kept", w.spared, "protected path", "");
     add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
-    add_to_report(u, "had no permission to delete", w.denied.count, "path", w.denied.names);
     add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);
-    return close_walk(&w, GN_OK);
+    u->was_denied = w.denied.count > 0;
+    return close_walk(&w, u->was_denied ? GN_E_PERMISSION : GN_OK);
 }
 
 void gn_os_update_fini(struct gn_update *u)

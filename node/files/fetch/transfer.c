@@ -542,7 +542,10 @@ static void complete_transfer(struct gn_files_transfer *t)
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
     (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", gn_files_folder_job_summary(t->job));
     gn_files_provide(t->shared->catalog, &t->link.root, true);
-    end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
+    if (gn_files_folder_job_was_denied(t->job)) /* The folder is served, but the target is not an exact copy. */
+        fail_transfer(t, GN_E_PERMISSION, gn_files_folder_job_summary(t->job));
+    else
+        end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
 }
 
 /* Starts the download of an entry. Returns false if the transfer has failed. */
