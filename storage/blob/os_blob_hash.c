@@ -12,6 +12,7 @@
 #include "storage/blob/os_blob.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
+#include "storage/blob/os_sparse.h"
 
 #define GROUP_BYTES ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF)
 #define READ_LEAVES ((size_t)16) /* Number of leaves in one read, which is 256 KiB. */
@@ -127,15 +128,6 @@ void gn_blob_hash_close(struct gn_blob_hash *h)
 
 /* ---- Hashing groups ---- */
 
-/* Returns true if the `len` bytes at `offset` are a hole. Returns false if the file system cannot report holes. */
-static bool is_hole(const struct gn_blob_hash *h, uint64_t offset, uint64_t len)
-{
-    off_t data = lseek(h->fd, (off_t)offset, SEEK_DATA);
-    if (data < 0)
-        return errno == ENXIO; /* ENXIO means that the rest of the file is a hole. */
-    return (uint64_t)data >= offset + len;
-}
-
 /* Reads `len` bytes at `offset` and computes their leaf hashes. `buf` must hold READ_LEAVES leaves. */
 static enum gn_err hash_leaves(const struct gn_blob_hash *h, struct gn_merkle_hash *leaves, uint8_t *buf,
                                uint64_t offset, uint64_t len)
@@ -169,12 +161,10 @@ static enum gn_err hash_group(struct gn_blob_hash *h, uint8_t *buf, uint64_t gro
     const uint64_t len = h->length - offset < GROUP_BYTES ? h->length - offset : GROUP_BYTES;
     const size_t count = (size_t)gn_merkle_leaves(len);
     enum gn_err e = GN_OK;
-    if (len == GROUP_BYTES && is_hole(h, offset, len)) {
+    if (len == GROUP_BYTES && gn_os_sparse_is_hole(h->fd, offset, len)) {
         for (size_t i = 0; i < count; i++)
             gn_merkle_zero_leaf_hash(&leaves[i]);
-        gn_merkle_zero_leaf_hash(&root);
-        for (unsigned level = 0; level < GN_MERKLE_GROUP_LEVEL; level++)
-            gn_merkle_node_hash(&root, &root, &root);
+        gn_os_sparse_hash(&root, GN_MERKLE_GROUP_LEVEL);
     } else {
         e = hash_leaves(h, leaves, buf, offset, len);
         if (e != GN_OK)

@@ -14,7 +14,9 @@
 #include "base/utf8.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_sha256.h"
+#include "storage/blob/os_sparse.h"
 
+#define GROUP_BYTES ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF)
 #define KEPT_NAME_MAX 230U /* This length leaves space for ".before-repair" and a number. */
 #define KEPT_FILES_MAX 999U
 #define NUMBER_MAX 1000000U
@@ -23,21 +25,41 @@
 
 /* ---- Existing files ---- */
 
+/* Adds the groups from `*offset` on that are holes in a file of `size` bytes. Moves `*offset` and the descriptor's
+ * position past those groups. */
+static enum gn_err fold_holes(struct gn_merkle_fold *fold, uint64_t *offset, int fd, uint64_t size)
+{
+    if (*offset % GROUP_BYTES != 0 || size < GROUP_BYTES)
+        return GN_OK;
+    for (; *offset + GROUP_BYTES <= size && gn_os_sparse_is_hole(fd, *offset, GROUP_BYTES); *offset += GROUP_BYTES) {
+        struct gn_merkle_hash zeros;
+        gn_os_sparse_hash(&zeros, GN_MERKLE_GROUP_LEVEL);
+        gn_merkle_fold_add(fold, &zeros, GN_MERKLE_GROUP_LEVEL);
+    }
+    return lseek(fd, (off_t)*offset, SEEK_SET) < 0 ? gn_err_from_errno(errno) : GN_OK;
+}
+
 static enum gn_err hash_descriptor(struct gn_id *out, int fd, gn_place_cancel_fn cancel, void *data)
 {
     uint8_t buffer[GN_SHA256_LANES_MAX * GN_MERKLE_LEAF];
     struct gn_merkle_hash leaves[GN_SHA256_LANES_MAX], root;
     struct gn_merkle_fold fold;
-    enum gn_sha256_variant sha256 = GN_SHA256_NETTLE;
+    struct stat st;
+    if (fstat(fd, &st) != 0)
+        return gn_err_from_errno(errno);
+    const uint64_t size = (uint64_t)st.st_size;
+    if (size > GN_MERKLE_LENGTH_MAX)
+        return GN_E_LIMIT;
+    /* A small file does not justify the cost of the choice. */
+    const enum gn_sha256_variant sha256 = size < sizeof buffer ? GN_SHA256_NETTLE : gn_os_sha256_choose();
     uint64_t length = 0;
     gn_merkle_fold_init(&fold);
     for (size_t len = sizeof buffer; len == sizeof buffer; length += len) {
-        const enum gn_err err =
-            cancel && cancel(data) ? GN_E_CANCELLED : gn_os_io_read(fd, buffer, sizeof buffer, &len);
+        enum gn_err err = cancel && cancel(data) ? GN_E_CANCELLED : fold_holes(&fold, &length, fd, size);
+        if (!err)
+            err = gn_os_io_read(fd, buffer, sizeof buffer, &len);
         if (err || length + len > GN_MERKLE_LENGTH_MAX)
             return err ? err : GN_E_LIMIT;
-        if (length == 0 && len == sizeof buffer) /* A small file does not justify the cost of the choice. */
-            sha256 = gn_os_sha256_choose();
         gn_merkle_leaf_hashes(leaves, gn_slice_of(buffer, len), sha256);
         for (uint64_t i = 0; i < gn_merkle_leaves(len); i++)
             gn_merkle_fold_add(&fold, &leaves[i], 0);

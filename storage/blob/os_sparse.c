@@ -1,8 +1,10 @@
 /* storage/blob/os_sparse.c - recognizes leaves of zeros by their bytes or their hashes, and punches holes. */
 #include "storage/blob/os_sparse.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/minmax.h"
 #include "base/os_compat_file.h"
@@ -33,6 +35,14 @@ enum gn_err gn_os_sparse_clear(int fd, uint64_t first, uint64_t count)
         err = gn_os_io_write_at(fd, zeros, (size_t)gn_min(count - i, CLEAR_LEAVES) * GN_MERKLE_LEAF,
                                 (first + i) * GN_MERKLE_LEAF);
     return err;
+}
+
+bool gn_os_sparse_is_hole(int fd, uint64_t offset, uint64_t len)
+{
+    const off_t data = lseek(fd, (off_t)offset, SEEK_DATA);
+    if (data < 0)
+        return errno == ENXIO; /* ENXIO means that the rest of the file is a hole. */
+    return (uint64_t)data >= offset + len;
 }
 
 bool gn_os_sparse_is_zero(struct gn_slice bytes)

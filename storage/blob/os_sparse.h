@@ -15,6 +15,9 @@
 GN_MUST_CHECK enum gn_err gn_os_sparse_clear(int fd, uint64_t first, uint64_t count);
 /* Writes `data`, starting at leaf `first`. Each full leaf of zeros becomes a hole. */
 GN_MUST_CHECK enum gn_err gn_os_sparse_write(int fd, uint64_t first, struct gn_slice data);
+/* Returns true if the `len` bytes at `offset` are a hole, or are beyond the file's end. Returns false if the file
+ * system cannot report holes. Changes the descriptor's position. */
+bool gn_os_sparse_is_hole(int fd, uint64_t offset, uint64_t len);
 /* Returns true if `bytes` is not empty and has only zeros. */
 bool gn_os_sparse_is_zero(struct gn_slice bytes);
 /* Computes the hash of a subtree at `level` whose leaves are all full and zero. */

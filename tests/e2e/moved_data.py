@@ -75,12 +75,19 @@ def a_restricted_link_searches_a_restricted_file_only_with_reuse() -> None:
         check(cost(publisher, node, links[2], "-o", top / "next", "--reuse", top / "copy") < 50 * KIB, "--reuse did not search the file")
 
 
-def a_small_download_does_not_hash_the_huge_file_that_it_replaces() -> None:
-    with nodes(2) as (top, publisher, node):
+def a_small_download_does_not_hash_the_huge_file_that_it_replaces() -> str | None:
+    with Swarm() as swarm:
+        top = pathlib.Path(swarm.dir)
+        env, why = preloaded(swarm.dir, f'#define SIZE {MIB * MIB}\n#define FLAG "{top}/hashing"{SLOW_FILE}')
+        if not env:
+            return f"SKIPPED: {why}"
+        publisher, node = swarm.start(2, env=env)
         link = share(publisher, top / "v2", {"a": noise(200 * KIB)})
-        write_sparse(make(top / "copy", {"a": b""}) / "a", MIB * MIB, {})  # Hashing 1 TiB would exceed the timeout.
+        write_sparse(make(top / "copy", {"a": b""}) / "a", MIB * MIB, {0: b"boot"})
         expect(node.cli("fetch", link, "-o", top / "copy", "--force"))
         check(not differences(top / "v2", top / "copy"), "the copy is wrong")
+        check(not (top / "hashing").exists(), "the replaced file was hashed")
+    return None
 
 
 def a_reader_does_not_wait_for_the_hash_of_the_replaced_file() -> str | None:
@@ -91,7 +98,7 @@ def a_reader_does_not_wait_for_the_hash_of_the_replaced_file() -> str | None:
             return f"SKIPPED: {why}"
         publisher, node = swarm.start(2, env=env)
         link = expect(publisher.cli("share", make(top / "v2", {"a": data}) / "a"))
-        start(node, link, write_sparse(top / "copy", 40 * MIB, {}), overwrite=True)
+        start(node, link, write_sparse(top / "copy", 40 * MIB, {0: bytes(40 * MIB)}), overwrite=True)
         wait_for("the start of the hashing", (top / "hashing").exists, 30)
         check(node.ask("GET", f"/v1/files/{link[6:58]}")[2] == data, "the reader has received the wrong bytes")
     return None

@@ -9,6 +9,7 @@
 #include "base/rng.h"
 #include "storage/blob/os_blob.h"
 #include "storage/blob/os_blob_guard.h"
+#include "storage/blob/os_place.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
@@ -180,6 +181,30 @@ static void holes_of_a_10_gib_file_are_not_read(void **state)
         gn_merkle_fold_add(&fold, i == length / 2U / GN_MERKLE_LEAF ? &special : &zero, 0);
     gn_merkle_fold_root(&fold, &root, gn_merkle_height(length));
     assert_true(gn_merkle_hash_eq(&root, &entry.root));
+}
+
+static bool count_read(void *data)
+{
+    ++*(unsigned *)data;
+    return false;
+}
+
+static void identifying_a_sparse_file_skips_its_holes(void **state)
+{
+    struct world *w = *state;
+    static struct gn_blob_entry entry;
+    const off_t mib = 1 << 20, lengths[] = {1024 * mib, 1024 * mib + 5, 516 * mib - 1};
+    for (size_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
+        struct gn_id id;
+        unsigned reads = 0;
+        const int fd = open(w->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+        assert_true(fd >= 0 && ftruncate(fd, lengths[i]) == 0 && pwrite(fd, "data", 4, 12 * mib - 2) == 4);
+        assert_int_equal(close(fd), 0);
+        assert_int_equal(hash_file(w, &entry, w->path), GN_OK);
+        assert_int_equal(gn_place_identify(&id, AT_FDCWD, w->path, count_read, &reads), GN_OK);
+        assert_true(gn_id_eq(&id, &entry.id));
+        assert_in_range(reads, 1, 100); /* Three groups need 96 reads. */
+    }
 }
 
 static void a_file_that_changes_while_it_is_hashed_is_noticed(void **state)
@@ -583,6 +608,7 @@ int main(void)
         TEST(a_hashed_file_has_the_root_of_the_plain_builder),
         TEST(several_threads_hash_one_file_together),
         TEST(holes_of_a_10_gib_file_are_not_read),
+        TEST(identifying_a_sparse_file_skips_its_holes),
         TEST(a_file_that_changes_while_it_is_hashed_is_noticed),
         TEST(a_cancelled_job_ends_and_leaves_nothing),
         TEST(what_is_no_readable_file_is_refused),
