@@ -115,6 +115,15 @@ static void search_old_file(struct delta_search *s, const uint8_t *sums)
     }
 }
 
+/* A short last leaf is left out, because its author could otherwise test a guess of a single byte. */
+static void compare_equal_offsets(struct delta_search *s)
+{
+    const struct gn_merkle_range group = s->d->group;
+    const size_t full = (size_t)gn_min(group.count, group.length / GN_MERKLE_LEAF - group.first);
+    for (size_t i = 0; i < full; i += BATCH_LEAVES)
+        (void)copy_batch(s, i, (size_t)gn_min(full - i, BATCH_LEAVES), (group.first + i) * GN_MERKLE_LEAF);
+}
+
 size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums)
 {
     struct delta_search *s = calloc(1, sizeof *s);
@@ -123,8 +132,8 @@ size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums)
     s->d = d;
     if (sums)
         search_old_file(s, sums);
-    for (size_t i = 0; !sums && i < d->group.count; i += BATCH_LEAVES)
-        (void)copy_batch(s, i, BATCH_LEAVES, (d->group.first + i) * GN_MERKLE_LEAF);
+    else
+        compare_equal_offsets(s);
     const size_t copied = s->copied;
     free(s);
     return copied;

@@ -24,7 +24,7 @@ struct gn_delta {
 };
 
 /* Copies the missing leaves that the old file has, and returns their number. `sums` has the untrusted checksum of each
- * leaf of the group. If `sums` is NULL, only equal offsets are compared. This function blocks. */
+ * leaf of the group. If `sums` is NULL, only full leaves at equal offsets are compared. This function blocks. */
 size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums);
 /* Returns false if the missing leaves look like small edits in place or like appended data. */
 bool gn_os_delta_may_have_moved(struct gn_merkle_range group, const bool *missing, uint64_t old_length);

@@ -66,6 +66,17 @@ def own_edited_and_restricted_files_are_not_searched() -> None:
             check(cost(publisher, node, link, "-o", top / name, "--force") > len(content), f"the {name} file was searched")
 
 
+def the_traffic_does_not_depend_on_the_last_bytes_of_an_own_file() -> None:
+    with nodes(2) as (top, publisher, node):
+        costs = []
+        for i, rest in enumerate([b"!", b"!", noise(50 * KIB), noise(50 * KIB)]):
+            known = noise(80 * KIB, i + 1)
+            own = make(top / f"own{i}", {"a": known + bytes([i % 2]) + rest})
+            costs.append(cost(publisher, node, share(publisher, top / f"guess{i}", {"a": known + b"\0"}), "-o", own, "--force"))
+            check(not differences(top / f"guess{i}", own), "the copy is wrong")
+        check(len(set(costs)) == 1 and costs[0] < KIB, f"the updates cost {costs} bytes")
+
+
 def a_restricted_link_searches_a_restricted_file_only_with_reuse() -> None:
     secret = noise(200 * KIB)
     with nodes(2) as (top, publisher, node):
@@ -166,4 +177,5 @@ if __name__ == "__main__":
     main(moved_data_is_reused_with_several_providers, own_edited_and_restricted_files_are_not_searched, a_download_does_not_request_zeros,
          a_restricted_link_searches_a_restricted_file_only_with_reuse, a_small_download_does_not_hash_the_huge_file_that_it_replaces,
          a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes,
-         a_reader_does_not_wait_for_the_hash_of_the_replaced_file, moved_data_is_reused_on_a_new_stream)
+         a_reader_does_not_wait_for_the_hash_of_the_replaced_file, moved_data_is_reused_on_a_new_stream,
+         the_traffic_does_not_depend_on_the_last_bytes_of_an_own_file)

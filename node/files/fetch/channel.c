@@ -933,6 +933,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
                        gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
     if (skips)
         first = needed;
+    else if (is_probe && end == leaves && !gn_blob_part_have(part, end - 1U))
+        first = end - 1U; /* The last leaf is usually short, and must then be downloaded anyway. */
     uint64_t last = first + 1U;
     while (!needs_hashes && last < end && !gn_blob_part_have(part, last))
         last++;

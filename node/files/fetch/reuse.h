@@ -6,6 +6,7 @@
  *
  * A search for moved data lets the author test a guess at any offset, and so read on from known bytes, one byte at a
  * time. A file is therefore searched only if the user has named its folder, or if it equals an unrestricted download.
+ * In any other file, the author can test only a guess of a whole leaf at its own offset.
  */
 #ifndef GN_NODE_FILES_FETCH_REUSE_H
 #define GN_NODE_FILES_FETCH_REUSE_H

@@ -41,7 +41,8 @@ static enum gn_err check_copy(const struct gn_delta *d, size_t index, struct gn_
     return GN_OK;
 }
 
-/* Searches for `content` with the checksums of `claimed`, and returns the number of copied leaves. */
+/* Searches for `content` with the checksums of `claimed`, or without checksums if `claimed` is NULL. Returns the number
+ * of copied leaves. */
 static size_t search(uint8_t *claimed)
 {
     struct gn_merkle_hash hashes[LEAVES];
@@ -55,8 +56,8 @@ static size_t search(uint8_t *claimed)
                                .write = check_copy};
     memset(missing, true, sizeof missing);
     gn_merkle_leaf_hashes(hashes, gn_slice_of(content, LENGTH), d.sha256);
-    assert_int_equal(gn_rolling_sums(sums, d.group, read_memory, claimed), GN_OK);
-    return gn_os_delta_copy(&d, sums);
+    assert_true(!claimed || gn_rolling_sums(sums, d.group, read_memory, claimed) == GN_OK);
+    return gn_os_delta_copy(&d, claimed ? sums : NULL);
 }
 
 static void the_checksum_matches_the_vector_of_the_protocol(void **state)
@@ -90,6 +91,13 @@ static void false_checksums_that_match_the_old_file_copy_nothing(void **state)
     (void)state;
     memcpy(content, old + 1, LENGTH);
     assert_int_equal(search(old + 2), 0);
+}
+
+static void a_short_leaf_is_not_compared_without_a_search(void **state)
+{
+    (void)state;
+    memcpy(content, old, LENGTH);
+    assert_int_equal(search(NULL), LEAVES - 1U);
 }
 
 static void fruitless_searches_become_rare_until_one_succeeds(void **state)
@@ -129,6 +137,7 @@ int main(void)
         cmocka_unit_test(every_leaf_is_found_after_a_shift),
         cmocka_unit_test(swapped_halves_lose_only_the_leaf_between_them),
         cmocka_unit_test(false_checksums_that_match_the_old_file_copy_nothing),
+        cmocka_unit_test(a_short_leaf_is_not_compared_without_a_search),
         cmocka_unit_test(fruitless_searches_become_rare_until_one_succeeds),
         cmocka_unit_test(zeros_replace_stale_bytes_on_a_file_system_without_holes),
     };
