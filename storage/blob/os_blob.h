@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "base/alloc.h"
 #include "base/err.h"
@@ -103,5 +104,7 @@ void gn_blob_hash_cancel(struct gn_blob_hash *h); /* Makes gn_blob_hash_step ret
 GN_MUST_CHECK enum gn_err gn_blob_hash_finish(struct gn_blob_hash *h, struct gn_blob_entry *entry);
 /* Frees `h`, which may be NULL, and deletes an unfinished tree file. No thread may be inside gn_blob_hash_step. */
 void gn_blob_hash_close(struct gn_blob_hash *h);
+/* Completes an entry that has only its root, for the file at `path` with the status `st`. */
+void gn_blob_entry_describe(struct gn_blob_entry *entry, const char *path, const struct stat *st);
 
 #endif

@@ -282,6 +282,17 @@ static enum gn_err place_tree(struct gn_blob_hash *h, const struct gn_blob_entry
     return fsync(h->dir->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
+void gn_blob_entry_describe(struct gn_blob_entry *entry, const char *path, const struct stat *st)
+{
+    entry->length = (uint64_t)st->st_size;
+    gn_merkle_content_id(&entry->id, entry->length, &entry->root);
+    entry->mtime_ns = (int64_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec;
+    entry->inode = (uint64_t)st->st_ino;
+    entry->dev = (uint64_t)st->st_dev;
+    entry->flags = (st->st_mode & 0111U ? GN_BLOB_EXECUTABLE : 0U) | (st->st_mode & 0077U ? 0U : GN_BLOB_PRIVATE);
+    memcpy(entry->path, path, strlen(path) + 1U);
+}
+
 enum gn_err gn_blob_hash_finish(struct gn_blob_hash *h, struct gn_blob_entry *entry)
 {
     memset(entry, 0, sizeof *entry);
@@ -295,14 +306,7 @@ enum gn_err gn_blob_hash_finish(struct gn_blob_hash *h, struct gn_blob_entry *en
         e = check_unchanged(h);
     if (e != GN_OK)
         return e;
-    entry->length = h->length;
-    gn_merkle_content_id(&entry->id, entry->length, &entry->root);
-    entry->mtime_ns = (int64_t)h->before.st_mtim.tv_sec * 1000000000 + h->before.st_mtim.tv_nsec;
-    entry->inode = (uint64_t)h->before.st_ino;
-    entry->dev = (uint64_t)h->before.st_dev;
-    entry->flags =
-        (h->before.st_mode & 0111U ? GN_BLOB_EXECUTABLE : 0U) | (h->before.st_mode & 0077U ? 0U : GN_BLOB_PRIVATE);
-    memcpy(entry->path, h->path, strlen(h->path) + 1U);
+    gn_blob_entry_describe(entry, h->path, &h->before);
     e = place_tree(h, entry);
     h->finished = e == GN_OK;
     return e;

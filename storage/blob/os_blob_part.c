@@ -519,6 +519,22 @@ static void watch_part(struct gn_blob_part *p)
         p->watch = gn_blob_watch_start(p->dir, p->fd);
 }
 
+bool gn_blob_part_stat(const struct gn_blob_part *p, struct stat *st)
+{
+    return !p->placed && p->fd >= 0 && fstat(p->fd, st) == 0;
+}
+
+uint64_t gn_blob_part_end_watch(struct gn_blob_part *p)
+{
+    return gn_blob_watch_end(p->dir, &p->watch) ? p->recheck_at : 0;
+}
+
+void gn_blob_part_skip_recheck(struct gn_blob_part *p, uint64_t leaves)
+{
+    GN_CHECK(leaves <= p->leaves);
+    p->recheck_at = leaves;
+}
+
 /* Returns true if the file has a hole where its content is not zero. truncate(2) does not open the file, but it leaves
  * such a hole even if the file has grown again. */
 static bool has_unexpected_hole(const struct gn_blob_part *p)

@@ -53,6 +53,13 @@ GN_MUST_CHECK enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct 
  * none is left. Call this on a worker thread. Returns GN_E_NOT_FOUND and discards the download if the temporary data
  * file is missing and the file at the target has different content. */
 GN_MUST_CHECK enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max);
+/* Gets the status of the part file. Returns false if there is no part file. */
+bool gn_blob_part_stat(const struct gn_blob_part *p, struct stat *st);
+/* Returns the number of leading leaves that need no recheck while the part file is unchanged, or 0 if another program
+ * may have opened that file. Call this function after the last successful checkpoint, and then close `p`. */
+uint64_t gn_blob_part_end_watch(struct gn_blob_part *p);
+/* Makes gn_blob_part_recheck start at the result of an earlier gn_blob_part_end_watch. */
+void gn_blob_part_skip_recheck(struct gn_blob_part *p, uint64_t leaves);
 /* Deletes the files of the download of `id`, which must not be open. The temporary data file is deleted only if the
  * state file, which holds its path, is readable. */
 void gn_blob_part_forget(struct gn_blob_dir *d, const struct gn_id *id);

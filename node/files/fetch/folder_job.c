@@ -221,7 +221,8 @@ static void on_sync_done(struct gn_job *w)
     struct gn_files_folder_job *job = GN_CONTAINER_OF(w, struct gn_files_folder_job, work);
     GN_CHECK(job->phase == FOLDER_SYNCING);
     job->phase = FOLDER_SYNCED;
-    const struct gn_files_folder_synced result = conclude_sync(job);
+    struct gn_files_folder_synced result = conclude_sync(job);
+    result.has_lost_data = job->work_err != GN_OK;
     job->config.synced(job->config.owner, &result);
 }
 

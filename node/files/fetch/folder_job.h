@@ -32,6 +32,7 @@ struct gn_files_folder_read {
 struct gn_files_folder_synced {
     enum gn_err err;
     const char *detail; /* Explains the error. May be NULL. */
+    bool has_lost_data; /* A sync has failed, so files that were read correctly may not be on the disk. */
     bool repeats;       /* The job hands out all selected entries again, and must then be synced again. */
 };
 

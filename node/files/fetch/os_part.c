@@ -175,6 +175,22 @@ static bool stat_target(const struct gn_os_part *g, int folder, struct stat *st)
     return fstatat(folder, gn_blob_folder_name(g->what.target), st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
+/* Works like gn_place_identify for a file with the status `st`, unless an earlier attempt has hashed that file. */
+static enum gn_err identify_once(struct gn_os_part *g, struct gn_id *out, int folder, const char *name,
+                                 const struct stat *st, gn_place_cancel_fn cancel)
+{
+    const struct gn_verified_key key = gn_os_verified_key(g->verified_target, st, false);
+    union gn_verified_value value;
+    if (!gn_os_verified_get(g->verified, &value, &key)) {
+        const enum gn_err err = gn_place_identify(&value.id, folder, name, cancel, g);
+        if (err)
+            return err;
+        gn_os_verified_put(g->verified, &key, &value);
+    }
+    *out = value.id;
+    return GN_OK;
+}
+
 static bool is_target_intact(const struct gn_os_part *g, int folder)
 {
     return gn_place_has_content(folder, gn_blob_folder_name(g->what.target), &g->what.id);
@@ -197,6 +213,14 @@ static bool is_target_zero(const struct gn_os_part *g, int folder)
     return zero;
 }
 
+/* Returns GN_E_EXISTS if g->entry shows that the target has different content after all. */
+static enum gn_err complete_entry(struct gn_os_part *g)
+{
+    g->entry.flags |= g->what.flags | GN_BLOB_FETCHED;
+    g->have_entry = gn_id_eq(&g->entry.id, &g->what.id);
+    return g->have_entry ? GN_OK : GN_E_EXISTS;
+}
+
 /* Builds the Merkle tree of the verified file at the target, so that it can be served. */
 static enum gn_err index_target(struct gn_os_part *g)
 {
@@ -207,11 +231,23 @@ static enum gn_err index_target(struct gn_os_part *g)
     if (!err)
         err = gn_blob_hash_finish(h, &g->entry);
     gn_blob_hash_close(h);
-    if (err)
-        return err;
-    g->entry.flags |= g->what.flags | GN_BLOB_FETCHED;
-    g->have_entry = true;
-    return GN_OK;
+    return err ? err : complete_entry(g);
+}
+
+/* Returns true and fills g->entry if an earlier attempt has verified the target, and has left its Merkle tree. That
+ * attempt was stopped before it could index the file. */
+static bool find_earlier_tree(struct gn_os_part *g, const struct stat *st)
+{
+    const struct gn_verified_key key = gn_os_verified_key(g->verified_target, st, false);
+    union gn_verified_value value;
+    struct gn_blob *blob = NULL;
+    if (!gn_os_verified_get(g->verified, &value, &key) || !gn_id_eq(&value.id, &g->what.id))
+        return false;
+    g->entry = (struct gn_blob_entry){.root = g->what.root};
+    gn_blob_entry_describe(&g->entry, g->what.target, st);
+    const bool has_tree = gn_blob_open(&blob, g->dir, &g->entry) == GN_OK;
+    gn_blob_close(blob);
+    return has_tree;
 }
 
 static void note_older(struct gn_files_older *older, const struct stat *st)
@@ -225,12 +261,13 @@ static void note_older(struct gn_files_older *older, const struct stat *st)
 static enum gn_err hash_target(struct gn_os_part *g, int folder, const struct stat *st)
 {
     struct gn_id id;
-    enum gn_err err = gn_place_identify(&id, folder, gn_blob_folder_name(g->what.target), NULL, NULL);
+    const bool has_tree = find_earlier_tree(g, st);
+    enum gn_err err = identify_once(g, &id, folder, gn_blob_folder_name(g->what.target), st, NULL);
     if (err)
         return err;
     note_older(&g->replaced, st);
     g->replaced.id = id;
-    err = gn_id_eq(&id, &g->what.id) ? index_target(g) : GN_E_EXISTS;
+    err = !gn_id_eq(&id, &g->what.id) ? GN_E_EXISTS : has_tree ? complete_entry(g) : index_target(g);
     /* The manifest's author may know only the hash of this file. */
     if (!err && g->what.root_len > 0 && gn_files_reuse_is_synced(folder))
         g->entry.flags |= GN_BLOB_RESTRICTED;
@@ -252,7 +289,9 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
      * interrupted. */
     if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
         return GN_OK;
-    return is_target_intact(g, folder) ? GN_OK : GN_E_EXISTS;
+    struct gn_id id;
+    const enum gn_err err = identify_once(g, &id, folder, gn_blob_folder_name(g->what.target), &st, NULL);
+    return !err && gn_id_eq(&id, &g->what.id) ? GN_OK : GN_E_EXISTS;
 }
 
 /* Returns true if a resumed download finds an empty or all-zero file at the target. A power cut can leave such a
@@ -400,13 +439,15 @@ static enum gn_err copy_equal_file(struct gn_os_part *g, int folder)
 static bool is_hashing_cancelled(void *data)
 {
     struct gn_os_part *g = data;
-    return atomic_load(&g->is_cancelled) || atomic_load(&g->skips_search);
+    return atomic_load(&g->skips_search);
 }
 
 bool gn_os_part_identify(struct gn_os_part *g, struct gn_files_older *older)
 {
+    struct stat st;
     return !gn_id_is_zero(&older->id) ||
-           gn_place_identify(&older->id, AT_FDCWD, older->path, is_hashing_cancelled, g) == GN_OK;
+           (!atomic_load(&g->is_cancelled) && lstat(older->path, &st) == 0 &&
+            identify_once(g, &older->id, AT_FDCWD, older->path, &st, is_hashing_cancelled) == GN_OK);
 }
 
 static void measure_older(struct gn_os_part *g, struct gn_files_older *older)
@@ -434,11 +475,35 @@ size_t gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, const struct
 
 /* ---- starting or resuming a download ---- */
 
-/* A cancelled download is opened without verification, because its owner only closes or discards it. */
-static enum gn_err recheck_part(const struct gn_os_part *g, struct gn_blob_part *p)
+/* A small file within a folder gets no record, because its bytes are not synced yet. */
+static struct gn_verified_key key_of_part(const struct gn_os_part *g, const struct gn_blob_part *p)
 {
+    struct stat st;
+    if (g->kind == GN_PART_QUICK || !gn_blob_part_stat(p, &st))
+        return (struct gn_verified_key){0};
+    return gn_os_verified_key(g->verified_target, &st, true);
+}
+
+void gn_os_part_save(struct gn_os_part *g)
+{
+    /* After an error, the next attempt verifies all stored data again. */
+    if (gn_blob_part_checkpoint(g->part))
+        return;
+    const struct gn_verified_key key = key_of_part(g, g->part);
+    g->earlier.leaves = gn_blob_part_end_watch(g->part);
+    gn_os_verified_put(g->verified, &key, &(union gn_verified_value){.part = g->earlier});
+}
+
+/* A cancelled download is opened without verification, because its owner only closes or discards it. */
+static enum gn_err recheck_part(struct gn_os_part *g, struct gn_blob_part *p)
+{
+    union gn_verified_value value = {.part = {0}};
+    const struct gn_verified_key key = key_of_part(g, p);
     bool done = false;
     enum gn_err err = GN_OK;
+    (void)gn_os_verified_get(g->verified, &value, &key);
+    g->earlier = value.part;
+    gn_blob_part_skip_recheck(p, g->earlier.leaves);
     while (!err && !done && !atomic_load(&g->is_cancelled))
         err = gn_blob_part_recheck(p, &done, HASH_STEP);
     return err;
@@ -497,6 +562,7 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
         return err;
     g->have_entry = false;
     g->copied = false;
+    g->earlier = (struct gn_verified_part){0};
     return g->kind == GN_PART_QUICK ? gn_blob_part_new_quick(&g->part, g->dir, &g->what)
                                     : gn_blob_part_new(&g->part, g->dir, &g->what);
 }
@@ -521,11 +587,13 @@ static enum gn_err resume_or_begin(struct gn_os_part *g)
 enum gn_err gn_os_part_open(struct gn_os_part *g)
 {
     const enum gn_err err = resume_or_begin(g);
-    if (!err && g->part && !g->needs_provider && !gn_blob_is_treeless(g->what.length)) {
-        measure_older(g, &g->replaced);
-        measure_older(g, &g->named);
-    }
-    return err;
+    if (err || !g->part || g->needs_provider || gn_blob_is_treeless(g->what.length) || atomic_load(&g->is_cancelled))
+        return err;
+    measure_older(g, &g->replaced);
+    measure_older(g, &g->named);
+    if (g->earlier.replaced_ino != g->replaced.ino || g->earlier.named_ino != g->named.ino)
+        g->earlier = (struct gn_verified_part){.replaced_ino = g->replaced.ino, .named_ino = g->named.ino};
+    return GN_OK;
 }
 
 /* ---- moving the file to its target ---- */
@@ -545,6 +613,17 @@ static bool is_manifest(const struct gn_os_part *g)
     return is;
 }
 
+/* Records the content of the target, unless another program has written to it since it was the part file `before`. */
+static void remember_target(const struct gn_os_part *g, int folder, const struct gn_verified_key *before)
+{
+    struct stat st;
+    if (before->target == 0 || !stat_target(g, folder, &st))
+        return;
+    const struct gn_verified_key key = gn_os_verified_key(g->verified_target, &st, false);
+    if (key.ino == before->ino && key.mtime_ns == before->mtime_ns)
+        gn_os_verified_put(g->verified, &key, &(union gn_verified_value){.id = g->what.id});
+}
+
 enum gn_err gn_os_part_finish(struct gn_os_part *g)
 {
     int folder = -1;
@@ -555,7 +634,10 @@ enum gn_err gn_os_part_finish(struct gn_os_part *g)
     if (err)
         return err;
     gn_blob_part_lend_folder(g->part, folder);
+    const struct gn_verified_key before = key_of_part(g, g->part);
     err = gn_blob_part_finish(g->part, &g->entry, choose_policy(g, folder));
+    if (!err)
+        remember_target(g, folder, &before);
     if (err == GN_E_EXISTS && g->guarded)
         err = GN_E_REFUSED;
     gn_blob_part_lend_folder(g->part, -1);

@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "node/files/fetch/os_verified.h"
 #include "node/files/fetch/plan.h"
 #include "node/files/fetch/reuse.h"
 #include "storage/blob/blob_entry.h"
@@ -45,6 +46,9 @@ struct gn_os_part {
     struct gn_files_anchor anchor;
     struct gn_files_older replaced, named; /* The file at the target, and the file in the folder to reuse. */
     bool identifies_older;                 /* Those two files are hashed, because they may be restricted. */
+    struct gn_verified *verified;
+    uint64_t verified_target;        /* The download's target in that table, or 0 if the table is not used. */
+    struct gn_verified_part earlier; /* The caller updates `was_probed` and `searched` before gn_os_part_save. */
     /* A cache of the most recently opened folder, which the jobs of one batch share. May be NULL. */
     struct gn_blob_folder_held *held;
     /* The index entry of the local copy at first, and later the entry of the finished file. */
@@ -62,6 +66,8 @@ size_t gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, const struct
                         const uint8_t *sums);
 /* Sets older->id unless the id is known. Returns false if the examined file cannot be hashed. */
 bool gn_os_part_identify(struct gn_os_part *g, struct gn_files_older *older);
+/* Saves the progress of an unfinished download, which must then be closed. */
+void gn_os_part_save(struct gn_os_part *g);
 /* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
  * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);

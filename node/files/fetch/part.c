@@ -28,6 +28,7 @@ struct gn_files_parts {
     struct gn_files_catalog *catalog;
     struct gn_files_relocator *relocator;
     struct gn_files_leftovers leftovers;
+    struct gn_verified verified;
     size_t interrupted; /* Number of parts that have `is_interrupted` set. */
     struct gn_list list;
     struct gn_list progresses; /* List of struct gn_files_progress. */
@@ -68,6 +69,7 @@ struct gn_files_part {
     bool placed;
     bool checkpointing;
     enum gn_files_part_pass pass;
+    uint64_t searched;      /* The end of the last group that was searched, in leaves. */
     uint64_t zeros;         /* Number of leaves that were not downloaded because they are zero. */
     bool has_foreign_bytes; /* A peer that does not provide the folder has sent data. */
     bool is_interrupted;    /* The part was ended during a job, which may still replace the target. */
@@ -95,6 +97,7 @@ enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_file
     gn_list_init(&all->list);
     gn_list_init(&all->progresses);
     gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
+    gn_os_verified_init(&all->verified, env->alloc);
     return GN_OK;
 }
 
@@ -104,12 +107,15 @@ void gn_files_parts_free(struct gn_files_parts *all)
         return;
     GN_CHECK(gn_list_is_empty(&all->list) && all->active == 0 && all->short_active == 0);
     gn_map_fini(&all->by_key);
+    gn_os_verified_fini(&all->verified);
     gn_alloc_free(all->env->alloc, all);
 }
 
 void gn_files_parts_close(struct gn_files_parts *all)
 {
     all->closing = true;
+    GN_LIST_FOR (n, &all->list)
+        atomic_store(&GN_CONTAINER_OF(n, struct gn_files_part, node)->disk.skips_search, true);
 }
 
 size_t gn_files_parts_max(const struct gn_files_parts *all)
@@ -120,6 +126,11 @@ size_t gn_files_parts_max(const struct gn_files_parts *all)
 struct gn_files_leftovers *gn_files_parts_leftovers(struct gn_files_parts *all)
 {
     return &all->leftovers;
+}
+
+struct gn_verified *gn_files_parts_verified(struct gn_files_parts *all)
+{
+    return &all->verified;
 }
 
 enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
@@ -147,6 +158,8 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .policy = config->policy,
                                   .resumed = config->resumed,
                                   .anchor = config->anchor,
+                                  .verified = &all->verified,
+                                  .verified_target = config->verified_target,
                                   .may_search = true};
     if (config->reuses_target)
         g->disk.replaced = (struct gn_files_older){.path = g->config.what.target, .root_len = config->what.root_len};
@@ -248,25 +261,34 @@ enum gn_files_part_pass gn_files_part_pass(const struct gn_files_part *g)
     return g->pass;
 }
 
+/* A group's hashes arrive with its first leaf. */
+static bool has_leaf_in_group(const struct gn_files_part *g, uint64_t first)
+{
+    for (size_t i = 0; i < GN_MERKLE_GROUP_LEAVES; i++) {
+        if (gn_blob_part_have(g->disk.part, first + i))
+            return true;
+    }
+    return false;
+}
+
 bool gn_files_part_pass_covers(const struct gn_files_part *g, uint64_t first)
 {
     bool missing[GN_MERKLE_GROUP_LEAVES];
     if (g->pass == GN_FILES_PASS_SEARCH)
-        return gn_os_delta_may_have_moved(gn_files_reuse_missing(missing, g->disk.part, first), missing,
+        return first >= g->disk.earlier.searched &&
+               gn_os_delta_may_have_moved(gn_files_reuse_missing(missing, g->disk.part, first), missing,
                                           older_length(g));
-    return g->pass == GN_FILES_PASS_DATA || first * GN_MERKLE_LEAF < older_length(g) + GN_DELTA_REACH;
+    if (g->pass == GN_FILES_PASS_DATA)
+        return true;
+    return first * GN_MERKLE_LEAF < older_length(g) + GN_DELTA_REACH &&
+           !(g->disk.earlier.was_probed && has_leaf_in_group(g, first));
 }
 
 bool gn_files_part_expects_zeros(const struct gn_files_part *g, uint64_t leaf)
 {
     const uint64_t first = leaf - leaf % GN_MERKLE_GROUP_LEAVES;
-    if (g->zeros * GN_SPARSE_RATIO <= gn_blob_part_leaves_done(g->disk.part) || gn_files_part_is_awaited(g))
-        return false;
-    for (size_t i = 0; i < GN_MERKLE_GROUP_LEAVES; i++) {
-        if (gn_blob_part_have(g->disk.part, first + i))
-            return false; /* The group's hashes have arrived with that leaf. */
-    }
-    return true;
+    return g->zeros * GN_SPARSE_RATIO > gn_blob_part_leaves_done(g->disk.part) && !gn_files_part_is_awaited(g) &&
+           !has_leaf_in_group(g, first);
 }
 
 bool gn_files_part_unrestricts(const struct gn_files_part *g)
@@ -392,7 +414,8 @@ static void on_part_opened(struct gn_job *w)
     if (!g->err && g->disk.part) {
         drop_if_restricted(g, &g->disk.replaced);
         drop_if_restricted(g, &g->disk.named);
-        g->pass = older_length(g) > 0 ? GN_FILES_PASS_PROBE : GN_FILES_PASS_DATA;
+        g->pass =
+            older_length(g) > 0 && g->disk.earlier.searched < UINT64_MAX ? GN_FILES_PASS_PROBE : GN_FILES_PASS_DATA;
         g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
     } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
@@ -683,6 +706,7 @@ static void on_searched(struct gn_job *w)
     struct gn_files_search *s = GN_CONTAINER_OF(w, struct gn_files_search, work);
     struct gn_files_part *g = s->part;
     g->unsaved += s->found * GN_MERKLE_LEAF;
+    g->searched = gn_max(g->searched, s->first + GN_MERKLE_GROUP_LEAVES);
     s->done(s);
     end_work(g);
 }
@@ -798,9 +822,7 @@ void gn_files_part_finish(struct gn_files_part *g)
 static void run_save(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
-    /* An error is ignored. The data written since the last checkpoint is then hashed again when the download
-     * resumes. */
-    (void)!gn_blob_part_checkpoint(g->disk.part);
+    gn_os_part_save(&g->disk);
 }
 
 static void on_saved(struct gn_job *w)
@@ -845,8 +867,14 @@ static void free_if_idle(struct gn_files_part *g)
 
 void gn_files_part_end(struct gn_files_part *g, bool discard)
 {
-    if (gn_files_part_blob(g))
+    if (gn_files_part_blob(g)) {
         gn_blob_part_cancel(g->disk.part);
+        g->disk.earlier.was_probed = true;
+        g->disk.earlier.searched =
+            g->pass == GN_FILES_PASS_DATA ? UINT64_MAX : gn_max(g->disk.earlier.searched, g->searched);
+    }
+    if (discard || g->config.verified_target == 0) /* Otherwise a started hash finishes for the next attempt. */
+        atomic_store(&g->disk.skips_search, true);
     if (g->state != GN_FILES_PART_ENDED && is_active(g))
         deactivate(g);
     g->all->waiting -= g->state == GN_FILES_PART_WAITING;

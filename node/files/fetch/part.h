@@ -21,11 +21,12 @@ GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const 
                                              struct gn_files_catalog *catalog, struct gn_files_relocator *relocator,
                                              size_t max);
 void gn_files_parts_free(struct gn_files_parts *all); /* Frees the set, which must be empty. */
-/* Prevents the downloads that are still waiting from being started. */
+/* Prevents the downloads that are still waiting from being started, and stops the hashing of older versions. */
 void gn_files_parts_close(struct gn_files_parts *all);
 /* Returns the maximum number of concurrent file downloads, not counting small files that are held in memory. */
 size_t gn_files_parts_max(const struct gn_files_parts *all);
 struct gn_files_leftovers *gn_files_parts_leftovers(struct gn_files_parts *all);
+struct gn_verified *gn_files_parts_verified(struct gn_files_parts *all);
 /* Starts as many waiting file downloads as the limits allow. */
 void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now);
 /* Starts waiting file downloads, and saves the checkpoints that are due. Returns true while any download exists. */
@@ -40,8 +41,9 @@ struct gn_files_part_config {
     bool is_member; /* The file belongs to a folder. */
     uint32_t entry; /* The file's index in the folder's manifest. */
     struct gn_files_anchor anchor;
-    bool reuses_target; /* Blocks may be taken from the file that is being replaced. */
-    const char *reuse;  /* A folder that may have an older version, or NULL. Only gn_files_part_new reads the string. */
+    uint64_t verified_target; /* See struct gn_os_part. */
+    bool reuses_target;       /* Blocks may be taken from the file that is being replaced. */
+    const char *reuse; /* A folder that may have an older version, or NULL. Only gn_files_part_new reads the string. */
     bool may_unrestrict; /* A file that was received from a restricted share is downloaded again, to be served. */
     void *owner;
     /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports

@@ -228,6 +228,8 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         config.what.flags |= GN_BLOB_RESTRICTED;
     if (!(what->flags & GN_BLOB_OWN_FILE)) {
         config.anchor = t->anchor;
+        /* Only an attached transfer stops with its command, and is then repeated. */
+        config.verified_target = t->is_attached ? gn_os_verified_target(t->target) : 0;
         config.reuse = t->reuse;
         config.reuses_target = t->reuses_target;
     }
@@ -486,10 +488,19 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     return err ? err : gn_files_items_flush(shared->catalog);
 }
 
+/* Makes the next download to the target read all files again, so that it finds silent damage. */
+static void forget_verified(const struct gn_files_transfer *t)
+{
+    if (t->target)
+        gn_os_verified_forget(gn_files_parts_verified(t->shared->parts), gn_os_verified_target(t->target));
+}
+
 static void on_small_files_synced(void *owner, const struct gn_files_folder_synced *result)
 {
     struct gn_files_transfer *t = owner;
     t->phase = PHASE_SYNCED;
+    if (result->has_lost_data)
+        forget_verified(t);
     if (!t->fetch) {
         gn_files_folder_job_release(t->job);
     } else if (result->err) {
@@ -511,6 +522,7 @@ static void complete_transfer(struct gn_files_transfer *t)
         return;
     }
     t->may_be_refused = false;
+    forget_verified(t);
     t->shared->planned(t->owner, true);
     if (t->only) {
         complete_partial(t);
@@ -1298,6 +1310,7 @@ void gn_files_transfer_start(struct gn_files_transfer *t)
     if (!t->fetch)
         return;
     gn_files_tick_start(t->shared->env);
+    gn_os_verified_forget(gn_files_parts_verified(t->shared->parts), 0);
     t->progress.root = t->link.root;
     if (spreads(t))
         gn_files_parts_add_progress(t->shared->parts, &t->progress);
