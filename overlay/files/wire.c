@@ -134,13 +134,12 @@ static uint64_t count_units(uint64_t length, uint32_t leaves)
     return length / unit + (length % unit != 0);
 }
 
-uint32_t gn_file_wire_block_leaves(uint64_t length)
+uint32_t gn_file_wire_coarse_block_leaves(uint64_t length)
 {
-    return count_units(length, GN_FILE_WIRE_GROUP) <= 1U ? GN_FILE_WIRE_GROUP
-                                                         : gn_file_wire_member_block_leaves(length);
+    return count_units(length, GN_FILE_WIRE_GROUP) <= 1U ? GN_FILE_WIRE_GROUP : gn_file_wire_block_leaves(length);
 }
 
-uint32_t gn_file_wire_member_block_leaves(uint64_t length)
+uint32_t gn_file_wire_block_leaves(uint64_t length)
 {
     uint32_t leaves = GN_FILE_WIRE_BLOCK_MIN;
     while (leaves < GN_FILE_WIRE_GROUP && count_units(length, leaves) > BLOCKS_WANTED)
@@ -171,8 +170,8 @@ enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slic
         return GN_E_MALFORMED;
     if (info.length > LENGTH_MAX)
         return GN_E_LIMIT;
-    const uint32_t leaves = flags & GN_FILE_WIRE_BY_MEMBER_BLOCK ? gn_file_wire_member_block_leaves(info.length)
-                            : flags & GN_FILE_WIRE_BY_BLOCK      ? gn_file_wire_block_leaves(info.length)
+    const uint32_t leaves = flags & GN_FILE_WIRE_BY_MEMBER_BLOCK ? gn_file_wire_block_leaves(info.length)
+                            : flags & GN_FILE_WIRE_BY_BLOCK      ? gn_file_wire_coarse_block_leaves(info.length)
                                                                  : GN_FILE_WIRE_GROUP;
     info.bit_leaves = leaves;
     size_t want = all ? 0 : gn_file_wire_bits_len_by(info.length, leaves);

@@ -80,7 +80,8 @@ enum gn_file_wire_reply_flag {
     GN_FILE_WIRE_HAS_PROOF = 2U,
     GN_FILE_WIRE_PROMISED = 4U,
     GN_FILE_WIRE_BY_BLOCK = 8U,
-    GN_FILE_WIRE_BY_MEMBER_BLOCK = 16U, /* Replaces BY_BLOCK on a stream that has requested a progress map. */
+    /* Replaces BY_BLOCK on a stream that has frames, or has requested a progress map. */
+    GN_FILE_WIRE_BY_MEMBER_BLOCK = 16U,
 };
 
 enum gn_file_wire_status {
@@ -143,12 +144,12 @@ void gn_file_wire_info_write(uint8_t out[GN_FILE_WIRE_INFO], uint64_t length, co
 /* Decodes an INFO reply's body, given the reply's `flags`. Returns GN_E_MALFORMED if the bitmap has the wrong length
  * or has bits set beyond the file's end, and GN_E_LIMIT if the file is longer than 2^44 bytes. */
 GN_MUST_CHECK enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slice body, uint8_t flags);
-/* Returns the number of leaves in a block, the unit in which the downloaders of one file exchange it. A file of one
- * group has a single block. Otherwise a block is the smallest power of two from 16 to 256 leaves that divides the file
- * into at most 256 blocks, so that small files spread quickly and large files need few requests. */
+/* Returns the number of leaves in a block, the unit in which the downloaders of one file exchange it. A block is
+ * the smallest power of two from 16 to 256 leaves that divides the file into at most 256 blocks, so that small files
+ * spread quickly and large files need few requests. */
 uint32_t gn_file_wire_block_leaves(uint64_t length);
-/* Like gn_file_wire_block_leaves for a file in a folder, where a file of one group is divided into blocks too. */
-uint32_t gn_file_wire_member_block_leaves(uint64_t length);
+/* Like gn_file_wire_block_leaves for the flag BY_BLOCK, with which a file of one group has a single block. */
+uint32_t gn_file_wire_coarse_block_leaves(uint64_t length);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit for every `leaves` leaves. */
 size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit per group of 256 leaves. */

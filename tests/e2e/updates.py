@@ -71,6 +71,15 @@ def downloaders_of_a_folder_serve_each_other():
         check(served(publisher) < 2.5 * 8 * MIB, f"the publisher has sent {served(publisher)} bytes")
 
 
+def downloaders_of_a_small_file_serve_each_other():
+    with nodes(5) as (top, publisher, *others):
+        link = expect(publisher.cli("share", make(top / "source", {"a": noise(3 * MIB)}) / "a"))
+        expect(publisher.cli("limits", "up=1MB"))
+        for node, number in [(node, start(node, link, top / node.id)) for node in others]:
+            check(outcome(node, number) == "done" and (top / node.id).read_bytes() == noise(3 * MIB), "a copy is wrong")
+        check(served(publisher) < 3 * 3 * MIB, f"the publisher has sent {served(publisher)} bytes")
+
+
 def an_update_downloads_only_the_changed_blocks():
     old = {"model": noise(9 * MIB), "d/grows": noise(MIB, 1), "shrinks": noise(MIB, 2), "same": noise(60 * KIB, 3)}
     new = old | {"model": changed(old["model"], 20 * KIB, 200 * KIB, -1), "d/grows": old["d/grows"] + b"!", "shrinks": old["shrinks"][:-5]}
@@ -260,6 +269,6 @@ if __name__ == "__main__":
          private_bytes_are_served_only_after_a_provider_of_the_folder_has_sent_them, a_kill_during_an_update_leaves_every_file_whole,
          a_newer_version_replaces_a_running_download_but_other_folders_merge,
          files_of_incomplete_restricted_downloads_are_not_reused, an_exact_update_unshares_the_version_that_it_replaces,
-         an_exact_update_clears_the_obstacles_that_appear_while_it_runs,
+         an_exact_update_clears_the_obstacles_that_appear_while_it_runs, downloaders_of_a_small_file_serve_each_other,
          waiting_downloads_respect_newer_versions_and_their_disk_after_a_restart, a_repeated_request_takes_over_in_a_replaced_folder,
          the_part_file_of_a_failed_download_is_listed_and_can_be_deleted)

@@ -22,6 +22,8 @@ struct stream {
 
 static void flush(struct stream *s)
 {
+    if (s->villain->requests > 1U && s->villain->requests < s->villain->held_until)
+        return;
     while (s->out_at < s->out_len) {
         size_t n = s->out_len - s->out_at < 65536U ? s->out_len - s->out_at : 65536U;
         if (gn_link_write(s->stream, gn_slice_of(s->out + s->out_at, n), false))
@@ -125,11 +127,10 @@ static void say_range(struct stream *s, const struct gn_file_wire_request *r)
     free(data);
 }
 
-static void say_not_here(struct stream *s)
+static void refuse_range(struct stream *s, uint8_t status)
 {
     uint8_t reply[GN_FILE_WIRE_REPLY];
-    gn_file_wire_reply_write(
-        reply, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_RANGE, .status = GN_FILE_WIRE_NOT_HERE});
+    gn_file_wire_reply_write(reply, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_RANGE, .status = status});
     say(s, reply, sizeof reply);
 }
 
@@ -163,12 +164,16 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
     if (v->how == VILLAIN_LATE_INFO && v->requests == 0)
         say_info(s);
     v->requests++;
+    v->proof_requests += (r->flags & GN_FILE_WIRE_WANT_PROOF) != 0;
+    v->swarm_requests += (r->flags & GN_FILE_WIRE_IN_BLOCKS) != 0;
     if (v->how == VILLAIN_GARBAGE)
         say(s, garbage, sizeof garbage);
     else if (v->how >= VILLAIN_HUGE_FRAME)
         send_bad_frame(s, v->how == VILLAIN_HUGE_FRAME ? UINT32_MAX : 1000U);
     else if (v->how == VILLAIN_WRONG_LENGTH)
-        say_not_here(s);
+        refuse_range(s, GN_FILE_WIRE_NOT_HERE);
+    else if (v->how == VILLAIN_BUSY && v->requests <= 32U && (v->refused >> (v->requests - 1U) & 1U))
+        refuse_range(s, GN_FILE_WIRE_BUSY);
     else if (v->how != VILLAIN_SILENT)
         say_range(s, r);
 }

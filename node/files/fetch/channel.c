@@ -1,13 +1,15 @@
 /* node/files/fetch/channel.c - sends requests to one provider, and parses its replies incrementally.
  *
  * A range arrives as a proof followed by leaves, which worker threads verify and write. Leaves that have arrived are
- * still verified and written if the stream ends.
+ * still verified and written if the stream ends. Each gap of a block needs its own request. Those requests are sent
+ * together, their replies form one range, and the owner gets one result for the block.
  */
 #include "node/files/fetch/channel.h"
 
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/transfer/client.h"
 #include "transport/link/link_info.h"
@@ -31,6 +33,8 @@
 /* A provider is not asked for checksums after this many consecutive refusals. The search then ends even if no provider
  * has a complete group. */
 #define SUMS_REFUSALS_MAX 16U
+/* The further gaps of a block are requested only while fewer requests are pending. The scheduler needs the rest. */
+#define GAPS_PENDING_MAX 256U
 
 struct gn_files_channels {
     const struct gn_files_env *env;
@@ -58,7 +62,9 @@ struct expect {
     uint8_t op, flags;
     bool is_map;           /* True if the request asks for a progress map, from the page in `range` on. */
     bool unclaimed;        /* True if this request is a prefetch that the download has not asked for yet. */
-    bool tail;             /* True if the request omits some missing leaves of its range. */
+    bool tail;             /* True if the requests omit some missing leaves of their range. */
+    bool continues;        /* True if the next request is for another gap of the same range. */
+    bool is_reported;      /* True if the refusal of an earlier gap has already been reported for the range. */
     uint32_t file, range;  /* The numbers by which the caller identifies the file and the range. */
     uint32_t first, count; /* Index of the first requested leaf (16 KiB piece of the file), and the number of leaves. */
     uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the requested data belongs to. */
@@ -94,7 +100,7 @@ struct range {
     uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the range belongs to. */
     uint32_t file, range;
     uint64_t length; /* Length of the whole file. */
-    /* Index of the first leaf (16 KiB piece of the file) in the reply, and the number of leaves. */
+    /* Index of the first leaf (16 KiB piece of the file) in the first reply, and the number of leaves. */
     uint64_t first, count;
     uint64_t next; /* Index of the next leaf (16 KiB piece of the file) that will arrive. */
     uint64_t group_first, group_count;
@@ -367,6 +373,7 @@ static enum gn_err new_range(struct range **out, struct gn_files_channel *c, con
     r->file = e->file;
     r->range = e->range;
     r->tail = e->tail;
+    r->reported = e->is_reported;
     r->length = length;
     r->first = r->next = e->first;
     r->count = e->count;
@@ -453,14 +460,31 @@ static bool is_same_group(const struct group *group, const struct expect *e)
     return group->serial == e->serial && group->number == e->first / GN_MERKLE_GROUP_LEAVES;
 }
 
+/* Ends the range of the gaps before a refused gap. Neither that range nor the later gaps will report a result. */
+static void silence_other_gaps(struct gn_files_channel *c)
+{
+    struct expect *e = expected_reply(c);
+    for (unsigned i = 1; e->continues && i < c->client.pending.len; i++) {
+        e = gn_transfer_queue_at(&c->client.pending, i);
+        e->is_reported = true;
+    }
+    struct range *r = c->range;
+    c->range = NULL;
+    if (r) {
+        r->reported = true;
+        complete_range(r, GN_OK);
+    }
+}
+
 static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_contact *other)
 {
     const struct expect e = *expected_reply(c);
     if ((e.flags & GN_FILE_WIRE_WANT_PROOF) && is_same_group(&c->requested, &e))
         c->requested.serial = 0;
     c->sums_refusals += e.op == GN_FILE_WIRE_OP_SUMS;
+    silence_other_gaps(c);
     await_next_reply(c);
-    if (e.unclaimed)
+    if (e.unclaimed || e.is_reported)
         return;
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
                                                           .file = e.file,
@@ -545,6 +569,9 @@ static void skip_unproved_range(struct gn_files_channel *c)
     const struct expect *e = expected_reply(c);
     c->step = STEP_SKIP;
     c->left = c->reply.len;
+    if (e->is_reported)
+        return;
+    silence_other_gaps(c);
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
                                                           .file = e->file,
                                                           .range = e->range,
@@ -552,8 +579,19 @@ static void skip_unproved_range(struct gn_files_channel *c)
                                                           .status = GN_FILE_WIRE_OK});
 }
 
+static enum gn_err begin_further_gap(struct gn_files_channel *c)
+{
+    const struct expect *e = expected_reply(c);
+    c->range->next = e->first;
+    c->left = gn_merkle_range_len(c->range->length, e->first, e->count);
+    c->step = STEP_DATA;
+    return (c->reply.flags & GN_FILE_WIRE_HAS_PROOF) || c->reply.len != c->left ? GN_E_MALFORMED : GN_OK;
+}
+
 static enum gn_err begin_range_reply(struct gn_files_channel *c)
 {
+    if (c->range)
+        return begin_further_gap(c);
     const struct expect *e = expected_reply(c);
     const struct gn_files_part *g = gn_files_part_find(c->all->parts, e->serial);
     if (!g) {
@@ -691,10 +729,15 @@ static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *d
     struct gn_transfer_buf *buf = c->buf;
     c->buf = NULL;
     add_leaves(c->range, buf);
-    if (c->left == 0) {
-        struct range *r = c->range;
+    if (c->left > 0)
+        return GN_OK;
+    struct range *r = c->range;
+    const bool continues = expected_reply(c)->continues;
+    await_next_reply(c);
+    if (continues) {
+        submit_piece(r);
+    } else {
         c->range = NULL;
-        await_next_reply(c);
         complete_range(r, GN_OK);
     }
     return GN_OK;
@@ -910,6 +953,69 @@ static enum gn_err request_sums(struct gn_files_channel *c, const struct gn_file
     return send_request(c, &e, &gn_files_part_target(g)->id, 0);
 }
 
+/* The runs of missing leaves that are requested for one range. */
+struct gaps {
+    unsigned len;
+    struct {
+        uint32_t first, count;
+    } runs[GN_MERKLE_GROUP_LEAVES / 2U];
+    uint64_t leaves;
+    bool tail; /* The range has other missing leaves. */
+};
+
+/* Finds up to `most` runs of up to `run_max` missing leaves before leaf `end`. The first run starts at leaf `at`, even
+ * if a worker thread has just written that leaf. */
+static void find_gaps(struct gaps *out, const struct gn_blob_part *part, uint64_t at, uint64_t end, size_t most,
+                      uint64_t run_max)
+{
+    uint64_t run = 0;
+    do {
+        const uint64_t first = at++;
+        while (at < gn_min(end, first + run_max) && !gn_blob_part_have(part, at))
+            at++;
+        out->runs[out->len].first = (uint32_t)first;
+        out->runs[out->len++].count = (uint32_t)(at - first);
+        out->leaves += at - first;
+        out->tail = at < end && gn_blob_part_missing(part, &at, &run, at, 1) && at < end;
+    } while (out->tail && out->len < gn_min(most, GN_ARRAY_LEN(out->runs)));
+}
+
+static size_t gaps_allowed(const struct gn_files_channel *c)
+{
+    const bool has_space = !c->reveal && !c->prefetch.bytes && c->client.pending.len < GAPS_PENDING_MAX;
+    return has_space ? GAPS_PENDING_MAX - c->client.pending.len : 1U;
+}
+
+static enum gn_err request_gaps(struct gn_files_channel *c, const struct gn_files_part *g,
+                                const struct gn_fetch_act *act, const struct gaps *gaps)
+{
+    const struct gn_id *content = &gn_files_part_target(g)->id;
+    const uint64_t size = gn_files_part_range_leaves(g), leaves = gn_blob_part_leaves(gn_files_part_blob(g));
+    struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
+                       .tail = gaps->tail,
+                       .file = act->file,
+                       .range = act->range,
+                       .first = gaps->runs[0].first,
+                       .count = gaps->runs[0].count,
+                       .serial = gn_files_part_serial(g)};
+    const bool has_proof = gn_files_part_proof(g, e.first) ||
+                           (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
+    unsigned flags = has_proof && size < leaves && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
+    if (!c->reveal && !e.tail && gn_files_part_pass(g) != GN_FILES_PASS_PROBE && gn_files_part_config(g)->spreads)
+        flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
+    c->requested = (struct group){.serial = e.serial, .number = e.first / GN_MERKLE_GROUP_LEAVES};
+    if (c->prefetch.bytes)
+        return claim_prefetch(c, &e, content);
+    enum gn_err err = GN_OK;
+    for (unsigned i = 0; !err && i < gaps->len; i++, flags &= ~(unsigned)GN_FILE_WIRE_WANT_PROOF) {
+        e.first = gaps->runs[i].first;
+        e.count = gaps->runs[i].count;
+        e.continues = i + 1U < gaps->len;
+        err = send_request(c, &e, content, (uint8_t)flags);
+    }
+    return err;
+}
+
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes, const struct gn_files_part *g,
                                      const struct gn_fetch_act *act)
 {
@@ -935,28 +1041,12 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
         first = needed;
     else if (is_probe && end == leaves && !gn_blob_part_have(part, end - 1U))
         first = end - 1U; /* The last leaf is usually short, and must then be downloaded anyway. */
-    uint64_t last = first + 1U;
-    while (!needs_hashes && last < end && !gn_blob_part_have(part, last))
-        last++;
-    const bool tail = !is_probe && (skips || (gn_blob_part_missing(part, &needed, &run, last, 1) && needed < end));
+    struct gaps gaps = {0};
+    find_gaps(&gaps, part, first, end, needs_hashes ? 1U : gaps_allowed(c), needs_hashes ? 1U : size);
+    gaps.tail = !is_probe && (skips || gaps.tail);
     /* A request for hashes counts as a whole range, so that the window also limits the copying. */
-    *bytes = (needs_hashes ? size : last - first) * GN_MERKLE_LEAF;
-    struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
-                       .tail = tail,
-                       .file = act->file,
-                       .range = act->range,
-                       .first = (uint32_t)first,
-                       .count = (uint32_t)(last - first),
-                       .serial = gn_files_part_serial(g)};
-    const bool has_proof = gn_files_part_proof(g, first) ||
-                           (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
-    unsigned flags = has_proof && size < leaves && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && !tail && !is_probe && gn_files_part_config(g)->spreads)
-        flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
-    c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
-    if (c->prefetch.bytes)
-        return claim_prefetch(c, &e, &gn_files_part_target(g)->id);
-    return send_request(c, &e, &gn_files_part_target(g)->id, (uint8_t)flags);
+    *bytes = (needs_hashes ? size : gaps.leaves) * GN_MERKLE_LEAF;
+    return request_gaps(c, g, act, &gaps);
 }
 
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)

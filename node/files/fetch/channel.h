@@ -94,8 +94,8 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query_map(struct gn_files_channel *c,
  * request. The reply is buffered. It is verified and written only if the next request is gn_files_channel_request for
  * the same leaves, and is discarded otherwise. Does nothing if the channels have too much memory in such buffers. */
 void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length);
-/* Carries out a GN_FETCH_REQUEST action by requesting the first run of missing leaves of its range, and sets
- * *bytes to the size of that run. If the leaves were prefetched, events can be reported before this function
+/* Carries out a GN_FETCH_REQUEST action by requesting the runs of missing leaves of its range, and sets
+ * *bytes to their size. If the leaves were prefetched, events can be reported before this function
  * returns. The search pass requests checksums instead.
  * Returns GN_E_EXISTS if the range needs no request in this pass. Returns GN_E_CANCELLED if other leaves were
  * prefetched; the caller should then replace the channel, which cancels the prefetch. */

@@ -242,8 +242,7 @@ const struct gn_files_part_config *gn_files_part_config(const struct gn_files_pa
 
 static uint32_t block_leaves(const struct gn_files_part *g)
 {
-    const uint64_t length = g->config.what.length;
-    return g->config.is_member ? gn_file_wire_member_block_leaves(length) : gn_file_wire_block_leaves(length);
+    return gn_file_wire_block_leaves(g->config.what.length);
 }
 
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)

@@ -3,7 +3,7 @@
 
 #include "storage/blob/os_sparse.h"
 
-/* Shorter runs are downloaded, because each gap in a block costs a round trip. */
+/* Shorter runs are downloaded, because each gap in a block costs a request and a write. */
 #define ZERO_RUN_MIN 16U
 
 uint64_t gn_files_zeros_count(struct gn_merkle_range group, const struct gn_merkle_hash *leaves)

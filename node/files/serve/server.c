@@ -178,9 +178,10 @@ static void send_info(struct stream *s)
 {
     bool all = s->open != NULL;
     const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
-    const uint32_t unit = !by_block      ? GN_MERKLE_GROUP_LEAVES
-                          : s->in_folder ? gn_file_wire_member_block_leaves(s->length)
-                                         : gn_file_wire_block_leaves(s->length);
+    const bool is_coarse = !s->in_folder && !s->base.is_framed; /* The peer may reject BY_MEMBER_BLOCK. */
+    const uint32_t unit = !by_block   ? GN_MERKLE_GROUP_LEAVES
+                          : is_coarse ? gn_file_wire_coarse_block_leaves(s->length)
+                                      : gn_file_wire_block_leaves(s->length);
     size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(server_of(s)->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
@@ -191,7 +192,7 @@ static void send_info(struct stream *s)
     struct gn_file_wire_reply r = {
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
     if (by_block)
-        r.flags = s->in_folder ? GN_FILE_WIRE_BY_MEMBER_BLOCK : GN_FILE_WIRE_BY_BLOCK;
+        r.flags = is_coarse ? GN_FILE_WIRE_BY_BLOCK : GN_FILE_WIRE_BY_MEMBER_BLOCK;
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_eviction_promise(server_of(s)->eviction, &s->now.content, &s->base.peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
@@ -337,13 +338,14 @@ static void on_leaves_summed(struct gn_transfer_stream *base)
 
 /* ---- dividing the uplink among the downloaders of a swarm ---- */
 
-/* Returns true if the downloaders serve the requested block to each other. `length` is the length of the file. */
+/* Returns true if the downloaders serve the requested block to each other. `length` is the length of the file. A
+ * downloader that requests a single file as a whole has nothing to exchange, and is never deferred. */
 static bool is_swarm_request(const struct stream *s, const struct gn_file_wire_request *r,
                              const struct gn_files_item *item, uint64_t length)
 {
     return r->op == GN_FILE_WIRE_OP_RANGE && (r->flags & GN_FILE_WIRE_IN_BLOCKS) &&
            r->first + (uint64_t)r->count <= gn_merkle_leaves(length) &&
-           (s->in_folder || gn_merkle_leaves(length) > GN_FILE_WIRE_GROUP) &&
+           (s->in_folder || r->count < gn_merkle_leaves(length)) &&
            !(item && (item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)));
 }
 
@@ -351,7 +353,7 @@ static bool is_swarm_request(const struct stream *s, const struct gn_file_wire_r
 static uint64_t block_tag(const struct stream *s, const struct gn_file_wire_request *r, uint64_t length)
 {
     return gn_load_u64(r->content.b) ^ (s->in_folder ? gn_load_u64(s->swarm.b) : 0) ^
-           (r->first / gn_file_wire_member_block_leaves(length));
+           (r->first / gn_file_wire_block_leaves(length));
 }
 
 /* Returns the stream of another downloader to which the request can be referred, or NULL. */
@@ -457,6 +459,13 @@ static void begin_served_range(struct stream *s)
 {
     if (s->now.first + (uint64_t)s->now.count > gn_merkle_leaves(s->length)) {
         send_status(s, GN_E_INVALID);
+        return;
+    }
+    /* A peer may infer a whole group from its first block. A gap after the reply's header would reset the stream. */
+    uint64_t gap = 0, run = 0;
+    if (s->download && gn_blob_part_missing(s->part, &gap, &run, s->now.first, 1) &&
+        gap < s->now.first + (uint64_t)s->now.count) {
+        send_status(s, GN_E_AGAIN);
         return;
     }
     s->at = (uint64_t)s->now.first * GN_MERKLE_LEAF;

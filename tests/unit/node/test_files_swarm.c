@@ -1,4 +1,5 @@
 /* tests/unit/node/test_files_swarm.c - several providers: honest, lying, silent, leaving. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -333,6 +334,49 @@ static void a_provider_that_withholds_checksums_is_replaced(void **state)
     assert_true(world_same(src, dst));
 }
 
+#define GAPS 5U
+
+/* The target is a version of the villain's file of one block that differs in GAPS separate leaves. */
+static void prepare_gaps(enum villainy how, unsigned seed)
+{
+    static const unsigned malicious[] = {2};
+    world_file(src, 250000, seed);
+    world_file(dst, 250000, seed);
+    const int fd = open(dst, O_WRONLY | O_CLOEXEC);
+    for (unsigned i = 0; i < GAPS; i++)
+        assert_int_equal(pwrite(fd, "edited", 6, (off_t)i * 2 * GN_MERKLE_LEAF), 6);
+    assert_int_equal(close(fd), 0);
+    start_villain(how);
+    link_to(&villain.entry.id, malicious, 1);
+}
+
+static void all_gaps_of_a_block_are_requested_together(void **state)
+{
+    (void)state;
+    prepare_gaps(VILLAIN_HONEST, 1);
+    villain.held_until = 1U + GAPS;
+    assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+    assert_true(world_same(src, dst));
+    assert_int_equal(villain.requests, 1U + GAPS); /* The first request is the probe. */
+    assert_int_equal(villain.swarm_requests, GAPS);
+    assert_in_range(villain.proof_requests, 1, 2);
+}
+
+static void refused_gaps_are_requested_again(void **state)
+{
+    static const uint32_t patterns[] = {0x02, 0x08, 0x20, 0x2a, 0x3e};
+    (void)state;
+    for (unsigned i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        prepare_gaps(VILLAIN_BUSY, i + 1U);
+        villain.refused = patterns[i];
+        assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+        assert_true(world_same(src, dst));
+        assert_in_range(villain.requests, 2U + GAPS, 1U + 2U * GAPS);
+        villain_stop(&villain);
+        villain_on = false;
+    }
+}
+
 static void half_a_range_is_completed_elsewhere(void **state)
 {
     (void)state;
@@ -474,6 +518,8 @@ int main(void)
         T(a_silent_provider_costs_seconds_not_the_transfer),
         T(false_checksums_do_not_damage_an_update),
         T(a_provider_that_withholds_checksums_is_replaced),
+        T(all_gaps_of_a_block_are_requested_together),
+        T(refused_gaps_are_requested_again),
         T(half_a_range_is_completed_elsewhere),
         T(a_lone_malicious_node_is_asked_no_more_and_nothing_of_it_is_believed),
         T(a_provider_that_dies_in_mid_transfer_is_replaced),
