@@ -3,6 +3,9 @@
  * Within a run of moved data, any 16,384 consecutive offsets include the start of a leaf. The search therefore tests
  * samples of that many offsets, and leaves gaps that grow with the distance from the last match. Only a match that its
  * hash confirms changes the course of the search, so a provider cannot test guesses with false checksums.
+ *
+ * The search starts around the group's own offset. Insertions add up, so a group that still lacks a long run is then
+ * searched for far away, with fewer samples. Groups arrive in any order, so no group relies on the matches of another.
  */
 #include "storage/blob/os_delta.h"
 
@@ -12,6 +15,10 @@
 #include "storage/blob/os_blob_tree.h"
 
 #define BATCH_LEAVES 16U /* Maximum number of leaves that are read and hashed together. */
+#define NEAR_BYTES ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF) /* The reach of the dense search. */
+#define FAR_BYTES (UINT64_C(256) * 1024U * 1024U)
+#define FAR_RUN_LEAVES 64U /* The distance between far samples, and the shortest run that justifies them. */
+#define FAR_HITS_MAX 4U
 #define GAP_MAX (UINT64_C(256) * 1024U)
 #define GAP_DIVISOR 8U   /* A gap is this fraction of the distance from the last match. */
 #define MOVED_RUN_MIN 3U /* An edit in place that is smaller than a leaf changes at most two leaves. */
@@ -20,7 +27,7 @@
 
 struct delta_search {
     const struct gn_delta *d;
-    size_t copied;
+    size_t wanted, copied; /* Numbers of leaves. */
     struct gn_rolling_table table;
     uint8_t sample[2U * GN_MERKLE_LEAF - 1U];
     uint8_t batch[BATCH_LEAVES * GN_MERKLE_LEAF];
@@ -95,24 +102,57 @@ static uint64_t search_sample(struct delta_search *s, uint64_t offset)
     return 0;
 }
 
-static void search_old_file(struct delta_search *s, const uint8_t *sums)
+/* Searches the old bytes from NEAR_BYTES before `start` to NEAR_BYTES after `end`. */
+static void search_around(struct delta_search *s, uint64_t start, uint64_t end)
 {
-    const struct gn_delta *d = s->d;
-    const uint64_t start = d->group.first * GN_MERKLE_LEAF;
-    const uint64_t end = gn_min(d->old_length, start + d->group.count * GN_MERKLE_LEAF + GN_DELTA_REACH);
-    size_t missing = 0;
-    for (size_t i = (size_t)d->group.count; i-- > 0;) { /* The first of several equal leaves stays in the table. */
-        if (d->missing[i])
-            gn_rolling_add(&s->table, i, sums + i * GN_ROLLING_SUM);
-        missing += d->missing[i];
-    }
-    for (uint64_t at = start - gn_min(start, GN_DELTA_REACH), matched_at = 0; at < end && s->copied < missing;) {
+    end = gn_min(s->d->old_length, end + NEAR_BYTES);
+    for (uint64_t at = start - gn_min(start, NEAR_BYTES), matched_at = 0; at < end && s->copied < s->wanted;) {
         const uint64_t run_end = search_sample(s, at);
         if (run_end > 0)
             at = matched_at = run_end;
         else
             at += GN_MERKLE_LEAF + gn_min((at - matched_at) / GAP_DIVISOR, GAP_MAX);
     }
+}
+
+static bool lacks_long_run(const struct gn_delta *d)
+{
+    size_t run = 0;
+    for (size_t i = 0; i < d->group.count && run < FAR_RUN_LEAVES; i++)
+        run = d->missing[i] ? run + 1U : 0;
+    return run == FAR_RUN_LEAVES;
+}
+
+/* Samples alternately before and after the group at `start`. All groups use the same offsets, which are then cached. */
+static void search_far(struct delta_search *s, uint64_t start)
+{
+    const uint64_t step = (uint64_t)FAR_RUN_LEAVES * GN_MERKLE_LEAF;
+    unsigned hits = 0;
+    for (uint64_t i = 2U * NEAR_BYTES / step; i <= 2U * FAR_BYTES / step && hits < FAR_HITS_MAX; i++) {
+        const uint64_t distance = (i + 1U) / 2U * step;
+        const uint64_t at = i % 2U == 0 ? start + NEAR_BYTES + distance : start - distance;
+        if ((i % 2U == 1U && distance > start) || at >= s->d->old_length)
+            continue;
+        if (!lacks_long_run(s->d))
+            return;
+        if (search_sample(s, at) > 0) {
+            hits++;
+            search_around(s, at, at);
+        }
+    }
+}
+
+static void search_old_file(struct delta_search *s, const uint8_t *sums)
+{
+    const struct gn_delta *d = s->d;
+    const uint64_t start = d->group.first * GN_MERKLE_LEAF;
+    for (size_t i = (size_t)d->group.count; i-- > 0;) { /* The first of several equal leaves stays in the table. */
+        if (d->missing[i])
+            gn_rolling_add(&s->table, i, sums + i * GN_ROLLING_SUM);
+        s->wanted += d->missing[i];
+    }
+    search_around(s, start, start + d->group.count * GN_MERKLE_LEAF);
+    search_far(s, start);
 }
 
 /* A short last leaf is left out, because its author could otherwise test a guess of a single byte. */
@@ -139,15 +179,20 @@ size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums)
     return copied;
 }
 
+uint64_t gn_os_delta_extent(uint64_t old_length)
+{
+    return old_length + gn_min(gn_max(old_length, NEAR_BYTES), FAR_BYTES);
+}
+
 bool gn_os_delta_may_have_moved(struct gn_merkle_range group, const bool *missing, uint64_t old_length)
 {
     for (size_t i = 0, run = 0; i < group.count; i++) {
         /* A run at the group's start may continue data that an insertion has pushed beyond the old end. A probe may
          * already have fetched the first leaf. */
-        const uint64_t reach = group.first > 0 && i <= MOVED_RUN_MIN ? GN_DELTA_REACH : 0;
+        const uint64_t end = group.first > 0 && i <= MOVED_RUN_MIN ? gn_os_delta_extent(old_length) : old_length;
         run = missing[i] ? run + 1U : 0;
         if (run == MOVED_RUN_MIN)
-            return (group.first + i) * GN_MERKLE_LEAF < old_length + reach;
+            return (group.first + i) * GN_MERKLE_LEAF < end;
     }
     return false;
 }

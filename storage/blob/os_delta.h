@@ -7,8 +7,6 @@
 
 #include "storage/blob/rolling.h"
 
-/* The search covers this many bytes before and after the group. */
-#define GN_DELTA_REACH ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF)
 #define GN_DELTA_SUMS_MAX (GN_MERKLE_GROUP_LEAVES * GN_ROLLING_SUM)
 
 struct gn_delta {
@@ -26,6 +24,8 @@ struct gn_delta {
 /* Copies the missing leaves that the old file has, and returns their number. `sums` has the untrusted checksum of each
  * leaf of the group. If `sums` is NULL, only full leaves at equal offsets are compared. This function blocks. */
 size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums);
+/* Returns the offset in the new file from which on no data of the old file is expected. */
+uint64_t gn_os_delta_extent(uint64_t old_length);
 /* Returns false if the missing leaves look like small edits in place or like appended data. */
 bool gn_os_delta_may_have_moved(struct gn_merkle_range group, const bool *missing, uint64_t old_length);
 

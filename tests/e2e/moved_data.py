@@ -51,6 +51,16 @@ def moved_data_is_reused_with_several_providers() -> None:
         check(sent < MIB and not differences(top / "v2", top / "copy"), f"--force cost {sent} bytes")
 
 
+@extended
+def data_is_reused_after_many_insertions() -> None:
+    photos = [noise(2 * MIB, i) for i in range(14)]
+    with nodes(2) as (top, publisher, node):
+        expect(node.cli("fetch", share(publisher, top / "v1", {"a": b"".join(photos)}), "-o", top / "copy"))
+        new = b"".join(noise(1_500_000, 20 + i) * (i < 8) + photo for i, photo in enumerate(photos))
+        sent = cost(publisher, node, share(publisher, top / "v2", {"a": new}), "-o", top / "copy", "--force")
+        check(sent < 15_000_000 and not differences(top / "v2", top / "copy"), f"12 MB of insertions cost {sent} bytes")
+
+
 def own_edited_and_restricted_files_are_not_searched() -> None:
     data = {name: noise(200 * KIB, i) for i, name in enumerate(["own", "shared", "edited", "restricted"])}
     with nodes(2) as (top, publisher, node):
@@ -178,4 +188,4 @@ if __name__ == "__main__":
          a_restricted_link_searches_a_restricted_file_only_with_reuse, a_small_download_does_not_hash_the_huge_file_that_it_replaces,
          a_resumed_download_clears_stale_bytes_where_zeros_belong, a_synced_folder_reuses_moved_data_and_keeps_holes,
          a_reader_does_not_wait_for_the_hash_of_the_replaced_file, moved_data_is_reused_on_a_new_stream,
-         the_traffic_does_not_depend_on_the_last_bytes_of_an_own_file)
+         the_traffic_does_not_depend_on_the_last_bytes_of_an_own_file, data_is_reused_after_many_insertions)

@@ -279,7 +279,7 @@ bool gn_files_part_pass_covers(const struct gn_files_part *g, uint64_t first)
                                           older_length(g));
     if (g->pass == GN_FILES_PASS_DATA)
         return true;
-    return first * GN_MERKLE_LEAF < older_length(g) + GN_DELTA_REACH &&
+    return first * GN_MERKLE_LEAF < gn_os_delta_extent(older_length(g)) &&
            !(g->disk.earlier.was_probed && has_leaf_in_group(g, first));
 }
 

@@ -8,6 +8,7 @@
 #include "tests/support/gn_cmocka.h"
 
 #define LEAF ((size_t)GN_MERKLE_LEAF)
+#define MIB (UINT64_C(1) << 20U)
 #define LEAVES 40U
 #define LENGTH (LEAVES * LEAF - 5U)
 
@@ -100,6 +101,56 @@ static void a_short_leaf_is_not_compared_without_a_search(void **state)
     assert_int_equal(search(NULL), LEAVES - 1U);
 }
 
+static enum gn_err check_far_copy(const struct gn_delta *d, size_t index, struct gn_slice bytes)
+{
+    assert_memory_equal(bytes.data, (uint8_t *)d->data + index * LEAF, bytes.len);
+    return GN_OK;
+}
+
+/* Returns the copied leaves of a group of `count` leaves at `new_mib` MiB, which the old file has at `old_offset`. */
+static size_t search_far(size_t count, uint64_t new_mib, uint64_t old_offset)
+{
+    static uint8_t data[GN_MERKLE_GROUP_LEAVES * LEAF];
+    struct gn_merkle_hash hashes[GN_MERKLE_GROUP_LEAVES];
+    bool missing[GN_MERKLE_GROUP_LEAVES];
+    FILE *sparse = tmpfile();
+    assert_non_null(sparse);
+    const struct gn_delta d = {.group = gn_merkle_range_of(new_mib * MIB + count * LEAF, new_mib * MIB / LEAF, count),
+                               .hashes = hashes,
+                               .missing = missing,
+                               .old_fd = fileno(sparse),
+                               .old_length = old_offset + count * LEAF,
+                               .sha256 = GN_SHA256_NETTLE,
+                               .write = check_far_copy,
+                               .data = data};
+    for (uint64_t i = 0, x = 1; i < count * LEAF; i++, x = x * UINT64_C(6364136223846793005) + 1U)
+        data[i] = (uint8_t)(x >> 56U);
+    assert_int_equal(pwrite(d.old_fd, data, count * LEAF, (off_t)old_offset), count * LEAF);
+    memset(missing, true, sizeof missing);
+    gn_merkle_leaf_hashes(hashes, gn_slice_of(data, count * LEAF), d.sha256);
+    assert_int_equal(gn_rolling_sums(sums, gn_merkle_range_of(count * LEAF, 0, count), read_memory, data), GN_OK);
+    const size_t copied = gn_os_delta_copy(&d, sums);
+    assert_int_equal(fclose(sparse), 0);
+    return copied;
+}
+
+static void a_long_run_is_found_far_away_in_both_directions(void **state)
+{
+    (void)state;
+    assert_int_equal(search_far(70, 0, 8U * MIB + 1U), 70);
+    assert_int_equal(search_far(70, 4, 250U * MIB + 12345U), 70);
+    assert_int_equal(search_far(70, 256, 7), 70);
+    assert_int_equal(search_far(256, 12, 3U * MIB + 7U), 256);
+}
+
+static void the_far_search_is_limited(void **state)
+{
+    (void)state;
+    assert_int_equal(search_far(70, 0, 262U * MIB), 0);
+    assert_int_equal(search_far(70, 260, 0), 0);
+    assert_int_equal(search_far(63, 0, 20U * MIB), 0);
+}
+
 static void fruitless_searches_become_rare_until_one_succeeds(void **state)
 {
     struct gn_delta_backoff b = {0};
@@ -138,6 +189,8 @@ int main(void)
         cmocka_unit_test(swapped_halves_lose_only_the_leaf_between_them),
         cmocka_unit_test(false_checksums_that_match_the_old_file_copy_nothing),
         cmocka_unit_test(a_short_leaf_is_not_compared_without_a_search),
+        cmocka_unit_test(a_long_run_is_found_far_away_in_both_directions),
+        cmocka_unit_test(the_far_search_is_limited),
         cmocka_unit_test(fruitless_searches_become_rare_until_one_succeeds),
         cmocka_unit_test(zeros_replace_stale_bytes_on_a_file_system_without_holes),
     };
