@@ -19,12 +19,8 @@ def disk_figures(name: str, copy: pathlib.Path) -> Figures:
     return {("disk used", "MB"): copy.stat().st_blocks * 512 / 1e6} if name == "image" else {}
 
 
-def measure(lab: Lab, fetchers: list[str], name: str, is_update: bool, system: str) -> Figures:
-    for folder in "src", *fetchers:
-        (lab.folder / folder).mkdir()
-    librealdata.copy(name, lab.folder / "src/data")
-    if is_update:
-        librealdata.copy(f"{name}-old", lab.folder / "src/old")
+def measure_transfer(lab: Lab, fetchers: list[str], system: str) -> Figures:
+    """Copies src/data to all fetchers concurrently, and compares the copies with it."""
     fetch = SYSTEMS[system](lab, fetchers)
     before, began = {host: lab.sent(host) for host in lab.lines}, time.monotonic()
     with ThreadPoolExecutor(len(fetchers)) as pool:
@@ -37,7 +33,16 @@ def measure(lab: Lab, fetchers: list[str], name: str, is_update: bool, system: s
         figures["both directions", "MB"] = sum(sent.values())
     for host in fetchers:
         lab.run(host, "diff", "-rq", lab.folder / "src/data", lab.folder / host / "data")
-    return figures | disk_figures(name, lab.folder / fetchers[0] / "data")
+    return figures
+
+
+def measure(lab: Lab, fetchers: list[str], name: str, is_update: bool, system: str) -> Figures:
+    for folder in "src", *fetchers:
+        (lab.folder / folder).mkdir()
+    librealdata.copy(name, lab.folder / "src/data")
+    if is_update:
+        librealdata.copy(f"{name}-old", lab.folder / "src/old")
+    return measure_transfer(lab, fetchers, system) | disk_figures(name, lab.folder / fetchers[0] / "data")
 
 
 def download(source: Line, lines: list[Line], name: str, system: str, is_update: bool = False) -> Figures:

@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Callable
 
+from libcliffs import SERIES, climb
 from liblinepeers import SYSTEMS, Fetch, ghostnet
 from liblines import Figures, Lab, Line
 from librealrows import download, loopback, synced_folder
@@ -183,6 +184,8 @@ ROWS |= {
     "five-postgresql": Row("five fetchers, PostgreSQL, one uplink of 10 Mbit/s", partial(download, DSL, [OFFICE] * 5, "postgresql"),
                            ["libtorrent", "rsync-z"], False),
 }
+ROWS |= {f"cliffs-{name}-{rtt_ms}ms": Row(f"{series.description}, 50 Mbit/s, {rtt_ms} ms", partial(climb, series, rtt_ms), [])
+         for name, series in SERIES.items() for rtt_ms in (30, 150)}
 
 
 def measure_row(name: str, with_peers: bool, failures: list[str]) -> list[dict[str, Any]]:
