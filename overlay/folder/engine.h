@@ -129,7 +129,8 @@ void gn_folder_engine_check(struct gn_folder_engine *e);
 /* Copies a batch that the space holds. Known batches, including the engine's own, are ignored. Returns GN_E_MALFORMED
  * if the batch is invalid or `key` is not its hash, and GN_E_VERSION if it has a newer format. The owner skips such a
  * batch. Any other error means that the database or the memory failed, and the owner must offer the batch again.
- * Only gn_folder_engine_rewind uses `published_at`. `writer` is the start of the key that has signed the batch. */
+ * `published_at` dates the batch for the history and for waiting removals. `writer` is the start of the key that has
+ * signed the batch. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key,
                                                      struct gn_slice batch, gn_wall_s published_at, uint64_t writer);
 /* Reports that a batch has left the space. Records that are still needed are published again. If the batch's writer

@@ -302,8 +302,7 @@ TEST(deleting_the_waiting_files_is_not_a_mass_deletion)
     uint64_t count = 0;
     rm(a, "d");
     settle();
-    put(a, "archive", "d");
-    run(GN_SECONDS(1));
+    run(GN_SECONDS(60));
     assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
     settle();
     assert_true(has(b, "d/0/0"));

@@ -203,6 +203,23 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
     }
 }
 
+static bool repeat_if_undelivered(struct gn_folder_index *x, struct gn_folder_row *row, void *author)
+{
+    const struct gn_folder_record *version = gn_folder_plan_find(row, &row->base.content);
+    (void)x;
+    if (version && gn_folder_author_is_undelivered(author, row)) {
+        send_record(author, row, version);
+        send_parents(author, row->path);
+    }
+    return true;
+}
+
+void gn_folder_author_repeat_undelivered(struct gn_folder_author *a)
+{
+    if (a->writable)
+        gn_folder_index_walk(a->groups->index, "", repeat_if_undelivered, a);
+}
+
 void gn_folder_author_remove(struct gn_folder_author *a, struct gn_folder_row *row)
 {
     const struct gn_folder_record removal = {.replaces = row->base.vector};

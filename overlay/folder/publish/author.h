@@ -30,6 +30,8 @@ void gn_folder_author_remove(struct gn_folder_author *a, struct gn_folder_row *r
 void gn_folder_author_keep_dir(struct gn_folder_author *a, struct gn_folder_row *row);
 /* Records that a file on this disk counts as an existing version. This disk may have the only copy of that file. */
 void gn_folder_author_adopt(struct gn_folder_author *a);
+/* Sends the versions of the undelivered files again, so that the removals of this step wait for those files. */
+void gn_folder_author_repeat_undelivered(struct gn_folder_author *a);
 /* Returns true if this database has published the row's file after meta.delivered. */
 bool gn_folder_author_is_undelivered(const struct gn_folder_author *a, const struct gn_folder_row *row);
 

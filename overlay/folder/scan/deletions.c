@@ -174,6 +174,7 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
 void gn_folder_deletions_confirm(struct gn_folder_deletions *d)
 {
     GN_CHECK(d->local.store->meta.held > 0);
+    gn_folder_author_repeat_undelivered(d->local.author); /* The hold must not part a removal from its replacement. */
     publish_all(d);
 }
 
