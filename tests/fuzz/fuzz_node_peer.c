@@ -290,9 +290,11 @@ static void work_on_files(const struct hostile_step *step)
 {
     const enum role role = step->a % 2U;
 
+    if (step->b & 1U && mkdir(path_of(role, "copy"), 0755) == 0 && mkdir(path_of(role, "copy/inner"), 0755) == 0)
+        world_file(path_of(role, "copy/inner/large"), 100000, role == VICTIM ? PEER : VICTIM); /* An older version. */
     (void)call_fetch(role, NOTHING,
                      &(struct gn_api_fetch_request){.link = shared[role == VICTIM ? PEER : VICTIM]->text,
-                                                    .path = path_of(role, step->b & 1U ? "tree" : "copy"),
+                                                    .path = path_of(role, "copy"),
                                                     .overwrite = true});
 }
 
@@ -472,7 +474,7 @@ static void seed_work(const struct protocol *protocol)
     const bool is_relay = protocol->work == send_datagrams;
 
     for (unsigned a = 0; a < 4; a++) {
-        hostile_seed_step(HOSTILE_WORK, a ^ 1U, is_relay ? GN_RELAY_PACKET : 100U + a / 2U,
+        hostile_seed_step(HOSTILE_WORK, a ^ 1U, is_relay ? GN_RELAY_PACKET : 101U - a / 2U,
                           gn_slice_of(sizes, is_relay ? sizeof sizes : 0));
         hostile_seed(HOSTILE_WAIT, 4, 0);
     }
