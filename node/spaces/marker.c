@@ -8,14 +8,20 @@
 #include <unistd.h>
 
 #include "base/os_owned.h"
+#include "storage/spaces/os_space_log.h"
 
 #define SUFFIX ".used"
 
-bool gn_spaces_marker_has_database(const char *folder)
+static bool may_have_file(const char *folder, const char *name)
 {
     char path[PATH_MAX];
-    (void)snprintf(path, sizeof path, "%s/data.mdb", folder);
+    (void)snprintf(path, sizeof path, "%s/%s", folder, name);
     return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+bool gn_spaces_marker_has_store(const char *folder)
+{
+    return may_have_file(folder, "data.mdb") || may_have_file(folder, GN_SPACE_LOG_FILE);
 }
 
 enum gn_err gn_spaces_marker_check(char why[GN_WHY_MAX], const char *folder)
@@ -23,7 +29,7 @@ enum gn_err gn_spaces_marker_check(char why[GN_WHY_MAX], const char *folder)
     char marker[PATH_MAX];
     struct stat st;
     (void)snprintf(marker, sizeof marker, "%s" SUFFIX, folder);
-    if (access(marker, F_OK) != 0 || lstat(folder, &st) != 0 || gn_spaces_marker_has_database(folder))
+    if (access(marker, F_OK) != 0 || lstat(folder, &st) != 0 || may_have_file(folder, "data.mdb"))
         return GN_OK;
     (void)snprintf(
         why, GN_WHY_MAX,

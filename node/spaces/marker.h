@@ -11,8 +11,8 @@
 #include "base/err.h"
 #include "base/why.h"
 
-/* Returns true unless the folder is known to have no database. */
-bool gn_spaces_marker_has_database(const char *folder);
+/* Returns true unless the folder is known to have neither a database nor a log. */
+bool gn_spaces_marker_has_store(const char *folder);
 /* Returns GN_E_IO and fills `why` if the marker and the name `folder` exist, but the database does not. */
 GN_MUST_CHECK enum gn_err gn_spaces_marker_check(char why[GN_WHY_MAX], const char *folder);
 /* Creates or deletes the marker. Errors are ignored, so that a node on a full disk still starts. */

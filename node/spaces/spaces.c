@@ -1354,7 +1354,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     if (!s->writes || !s->sync || !s->announce || !s->epoch_server)
         return GN_E_NO_MEMORY;
     /* A node without spaces uses no resources for the store. */
-    return gn_spaces_marker_has_database(path) ? load_spaces(s, why) : GN_OK;
+    return gn_spaces_marker_has_store(path) ? load_spaces(s, why) : GN_OK;
 }
 
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)

@@ -1124,8 +1124,9 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
     else
         read_exchange(m, data);
     m->heard_at = gn_os_clock_now();
-    /* A sender can need many seconds to pass the entries whose groups it has already sent. */
-    if (m->taken > 0 && !m->is_push && gn_kv_session_expects_entries(m->session))
+    /* A sender can need many seconds to pass the entries whose groups it has already sent. A member that
+     * mostly receives sends the same empty frames, so they count only if this node has stored more than it has sent. */
+    if (!m->is_push && m->taken > gn_kv_session_given(m->session) && gn_kv_session_expects_entries(m->session))
         gn_members_note_delivery(m->space->members, &m->peer.id);
 }
 

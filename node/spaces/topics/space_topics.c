@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "node/spaces/rekey/rekey.h"
@@ -59,6 +60,7 @@ struct gn_space_topics {
 
     struct gn_envelope_permit permit;
     uint64_t published;
+    uint64_t sent_topics[256]; /* The hashes of the topics of recent messages. */
     struct gn_list waiting;
     size_t waiting_len, waiting_bytes;
     struct gn_alarm send;
@@ -409,11 +411,15 @@ static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
     const struct gn_gossip_reach reach = reach_of_topic(t, m->req.topic);
     m->call->cancel = NULL; /* The callback of a local subscriber must not free the message. */
     enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : GN_OK;
-    if (!err && stays_local(m, reach))
+    /* The first message of a topic is sent, because the report of a new subscriber may still be in flight. */
+    const uint64_t hash = gn_hash_table(m->req.topic.data, m->req.topic.len);
+    uint64_t *sent = &t->sent_topics[hash % GN_ARRAY_LEN(t->sent_topics)];
+    if (!err && *sent == hash && stays_local(m, reach))
         deliver_locally(t, &m->req);
     else if (!err)
         err = send_envelope(t, m);
     m->call->cancel = on_message_cancel;
+    *sent = err ? *sent : hash;
     if (!err)
         gn_api_done(dequeue_message(m), &(struct gn_api_published){.neighbours = reach.neighbours});
     else if (err != GN_E_AGAIN)
