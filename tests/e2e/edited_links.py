@@ -50,6 +50,11 @@ def a_link_that_shows_a_file_merges_no_hidden_entry():
             for link in links:
                 fetch(user, relabel(link, "photo.jpg"), project, "--force", code=6)
                 fetch(user, relabel(link, "project").split("&")[0], f"{top}/work/", "--force", code=6)
+        marker = f".{links[0].split('?')[0].removeprefix('ghost:')}.ghostnet-part"
+        forged = author.json("POST", "/v1/files", {"path": str(write_all(top, ["forged"]) / "forged")})["link"]
+        fetch(user, relabel(forged, marker), f"{project}/")
+        fetch(user, relabel(links[0], "photo.jpg"), project, code=6)
+        (project / f"_{marker[1:]}").unlink()
         plain = share(author, top / "plain", ["1.jpg"])
         for link, options in (links[0], {}), (plain, {"overwrite": True, "delete": True}):
             user.json("POST", "/v1/transfers", {"link": relabel(link, "photo.jpg"), "path": str(project), **options})

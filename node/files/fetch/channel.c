@@ -106,6 +106,7 @@ struct range {
     uint64_t group_first, group_count;
     size_t uncles;
     bool accepted, accepting, complete, reported, tail;
+    bool is_refused; /* The provider has refused another gap of the range, so only an error is reported. */
     /* True if the file is so small that one worker job both verifies its Merkle proof and writes its data. */
     bool is_short;
     unsigned pieces; /* Number of pieces that are being filled, waiting for the proof, or being written. */
@@ -205,7 +206,7 @@ static void check_range(struct range *r, uint64_t bytes)
     struct gn_files_channel_event ev = {
         .type = GN_FILES_CHANNEL_RANGE, .file = r->file, .range = r->range, .bytes = bytes, .err = r->err};
     ev.tail = r->tail;
-    ev.ended = (over || r->err) && !r->reported;
+    ev.ended = ((over && !r->is_refused) || r->err) && !r->reported;
     r->reported = r->reported || ev.ended;
     if (over) {
         GN_CHECK(c->ranges > 0 && !r->filling);
@@ -373,7 +374,7 @@ static enum gn_err new_range(struct range **out, struct gn_files_channel *c, con
     r->file = e->file;
     r->range = e->range;
     r->tail = e->tail;
-    r->reported = e->is_reported;
+    r->is_refused = e->is_reported;
     r->length = length;
     r->first = r->next = e->first;
     r->count = e->count;
@@ -460,7 +461,7 @@ static bool is_same_group(const struct group *group, const struct expect *e)
     return group->serial == e->serial && group->number == e->first / GN_MERKLE_GROUP_LEAVES;
 }
 
-/* Ends the range of the gaps before a refused gap. Neither that range nor the later gaps will report a result. */
+/* Ends the range of the gaps before a refused gap. That range and the later gaps will report only errors. */
 static void silence_other_gaps(struct gn_files_channel *c)
 {
     struct expect *e = expected_reply(c);
@@ -471,7 +472,7 @@ static void silence_other_gaps(struct gn_files_channel *c)
     struct range *r = c->range;
     c->range = NULL;
     if (r) {
-        r->reported = true;
+        r->is_refused = true;
         complete_range(r, GN_OK);
     }
 }
@@ -1039,8 +1040,9 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
                        gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
     if (skips)
         first = needed;
-    else if (is_probe && end == leaves && !gn_blob_part_have(part, end - 1U))
-        first = end - 1U; /* The last leaf is usually short, and must then be downloaded anyway. */
+    else if (is_probe && end == leaves && gn_files_part_target(g)->length % GN_MERKLE_LEAF != 0 &&
+             !gn_blob_part_have(part, end - 1U))
+        first = end - 1U; /* A short last leaf must be downloaded anyway. */
     struct gaps gaps = {0};
     find_gaps(&gaps, part, first, end, needs_hashes ? 1U : gaps_allowed(c), needs_hashes ? 1U : size);
     gaps.tail = !is_probe && (skips || gaps.tail);

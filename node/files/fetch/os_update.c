@@ -677,7 +677,7 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
     u->may_differ = needs_equal_files && !compares;
     if (!err && compares)
         err = run_pass(&w, PASS_COMPARE);
-    if (!err && w.needs_marker)
+    if (!err && w.needs_marker && !u->may_differ)
         create_marker(&w);
     return close_walk(&w, err);
 }

@@ -877,7 +877,8 @@ void gn_files_part_end(struct gn_files_part *g, bool discard)
     if (g->state != GN_FILES_PART_ENDED && is_active(g))
         deactivate(g);
     g->all->waiting -= g->state == GN_FILES_PART_WAITING;
-    if (!g->is_interrupted && (g->busy || g->works > 0)) {
+    /* The hash of the replaced file may continue for a long time, but cannot replace the target. */
+    if (!g->is_interrupted && (g->busy || (g->works > 0 && g->pass != GN_FILES_PASS_IDENTIFY))) {
         g->is_interrupted = true;
         g->all->interrupted++;
     }

@@ -31,7 +31,8 @@ void gn_files_target_name(struct gn_file_link *link, const char *path)
 void gn_files_target_unhide(struct gn_file_link *link, const char *folder)
 {
     const bool is_hidden = link->file_name[0] == '.' || link->name[0] == '.';
-    if (is_hidden && (link->folder || gn_os_part_is_home(folder))) {
+    const bool is_reserved = gn_path_is_part(link->file_name) || gn_path_is_part(link->name);
+    if (is_hidden && (link->folder || is_reserved || gn_os_part_is_home(folder))) {
         gn_path_unhide(link->file_name);
         gn_path_unhide(link->name);
     }

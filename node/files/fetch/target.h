@@ -8,7 +8,7 @@
 /* Gives a link without a name the last component of `path`, which may be NULL, or else a name from its id. */
 void gn_files_target_name(struct gn_file_link *link, const char *path);
 /* Applies gn_path_unhide to the name under which `link` arrives in `folder`. A hidden file such as .env keeps its name
- * unless `folder` is a home folder. */
+ * unless `folder` is a home folder, or the name could be mistaken for a part file or a download's marker. */
 void gn_files_target_unhide(struct gn_file_link *link, const char *folder);
 /* Writes the path of the result. A file that is fetched into an existing folder is named by the link and
  * gn_files_target_unhide. A folder becomes the path itself, unless the path ends in a slash. Returns GN_E_INVALID if

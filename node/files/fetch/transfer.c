@@ -522,7 +522,8 @@ static void complete_transfer(struct gn_files_transfer *t)
         return;
     }
     t->may_be_refused = false;
-    forget_verified(t);
+    if (!gn_files_folder_job_was_denied(t->job))
+        forget_verified(t);
     t->shared->planned(t->owner, true);
     if (t->only) {
         complete_partial(t);
