@@ -228,7 +228,7 @@ static void start_server(struct h3_pair *p, gn_quic_conn conn)
 {
     p->at[1] = (struct gn_h3_quic_conn){.quic = p->quic.side[1].q, .id = conn, .now = now};
     p->config.quic = gn_h3_quic_on(&p->at[1]);
-    GN_CHECK(gn_h3_new(&p->server, &p->config) == GN_OK);
+    GN_CHECK(gn_h3_new(&p->server, &p->config) == GN_OK || p->is_hostile);
 }
 
 static void start_client(struct h3_pair *p, gn_quic_conn conn)
@@ -236,7 +236,7 @@ static void start_client(struct h3_pair *p, gn_quic_conn conn)
     const struct gn_session_config config = {.alloc = gn_alloc_default(), .kick = on_kick, .ctx = p};
     p->at[0] = (struct gn_h3_quic_conn){.quic = p->quic.side[0].q, .id = conn, .now = now};
     const struct gn_h3_quic quic = gn_h3_quic_on(&p->at[0]);
-    GN_CHECK(gn_session_h3(&p->client, &config, &quic) == GN_OK);
+    GN_CHECK(gn_session_h3(&p->client, &config, &quic) == GN_OK || p->is_hostile);
 }
 
 static void write_both(struct h3_pair *p)

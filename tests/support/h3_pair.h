@@ -46,7 +46,7 @@ struct h3_pair {
     struct h3_pair_ask asks[H3_PAIR_ASKS];
     size_t asks_len;
     bool raw;               /* there is no client: the test writes streams itself */
-    bool is_hostile;        /* A handler aborts a request that does not suit its path. */
+    bool is_hostile;        /* The other side may make an engine fail to start, or send unsuitable requests. */
     uint8_t raw_answer[64]; /* then: how the latest answer begins */
     size_t raw_len;
     /* of the handlers */

@@ -163,7 +163,7 @@ static void one_relay_cannot_fill_the_circuits_of_its_client(void **state)
 
     while (!gn_id_eq(&gn_link_peer(reservation->link)->id, gn_quic_id(gn_links_quic(gn_lab_links(lab, client)))))
         reservation++;
-    for (; frame.token <= 2U * GN_CIRCUITS_MAX; frame.token++, frame.type = GN_RELAY_INCOMING)
+    for (; frame.token <= UINT64_C(2) * GN_CIRCUITS_MAX; frame.token++, frame.type = GN_RELAY_INCOMING)
         assert_int_equal(
             gn_link_write(reservation->link, gn_slice_of(bytes, gn_relay_frame_write(bytes, &frame)), false), GN_OK);
     const uint32_t caller = start("symmetric");

@@ -147,7 +147,7 @@ static void an_unknown_frame_hides_no_frames_from_the_screen(void **state)
         for (uint8_t n = 0; n < 3; n++) {
             const uint8_t new_id[] = {0x18, n == 0 ? 40 : 30, n == 0 ? 40 : 0, 8, n == 0 ? 1 : 2};
 
-            memcpy(frames + 3U + n * 28U, new_id, sizeof new_id);
+            memcpy(frames + 3U + (size_t)n * 28U, new_id, sizeof new_id);
         }
         start_pair(i);
         dial();
