@@ -17,21 +17,27 @@
 #endif
 
 #ifdef GN_POISONS
-#include <sanitizer/asan_interface.h>
+/* The sanitizer's runtime defines these functions. Portable code must not include its header. */
+void __asan_poison_memory_region(const volatile void *addr, size_t size);
+void __asan_unpoison_memory_region(const volatile void *addr, size_t size);
 #else
 #define GN_POISONS 0
-#define ASAN_POISON_MEMORY_REGION(bytes, len) ((void)(bytes), (void)(len))
-#define ASAN_UNPOISON_MEMORY_REGION(bytes, len) ((void)(bytes), (void)(len))
 #endif
 
 static inline void gn_poison(const void *bytes, size_t len)
 {
-    ASAN_POISON_MEMORY_REGION(bytes, len);
+    (void)bytes, (void)len;
+#if GN_POISONS
+    __asan_poison_memory_region(bytes, len);
+#endif
 }
 
 static inline void gn_unpoison(const void *bytes, size_t len)
 {
-    ASAN_UNPOISON_MEMORY_REGION(bytes, len);
+    (void)bytes, (void)len;
+#if GN_POISONS
+    __asan_unpoison_memory_region(bytes, len);
+#endif
 }
 
 #endif

@@ -126,12 +126,12 @@ enum gn_err __wrap_gn_qstream_append(struct gn_quic_stream *s, struct gn_slice d
         k->kind = data.data[0] & 15U;
     if (!k || state.is_scripted || data.len > EDITED_MAX)
         return __real_gn_qstream_append(s, data);
-    if (has_kind(k, state.mute_kinds)) /* The first byte still tells the victim the kind of the stream. */
+    if (has_kind(k, state.mute_kinds)) /* The first byte still identifies the kind of the stream. */
         return s->queued == 0 && s->given == 0 ? __real_gn_qstream_append(s, gn_slice_of(data.data, 1)) : GN_OK;
     return append_edited(s, k, data);
 }
 
-/* The peer sends a copy, and releases the buffer at once. */
+/* The peer sends a copy, and releases the buffer immediately. */
 enum gn_err __wrap_gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice data, void *token)
 {
     if (!find_known(s))

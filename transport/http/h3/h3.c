@@ -279,7 +279,7 @@ void gn_h3_free(struct gn_h3 *h)
 
 /* ---- Functions for the driver ---- */
 
-/* Tells nghttp3 how many streams the client may have opened by now. */
+/* Raises nghttp3's limit to the number of streams that the client may have opened. */
 static void see_stream(struct gn_h3 *h, uint64_t number)
 {
     if (number <= h->streams_seen)
