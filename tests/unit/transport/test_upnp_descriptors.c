@@ -15,7 +15,8 @@
 
 static unsigned router_port, searches;
 
-/* Replaces the multicast search, and finds a router on loopback. NOLINTNEXTLINE(readability-function-size) */
+/* Replaces the multicast search, and finds a router on loopback. miniupnpc dictates the parameters.
+ * NOLINTNEXTLINE(readability-function-size,readability-identifier-naming) */
 struct UPNPDev *upnpDiscoverDevices(const char *const deviceTypes[], int delay, const char *multicastif,
                                     const char *minissdpdsock, int localport, int ipv6, unsigned char ttl, int *error,
                                     int searchalltypes)
