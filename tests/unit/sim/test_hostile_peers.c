@@ -74,7 +74,7 @@ static void run_until_streams(size_t count)
 static void an_unread_punch_request_ends_with_its_attempt(void **state)
 {
     static const uint8_t no_candidates[] = {1, 1};
-    struct gn_lab_fetch fetch;
+    static struct gn_lab_fetch fetch;
 
     (void)state;
     (void)start("none");
