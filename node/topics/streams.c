@@ -407,7 +407,7 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
 static const struct gn_link_stream_ops inbound_ops = {.data = on_frames, .closed = on_closed};
 
 /* Leaves only the newest inbound stream on the connection of `link`, because each can hold an unfinished frame. A peer
- * sends on one stream at a time, but the end of its previous stream may still be on its way. */
+ * sends on one stream at a time, but the end of its previous stream may still be in flight. */
 static void abort_surplus_streams(struct gn_topic_streams *set, const struct gn_link_stream *link)
 {
     const struct stream *previous = NULL;

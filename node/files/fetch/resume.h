@@ -16,7 +16,7 @@ struct gn_files_saved {
     const char *link;
     const char *path; /* The target path, or NULL for the data folder. */
     bool is_chosen;   /* An earlier transfer has chosen `path`, so the link's name must not be appended. */
-    bool keeps_name;  /* The last name of the chosen `path` comes from the user, so it may be hidden. */
+    bool keeps_name;  /* The file name in the chosen `path` comes from the user, so it may be hidden. */
     bool overwrite;
     bool prunes;         /* Entries that the folder does not list are deleted. This requires `overwrite`. */
     bool is_attached;    /* The transfer ends with its caller, and is not stored. This requires `prunes`. */

@@ -59,8 +59,8 @@ struct gn_files_transfer {
     bool link_is_file; /* The link of a partial transfer describes a single file. */
     bool lacks_kind;   /* The link as it was given has no kind=folder. */
     bool shows_file;   /* The result of gn_files_target_shows_file for the link as it was given. */
-    bool is_chosen;    /* `path` is the target of an earlier transfer, and its last name may come from the link. */
-    bool keeps_name;   /* `is_chosen` is set, but the last name comes from the user. */
+    bool is_chosen;    /* `path` is the target of an earlier transfer, and its file name may come from the link. */
+    bool keeps_name;   /* `is_chosen` is set, but the file name comes from the user. */
     bool overwrite;    /* The user allows different files at the target to be replaced. */
     bool prunes;       /* Entries at the target that the folder does not list are deleted. */
     bool is_attached;

@@ -173,7 +173,7 @@ static void an_unfinished_tls_message_is_limited(void **state)
     }
 }
 
-/* ngtcp2 allocates 8 KiB for each byte that lies far behind a gap. */
+/* ngtcp2 allocates 8 KiB for a single byte that follows a large gap. */
 static void send_bytes_behind_gaps(uint8_t streams)
 {
     for (uint8_t stream = 0; stream < streams; stream++) {
