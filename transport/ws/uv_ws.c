@@ -92,7 +92,8 @@ static void pause_if_full(struct gn_uv_ws *ws)
 {
     const bool is_full = !gn_ws_has_room(ws->engine);
     ws->full = ws->full || is_full;
-    bool paused = ws->client ? ws->app_pause && !ws->over : ws->app_pause || is_full;
+    /* Further input must wait until the buffered messages have been delivered. */
+    const bool paused = ws->rest.len > 0 || (ws->client ? ws->app_pause && !ws->over : ws->app_pause || is_full);
     if (paused != ws->paused)
         gn_exchange_pause(ws->x, paused);
     ws->paused = paused;

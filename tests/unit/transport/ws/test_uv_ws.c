@@ -375,6 +375,45 @@ static void the_end_of_a_pause_does_not_shorten_a_close(void **state)
     finish(&a);
 }
 
+static void resume_delivery(uv_prepare_t *handle)
+{
+    struct app *a = handle->data;
+    if (a->ws)
+        gn_uv_ws_pause(a->ws, false);
+}
+
+/* The application pauses after each message, and resumes just before the loop reads its sockets. */
+static void a_pause_after_each_message_slows_the_client_down(void **state)
+{
+    static uint8_t frames[65536];
+    static struct app a;
+    struct gn_failing_alloc memory;
+    uv_prepare_t prepare = {.data = &a};
+    size_t at = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof frames; i += 8)
+        memcpy(frames + i, "\x82\x82\0\0\0\0ab", 8);
+    begin(&a);
+    gn_failing_alloc_init(&memory, 0);
+    a.ws_config.alloc = &memory.alloc;
+    a.echo = false;
+    a.pauses = true;
+    upgrade(&a);
+    assert_int_equal(uv_prepare_init(&a.loop, &prepare), 0);
+    assert_int_equal(uv_prepare_start(&prepare, resume_delivery), 0);
+    for (unsigned round = 0; round < 200; round++) {
+        const ssize_t n = send(a.peer.fd, frames + at, sizeof frames - at, MSG_DONTWAIT);
+        at = (at + (n > 0 ? (size_t)n : 0)) % sizeof frames;
+        (void)uv_run(&a.loop, UV_RUN_NOWAIT);
+    }
+    assert_in_range(a.messages, 100, 1000);
+    assert_in_range(memory.bytes_peak, 0, 512 * 1024);
+    uv_close((uv_handle_t *)&prepare, NULL);
+    a.pauses = false;
+    gn_uv_ws_pause(a.ws, false);
+    finish(&a);
+}
+
 static void every_failing_allocation_ends_the_connection_cleanly(void **state)
 {
     (void)state;
@@ -436,6 +475,7 @@ int main(void)
         cmocka_unit_test(a_client_that_breaks_the_rules_is_told_and_cut_off),
         cmocka_unit_test(a_client_that_does_not_read_is_slowed_down),
         cmocka_unit_test(a_pause_holds_messages_back),
+        cmocka_unit_test(a_pause_after_each_message_slows_the_client_down),
         cmocka_unit_test(a_silent_client_is_pinged_then_cut_off),
         cmocka_unit_test(a_loop_that_was_held_up_does_not_blame_the_client),
         cmocka_unit_test(a_server_that_drains_says_goodbye),
