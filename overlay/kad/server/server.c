@@ -198,9 +198,11 @@ static enum gn_err server_get_begin(struct gn_server *s, struct gn_outbox *box, 
 {
     bool providers = query->q.method == GN_MSG_GET_PROVIDERS;
     struct gn_store_request request = {.op = providers ? GN_STORE_LIST : GN_STORE_GET};
-    struct gn_server_wait *w = gn_server_wait_new(&s->waits, query, now);
+    struct gn_server_wait *w;
     enum gn_err err;
 
+    gn_server_writes_make_room(&s->writes, box, query);
+    w = gn_server_wait_new(&s->waits, query, now);
     if (!w) {
         return gn_server_reply_status(&s->context, box, query, GN_MSG_BUSY);
     }

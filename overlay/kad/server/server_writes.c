@@ -127,6 +127,30 @@ enum gn_err gn_server_writes_end(struct gn_server_writes *s, struct gn_outbox *b
     return end_put_with(s, box, w, status, gn_slice_of(NULL, 0));
 }
 
+void gn_server_writes_make_room(struct gn_server_writes *s, struct gn_outbox *box,
+                                const struct gn_server_request *query)
+{
+    const bool is_write = query->q.method == GN_MSG_PUT || query->q.method == GN_MSG_ADD_PROVIDER;
+    struct gn_server_wait *largest = NULL;
+
+    if (!gn_server_wait_is_full(s->waits, is_write ? query->q.record.len : 0)) {
+        return;
+    }
+    GN_LIST_FOR (n, &s->waits->order) {
+        struct gn_server_wait *w = GN_CONTAINER_OF(n, struct gn_server_wait, node);
+
+        if (is_write && is_active_write(w) && gn_id_eq(&w->entry.target, &query->q.target)) {
+            return;
+        }
+        if (w->state == GN_SERVER_WAIT_QUEUED && (!largest || w->copy_len >= largest->copy_len)) {
+            largest = w;
+        }
+    }
+    if (largest) {
+        (void)gn_server_writes_end(s, box, largest, GN_MSG_BUSY); /* The writer repeats a query without a reply. */
+    }
+}
+
 /* ---- Validating a write ---- */
 
 /* Rejects a write. A write that is part of a lookup still gets contacts. */
@@ -247,6 +271,7 @@ enum gn_err gn_server_writes_begin(struct gn_server_writes *s, struct gn_outbox 
     struct gn_server_wait *w;
     enum gn_err err;
 
+    gn_server_writes_make_room(s, box, query);
     /* Check the capacity first, to avoid verifying the signature of a record that cannot be accepted. */
     if (gn_server_wait_is_full(s->waits, query->q.record.len)) {
         return refuse_write(s, box, query, GN_MSG_BUSY);

@@ -30,6 +30,10 @@ struct gn_server_writer {
 /* Borrows `context` and `waits`, and copies the quotas from `config`. */
 void gn_server_writes_init(struct gn_server_writes *s, const struct gn_server_context *context,
                            struct gn_server_waits *waits, const struct gn_overlay_config *config);
+/* If there is no space for `query`, replies BUSY to one write that waits for an earlier write of its key. Otherwise the
+ * writes of a single key could block all keys. Does nothing if `query` would have to wait for such a write itself. */
+void gn_server_writes_make_room(struct gn_server_writes *s, struct gn_outbox *box,
+                                const struct gn_server_request *query);
 /* Validates and queues a PUT or ADD_PROVIDER whose writer has proved its address, or replies with the reason for a
  * refusal. */
 enum gn_err gn_server_writes_begin(struct gn_server_writes *s, struct gn_outbox *box,

@@ -222,6 +222,39 @@ static void a_full_waiting_table_answers_busy(void **state)
     end(&w); /* frees what still waits */
 }
 
+static void the_writes_of_one_key_yield_to_other_queries(void **state)
+{
+    struct world w;
+    struct test_record crowded, other;
+
+    (void)state;
+    begin_with(&w, &(struct gn_overlay_config){.allow_private = true});
+    w.in.addr = test_addr("127.0.0.1:1");
+    test_mutable(&crowded, &w.peer, "", 1, "one", TEST_WALL + 7200);
+    test_immutable(&other, &w.peer, "two", TEST_WALL + 100);
+    struct gn_msg_query repeated = write_of(&w, &crowded);
+    struct gn_msg_query queries[] = {write_of(&w, &other), {.method = GN_MSG_GET, .kind = GN_RECORD_IMMUTABLE}};
+
+    for (unsigned i = 0; i <= GN_SERVER_WAITING_MAX; i++) {
+        gn_outbox_clear(w.box);
+        w.in.reply_to = i;
+        assert_int_equal(send(&w, &repeated), GN_OK);
+    }
+    assert_int_equal(gn_outbox_len(w.box), 1);
+    assert_int_equal(gn_outbox_at(w.box, 0)->u.reply.reply_to, GN_SERVER_WAITING_MAX); /* No earlier write yields. */
+    for (unsigned i = 0; i < GN_ARRAY_LEN(queries); i++) {
+        gn_outbox_clear(w.box);
+        assert_int_equal(send(&w, &queries[i]), GN_OK);
+        assert_int_equal(gn_outbox_len(w.box), 2);
+        take_reply(&w, gn_outbox_at(w.box, 0));
+        assert_int_equal(w.reply.status, GN_MSG_BUSY);
+        assert_int_equal(w.reply_to, GN_SERVER_WAITING_MAX - 1U - i);
+        assert_int_equal(gn_outbox_at(w.box, 1)->type, GN_FX_STORE);
+        assert_int_equal(gn_server_waiting(w.server), GN_SERVER_WAITING_MAX);
+    }
+    end(&w);
+}
+
 static void waiting_records_take_at_most_four_mebibytes(void **state)
 {
     static uint8_t value[GN_RECORD_VALUE_MAX], bytes[GN_RECORD_BYTES_MAX];
@@ -475,6 +508,7 @@ int main(void)
         cmocka_unit_test(the_list_of_bans_is_bounded_and_forgets_the_ended),
         cmocka_unit_test(a_silent_store_makes_the_server_busy_after_three_seconds),
         cmocka_unit_test(a_full_waiting_table_answers_busy),
+        cmocka_unit_test(the_writes_of_one_key_yield_to_other_queries),
         cmocka_unit_test(waiting_records_take_at_most_four_mebibytes),
         cmocka_unit_test(three_writers_of_one_key_go_in_the_order_of_their_arrival),
         cmocka_unit_test(any_allocation_may_fail),
