@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/h2_seeds.h"
 #include "transport/http/h2/h2.h"
 
 #define STREAMS_MAX 16U
@@ -92,6 +93,13 @@ static bool turn(struct gn_h2 *h, struct app *a, struct gn_slice bytes, uint64_t
     if (!err)
         gn_h2_sweep(h, now, 20, 40);
     return !err && !gn_h2_is_over(h);
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc, (void)argv;
+    h2_seeds_add(6, gn_slice_str("\x83\x87\x84\1\1a")); /* POST https://a/ */
+    return 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

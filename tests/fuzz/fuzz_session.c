@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/h2_seeds.h"
 #include "transport/http/client/session/session.h"
 
 #define ASKS 4U
@@ -75,6 +76,13 @@ static void send_all(struct gn_session *s)
     GN_CHECK(!err);
     gn_buffer_fini(&out, gn_alloc_default());
     s->type->room(s);
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc, (void)argv;
+    h2_seeds_add(13, gn_slice_str("\x88")); /* The status 200. */
+    return 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
