@@ -173,7 +173,7 @@ static int serve_link(struct gn_web_site *s)
     err = err ? err : gn_uv_http_server_new(&s->server, &config);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot start the web server: %s", gn_err_text(err));
-    gn_uv_http_server_evict_idle(s->server); /* Otherwise silent connections lock out the visitor. */
+    gn_uv_http_server_share_fairly(s->server);
     if (s->via)
         gn_web_via_watch(s->via, s->app->on_delivered, s->data);
     int code = s->via ? gn_web_via_register(s->via, s->listener.origin, s->server, s->gate.secret)

@@ -107,7 +107,7 @@ static enum gn_err open_gateway(struct gn_gateway *g, char why[GN_WHY_MAX])
     enum gn_err err = gn_uv_http_server_new(&g->server, &config);
     if (err)
         return gn_why_fail(why, err, "cannot start", "the web gateway", "free some memory");
-    gn_uv_http_server_evict_idle(g->server); /* Otherwise silent connections lock out every visitor. */
+    gn_uv_http_server_share_fairly(g->server);
     err = load_gateway_cert(g, &cert, why);
     if (err)
         return err;
@@ -123,6 +123,7 @@ static enum gn_err open_gateway(struct gn_gateway *g, char why[GN_WHY_MAX])
     g->service->on_incoming = gn_gateway_links_accept;
     g->service->observer.data = &g->links;
     g->links.access = &g->service->spec;
+    g->links.names = g->services->names;
     GN_LOG(g->services->bridges->log, GN_LOG_INFO, "gateway.ready", GN_F_STR("url", g->origin));
     return GN_OK;
 }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
+#include "node/names/names.h"
 #include "transport/http/exchange.h"
 #include "transport/http/receipt.h"
 #include "transport/proxy/uv_proxy.h"
@@ -127,6 +128,8 @@ static struct gn_gateway_link *find_link(const struct gn_gateway_links *all, con
 static bool is_allowed(const struct gn_gateway_link *l)
 {
     const struct gn_service_spec *access = l->all->access;
+    if (!l->has_ticket && gn_names_is_removed(l->all->names, &l->registration.owner))
+        return false;
     for (size_t i = 0; !l->has_ticket && i < access->allow_len; i++)
         if (gn_id_eq(&access->allow[i], &l->registration.owner))
             return gn_gateway_registration_verify(&l->registration, &l->stream->peer, &l->all->bridges->self);

@@ -42,6 +42,7 @@ struct gn_gateway_links {
     struct gn_group *group;
     struct gn_bridges *bridges;
     const struct gn_service_spec *access; /* Holds the allow list. */
+    const struct gn_names *names;         /* Holds the removed devices. */
     const char *origin;
     struct gn_list registered, strangers;
     size_t len, strangers_len;

@@ -8,6 +8,8 @@
 #include "base/hash.h"
 #include "base/id.h"
 
+#define SHOWN_MAX 1024U /* A missing file's path is only displayed, so its start is enough. */
+
 static struct gn_id missing_key(const char *visitor, const char *path)
 {
     struct gn_id key;
@@ -43,7 +45,7 @@ enum gn_err gn_web_shortfall_add_file(struct gn_web_shortfall *s, const char *vi
         return err;
     struct gn_web_missing_file *file = value;
     if (!err)
-        *file = (struct gn_web_missing_file){.path = strdup(path)};
+        *file = (struct gn_web_missing_file){.path = strndup(path, SHOWN_MAX)};
     if (!file->path) {
         (void)gn_map_remove(&s->files, &key);
         return GN_E_NO_MEMORY;

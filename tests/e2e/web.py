@@ -181,6 +181,27 @@ def silent_connections_do_not_lock_out_the_visitor():
         wait_for("a free connection", is_served, 10)  # The silent connections time out only after 20 s.
 
 
+def busy_connections_of_one_address_do_not_lock_out_the_visitor():
+    with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
+        visitor = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1])
+
+        def hold_connection(source):
+            """Returns a connection whose request stays unfinished, and the status of its response."""
+            conn = stack.enter_context(socket.create_connection((visitor.url.hostname, visitor.url.port), WAIT, (source, 0)))
+            with contextlib.suppress(ConnectionError):
+                conn.sendall(f"POST /x HTTP/1.1\r\nHost: {visitor.url.netloc}\r\nContent-Length: 1\r\n\r\n".encode())
+                return conn, conn.recv(65536)[9:12]
+            return conn, b"503"
+
+        slow, _ = hold_connection("127.0.0.3")
+        statuses = [hold_connection("127.0.0.2")[1] for _ in range(256)]
+        check(statuses == [b"404"] * 255 + [b"503"], f"statuses: {statuses}")
+        check([hold_connection("127.0.0.4")[1] for _ in range(6)] == [b"404"] * 6, "a browser's connections were refused")
+        visitor.ask("GET")
+        slow.sendall(f"xGET {visitor.url.path} HTTP/1.1\r\nHost: {visitor.url.netloc}\r\n\r\n".encode())
+        check(any(b"HTTP/1.1 200" in line for line in slow.makefile("rb")), "the oldest connection of another address was closed")
+
+
 def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
     names = {"Readme": "Readme", "readme": "readme (2)", "a:b?.txt": "a_b_.txt", "a\\b*.txt": "a_b_ (2).txt", "nul.txt": "_nul.txt",
              "dot.": "dot_", "Ärger/x": "Ärger/x", "ärger/x": "ärger (2)/x", "ärger/y": "ärger (2)/y", "&amp;'": "&amp;'",
@@ -446,6 +467,22 @@ def a_gateway_serves_only_allowed_peers_and_ticket_holders():
 
 
 @extended
+def a_removed_device_cannot_use_a_gateway_whose_options_list_it():
+    with computer({"a": b"a"}) as alice:
+        cert, key = create_certificate(alice.swarm.dir)
+        own = Node(alice.swarm, 0, directory=alice.data).start().wait_ready()
+        options = ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key, "--web-allow", own.id]
+        gateway = Node(alice.swarm, 1, options).start().wait_ready()
+        sender, _ = alice.host("send", "--web", "a", "--via", gateway.address)
+        interrupt(alice, sender, 130, "after 0 of 1 files")
+        removal = gateway.cli("access", "remove", own.id, "--yes")
+        check(b"the device is refused" in removal.stdout + removal.stderr, f"remove: {removal}")
+        gateway.stop()
+        gateway.start().wait_ready()
+        alice.run("send", "--web", "a", "--via", gateway.address, "--timeout", "5s", code=6)
+
+
+@extended
 def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download():
     with computer({"big.bin": b""}) as alice:
         os.truncate(alice.home / "big.bin", 1 << 30)
@@ -479,6 +516,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      a_download_counts_only_after_an_acknowledgement_without_a_reset, a_changed_file_leaves_the_other_files_available,
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,
      choosing_the_files_again_continues_the_upload, an_incomplete_folder_is_marked_and_leftovers_are_reported,
+     busy_connections_of_one_address_do_not_lock_out_the_visitor, a_removed_device_cannot_use_a_gateway_whose_options_list_it,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,

@@ -362,7 +362,8 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
         drop_body(s, data.len);
         return;
     }
-    restart_clock(s);
+    if (s->response < GN_RESPONSE_ENDED) /* Bytes that are discarded after the response are not progress. */
+        restart_clock(s);
     s->body_got += data.len;
     if (is_too_long(s)) {
         /* The flow control window is not replenished, so the client stops sending. */

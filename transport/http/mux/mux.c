@@ -160,6 +160,7 @@ static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request 
         *why = "out of memory";
         return 503;
     }
+    gn_buffer_fini(&m->cookies, m->all->config.alloc);
     r->headers = gn_http_fields_all(&m->head);
     if (m->pseudo_len > 0)
         r->headers = (struct gn_http_headers){r->headers.items + m->pseudo_len, r->headers.len - m->pseudo_len};

@@ -43,6 +43,7 @@ struct gn_uv_http_base {
     unsigned thread;
     gn_uv_http_client_max_fn client_max; /* NULL means no limit. */
     bool evicts_idle;                    /* See gn_uv_http_server_evict_idle. */
+    bool shares_fairly;                  /* See gn_uv_http_server_share_fairly. */
     size_t exempt[2]; /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
     bool draining;

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/fair_pool.h"
 #include "base/os_compat_file.h"
 #include "base/prefetch.h"
 #include "transport/http/h1/h1_server.h"
@@ -32,7 +33,8 @@
 #define HELD_MAX 16384U
 #define SEAL_STEP 49152U /* Three TLS records are sent at a time, so the ciphertext needs only a small buffer. */
 #define EXTRA_MAX 16U
-#define EVICTABLE_MS 100U /* A connection is not evicted sooner, because its request may be about to arrive. */
+#define SHARED_STREAMS_MAX 40U /* A stream holds its request's header fields until the response has been read. */
+#define EVICTABLE_MS 100U      /* A connection is not evicted sooner, because its request may be about to arrive. */
 /* Size of the read buffer that the connections of a batch share. */
 #define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384)
 
@@ -479,6 +481,7 @@ static bool begin_http2(struct conn *c)
 {
     const bool sanitized = GN_HTTP_POOL_HELD == 0; /* AddressSanitizer tracks only memory from the C library. */
     const struct gn_h2_config config = {.http = streams_of(c),
+                                        .streams_max = c->base->shares_fairly ? SHARED_STREAMS_MAX : 0,
                                         .library = &c->base->library_pool.alloc,
                                         .home = sanitized ? NULL : &c->base->h2_arenas.alloc};
     c->phase = HTTP_2;
@@ -1078,8 +1081,13 @@ static bool admit_client(const struct conn *incoming)
     return oldest_idle != NULL;
 }
 
+static bool has_same_client(const struct conn *a, const struct conn *b)
+{
+    return gn_addr_client(&a->peer) == gn_addr_client(&b->peer);
+}
+
 /* Closes the connection that has been idle longest. Returns false if all connections are in use. */
-static bool evict_idle_conn(const struct conn *incoming)
+static bool evict_idle_conn(const struct conn *incoming, bool of_same_client)
 {
     struct conn *oldest = NULL;
     uint8_t byte;
@@ -1087,12 +1095,47 @@ static bool evict_idle_conn(const struct conn *incoming)
         struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
         if (c->is_unix == incoming->is_unix && c->phase != CLOSING && now_ms(c) - c->progress_ms >= EVICTABLE_MS &&
             (!oldest || c->progress_ms < oldest->progress_ms) && !is_busy(c) && is_all_sent(c) &&
-            recv(c->fd, &byte, 1, MSG_PEEK) <= 0)
+            (!of_same_client || has_same_client(c, incoming)) && recv(c->fd, &byte, 1, MSG_PEEK) <= 0)
             oldest = c;
     }
     if (oldest)
         close_conn(oldest);
     return oldest != NULL;
+}
+
+static bool has_large_share(const struct conn *of)
+{
+    size_t count = 0;
+    GN_LIST_FOR (node, &of->base->conns) {
+        const struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
+        count += c->phase != CLOSING && has_same_client(c, of);
+    }
+    return count > of->base->config.connections_max / 16U;
+}
+
+/* Applies the policy of gn_uv_http_server_share_fairly. Returns true if a connection was closed. */
+static bool evict_fairly(struct conn *incoming)
+{
+    struct gn_uv_http_base *b = incoming->base;
+    struct gn_fair_place *places = gn_alloc_zeroed(b->config.alloc, b->open[0] + b->open[1] + 1U, sizeof *places);
+    size_t len = 0;
+    if (!places)
+        return false;
+    places[len++] = (struct gn_fair_place){.holder = gn_addr_client(&incoming->peer), .size = 1, .rank = UINT64_MAX};
+    GN_LIST_FOR (node, &b->conns) {
+        struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
+        /* A client loses its idle connections first, and then the connection that has stalled longest. */
+        const uint64_t rank = (uint64_t)!is_busy(c) << 62U | (now_ms(c) - c->progress_ms) << 20U | len;
+        if (c->phase != CLOSING && c->is_unix == incoming->is_unix)
+            places[len++] =
+                (struct gn_fair_place){.holder = gn_addr_client(&c->peer), .size = 1, .rank = rank, .item = c};
+    }
+    struct conn *loser = gn_fair_pool_choose(places, len);
+    gn_alloc_free(b->config.alloc, places);
+    if (!loser || !has_large_share(loser))
+        return evict_idle_conn(incoming, has_large_share(incoming));
+    close_conn(loser);
+    return true;
 }
 
 static bool admit_conn(struct conn *c)
@@ -1103,7 +1146,7 @@ static bool admit_conn(struct conn *c)
     if (b->client_max && !c->is_unix)
         return !b->draining && admit_client(c);
     const size_t open = b->open[c->is_unix], max = b->config.connections_max + b->exempt[c->is_unix];
-    c->extra = open >= max && !(b->evicts_idle && evict_idle_conn(c));
+    c->extra = open >= max && !(b->shares_fairly ? evict_fairly(c) : b->evicts_idle && evict_idle_conn(c, false));
     if (b->draining || (c->extra && !b->config.is_urgent))
         return false;
     if (c->extra && open >= max + EXTRA_MAX)

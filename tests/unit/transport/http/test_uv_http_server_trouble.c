@@ -193,6 +193,28 @@ static void a_head_that_drips_in_byte_by_byte_has_no_more_time_than_another(void
     gn_http_app_finish(&a);
 }
 
+static bool drips_until_closed(void *data)
+{
+    struct gn_http_app *a = data;
+    drip(&a->peers[0]);
+    uv_sleep(2);
+    return gn_uv_http_server_counters(a->server)->connections == 0;
+}
+
+static void a_discarded_body_that_drips_in_does_not_keep_its_connection(void **state)
+{
+    struct gn_http_app a;
+    (void)state;
+    gn_http_app_begin(&a);
+    a.config.body_timeout_us = GN_MS(300);
+    a.config.linger_us = GN_MS(20);
+    gn_http_app_listen(&a);
+    assert_true(gn_http_peer_say(&a.peers[0], "POST /hello HTTP/1.1\r\nHost: a\r\nContent-Length: 60000\r\n\r\n"));
+    assert_true(gn_http_peer_expect(&a.peers[0], "Hello"));
+    assert_true(gn_http_peer_run(&a.loop, drips_until_closed, &a));
+    gn_http_app_finish(&a);
+}
+
 static void one_connection_too_many_is_answered_503(void **state)
 {
     struct gn_http_app a;
@@ -324,6 +346,7 @@ int main(void)
         cmocka_unit_test(a_lasting_response_survives_a_reader_that_pauses),
         cmocka_unit_test(slow_heads_and_bodies_are_answered_408_and_idle_connections_closed),
         cmocka_unit_test(a_head_that_drips_in_byte_by_byte_has_no_more_time_than_another),
+        cmocka_unit_test(a_discarded_body_that_drips_in_does_not_keep_its_connection),
         cmocka_unit_test(one_connection_too_many_is_answered_503),
         cmocka_unit_test(urgent_requests_are_answered_whoever_holds_connections),
         cmocka_unit_test(a_paused_upload_is_slowed_down_and_goes_on_when_resumed),
