@@ -92,7 +92,7 @@ enum gn_store_op {
     /* Writes a record, and responds once it is durable. Fails with GN_E_QUOTA if `room` bytes cannot be freed. */
     GN_STORE_PUT,
     GN_STORE_DELETE,
-    GN_STORE_LIST, /* Lists up to `limit` records of one kind and target, newest first. */
+    GN_STORE_LIST, /* Lists up to `limit` records of one kind and target, in key order. */
     /* Lists the next `limit` records after the key (kind, target, sub), in key order. Kind 0 starts at the first
      * record. */
     GN_STORE_SCAN,

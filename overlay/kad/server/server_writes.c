@@ -58,7 +58,7 @@ static enum gn_err start_put(struct gn_server_writes *s, struct gn_outbox *box, 
 {
     bool provider = w->entry.kind == GN_RECORD_PROVIDER;
     struct gn_store_request request = {.op = provider ? GN_STORE_LIST : GN_STORE_GET,
-                                       .limit = provider ? s->providers_max : 1};
+                                       .limit = provider ? GN_SERVER_LIST_MAX : 1};
 
     GN_CHECK(w->state == GN_SERVER_WAIT_QUEUED); /* A write starts only once. */
     request.entry.kind = w->entry.kind;
@@ -495,6 +495,11 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
 
         if (gn_id_eq(&e->sub, &w->entry.sub) && e->expires_at > wall) {
             return compare_with_held(s, box, w, e, wall, gn_unsynced_needs_barrier(answer));
+        }
+        /* Expired records must not make the list longer than one response, which would hide the other records. */
+        if (len >= s->providers_max && e->expires_at <= wall && !e->owned) {
+            w->displaces = true;
+            w->displaced = e->sub;
         }
     }
     gn_crowding_init(&crowding, answer->entries, len, wall);

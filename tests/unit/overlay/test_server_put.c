@@ -517,6 +517,7 @@ static void many_providers_are_kept_but_not_too_many(void **state)
         test_provider(&t, &p, &content, TEST_WALL + 300);
         assert_int_equal(put(&w, &t), GN_MSG_OK);
     }
+    assert_int_equal(w.store.len, 5); /* The new record has replaced an expired record. */
     end(&w);
 }
 
