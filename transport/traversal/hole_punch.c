@@ -45,7 +45,7 @@ struct attempt {
     enum state state;
     bool initiator;
     bool was_direct;      /* True if the connection has been direct since the last attempt. */
-    bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
+    bool may_be_blocked;  /* True if the direct path or the previous exchange has failed; see open_early. */
     bool search;          /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
     unsigned tries, searches;
@@ -328,7 +328,7 @@ static bool begin_probing(struct attempt *a)
     const gn_time_us lasts =
         gn_punch_attempt_searches(&plan) ? GN_PUNCH_FALLBACK_AFTER + GN_PUNCH_SEARCH_LASTS : GN_PUNCH_LASTS;
 
-    a->exchange_failed = false;
+    a->may_be_blocked = false;
     a->state = PROBING;
     a->next_at = GN_TIME_NEVER;
     gn_punch_attempt_begin(&a->schedule, &plan, a->secret, now);
@@ -376,7 +376,7 @@ static void on_closed(void *user, enum gn_err err)
     if (a->state != EXCHANGING)
         return;
     note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL, "the exchange of addresses with the peer failed");
-    a->exchange_failed = a->initiator;
+    a->may_be_blocked = a->initiator;
     if (a->initiator)
         rest_attempt(a);
     else
@@ -431,7 +431,7 @@ static void propose_attempt(struct attempt *a)
     }
     a->state = EXCHANGING;
     a->next_at = gn_time_add(now, EXCHANGE_TIMEOUT);
-    if (a->exchange_failed)
+    if (a->may_be_blocked)
         open_early(a, now);
     if (send_candidates(a))
         gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
@@ -503,6 +503,7 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
     }
     if (a->initiator && relayed && a->was_direct) { /* The direct path has failed, so reset the back-off. */
         a->was_direct = false;
+        a->may_be_blocked = true;
         a->tries = 0;
         a->next_at = now;
     }
