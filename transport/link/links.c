@@ -11,8 +11,8 @@
 #include "transport/link/link_stream.h"
 #include "transport/quic/quic_stream.h"
 
-/* Keep-alive interval of a connection with held streams. It is shorter than SILENCE_TIMEOUT, so that a keep-alive in
- * flight does not look like an outage. */
+/* Keep-alive interval of a connection with held streams or a download. It is shorter than SILENCE_TIMEOUT, so that a
+ * keep-alive in flight does not look like an outage. */
 #define HELD_KEEP_ALIVE GN_SECONDS(2)
 /* Unacknowledged bytes per connection above which every stream gets only a small send buffer. */
 #define CONN_SEND_BUFFER (UINT64_C(64) << 20)
@@ -42,9 +42,24 @@ enum gn_err gn_link_stream_new(struct gn_link_stream **out, struct gn_link_conn 
     return GN_OK;
 }
 
+/* A download that waits for data has nothing in flight, so only a keep-alive reveals that its path has failed. */
+static bool is_download(const struct gn_link_stream *s)
+{
+    return s->kind == GN_LINK_FILE && !s->inbound;
+}
+
+static bool carries_download(const struct gn_link_conn *c)
+{
+    GN_LIST_FOR (n, &c->streams)
+        if (is_download(GN_CONTAINER_OF(n, struct gn_link_stream, node)))
+            return true;
+    return false;
+}
+
 static void apply_keep_alive(struct gn_link_conn *c)
 {
-    const bool held = (c->held_len > 0 || c->relays_held) && (c->keep_alive == 0 || c->keep_alive > HELD_KEEP_ALIVE);
+    const bool held = (c->held_len > 0 || c->relays_held || carries_download(c)) &&
+                      (c->keep_alive == 0 || c->keep_alive > HELD_KEEP_ALIVE);
     (void)gn_quic_set_keep_alive(c->links->quic, c->conn, held ? HELD_KEEP_ALIVE : c->keep_alive);
 }
 
@@ -59,7 +74,7 @@ static void detach_stream(struct gn_link_stream *s, enum gn_link_code code)
     }
     gn_list_remove(&s->node);
     c->streams_len--;
-    if (s->held && --c->held_len == 0 && c->suspected_at == 0)
+    if (((s->held && --c->held_len == 0) || (is_download(s) && c->connected)) && c->suspected_at == 0)
         apply_keep_alive(c);
     c->idle_since = gn_links_now(c->links);
     s->conn = NULL;
@@ -112,6 +127,8 @@ enum gn_err gn_link_stream_start(struct gn_link_stream *s)
     gn_alloc_free(c->links->alloc, s->early);
     s->early = NULL;
     s->early_len = 0;
+    if (is_download(s) && c->suspected_at == 0)
+        apply_keep_alive(c);
     gn_links_touch(c->links);
     return GN_OK;
 }

@@ -95,7 +95,7 @@ static void run_seconds(unsigned seconds)
     }
 }
 
-static void begin(gn_time_us one_way)
+static void open_stream(gn_time_us one_way, enum gn_link_kind kind)
 {
     static const struct gn_links_driver driver = {.now = now_of, .wake = ignore, .pump = ignore};
     memset(&rig, 0, sizeof rig);
@@ -109,11 +109,15 @@ static void begin(gn_time_us one_way)
         rig.pair.side[i].hold = true;
     }
     rig.server = (struct gn_contact){.id = *gn_quic_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr};
-    gn_links_serve(rig.links[1], GN_LINK_SERVICE, accept_stream, NULL);
+    gn_links_serve(rig.links[1], kind, accept_stream, NULL);
     gn_links_set_finder(rig.links[0], on_search, NULL);
-    assert_int_equal(gn_links_open(rig.links[0], &rig.ends[0].stream, &rig.server, GN_LINK_SERVICE, &ops, rig.ends),
-                     GN_OK);
+    assert_int_equal(gn_links_open(rig.links[0], &rig.ends[0].stream, &rig.server, kind, &ops, rig.ends), GN_OK);
     run_seconds(4);
+}
+
+static void begin(gn_time_us one_way)
+{
+    open_stream(one_way, GN_LINK_SERVICE);
     gn_link_hold(rig.ends[0].stream);
     gn_link_hold(rig.ends[1].stream);
 }
@@ -215,11 +219,49 @@ static void a_path_that_works_only_towards_the_client_is_silent(void **state)
     end();
 }
 
+static void a_waiting_download_starts_a_search_within_four_seconds_of_an_outage(void **state)
+{
+    (void)state;
+    open_stream(GN_MS(10), GN_LINK_FILE);
+    for (unsigned i = 0; i < 10; i++) {
+        run_seconds(1);
+        assert_true(gn_links_hears(rig.links[0], &rig.server.id));
+    }
+    rig.pair.cut[0] = true;
+    (void)quic_pair_run(&rig.pair, GN_SECONDS(4), NULL);
+    (void)gn_links_retry(rig.links[0]);
+    assert_true(rig.searching);
+    end();
+}
+
+static void check_quiet(void)
+{
+    run_seconds(4);
+    const uint64_t sent = rig.pair.sent;
+    run_seconds(10);
+    assert_int_equal(rig.pair.sent, sent);
+    assert_true(gn_links_connected(rig.links[0], &rig.server.id));
+    end();
+}
+
+static void a_finished_download_and_other_streams_send_no_keep_alives(void **state)
+{
+    (void)state;
+    open_stream(GN_MS(10), GN_LINK_FILE);
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(gn_link_write(rig.ends[i].stream, gn_slice_str("x"), true), GN_OK);
+    check_quiet();
+    open_stream(GN_MS(10), GN_LINK_GOSSIP);
+    check_quiet();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_held_stream_survives_an_outage_of_20_seconds),
         cmocka_unit_test(a_held_stream_follows_a_server_to_its_new_address),
+        cmocka_unit_test(a_waiting_download_starts_a_search_within_four_seconds_of_an_outage),
+        cmocka_unit_test(a_finished_download_and_other_streams_send_no_keep_alives),
         cmocka_unit_test(a_longer_outage_ends_both_sides_with_an_error),
         cmocka_unit_test(an_abort_after_fin_is_not_reported_as_complete),
         cmocka_unit_test(a_path_that_works_only_towards_the_client_is_silent),
