@@ -6,7 +6,7 @@ import re
 import signal
 from collections.abc import Callable, Iterator
 
-from libswarm import PATIENCE, Node, check, extended, main, wait_for
+from libswarm import PATIENCE, Node, check, extended, launch_here, main, wait_for
 from releases import differences, expect, flip, make, nodes, share
 from update_safety import running, spawn
 from updates import MIB, noise, speed_up
@@ -56,6 +56,24 @@ def verified_files_are_read_again_only_after_a_change_or_a_success() -> None:
         check(read >= 14 * MIB, f"a download after the success has read only {read} bytes")
 
 
+@extended
+def a_denied_deletion_keeps_the_verified_files() -> None:
+    unprivileged = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
+    with nodes(2) as (top, publisher, node):
+        files = {"kept": noise(8 * MIB)}
+        source, app = top / "v2", make(top / "app", files | {"locked/f": b"f"})
+        link = share(publisher, source, files)
+        node.stop()
+        node.launcher = lambda *command, **options: launch_here(*unprivileged, *command, **options)
+        node.start().wait_ready()
+        (app / "locked").chmod(0o555)
+        denied = node.cli("fetch", link, "-o", app, "--force", "--delete")
+        (app / "locked").chmod(0o755)
+        expect(denied, 6, "had no permission to delete")
+        read = finish(node, link, source, app)
+        check(read < MIB, f"the second attempt has read {read} bytes")
+
+
 def resume_large_file(meddle_during: bool = False, meddle_between: bool = False) -> int:
     """Interrupts the update of a large file whose old version is unrelated. Returns the bytes that the next attempt reads."""
     with nodes(2) as (top, publisher, node):
@@ -87,4 +105,4 @@ def a_part_file_that_another_program_has_changed_is_repaired() -> None:
 if __name__ == "__main__":
     os.umask(0o022)
     main(verified_files_are_read_again_only_after_a_change_or_a_success, a_large_file_continues_without_being_read_again,
-         a_part_file_that_another_program_has_changed_is_repaired)
+         a_part_file_that_another_program_has_changed_is_repaired, a_denied_deletion_keeps_the_verified_files)

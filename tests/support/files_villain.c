@@ -105,7 +105,7 @@ static void say_range(struct stream *s, const struct gn_file_wire_request *r)
     uint8_t *data = malloc(len);
     GN_CHECK(data && gn_blob_prove(v->blob, leaves, uncles, &uncles_len, first, count) == GN_OK);
     GN_CHECK(gn_blob_read(v->blob, data, at, len) == GN_OK);
-    if (v->how == VILLAIN_WRONG_BYTE)
+    if (v->how == VILLAIN_WRONG_BYTE && v->requests > v->honest_requests)
         data[len - 1U] ^= 0x40U;
     if (v->how == VILLAIN_WRONG_PROOF)
         leaves[0].b[0] ^= 1U;
@@ -172,7 +172,7 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
         send_bad_frame(s, v->how == VILLAIN_HUGE_FRAME ? UINT32_MAX : 1000U);
     else if (v->how == VILLAIN_WRONG_LENGTH)
         refuse_range(s, GN_FILE_WIRE_NOT_HERE);
-    else if (v->how == VILLAIN_BUSY && v->requests <= 32U && (v->refused >> (v->requests - 1U) & 1U))
+    else if (v->requests <= 32U && (v->refused >> (v->requests - 1U) & 1U))
         refuse_range(s, GN_FILE_WIRE_BUSY);
     else if (v->how != VILLAIN_SILENT)
         say_range(s, r);

@@ -22,7 +22,6 @@ enum villainy {
     VILLAIN_LATE_INFO,    /* replies to INFO only when a request for a range has followed it */
     VILLAIN_TRICKLING,    /* Announces a long reply to INFO, whose bytes only villain_trickle sends. */
     VILLAIN_EAGER,        /* answers what was not asked */
-    VILLAIN_BUSY,         /* Refuses the requests for ranges whose numbers are set in `refused`. */
     /* The following providers accept the offer of frames. */
     VILLAIN_COMPRESSING,  /* Compresses all replies correctly. */
     VILLAIN_FALSE_SUMS,   /* Sends the checksum of a leaf of zeros for every leaf. */
@@ -41,8 +40,9 @@ struct villain {
     unsigned requests; /* for ranges */
     unsigned sums_requests;
     unsigned proof_requests, swarm_requests; /* The requests for ranges with the flag WANT_PROOF or IN_BLOCKS. */
-    unsigned held_until; /* After the first range, no reply is sent until this many ranges have been requested. */
-    uint32_t refused;    /* Bit 0 refuses the first request. */
+    unsigned held_until;      /* After the first range, no reply is sent until this many ranges have been requested. */
+    uint32_t refused;         /* The requests for ranges that get BUSY. Bit 0 refuses the first request. */
+    unsigned honest_requests; /* VILLAIN_WRONG_BYTE starts to lie after this many ranges. */
 };
 
 /* Serves the file at `path` on node i's links. */

@@ -456,13 +456,19 @@ enum gn_err world_listed(struct world *w, unsigned i, struct world_answer *a, co
     return wanted.found ? a->err : GN_E_NOT_FOUND;
 }
 
-enum gn_err world_fetch_over(struct world *w, unsigned i, struct world_answer *a, const char *link, const char *path)
+enum gn_err world_start_fetch_over(struct world *w, unsigned i, struct world_answer *a, const char *link,
+                                   const char *path)
 {
     world_answer_init(a);
     a->call.finish = on_transfer;
     gn_files_api_fetch(w->nodes[i].files, &a->call,
                        &(struct gn_api_fetch_request){.link = link, .path = path, .overwrite = true});
-    enum gn_err err = world_run(w, &a->over) ? a->err : GN_E_TIMEOUT;
+    return world_run(w, &a->over) ? a->err : GN_E_TIMEOUT;
+}
+
+enum gn_err world_fetch_over(struct world *w, unsigned i, struct world_answer *a, const char *link, const char *path)
+{
+    const enum gn_err err = world_start_fetch_over(w, i, a, link, path);
     return err ? err : world_wait(w, i, a, a->id);
 }
 

@@ -95,6 +95,9 @@ enum gn_err world_wait(struct world *w, unsigned i, struct world_answer *a, uint
 enum gn_err world_fetch_all(struct world *w, unsigned i, struct world_answer *a, const char *link, const char *path);
 /* The same, with overwrite. */
 enum gn_err world_fetch_over(struct world *w, unsigned i, struct world_answer *a, const char *link, const char *path);
+/* Starts such a fetch, and does not wait for its end. */
+enum gn_err world_start_fetch_over(struct world *w, unsigned i, struct world_answer *a, const char *link,
+                                   const char *path);
 enum gn_err world_cancel(struct world *w, unsigned i, struct world_answer *a, uint64_t transfer);
 /* One look at a transfer: NOT_FOUND when there is none. */
 enum gn_err world_transfer(struct world *w, unsigned i, struct world_answer *a, uint64_t transfer);

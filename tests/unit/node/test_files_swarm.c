@@ -362,12 +362,28 @@ static void all_gaps_of_a_block_are_requested_together(void **state)
     assert_in_range(villain.proof_requests, 1, 2);
 }
 
+static void a_probe_does_not_download_a_full_last_leaf(void **state)
+{
+    static const unsigned provider[] = {2};
+    (void)state;
+    world_file(src, 16U * GN_MERKLE_LEAF, 1);
+    world_file(dst, 16U * GN_MERKLE_LEAF, 1);
+    const int fd = open(dst, O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, "edited", 6, 0), 6);
+    assert_int_equal(close(fd), 0);
+    start_villain(VILLAIN_HONEST);
+    link_to(&villain.entry.id, provider, 1);
+    assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+    assert_true(world_same(src, dst));
+    assert_int_equal(villain.requests, 1);
+}
+
 static void refused_gaps_are_requested_again(void **state)
 {
     static const uint32_t patterns[] = {0x02, 0x08, 0x20, 0x2a, 0x3e};
     (void)state;
     for (unsigned i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
-        prepare_gaps(VILLAIN_BUSY, i + 1U);
+        prepare_gaps(VILLAIN_HONEST, i + 1U);
         villain.refused = patterns[i];
         assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_OK);
         assert_true(world_same(src, dst));
@@ -399,6 +415,20 @@ static void a_lone_malicious_node_is_asked_no_more_and_nothing_of_it_is_believed
     assert_int_equal(world_transfer(&w, 1, &a, d.id), GN_OK);
     assert_int_equal(a.have, 0);
     assert_int_not_equal(access(dst, F_OK), 0);
+}
+
+static void a_provider_that_lies_in_one_gap_and_refuses_the_next_is_dropped(void **state)
+{
+    static struct dropped_wait d;
+    (void)state;
+    prepare_gaps(VILLAIN_WRONG_BYTE, 1);
+    villain.honest_requests = 1;
+    villain.held_until = 1U + GAPS;
+    villain.refused = 0x3c;
+    assert_int_equal(world_start_fetch_over(&w, 1, &a, uri, dst), GN_OK);
+    d.id = a.id;
+    assert_true(world_run_until(&w, is_dropped, &d));
+    assert_int_equal(villain.requests, 1U + GAPS);
 }
 
 /* ---- swarms ---- */
@@ -520,6 +550,8 @@ int main(void)
         T(a_provider_that_withholds_checksums_is_replaced),
         T(all_gaps_of_a_block_are_requested_together),
         T(refused_gaps_are_requested_again),
+        T(a_probe_does_not_download_a_full_last_leaf),
+        T(a_provider_that_lies_in_one_gap_and_refuses_the_next_is_dropped),
         T(half_a_range_is_completed_elsewhere),
         T(a_lone_malicious_node_is_asked_no_more_and_nothing_of_it_is_believed),
         T(a_provider_that_dies_in_mid_transfer_is_replaced),
