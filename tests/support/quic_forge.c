@@ -94,7 +94,10 @@ bool quic_forge_tls(struct gn_quic *q, gn_quic_conn conn, enum quic_forge_level 
                                                      NGTCP2_ENCRYPTION_LEVEL_1RTT};
     struct gn_quic_link *link = find_live_link(q, conn);
 
-    if (!link || link->connected != (level == QUIC_FORGE_APPLICATION))
+    if (!link || (ngtcp2_conn_get_handshake_completed(link->conn) != 0) != (level == QUIC_FORGE_APPLICATION))
+        return false;
+    /* ngtcp2 aborts if it has discarded the Initial keys, which is possible once the next keys exist. */
+    if (level == QUIC_FORGE_INITIAL && ngtcp2_conn_get_crypto_ctx(link->conn)->aead.native_handle)
         return false;
     gn_qconn_wake(link);
     return ngtcp2_conn_submit_crypto_data(link->conn, levels[level], bytes.data, bytes.len) == 0;
