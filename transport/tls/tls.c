@@ -7,6 +7,10 @@
 
 #include "transport/tls/tls_state.h"
 
+/* GnuTLS keeps 16 KiB for each empty handshake record. A record without application data therefore counts as this many
+ * bytes more, which allows about 32 such records in a row. */
+#define RECORD_COST (GN_TLS_HANDSHAKE_MAX / 33U)
+
 /* Maximum size of one handshake message. A client's certificate chain must fit. */
 #define MESSAGE_MAX ((size_t)64 * 1024)
 #define RECORD_MAX 16384U
@@ -176,6 +180,16 @@ static bool step_handshake(struct gn_tls *t)
     return rc != GNUTLS_E_AGAIN || t->in->len < before;
 }
 
+/* Returns true if a record has been completed since the previous call. */
+static bool has_read_record(struct gn_tls *t)
+{
+    const uint64_t before = t->record_number;
+    uint8_t number[8];
+    if (gnutls_record_get_state(t->session, 1, NULL, NULL, NULL, number) == 0)
+        t->record_number = gn_load_u64(number);
+    return t->record_number != before;
+}
+
 /* Decrypts one record into *data. Returns false if more input is needed. */
 static bool step_record(struct gn_tls *t, struct gn_slice *data)
 {
@@ -198,7 +212,7 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
         return true;
     }
     /* GnuTLS buffers an unfinished handshake message of up to 16 MiB, whatever MESSAGE_MAX says. */
-    t->handshake_bytes += before - t->in->len;
+    t->handshake_bytes += before - t->in->len + (has_read_record(t) ? RECORD_COST : 0);
     if (t->handshake_bytes > GN_TLS_HANDSHAKE_MAX) {
         fail_tls(t, GNUTLS_E_HANDSHAKE_TOO_LARGE);
         return true;

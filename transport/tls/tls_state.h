@@ -37,6 +37,7 @@ struct gn_tls {
     gnutls_packet_t packet; /* Owns the plaintext of the last event. */
     struct gn_buffer out;   /* Ciphertext that is waiting to be sent. */
     size_t handshake_bytes; /* Bytes consumed by the handshake, or since the latest application data. */
+    uint64_t record_number; /* The sequence number for reading, when a read last returned no application data. */
     bool close_sent;
     bool no_memory;
     bool is_rejected;           /* See struct gn_tls_event. */

@@ -359,6 +359,37 @@ static void an_unfinished_message_after_the_handshake_ends_the_session(void **st
     }
 }
 
+static void many_empty_handshake_records_end_the_session(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct gn_tls_pair p;
+        struct gn_tls_side *attacker = i ? &p.client : &p.server, *victim = i ? &p.server : &p.client;
+        connect_pair(&p, plain_server(), plain_client(), "localhost");
+        for (unsigned sent = 0; victim->end == GN_TLS_MORE && sent < 40; sent++) {
+            gn_tls_pair_forge(attacker, 22, gn_slice_of(NULL, 0));
+            gn_tls_pair_run(&p);
+        }
+        assert_int_equal(victim->end, GN_TLS_FAILED);
+        gn_tls_pair_end(&p);
+    }
+}
+
+static void twenty_tickets_and_a_record_in_single_bytes_keep_the_session(void **state)
+{
+    static const uint8_t ticket[4U + 13U + 200U] = {4, 0, 0, 213, [7] = 60, [14] = 200}, data[1000];
+    struct gn_tls_pair p;
+    (void)state;
+    connect_pair(&p, plain_server(), plain_client(), "localhost");
+    p.piece = 1;
+    for (size_t i = 0; i < 20; i++)
+        gn_tls_pair_forge(&p.server, 22, gn_slice_of(ticket, sizeof ticket));
+    assert_int_equal(gn_tls_write(p.server.tls, gn_slice_of(data, sizeof data)), GN_OK);
+    gn_tls_pair_run(&p);
+    assert_int_equal(p.client.got_len, sizeof data);
+    gn_tls_pair_end(&p);
+}
+
 static void tickets_between_application_data_never_end_the_session(void **state)
 {
     static const uint8_t ticket[4U + 13U + 8192U] = {4, 0, 0x20, 13, [7] = 60, [13] = 0x20};
@@ -433,6 +464,8 @@ int main(void)
         cmocka_unit_test(a_staple_must_be_good_and_belong_to_its_certificate),
         cmocka_unit_test(a_changed_byte_ends_the_session),
         cmocka_unit_test(an_unfinished_message_after_the_handshake_ends_the_session),
+        cmocka_unit_test(many_empty_handshake_records_end_the_session),
+        cmocka_unit_test(twenty_tickets_and_a_record_in_single_bytes_keep_the_session),
         cmocka_unit_test(tickets_between_application_data_never_end_the_session),
         cmocka_unit_test(what_is_no_tls_is_refused_with_an_alert),
         cmocka_unit_test(tls_without_memory_ends_and_leaves_nothing),
