@@ -100,7 +100,7 @@ test_packages() {
     build_tarball "$(dpkg --print-architecture)"
     try_tarball "$tarball" "$tree"
     mkdir "$tree/packages"
-    cp -r build/package/*.deb tests docs "$tree/packages/"
+    cp -r build/package/*.deb tests docs README.md "$tree/packages/"
     cp "$old" "$tree/packages/old"
     in_tree "$tree" bash /packages/tests/package/try.sh
     say "booting a system with the package installed"
