@@ -35,6 +35,7 @@ static bool data_event(struct gn_quic_stream *s, struct gn_quic_event *out)
     }
     out->type = GN_QUIC_STREAM_DATA;
     out->offset = s->given;
+    out->data = gn_slice_str(""); /* A handler may pass even an empty slice to memcpy, which forbids NULL. */
     if (chunk) {
         out->data = gn_slice_of(chunk->bytes, chunk->len);
         out->offset -= chunk->len;
