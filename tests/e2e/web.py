@@ -12,6 +12,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import time
 import zipfile
 import zlib
 
@@ -181,25 +182,42 @@ def silent_connections_do_not_lock_out_the_visitor():
         wait_for("a free connection", is_served, 10)  # The silent connections time out only after 20 s.
 
 
+def hold_connection(stack, url, source):
+    """Returns a connection whose request stays unfinished, and the status of its response."""
+    conn = stack.enter_context(socket.create_connection((url.hostname, url.port), WAIT, (source, 0)))
+    with contextlib.suppress(ConnectionError):
+        conn.sendall(f"POST /x HTTP/1.1\r\nHost: {url.netloc}\r\nContent-Length: 1\r\n\r\n".encode())
+        return conn, conn.recv(65536)[9:12]
+    return conn, b"503"
+
+
+def is_still_served(conn, url):
+    """Finishes the request of hold_connection, and requests the link's page."""
+    conn.sendall(f"xGET {url.path} HTTP/1.1\r\nHost: {url.netloc}\r\n\r\n".encode())
+    return any(b"HTTP/1.1 200" in line for line in conn.makefile("rb"))
+
+
+def idle_connections_yield_before_the_busy_ones_of_a_large_address():
+    with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
+        url = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1]).url
+        busy = [hold_connection(stack, url, "127.0.0.2")[0] for _ in range(20)]
+        for number in range(236):
+            stack.enter_context(socket.create_connection((url.hostname, url.port), WAIT, (f"127.0.1.{1 + number}", 0)))
+        time.sleep(1)  # A connection counts as idle after 100 ms.
+        check(hold_connection(stack, url, "127.0.0.3")[1] == b"404", "a new visitor was refused")
+        check(all(is_still_served(conn, url) for conn in busy), "a busy connection was closed")
+
+
 def busy_connections_of_one_address_do_not_lock_out_the_visitor():
     with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
         visitor = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1])
-
-        def hold_connection(source):
-            """Returns a connection whose request stays unfinished, and the status of its response."""
-            conn = stack.enter_context(socket.create_connection((visitor.url.hostname, visitor.url.port), WAIT, (source, 0)))
-            with contextlib.suppress(ConnectionError):
-                conn.sendall(f"POST /x HTTP/1.1\r\nHost: {visitor.url.netloc}\r\nContent-Length: 1\r\n\r\n".encode())
-                return conn, conn.recv(65536)[9:12]
-            return conn, b"503"
-
-        slow, _ = hold_connection("127.0.0.3")
-        statuses = [hold_connection("127.0.0.2")[1] for _ in range(256)]
+        url = visitor.url
+        slow, _ = hold_connection(stack, url, "127.0.0.3")
+        statuses = [hold_connection(stack, url, "127.0.0.2")[1] for _ in range(256)]
         check(statuses == [b"404"] * 255 + [b"503"], f"statuses: {statuses}")
-        check([hold_connection("127.0.0.4")[1] for _ in range(6)] == [b"404"] * 6, "a browser's connections were refused")
+        check([hold_connection(stack, url, "127.0.0.4")[1] for _ in range(6)] == [b"404"] * 6, "a browser's connections were refused")
         visitor.ask("GET")
-        slow.sendall(f"xGET {visitor.url.path} HTTP/1.1\r\nHost: {visitor.url.netloc}\r\n\r\n".encode())
-        check(any(b"HTTP/1.1 200" in line for line in slow.makefile("rb")), "the oldest connection of another address was closed")
+        check(is_still_served(slow, url), "the oldest connection of another address was closed")
 
 
 def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
@@ -517,6 +535,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,
      choosing_the_files_again_continues_the_upload, an_incomplete_folder_is_marked_and_leftovers_are_reported,
      busy_connections_of_one_address_do_not_lock_out_the_visitor, a_removed_device_cannot_use_a_gateway_whose_options_list_it,
+     idle_connections_yield_before_the_busy_ones_of_a_large_address,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,

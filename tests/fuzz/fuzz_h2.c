@@ -6,10 +6,12 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "tests/support/h2_seeds.h"
 #include "transport/http/h2/h2.h"
 
 #define STREAMS_MAX 16U
+#define HEAP_MAX ((size_t)2 << 20U)
 
 struct app {
     unsigned open;
@@ -119,6 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                         .streams_max = STREAMS_MAX};
     if (size == 0)
         return 0;
+    const size_t before = fuzz_heap_bytes();
     enum gn_err err = gn_h2_new(&h, &config);
     GN_CHECK(!err);
     size_t piece = 1U + data[0];
@@ -127,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(on);
     for (size_t at = 1; on && at < size; at += piece)
         on = turn(h, &app, gn_slice_of(data + at, size - at < piece ? size - at : piece), ++now);
+    GN_CHECK(fuzz_heap_bytes() <= before + HEAP_MAX);
     gn_h2_free(h);
     GN_CHECK(app.open == 0);
     return 0;

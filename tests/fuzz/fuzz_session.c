@@ -7,10 +7,12 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "tests/support/h2_seeds.h"
 #include "transport/http/client/session/session.h"
 
 #define ASKS 4U
+#define HEAP_MAX ((size_t)2 << 20U)
 
 struct ask {
     struct gn_session_stream stream;
@@ -95,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct ask asks[ASKS] = {0};
     if (size == 0)
         return 0;
+    const size_t before = fuzz_heap_bytes();
     bool two = data[0] % 2;
     size_t piece = 1 + data[0] / 2;
     enum gn_err err = two ? gn_session_h2(&s, &config) : gn_session_h1(&s, &config);
@@ -115,6 +118,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         send_all(s);
         s->type->read(s, gn_slice_of(data + at, size - at < piece ? size - at : piece), i);
     }
+    GN_CHECK(fuzz_heap_bytes() <= before + HEAP_MAX);
     s->type->eof(s, GN_E_CLOSED, data[0] % 3 == 0);
     for (size_t i = 0; i < ASKS; i++)
         GN_CHECK(!asks[i].open);

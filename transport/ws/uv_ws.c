@@ -102,7 +102,8 @@ static void pause_if_full(struct gn_uv_ws *ws)
 static void limit_close(struct gn_uv_ws *ws)
 {
     ws->closed_at_ms = uv_now(ws->timer.loop);
-    (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, ws->broken ? 0 : ws->close_ms, 0);
+    /* A resumed connection reads no input until the timer has delivered the buffered messages. */
+    (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, ws->broken || ws->rest.len > 0 ? 0 : ws->close_ms, 0);
 }
 
 static void remember_end(struct gn_uv_ws *ws, const struct gn_ws_event *ev)

@@ -1134,7 +1134,8 @@ static bool evict_fairly(struct conn *incoming)
     gn_alloc_free(b->config.alloc, places);
     if (!loser || !has_large_share(loser))
         return evict_idle_conn(incoming, has_large_share(incoming));
-    close_conn(loser);
+    if (!is_busy(loser) || !evict_idle_conn(incoming, has_large_share(incoming)))
+        close_conn(loser);
     return true;
 }
 

@@ -375,6 +375,27 @@ static void the_end_of_a_pause_does_not_shorten_a_close(void **state)
     finish(&a);
 }
 
+static void a_close_after_a_resume_still_reads_the_answer(void **state)
+{
+    static const char both[] = "\x81\x81\0\0\0\0x\x81\x81\0\0\0\0y";
+    static struct app a;
+    (void)state;
+    begin(&a);
+    a.ws_config.close_timeout_us = GN_SECONDS(60);
+    a.echo = false;
+    a.pauses = true;
+    upgrade(&a);
+    assert_true(gn_http_peer_send(&a.peer, both, sizeof both - 1));
+    assert_true(gn_http_peer_run(&a.loop, is_not_zero, &a.messages));
+    a.pauses = false;
+    gn_uv_ws_pause(a.ws, false);
+    gn_uv_ws_close(a.ws, GN_WS_CODE_NORMAL, "");
+    say_frame(&a, 0x88, "\x03\xe8", 2);
+    expect_closed(&a);
+    assert_int_equal(a.code, 1000);
+    finish(&a);
+}
+
 static void resume_delivery(uv_prepare_t *handle)
 {
     struct app *a = handle->data;
@@ -476,6 +497,7 @@ int main(void)
         cmocka_unit_test(a_client_that_does_not_read_is_slowed_down),
         cmocka_unit_test(a_pause_holds_messages_back),
         cmocka_unit_test(a_pause_after_each_message_slows_the_client_down),
+        cmocka_unit_test(a_close_after_a_resume_still_reads_the_answer),
         cmocka_unit_test(a_silent_client_is_pinged_then_cut_off),
         cmocka_unit_test(a_loop_that_was_held_up_does_not_blame_the_client),
         cmocka_unit_test(a_server_that_drains_says_goodbye),
