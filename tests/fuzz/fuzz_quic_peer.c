@@ -28,6 +28,7 @@ enum work {
     LOSE,       /* `b` of 256 packets are lost, and others are reordered. */
     REBIND,     /* The client's address changes. */
     KEY_UPDATE,
+    TLS_MESSAGE, /* Sends the payload as a TLS message of the type `b`, after the handshake. */
     WORKS
 };
 
@@ -113,6 +114,12 @@ static void work(const struct hostile_step *step)
         (void)quic_forge_tls(peer->q, conn, (enum quic_forge_level)(step->b % 3U), step->payload);
     for (unsigned i = 0; type == TLS_FILLER && i < step->b; i++)
         (void)quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, gn_slice_of(zeros, sizeof zeros));
+    if (type == TLS_MESSAGE) {
+        const uint8_t head[] = {step->b, 0, (uint8_t)(step->payload.len >> 8U), (uint8_t)step->payload.len};
+
+        if (quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, gn_slice_of(head, sizeof head)))
+            (void)quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, step->payload);
+    }
     if (type == PARAMETERS || type == PACKET)
         *(type == PACKET ? &packet : &parameters) = *step;
     if (type == EXCHANGE)
@@ -235,6 +242,7 @@ static void seed_frames(unsigned arrangement)
 
 static void seed_handshakes(unsigned arrangement)
 {
+    static const uint8_t message_types[] = {1, 2, 4, 5, 8, 11, 13, 15, 20, 24}; /* RFC 8446 section 4 */
     const struct gn_slice ticket = BYTES("\x04\x00\x00\x11\x00\x00\x0e\x10\x00\x00\x00\x01\x00\x00\x04"
                                          "data\x00\x00");
     const struct gn_slice more = BYTES("\x0a\x01\x03\x0b\x01\x19\x0c\x00\x1b\x02"
@@ -247,9 +255,11 @@ static void seed_handshakes(unsigned arrangement)
     hostile_seed_step(HOSTILE_WORK, TLS, QUIC_FORGE_APPLICATION, ticket);
     hostile_seed(HOSTILE_WORK, TLS_FILLER, 1);
     fuzz_seed_end();
-    begin_seed(arrangement);
-    hostile_seed_step(HOSTILE_WORK, TLS, QUIC_FORGE_APPLICATION, BYTES("\x05\x00\x00\x00"));
-    fuzz_seed_end();
+    for (size_t i = 0; i < sizeof message_types; i++) {
+        begin_seed(arrangement);
+        hostile_seed(HOSTILE_WORK, TLS_MESSAGE, message_types[i]);
+        fuzz_seed_end();
+    }
     fuzz_seed_put_u8(arrangement);
     hostile_seed_step(HOSTILE_WORK, PACKET, 1, BYTES("\x00\x40\x01"));
     hostile_seed(HOSTILE_WORK, CONNECT, 0);

@@ -12,6 +12,7 @@
 #include "transport/quic/qwindow.h"
 
 #define STEPS_MAX 64U
+#define STEP_MAX 512U /* The longest step that a mutation adds, in bytes. */
 #define STREAMS_KEPT 1024U
 #define EDITED_MAX ((size_t)1 << 20U)
 #define SPLITS_MAX 4096U
@@ -356,56 +357,88 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 /* Returns the start of a random step, or `size`. The first byte of an input is not part of its script. */
 static size_t choose_step(struct gn_rng *rng, const uint8_t *data, size_t size)
 {
-    const size_t at = (size_t)gn_rng_below(rng, size + 1U);
+    const size_t chosen = 1U + (size_t)gn_rng_below(rng, size + 1U);
+    size_t at = 1, next = 1;
 
-    return at <= HEAD ? 1 : gn_min(find_separator(data, size, at) + SEPARATOR_LEN, size);
+    for (; next <= chosen && at < size; next = find_separator(data, size, at) + SEPARATOR_LEN)
+        at = next;
+    return gn_min(at, size);
 }
 
-/* Writes a step with small random arguments, or a step of any seed. Returns the length. */
-static size_t make_step(struct gn_rng *rng, uint8_t out[512])
+/* Returns a random seed, which is empty if there is none. */
+static struct gn_slice choose_seed(struct gn_rng *rng)
 {
-    struct gn_slice seed;
-    size_t seeds = 0, len = HEAD + (size_t)gn_rng_below(rng, 6);
+    struct gn_slice seed = {.len = 0};
+    size_t seeds = 0;
 
     while (fuzz_seed_get(&seed, seeds))
         seeds++;
-    gn_rng_bytes(rng, out, len);
-    out[0] %= HOSTILE_VERBS;
-    for (size_t i = 1; i < len; i++)
-        out[i] >>= gn_rng_below(rng, 9);
-    if (gn_rng_below(rng, 2) && fuzz_seed_get(&seed, (size_t)gn_rng_below(rng, seeds))) {
-        const size_t from = choose_step(rng, seed.data, seed.len);
-
-        len = gn_min(find_separator(seed.data, seed.len, from) - from, 512U - SEPARATOR_LEN);
-        memcpy(out, seed.data + from, len);
-    }
-    memcpy(out + len, HOSTILE_SEPARATOR, SEPARATOR_LEN);
-    return len + SEPARATOR_LEN;
+    (void)fuzz_seed_get(&seed, (size_t)gn_rng_below(rng, seeds + (seeds == 0)));
+    return seed;
 }
 
-/* Half of all mutations insert, repeat or remove a whole step. */
+/* Fills `out` with bytes among which small values are the most frequent. */
+static void fill_with_small_bytes(struct gn_rng *rng, uint8_t *out, size_t len)
+{
+    gn_rng_bytes(rng, out, len);
+    for (size_t i = 0; i < len; i++)
+        out[i] >>= gn_rng_below(rng, 9);
+}
+
+enum mutation { REMOVE, REPEAT, INSERT_RANDOM, INSERT_FROM_SEED, SPLIT_ALL, EMPTY, NEW_PAYLOAD, MUTATIONS };
+
+/* Writes the step that the mutation adds to the script, and returns its length. `old` is the chosen step. */
+static size_t make_step(struct gn_rng *rng, uint8_t out[STEP_MAX], enum mutation mutation, struct gn_slice old)
+{
+    size_t len = HEAD + (size_t)gn_rng_below(rng, mutation == NEW_PAYLOAD ? 4 : 6);
+
+    fill_with_small_bytes(rng, out, len);
+    out[0] = (uint8_t)(mutation == SPLIT_ALL ? HOSTILE_SPLIT : gn_rng_below(rng, HOSTILE_VERBS));
+    if (mutation == INSERT_FROM_SEED) {
+        const struct gn_slice seed = choose_seed(rng);
+        const size_t from = choose_step(rng, seed.data, seed.len);
+
+        old = seed.len > 0 ? gn_slice_of(seed.data + from, find_separator(seed.data, seed.len, from) - from) : seed;
+    }
+    if ((mutation == REPEAT || mutation == INSERT_FROM_SEED) && old.len > 0) {
+        len = gn_min(old.len, STEP_MAX - SEPARATOR_LEN);
+        memcpy(out, old.data, len);
+    }
+    if ((mutation == EMPTY || mutation == NEW_PAYLOAD) && old.len >= HEAD)
+        memcpy(out, old.data, HEAD);
+    if (mutation == EMPTY) {
+        out[2] = 0;
+        len = HEAD;
+    }
+    memcpy(out + len, HOSTILE_SEPARATOR, SEPARATOR_LEN);
+    return mutation == REMOVE ? 0 : len + SEPARATOR_LEN;
+}
+
+/* Two thirds of all mutations change a whole step. A third start again from a seed, because these targets are slow, and
+ * the seeds would otherwise get few mutations in a large corpus. */
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed)
 {
     struct gn_rng rng;
-    uint8_t step[512];
+    uint8_t step[STEP_MAX];
 
     gn_rng_init_test(&rng, seed, 0);
-    const uint64_t choice = gn_rng_below(&rng, 10);
+    const struct gn_slice start = choose_seed(&rng);
 
-    if (size == 0 || choice >= 5)
-        return LLVMFuzzerMutate(data, size, max_size);
-    const size_t at = choose_step(&rng, data, size), end = gn_min(find_separator(data, size, at) + SEPARATOR_LEN, size);
-
-    if (choice == 0) {
-        memmove(data + at, data + end, size - end);
-        return size - (end - at);
+    if (gn_rng_below(&rng, 3) == 0 && start.len > 0 && start.len <= max_size) {
+        size = start.len;
+        memcpy(data, start.data, size);
     }
-    const size_t len = choice == 1 ? end - at : make_step(&rng, step);
+    if (size == 0 || gn_rng_below(&rng, 3) == 0)
+        return LLVMFuzzerMutate(data, size, max_size);
+    const enum mutation mutation = (enum mutation)gn_rng_below(&rng, MUTATIONS);
+    const size_t at = mutation == SPLIT_ALL ? 1 : choose_step(&rng, data, size), end = find_separator(data, size, at);
+    const size_t len = make_step(&rng, step, mutation, gn_slice_of(data + at, end - at));
+    const bool replaces = mutation == REMOVE || mutation == EMPTY || mutation == NEW_PAYLOAD;
+    const size_t rest = replaces ? gn_min(end + SEPARATOR_LEN, size) : at;
 
-    if (len > max_size - size)
+    if (at + len + size - rest > max_size)
         return size;
-    memmove(data + at + len, data + at, size - at);
-    if (choice != 1)
-        memcpy(data + at, step, len);
-    return size + len;
+    memmove(data + at + len, data + rest, size - rest);
+    memcpy(data + at, step, len);
+    return at + len + size - rest;
 }
