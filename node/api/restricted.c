@@ -47,6 +47,7 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
     const struct gn_files_share share = {.path = req->path,
                                          .restricted = req->to != NULL,
                                          .symlinks = req->symlinks,
+                                         .since = req->since,
                                          .to = peers,
                                          .to_len = req->to_len};
     if (resolve_peers(n, call, peers, req->to, req->to_len))
@@ -60,6 +61,7 @@ static void upload_open(void *node, struct gn_api_call *call, const struct gn_ap
     const struct gn_files_share share = {.path = req->name,
                                          .bundle = req->is_bundle,
                                          .limited = req->is_limited,
+                                         .since = req->since,
                                          .restricted = req->to != NULL,
                                          .to = peers,
                                          .to_len = req->to_len};

@@ -41,15 +41,27 @@ static void parse_peer(struct gn_file_link *out, struct gn_slice v)
         out->peers[out->peers_len++] = c;
 }
 
-static void parse_bitmap(struct gn_file_link *out, struct gn_slice v)
+/* Reads a value of the form ROOT.LENGTH. Returns false unless the length is from 1 to `length_max`. */
+static bool read_reference(struct gn_id *root, uint64_t *length, struct gn_slice v, uint64_t length_max)
 {
     const size_t at = GN_ID_TEXT_LEN + 1U;
+    return v.len > at && v.data[at - 1U] == '.' && gn_id_parse(root, (const char *)v.data, GN_ID_TEXT_LEN) == GN_OK &&
+           read_size(length, gn_slice_of(v.data + at, v.len - at)) && *length > 0 && *length <= length_max;
+}
+
+static void parse_bitmap(struct gn_file_link *out, struct gn_slice v)
+{
     struct gn_id root;
     uint64_t length = 0;
-    if (v.len > at && v.data[at - 1U] == '.' && gn_id_parse(&root, (const char *)v.data, GN_ID_TEXT_LEN) == GN_OK &&
-        read_size(&length, gn_slice_of(v.data + at, v.len - at)) && length > 0 &&
-        length <= gn_private_bitmap_size(GN_MANIFEST_ENTRIES_MAX))
+    if (read_reference(&root, &length, v, gn_private_bitmap_size(GN_MANIFEST_ENTRIES_MAX)))
         out->bitmap = (struct gn_private_ref){.length = (uint32_t)length, .root = root};
+}
+
+static void parse_patch(struct gn_file_link *out, struct gn_slice v)
+{
+    struct gn_patch_ref patch;
+    if (read_reference(&patch.root, &patch.length, v, GN_PATCH_LENGTH_MAX))
+        out->patch = patch;
 }
 
 /* Compares `key` with `want` case-insensitively, because some programs convert a whole link to upper case. */
@@ -101,6 +113,8 @@ static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struc
         gn_private_read(out->private_files, v);
     else if (is_key(key, "bitmap"))
         parse_bitmap(out, v);
+    else if (is_key(key, "patch"))
+        parse_patch(out, v);
     else if (is_key(key, "size"))
         out->has_size = read_size(&out->size, v) || out->has_size;
     else if (is_key(key, "kind"))
@@ -259,6 +273,16 @@ static void print_number(char out[21], uint64_t n)
     out[len] = '\0';
 }
 
+static void put_reference(struct text *t, const char *key, const struct gn_id *root, uint64_t length)
+{
+    char id[GN_ID_TEXT_LEN + 1U], number[21];
+    gn_id_print(id, root);
+    print_number(number, length);
+    put_parameter(t, key, id);
+    append_link_text(t, ".", 1);
+    append_link_text(t, number, strlen(number));
+}
+
 void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_link *link)
 {
     char id[GN_ID_TEXT_LEN + 1U], number[21], peer[GN_CONTACT_TEXT_MAX];
@@ -284,13 +308,10 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
         put_parameter(&t, "public", "1");
     if (link->private_files[0] != '\0')
         put_parameter(&t, "private", link->private_files);
-    if (link->bitmap.length > 0) {
-        gn_id_print(id, &link->bitmap.root);
-        print_number(number, link->bitmap.length);
-        put_parameter(&t, "bitmap", id);
-        append_link_text(&t, ".", 1);
-        append_link_text(&t, number, strlen(number));
-    }
+    if (link->bitmap.length > 0)
+        put_reference(&t, "bitmap", &link->bitmap.root, link->bitmap.length);
+    if (link->patch.length > 0)
+        put_reference(&t, "patch", &link->patch.root, link->patch.length);
     for (size_t i = 0; i < link->peers_len && i < GN_FILE_LINK_PEERS_MAX; i++) {
         gn_contact_print(peer, &link->peers[i]);
         put_parameter(&t, "peer", peer);

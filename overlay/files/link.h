@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/name.h"
+#include "overlay/files/patch.h"
 #include "overlay/files/private.h"
 
 #define GN_FILE_LINK_MAX 4096U    /* Maximum length of a link without its NUL. */
@@ -46,6 +47,7 @@ struct gn_file_link {
      * of overlay/files/private.h. For a single file, any non-empty value marks the file as private. */
     char private_files[GN_PRIVATE_MAX + 1U];
     struct gn_private_ref bitmap; /* Set by bitmap=ROOT.LENGTH in the link. */
+    struct gn_patch_ref patch;    /* Set by patch=ROOT.LENGTH in the link. */
     struct gn_contact peers[GN_FILE_LINK_PEERS_MAX];
     size_t peers_len;
 };

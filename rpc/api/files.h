@@ -21,13 +21,15 @@ struct gn_api_share_request {
     const struct gn_slice *to;
     size_t to_len;
     enum gn_api_symlinks symlinks;
+    struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
 };
 struct gn_api_upload {
     const char *name;          /* The display name. */
     const struct gn_slice *to; /* See struct gn_api_share_request. */
     size_t to_len;
-    bool is_bundle;  /* The uploaded bytes are a bundle. */
-    bool is_limited; /* The upload neither renames nor describes another share of the same content. */
+    struct gn_slice since; /* See struct gn_api_share_request. */
+    bool is_bundle;        /* The uploaded bytes are a bundle. */
+    bool is_limited;       /* The upload neither renames nor describes another share of the same content. */
 };
 struct gn_api_file_peer {
     struct gn_id id;
@@ -38,7 +40,7 @@ struct gn_api_file_peers {
     size_t len;
 };
 struct gn_api_progress {
-    const char *stage; /* One of "scan", "hash", "skip" or "announce". */
+    const char *stage; /* One of "scan", "hash", "skip", "announce" or "patch". */
     /* The file that is being processed. In the stage "skip", this text names the skipped file and the reason. */
     const char *name;
     uint64_t done;  /* Bytes processed so far. */
@@ -142,7 +144,7 @@ struct gn_api_fetch_request {
     size_t only_len;
     bool list;         /* Fetch only the folder's manifest. */
     bool separate;     /* Start a new transfer even if an equal one is running, so that the caller may cancel it. */
-    const char *reuse; /* The absolute path of a folder that may have older versions of the files, or NULL. */
+    const char *reuse; /* The absolute path of a folder or file that may be an older version, or NULL. */
     bool prunes;       /* After the download, delete the entries of the target that the folder does not list. */
     /* The call continues as a call of `transfer_watch`. Cancelling it stops the transfer, and so does a restart. */
     bool is_attached;

@@ -64,7 +64,7 @@
     REQUEST(upload_open, struct gn_api_upload, struct gn_api_handle) \
     REQUEST(upload_write, struct gn_api_chunk, void) \
     /* Closes the upload handle, even if the commit fails. */ \
-    REQUEST(upload_commit, struct gn_api_handle, struct gn_api_file) \
+    REQUEST(upload_commit, struct gn_api_handle, struct gn_api_shared) \
     /* Discards an upload. Must not be called while a write is pending. */ \
     DIRECT(upload_abort, void, (void *self, uint64_t handle)) \
     PLAIN(files, struct gn_api_files) \

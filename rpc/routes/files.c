@@ -8,6 +8,7 @@
 #include "rpc/server/state.h"
 
 #define NAME_MAX_BYTES 255U
+#define SINCE_MAX_BYTES 4096U
 #define TO_MAX_BYTES 3400U /* Enough for GN_API_SHARE_PEERS_MAX ids and their commas. */
 
 GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_FIELD(name),
@@ -30,11 +31,13 @@ struct share_request {
     const struct gn_slice *to; /* NULL if the request has no such field. */
     size_t to_len;
     enum gn_api_symlinks symlinks;
+    struct gn_slice since;
 };
 
 struct upload_request {
     struct gn_slice name;
     struct gn_slice to; /* The peers, separated by commas. */
+    struct gn_slice since;
 };
 
 /* An upload uses the same route as a shared path, so this table also documents the upload's name and body. */
@@ -42,15 +45,19 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
                      GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
                      GN_FIELD(symlinks, GN_OPTIONAL, .choices = "skip|keep|follow"),
+                     GN_FIELD(since, GN_OPTIONAL, .max = SINCE_MAX_BYTES),
+                     GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
-                     GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES));
+                     GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
+                     GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES));
 
 static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
+                     GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
@@ -107,11 +114,25 @@ static void on_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail)
     gn_rpc_task_fail(t, err, detail);
 }
 
+static struct gn_json write_shared(const struct gn_api_shared *shared)
+{
+    struct gn_json j = {.object = gn_json_write(gn_rpc_file_json, &shared->file)};
+    if (shared->warning && shared->warning[0])
+        gn_json_set(&j, "warning", gn_json_text(shared->warning));
+    return j;
+}
+
+static void on_committed(struct gn_rpc_task *t, const void *result)
+{
+    struct gn_json j = write_shared(result);
+    gn_rpc_task_result(t, t->route->status, gn_json_end(&j));
+}
+
 static void commit_upload(struct gn_rpc_task *t)
 {
     const struct gn_api_handle req = {.handle = t->stream.handle};
     t->stream.open = false; /* The commit closes the handle, even if it fails. */
-    GN_RPC_CALL(t, upload_commit, &req, gn_rpc_respond, NULL);
+    GN_RPC_CALL(t, upload_commit, &req, on_committed, NULL);
 }
 
 static void on_written(struct gn_rpc_task *t, const void *result)
@@ -203,6 +224,7 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
     const struct gn_api_upload req = {.name = name,
                                       .to = restricted ? peers : NULL,
                                       .to_len = restricted ? split_peers(peers, upload->to) : 0,
+                                      .since = upload->since,
                                       .is_bundle = bundle,
                                       .is_limited = t->limited};
     if (restricted && t->limited)
@@ -232,10 +254,8 @@ static void on_bundle_head(struct gn_rpc_task *t)
 static void on_shared(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_shared *shared = result;
-    struct gn_json j = {.object = gn_json_write(gn_rpc_file_json, &shared->file)};
+    struct gn_json j = write_shared(shared);
     gn_json_set(&j, "skipped", json_integer((json_int_t)shared->skipped));
-    if (shared->warning && shared->warning[0])
-        gn_json_set(&j, "warning", gn_json_text(shared->warning));
     gn_rpc_task_result(t, t->route->status, gn_json_end(&j));
 }
 
@@ -243,7 +263,8 @@ static void begin_share(struct gn_rpc_task *t, void *request)
 {
     char buffer[GN_RPC_PATH_MAX];
     const struct share_request *share = request;
-    struct gn_api_share_request req = {.to = share->to, .to_len = share->to_len, .symlinks = share->symlinks};
+    struct gn_api_share_request req = {
+        .to = share->to, .to_len = share->to_len, .symlinks = share->symlinks, .since = share->since};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
     else if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))

@@ -524,6 +524,11 @@ bool gn_blob_part_stat(const struct gn_blob_part *p, struct stat *st)
     return !p->placed && p->fd >= 0 && fstat(p->fd, st) == 0;
 }
 
+int gn_blob_part_dup(const struct gn_blob_part *p)
+{
+    return fcntl(p->fd, F_DUPFD_CLOEXEC, 0);
+}
+
 uint64_t gn_blob_part_end_watch(struct gn_blob_part *p)
 {
     return gn_blob_watch_end(p->dir, &p->watch) ? p->recheck_at : 0;

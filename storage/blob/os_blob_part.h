@@ -55,6 +55,9 @@ GN_MUST_CHECK enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct 
 GN_MUST_CHECK enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max);
 /* Gets the status of the part file. Returns false if there is no part file. */
 bool gn_blob_part_stat(const struct gn_blob_part *p, struct stat *st);
+/* Returns a new descriptor of the part file, which the caller must close, or -1. Missing leaves have undefined bytes.
+ */
+int gn_blob_part_dup(const struct gn_blob_part *p);
 /* Returns the number of leading leaves that need no recheck while the part file is unchanged, or 0 if another program
  * may have opened that file. Call this function after the last successful checkpoint, and then close `p`. */
 uint64_t gn_blob_part_end_watch(struct gn_blob_part *p);

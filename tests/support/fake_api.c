@@ -400,7 +400,7 @@ static void op_upload_commit(void *node, struct gn_api_call *call, const struct 
     (void)req;
     f->closed++;
     if (!taken(f, call))
-        gn_api_done(call, fake_file(f, &file));
+        gn_api_done(call, &(struct gn_api_shared){.file = *fake_file(f, &file)});
 }
 
 static void op_close(void *node, uint64_t handle)

@@ -140,9 +140,12 @@ static int check_target(struct copy *c, bool *present, const struct gn_save_targ
 static bool reuse_target(const struct copy *c, const struct gn_save_target *target)
 {
     char source[2U * PATH_MAX];
+    struct stat st;
     const char *folder = gn_cli_value(c->cli, "reuse");
     if (!folder)
         return false;
+    if (target->root_len == 0 && stat(folder, &st) == 0 && S_ISREG(st.st_mode))
+        return realpath(folder, source) && gn_os_save_reuse(target, source);
     (void)snprintf(source, sizeof source, "%s/%s", folder,
                    target->root_len > 0 ? c->entry : strrchr(target->path, '/') + 1);
     return gn_os_save_reuse(target, source);

@@ -101,6 +101,29 @@ static void warn_about_exposure(const json_t *file)
                     gn_cli_text(file, "root"));
 }
 
+/* Returns the link of --since, or NULL if the option is missing or empty. */
+static const char *since_of(const struct gn_cli *cli)
+{
+    const char *since = gn_cli_value(cli, "since");
+    return since && *since ? since : NULL;
+}
+
+static int check_since(const struct gn_cli *cli)
+{
+    struct gn_file_link link;
+    char shown[NAME_SHOWN];
+    const char *since = since_of(cli);
+    if (!since)
+        return GN_EXIT_DONE;
+    if (cli->args_len > 1)
+        return gn_cli_fail(GN_EXIT_USAGE, "--since requires exactly one PATH, got %d", cli->args_len);
+    if (gn_file_link_parse(&link, since, strlen(since)) == GN_OK)
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, since);
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid --since '%.80s': expected 'ghost:' followed by a 52-character id",
+                       shown);
+}
+
 static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks)
 {
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
@@ -113,7 +136,7 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
     if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
     if (!code && !copied) {
-        json_t *body = json_pack("{s:s*}", "symlinks", gn_cli_value(cli, "symlinks"));
+        json_t *body = json_pack("{s:s*,s:s*}", "symlinks", gn_cli_value(cli, "symlinks"), "since", since_of(cli));
         code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(body, path)), &file);
     }
     if (!code)
@@ -160,7 +183,9 @@ static int cmd_share(struct gn_cli *cli)
     const enum gn_api_symlinks symlinks = strcmp(mode, "keep") == 0     ? GN_API_SYMLINKS_KEEP
                                           : strcmp(mode, "follow") == 0 ? GN_API_SYMLINKS_FOLLOW
                                                                         : GN_API_SYMLINKS_SKIP;
-    int code = GN_EXIT_DONE;
+    int code = check_since(cli);
+    if (code)
+        return code;
     if (symlinks == GN_API_SYMLINKS_SKIP && strcmp(mode, "skip") != 0)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --symlinks '%.40s': expected keep, follow or skip", mode);
     if (gn_cli_value(cli, "to") && gn_cli_value(cli, "public"))
@@ -182,6 +207,7 @@ static const struct gn_cli_option share_options[] = {
     {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
     {"symlinks", 0, "MODE", "keep the symbolic links in a folder as links, follow them, or skip them (default: skip)"},
+    {"since", 0, "LINK", "also share a patch from this older version, which the node must still have"},
     {0},
 };
 
@@ -193,6 +219,7 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "  ghost:<id>?name=...&size=...&peer=...\n"
             "Only holders of the link can fetch the content, unless you pass --public.\n"
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
+            "With --since, downloaders that have the older version fetch only a small patch.\n"
             "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
             "The PATH '-' shares a copy of stdin.",
     .options = share_options,
@@ -286,7 +313,7 @@ static int check_fetch_options(const struct gn_cli *cli, const struct gn_file_li
     }
     if (reuse && output && strcmp(output, "-") == 0)
         return gn_cli_fail(GN_EXIT_USAGE, "--reuse and '-o -' cannot be combined");
-    if (reuse && stat(reuse, &st) == 0 && !S_ISDIR(st.st_mode))
+    if (reuse && stat(reuse, &st) == 0 && !S_ISDIR(st.st_mode) && (link->folder || !S_ISREG(st.st_mode)))
         gn_cli_warn("--reuse '%.200s' has no effect: expected a directory, got a file", reuse);
     if (!gn_cli_value(cli, "delete"))
         return gn_cli_value(cli, "dry-run") ? gn_cli_fail(GN_EXIT_USAGE, "--dry-run requires --delete") : GN_EXIT_DONE;
@@ -355,7 +382,7 @@ static const struct gn_cli_option fetch_options[] = {
      "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
     {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
     {"force", 'f', NULL, "overwrite existing files"},
-    {"reuse", 0, "DIR", "take unchanged files and blocks from the same paths in DIR, such as the previous version"},
+    {"reuse", 0, "PATH", "take unchanged data from this folder or single file, such as the previous version"},
     {"delete", 0, NULL, "with -o and --force: after the download, delete the entries that the folder does not list"},
     {"dry-run", 'n', NULL, "with --delete: only list the paths that would be deleted"},
     {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},

@@ -225,6 +225,8 @@ static void make_target(const struct gn_cli *cli, struct gn_rpc_target *target, 
         gn_rpc_target_segment(target, gn_slice_str(cli->given[i].value));
         separator = ",";
     }
+    if (gn_cli_value(cli, "since") && *gn_cli_value(cli, "since"))
+        gn_rpc_target_query(target, "since", gn_slice_str(gn_cli_value(cli, "since")));
 }
 
 static int upload(struct sender *s, json_t **file)
@@ -249,8 +251,9 @@ static int upload(struct sender *s, json_t **file)
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
     (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
+    const char *other = gn_cli_text(*file, "warning");
     if (s->walk.warning[0])
-        (void)json_object_set_new(*file, "warning", json_string(s->walk.warning));
+        (void)json_object_set_new(*file, "warning", json_sprintf("%s%s%s", s->walk.warning, *other ? "; " : "", other));
     return *file ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "share: the node's response is not valid JSON");
 }
 

@@ -103,6 +103,7 @@ static void item_free(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_alloc_free(c->env->alloc, item->copy);
     gn_alloc_free(c->env->alloc, item->private_files);
     gn_alloc_free(c->env->alloc, item->bitmap);
+    gn_alloc_free(c->env->alloc, item->patch);
     gn_files_audience_free(item->audience, c->env->alloc);
     gn_alloc_free(c->env->alloc, item);
 }
@@ -208,6 +209,31 @@ static enum gn_err set_bitmap(struct gn_files_catalog *c, struct gn_files_item *
     return folder->bitmap || ref->length == 0 ? GN_OK : GN_E_NO_MEMORY;
 }
 
+struct gn_id gn_files_patch_id(const struct gn_patch_ref *patch)
+{
+    struct gn_merkle_hash root;
+    struct gn_id id;
+    memcpy(root.b, patch->root.b, sizeof root.b);
+    gn_merkle_content_id(&id, patch->length, &root);
+    return id;
+}
+
+static struct gn_files_item *find_patch(struct gn_files_catalog *c, const struct gn_files_item *version)
+{
+    if (!version->patch)
+        return NULL;
+    const struct gn_id id = gn_files_patch_id(version->patch);
+    return gn_files_item_edit(c, &id);
+}
+
+static enum gn_err set_patch(struct gn_files_catalog *c, struct gn_files_item *version, const struct gn_patch_ref *ref)
+{
+    if (!version->patch && !(version->patch = gn_alloc_zeroed(c->env->alloc, 1, sizeof *ref)))
+        return GN_E_NO_MEMORY;
+    *version->patch = *ref;
+    return GN_OK;
+}
+
 /* ---- items in the store ---- */
 
 struct pending_write {
@@ -235,6 +261,8 @@ static size_t meta_encode(uint8_t out[GN_FILES_LISTING_MAX], const struct gn_fil
     }
     if (item->bitmap)
         listing.bitmap = *item->bitmap;
+    if (item->patch)
+        listing.patch = *item->patch;
     return gn_files_listing_encode(out, &listing);
 }
 
@@ -277,6 +305,8 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
     /* If the list of peers is damaged, a restricted share is not served. */
     if (listing.peers && (item->flags & GN_BLOB_UNANNOUNCED))
         err = gn_files_item_admit(c, &item->id, listing.peers, listing.peers_len);
+    if (!err && listing.patch.length > 0)
+        err = set_patch(c, item, &listing.patch);
     return err ? err : set_bitmap(c, item, &listing.bitmap);
 }
 
@@ -315,8 +345,8 @@ static enum gn_err queue_with_meta(struct gn_files_catalog *c, const struct gn_b
 static enum gn_err queue_write(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                const struct gn_files_item *item)
 {
-    return entry && (item->name || item->bitmap) ? queue_with_meta(c, entry, item)
-                                                 : queue_bytes(c, entry, item, gn_slice_of(NULL, 0));
+    return entry && (item->name || item->bitmap || item->patch) ? queue_with_meta(c, entry, item)
+                                                                : queue_bytes(c, entry, item, gn_slice_of(NULL, 0));
 }
 
 static enum gn_err allow_missing(enum gn_err err)
@@ -618,6 +648,8 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
         link.private_files[0] = '1';
     if (item->bitmap)
         link.bitmap = *item->bitmap;
+    if (item->patch)
+        link.patch = *item->patch;
     if (item->name)
         gn_name_sanitize(link.name, gn_slice_str(item->name));
     keep_raw_name(&link, item);
@@ -735,6 +767,34 @@ enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id
     return err;
 }
 
+enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_id *id,
+                                    const struct gn_blob_entry *patch)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    struct gn_patch_ref ref = {.length = patch->length};
+    if (!item)
+        return GN_E_NOT_FOUND;
+    memcpy(ref.root.b, patch->root.b, sizeof ref.root.b);
+    struct gn_files_item *old = find_patch(c, item);
+    enum gn_err err = set_patch(c, item, &ref);
+    if (!err) /* The reference is stored first, so that a crash cannot leave an item that is never removed. */
+        err = gn_files_item_rewrite(c, item);
+    if (!err)
+        err = gn_files_item_put(c, patch, NULL, NULL, patch->length);
+    if (old && !old->name && old != find_patch(c, item))
+        erase_item(c, old);
+    return err;
+}
+
+static void remove_patch(struct gn_files_catalog *c, struct gn_files_item *version)
+{
+    struct gn_files_item *patch = find_patch(c, version);
+    if (patch && !patch->name)
+        erase_item(c, patch);
+    gn_alloc_free(c->env->alloc, version->patch);
+    version->patch = NULL;
+}
+
 static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
 {
     struct gn_id id = item->id;
@@ -761,8 +821,10 @@ void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
     struct gn_files_item *bitmap = item ? find_bitmap(c, item) : NULL;
     if (bitmap && !bitmap->name)
         erase_item(c, bitmap);
-    if (item)
-        erase_item(c, item);
+    if (!item)
+        return;
+    remove_patch(c, item);
+    erase_item(c, item);
 }
 
 enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item)
@@ -855,6 +917,7 @@ void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item
     struct gn_blob_entry entry;
     if (!item->name)
         return;
+    remove_patch(c, item);
     c->listed--;
     gn_alloc_free(c->env->alloc, item->name);
     gn_alloc_free(c->env->alloc, item->path);

@@ -52,6 +52,7 @@ struct gn_files_item {
      * NULL. */
     char *private_files;
     struct gn_private_ref *bitmap;      /* The unlisted item that makes `private_files` exact, or NULL. */
+    struct gn_patch_ref *patch;         /* The unlisted item that updates an older version to this content, or NULL. */
     struct gn_files_audience *audience; /* The peers of a restricted share, or NULL for any other item. */
     bool spare; /* True if the copy in the data folder should be deleted as soon as a different copy is found. */
     /* Used together with `spare`. True if a folder contains this file, so the copy in the data folder must stay if
@@ -133,6 +134,12 @@ GN_MUST_CHECK enum gn_err gn_files_item_private(struct gn_files_catalog *c, cons
                                                 const char *private_files, const struct gn_private_ref *bitmap);
 /* Returns the content id of a bitmap. It may be called on any thread. */
 struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap);
+/* Adds `patch` to the index as an unlisted item, which is served and removed together with the item `id`. An earlier
+ * patch of that item is removed. Returns GN_E_NOT_FOUND for an unknown id, or the errors of gn_files_item_put. */
+GN_MUST_CHECK enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_id *id,
+                                                  const struct gn_blob_entry *patch);
+/* Returns the content id of a patch. It may be called on any thread. */
+struct gn_id gn_files_patch_id(const struct gn_patch_ref *patch);
 /* Records that the user has a copy of a cached item at `path`. That copy is shared when the item is evicted. Returns
  * the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path);

@@ -7,6 +7,7 @@
 /* Starts the reference to a bitmap of private files. Earlier releases ignore this value as an invalid number of peers.
  */
 #define META_BITMAP 0xffU
+#define META_PATCH 0xfeU /* Starts the reference to a patch, which release 0.6.0 and earlier ones ignore. */
 
 void gn_files_listing_key(char out[GN_FILES_LISTING_KEY_MAX], const struct gn_id *id)
 {
@@ -51,6 +52,11 @@ size_t gn_files_listing_encode(uint8_t out[GN_FILES_LISTING_MAX], const struct g
         gn_writer_u32(&w, listing->bitmap.length);
         gn_writer_bytes(&w, listing->bitmap.root.b, GN_ID_BYTES);
     }
+    if (listing->patch.length > 0) {
+        gn_writer_u8(&w, META_PATCH);
+        gn_writer_u64(&w, listing->patch.length);
+        gn_writer_bytes(&w, listing->patch.root.b, GN_ID_BYTES);
+    }
     return w.overflow ? 0 : w.len;
 }
 
@@ -91,7 +97,7 @@ static void read_meta_options(struct gn_reader *r, struct gn_files_listing *out,
     }
 }
 
-/* Reads the optional peers of a restricted share, and the optional bitmap. */
+/* Reads the optional peers of a restricted share, the optional bitmap and the optional patch. */
 static void read_meta_tail(struct gn_reader *r, struct gn_files_listing *out, struct gn_files_listing_buffer *buffer)
 {
     size_t next = gn_reader_u8(r);
@@ -103,10 +109,18 @@ static void read_meta_tail(struct gn_reader *r, struct gn_files_listing *out, st
         out->peers_len = next;
         next = gn_reader_u8(r);
     }
-    struct gn_private_ref bitmap = {.length = gn_reader_u32(r)};
-    gn_reader_copy(r, bitmap.root.b, GN_ID_BYTES);
-    if (!r->failed && next == META_BITMAP)
+    if (next == META_BITMAP) {
+        struct gn_private_ref bitmap = {.length = gn_reader_u32(r)};
+        gn_reader_copy(r, bitmap.root.b, GN_ID_BYTES);
+        if (r->failed)
+            return;
         out->bitmap = bitmap;
+        next = gn_reader_u8(r);
+    }
+    struct gn_patch_ref patch = {.length = gn_reader_u64(r)};
+    gn_reader_copy(r, patch.root.b, GN_ID_BYTES);
+    if (!r->failed && next == META_PATCH)
+        out->patch = patch;
 }
 
 enum gn_err gn_files_listing_decode(struct gn_files_listing *out, struct gn_files_listing_buffer *buffer,

@@ -14,12 +14,12 @@
 #define GN_FILES_LISTING_MAX \
     (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + \
      GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U) + 2U + GN_PRIVATE_MAX + 9U + 1U + \
-     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref))
+     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref) + 1U + sizeof(struct gn_patch_ref))
 #define GN_FILES_LISTING_KEY_MAX (GN_ID_TEXT_LEN + 6U)
 
 /* The stored fields of a struct gn_files_item. All pointers are borrowed. */
 struct gn_files_listing {
-    const char *name;            /* If the name is NULL, the item is not listed, and only `bitmap` is stored. */
+    const char *name;            /* If the name is NULL, the item is not listed, and only the references are stored. */
     const char *path;            /* May be NULL. */
     struct gn_slice other_paths; /* Each path ends with a NUL. */
     const char *private_files;   /* May be NULL. */
@@ -29,6 +29,7 @@ struct gn_files_listing {
     const struct gn_id *peers; /* The peers of a restricted share, or NULL. */
     size_t peers_len;
     struct gn_private_ref bitmap; /* The length is 0 if the item has no bitmap. */
+    struct gn_patch_ref patch;    /* The length is 0 if the item has no patch. */
 };
 
 /* Holds the strings and the peers of a decoded listing. */

@@ -587,8 +587,13 @@ static enum gn_err resume_or_begin(struct gn_os_part *g)
 enum gn_err gn_os_part_open(struct gn_os_part *g)
 {
     const enum gn_err err = resume_or_begin(g);
-    if (err || !g->part || g->needs_provider || gn_blob_is_treeless(g->what.length) || atomic_load(&g->is_cancelled))
+    if (err || !g->part || g->needs_provider)
         return err;
+    if (g->patch)
+        g->patch_err = gn_os_patch_apply(g->patch, g->part, g->dir, &g->is_cancelled);
+    if (gn_blob_is_treeless(g->what.length) || atomic_load(&g->is_cancelled) ||
+        (g->patch && gn_blob_part_complete(g->part)))
+        return GN_OK;
     measure_older(g, &g->replaced);
     measure_older(g, &g->named);
     if (g->earlier.replaced_ino != g->replaced.ino || g->earlier.named_ino != g->named.ino)

@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "node/files/fetch/os_patch.h"
 #include "node/files/fetch/os_verified.h"
 #include "node/files/fetch/plan.h"
 #include "node/files/fetch/reuse.h"
@@ -46,6 +47,8 @@ struct gn_os_part {
     struct gn_files_anchor anchor;
     struct gn_files_older replaced, named; /* The file at the target, and the file in the folder to reuse. */
     bool identifies_older;                 /* Those two files are hashed, because they may be restricted. */
+    const struct gn_os_patch *patch;       /* The pieces that gn_os_part_open applies, or NULL. */
+    enum gn_err patch_err;
     struct gn_verified *verified;
     uint64_t verified_target;        /* The download's target in that table, or 0 if the table is not used. */
     struct gn_verified_part earlier; /* The caller updates `was_probed` and `searched` before gn_os_part_save. */

@@ -6,7 +6,6 @@
 #include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/files/fetch/zeros.h"
-#include "overlay/files/manifest_path.h"
 #include "overlay/files/wire.h"
 #include "storage/blob/os_sparse.h"
 
@@ -136,13 +135,11 @@ struct gn_verified *gn_files_parts_verified(struct gn_files_parts *all)
 enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
                               const struct gn_files_part_config *config, struct gn_slice path)
 {
-    char relative[GN_NAME_PATH_MAX + 1U];
-    const char *below = gn_blob_folder_name(config->what.target);
-    if (config->reuse && path.len > 0) { /* The target may be staged under a different path. */
-        gn_manifest_path_decode(relative, path);
-        below = relative;
-    }
-    const size_t named_size = config->reuse ? strlen(config->reuse) + strlen(below) + 2U : 0;
+    char named[GN_BLOB_PATH_MAX + 1U];
+    size_t root_len = 0;
+    const bool has_named =
+        config->reuse && gn_files_reuse_locate(named, &root_len, config->reuse, config->what.target, path);
+    const size_t named_size = has_named ? strlen(named) + 1U : 0;
     struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g + named_size);
     *out = g;
     if (!g)
@@ -163,9 +160,14 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .may_search = true};
     if (config->reuses_target)
         g->disk.replaced = (struct gn_files_older){.path = g->config.what.target, .root_len = config->what.root_len};
-    if (config->reuse && snprintf(g->named, named_size, "%s/%s", config->reuse, below) <= (int)GN_BLOB_PATH_MAX)
-        g->disk.named =
-            (struct gn_files_older){.path = g->named, .root_len = strlen(config->reuse), .is_searchable = true};
+    if (has_named) {
+        memcpy(g->named, named, named_size);
+        g->disk.named = (struct gn_files_older){.path = g->named, .root_len = root_len, .is_searchable = true};
+    }
+    if (config->base) {
+        gn_files_bases_hold(config->base->all);
+        g->disk.patch = &config->base->patch;
+    }
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
     all->waiting++;
@@ -245,8 +247,26 @@ static uint32_t block_leaves(const struct gn_files_part *g)
     return gn_file_wire_block_leaves(g->config.what.length);
 }
 
+/* Returns true for a patch whose header has not shown yet that the content is a patch. */
+static bool is_withheld(const struct gn_files_part *g)
+{
+    return g->config.is_patch && !g->config.spreads;
+}
+
+void gn_files_part_publish(struct gn_files_part *g)
+{
+    g->config.spreads = true;
+}
+
+static bool needs_slot(const struct gn_files_part *g)
+{
+    return !gn_files_part_is_short(g) && !g->config.is_patch;
+}
+
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
 {
+    if (is_withheld(g))
+        return GN_FILES_PATCH_INDEX_LEAVES;
     return g->pass == GN_FILES_PASS_DATA ? block_leaves(g) : GN_MERKLE_GROUP_LEAVES;
 }
 
@@ -339,7 +359,7 @@ static struct gn_files_part *find_same_content(const struct gn_files_part *g)
 void *gn_files_part_blocker(const struct gn_files_part *g)
 {
     const struct gn_files_part *other = g->state == GN_FILES_PART_WAITING ? find_same_content(g) : NULL;
-    return other && other->state != GN_FILES_PART_ENDED ? other->config.owner : NULL;
+    return other && other->state != GN_FILES_PART_ENDED && !other->config.is_patch ? other->config.owner : NULL;
 }
 
 static void run_open_part(struct gn_job *w)
@@ -351,7 +371,7 @@ static void run_open_part(struct gn_job *w)
 
 static void deactivate(struct gn_files_part *g)
 {
-    size_t *count = gn_files_part_is_short(g) ? &g->all->short_active : &g->all->active;
+    size_t *count = needs_slot(g) ? &g->all->active : &g->all->short_active;
     GN_CHECK(*count > 0);
     --*count;
 }
@@ -409,6 +429,9 @@ static void on_part_opened(struct gn_job *w)
         search_other_copy(g);
         return;
     }
+    if (g->disk.patch_err)
+        GN_LOG(g->all->env->log, GN_LOG_INFO, "files.patch.failed", GN_F_ID("content", &g->config.what.id),
+               GN_F_ERR("err", g->disk.patch_err));
     g->saved_at = gn_os_clock_now();
     if (!g->err && g->disk.part) {
         drop_if_restricted(g, &g->disk.replaced);
@@ -442,7 +465,7 @@ static void start_part(struct gn_files_part *g)
     g->disk.known_at = known ? g->disk.entry.added_at : 0;
     g->state = GN_FILES_PART_OPENING;
     all->waiting--;
-    ++*(gn_files_part_is_short(g) ? &all->short_active : &all->active);
+    ++*(needs_slot(g) ? &all->active : &all->short_active);
     if (g->config.kind != GN_PART_FOLDER)
         gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
     start_disk_work(g, run_open_part, on_part_opened);
@@ -450,6 +473,8 @@ static void start_part(struct gn_files_part *g)
 
 static bool must_wait(const struct gn_files_part *g)
 {
+    if (g->config.base && !g->config.base->is_ready && !gn_files_part_is_awaited(g))
+        return true;
     const struct gn_files_item *item = gn_files_item_by_key(g->all->catalog, &g->key);
     if (find_same_content(g) ||
         (item && !item->lost && (item->state == GN_FILES_SUSPECT || item->state == GN_FILES_MISSED)))
@@ -475,8 +500,7 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
         if (all->waiting == 0)
             return;
         const size_t extra = gn_files_part_is_awaited(g) ? GN_FILES_PARTS_AWAITED : 0;
-        const bool has_slot =
-            gn_files_part_is_short(g) ? all->short_active < SHORT_MAX + extra : all->active < all->max + extra;
+        const bool has_slot = needs_slot(g) ? all->active < all->max + extra : all->short_active < SHORT_MAX + extra;
         if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !must_wait(g))
             start_part(g);
     }
@@ -857,6 +881,8 @@ static void free_if_idle(struct gn_files_part *g)
     gn_blob_part_close(part);
     release_content(g);
     gn_list_remove(&g->node);
+    if (g->config.base)
+        gn_files_bases_release(g->config.base->all);
     for (unsigned i = 0; i < PROOFS_MAX; i++)
         gn_alloc_free(all->env->alloc, g->proofs[i]);
     gn_alloc_free(all->env->alloc, g);
@@ -917,7 +943,7 @@ struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct
     struct gn_id key;
     gn_discovery_key(&key, id);
     struct gn_files_part *g = find_by_key(all, &key);
-    if (!g || !gn_files_part_blob(g))
+    if (!g || !gn_files_part_blob(g) || is_withheld(g))
         return NULL;
     g->pins++;
     return g;

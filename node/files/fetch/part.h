@@ -8,11 +8,14 @@
 #define GN_NODE_FILES_FETCH_PART_H
 
 #include "node/files/catalog/relocate.h"
+#include "node/files/fetch/bases.h"
 #include "node/files/fetch/leftovers.h"
 #include "node/files/fetch/os_part.h"
 
 #define GN_FILES_PARTS_AWAITED \
     8U /* Number of files that may be opened beyond the limits, because readers await them. */
+
+#define GN_FILES_PATCH_INDEX_LEAVES 4U /* The size of the ranges in which the index of a patch is requested. */
 
 struct gn_files_parts; /* The set of all files that are being downloaded. */
 struct gn_files_part;
@@ -43,8 +46,12 @@ struct gn_files_part_config {
     struct gn_files_anchor anchor;
     uint64_t verified_target; /* See struct gn_os_part. */
     bool reuses_target;       /* Blocks may be taken from the file that is being replaced. */
-    const char *reuse; /* A folder that may have an older version, or NULL. Only gn_files_part_new reads the string. */
-    bool may_unrestrict; /* A file that was received from a restricted share is downloaded again, to be served. */
+    const char *reuse;        /* See gn_files_reuse_locate. May be NULL. Only gn_files_part_new reads the string. */
+    bool may_unrestrict;      /* A file that was received from a restricted share is downloaded again, to be served. */
+    struct gn_files_base *base; /* The file's part of a patch, or NULL. The part holds a reference to its set. */
+    /* The content is a patch, whose owner is not a transfer. It is not served before gn_files_part_publish, and needs
+     * no slot, because it stays open while the files that it rebuilds are written. */
+    bool is_patch;
     void *owner;
     /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports
      * GN_E_AGAIN, the disk is not mounted and the owner may call gn_files_part_retry. `finished` reports that the
@@ -55,8 +62,8 @@ struct gn_files_part_config {
 };
 
 enum gn_files_part_state {
-    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, a local copy is being searched for, or no
-                              descriptor is free. */
+    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, a local copy is being searched for, the
+                              file's pieces have not arrived, or no descriptor is free. */
     GN_FILES_PART_OPENING,
     GN_FILES_PART_RUNNING,
     GN_FILES_PART_FINISHING,
@@ -68,6 +75,8 @@ enum gn_files_part_state {
  * `path` is the file's path in its manifest, or is empty. */
 GN_MUST_CHECK enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
                                             const struct gn_files_part_config *config, struct gn_slice path);
+/* Starts to serve a patch, and to exchange its blocks with other downloaders. */
+void gn_files_part_publish(struct gn_files_part *g);
 /* Moves the complete file to its target as soon as its last job has finished. */
 void gn_files_part_finish(struct gn_files_part *g);
 /* Puts a file download that could not be opened back into the waiting state until the time `at`. */

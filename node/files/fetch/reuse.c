@@ -2,6 +2,7 @@
 #include "node/files/fetch/reuse.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
@@ -9,15 +10,32 @@
 #include "base/path.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/plan.h"
+#include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
+
+bool gn_files_reuse_locate(char out[GN_BLOB_PATH_MAX + 1U], size_t *root_len, const char *reuse, const char *target,
+                           struct gn_slice entry)
+{
+    char relative[GN_NAME_PATH_MAX + 1U];
+    struct stat st;
+    *root_len = 0;
+    if (entry.len == 0 && stat(reuse, &st) == 0 && S_ISREG(st.st_mode))
+        return realpath(reuse, out) != NULL;
+    if (entry.len > 0) /* The target may be staged under a different path. */
+        gn_manifest_path_decode(relative, entry);
+    *root_len = strlen(reuse);
+    return (size_t)snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s/%s", reuse,
+                            entry.len > 0 ? relative : gn_blob_folder_name(target)) <= GN_BLOB_PATH_MAX;
+}
 
 bool gn_files_reuse_is_restricted(struct gn_files_catalog *catalog, const char *path)
 {
     char ours[GN_BLOB_PATH_MAX + 1U], theirs[GN_BLOB_PATH_MAX + 1U];
     const struct gn_files_item *item;
-    gn_files_plan_resolve(ours, path);
+    if (!realpath(path, ours) || ours[1] == '\0') /* The path may be a symbolic link to a file. */
+        gn_files_plan_resolve(ours, path);
     for (uint32_t cursor = 0; (item = gn_files_item_next(catalog, &cursor));) {
         const char *each = !(item->flags & GN_BLOB_UNANNOUNCED) ? NULL : item->path ? item->path : item->copy;
         for (; each && *each; each += strlen(each) + 1U) {

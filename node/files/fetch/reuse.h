@@ -29,6 +29,12 @@ struct gn_files_older {
     bool is_searchable;
 };
 
+/* Writes the path of a download's older version under `reuse`, and sets *root_len for struct gn_files_older. `entry` is
+ * the download's path in its manifest. If `entry` is empty, the older version is `reuse` itself if that is a regular
+ * file, and otherwise has the name of `target`. Returns false if the path is too long. Any thread may call this
+ * function. */
+bool gn_files_reuse_locate(char out[GN_BLOB_PATH_MAX + 1U], size_t *root_len, const char *reuse, const char *target,
+                           struct gn_slice entry);
 /* Returns true if `path` overlaps a restricted share that this node has created or fetched. Call this function on the
  * event loop's thread. The other functions are for worker threads. */
 bool gn_files_reuse_is_restricted(struct gn_files_catalog *catalog, const char *path);

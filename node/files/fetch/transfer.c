@@ -12,6 +12,7 @@
 #include "node/files/fetch/availability.h"
 #include "node/files/fetch/folder_job.h"
 #include "node/files/fetch/os_part.h"
+#include "node/files/fetch/patch_job.h"
 #include "node/files/fetch/status.h"
 #include "node/files/fetch/target.h"
 #include "node/files/selection.h"
@@ -26,6 +27,7 @@ enum transfer_phase {
     PHASE_BITMAP,     /* The bitmap of the folder's private files is being fetched. */
     PHASE_READING,    /* A worker thread is reading the folder's manifest. */
     PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
+    PHASE_PATCH,      /* The index of the link's patch is being fetched and matched with the old files. */
     PHASE_FILES,      /* The folder's files are being fetched, and the manifest may list more. */
     PHASE_LAST_FILES, /* Every file has been started. */
     PHASE_SYNCING,    /* A worker thread is syncing the folder's small files to disk. */
@@ -51,7 +53,7 @@ struct gn_files_transfer {
     char *path;         /* The path that the user requested, or NULL for the data folder. */
     char *target;       /* The path of the resulting file or folder, or NULL for the data folder. */
     char *resolved;     /* `target` without symbolic links, or NULL. */
-    char *reuse;        /* A folder that may have older versions of the files, or NULL. */
+    char *reuse;        /* A folder or file that may be an older version, or NULL. */
     bool reuses_target; /* Blocks may be taken from the files that are being replaced. */
     struct gn_files_anchor anchor;
     char *only;        /* The patterns that select a part of the folder, or NULL. */
@@ -79,10 +81,11 @@ struct gn_files_transfer {
     uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
     gn_time_us help_at, help_search_at;
 
-    bool is_bitmap_new;              /* The catalog did not have the link's bitmap before this transfer. */
-    struct gn_files_folder_job *job; /* The job stays idle if the content is a single file. */
-    uint32_t entry;                  /* The index of the entry that was started last. */
-    struct gn_files_claim claim;     /* Marks the folder as being fetched, so that its finished files are kept. */
+    bool is_bitmap_new;               /* The catalog did not have the link's bitmap before this transfer. */
+    struct gn_files_folder_job *job;  /* The job stays idle if the content is a single file. */
+    struct gn_files_patch_job *patch; /* NULL unless the transfer has tried to use the link's patch. */
+    uint32_t entry;                   /* The index of the entry that was started last. */
+    struct gn_files_claim claim;      /* Marks the folder as being fetched, so that its finished files are kept. */
 
     struct gn_files_progress progress;
     struct gn_files_active active;
@@ -98,6 +101,7 @@ static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err
 static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err);
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void pump_transfer(struct gn_files_transfer *t);
+static bool start_patch(struct gn_files_transfer *t);
 
 /* ---- open files and progress ---- */
 
@@ -232,6 +236,7 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         config.verified_target = t->is_attached ? gn_os_verified_target(t->target) : 0;
         config.reuse = t->reuse;
         config.reuses_target = t->reuses_target;
+        config.base = gn_files_patch_job_base(t->patch, t->entry);
     }
     return gn_files_active_add(&t->active, t->shared->parts, &config, path);
 }
@@ -374,6 +379,8 @@ static void begin_folder_files(struct gn_files_transfer *t)
     if (!t->fetch)
         return;
     gn_files_folder_job_begin_files(t->job);
+    if (start_patch(t))
+        return;
     t->phase = PHASE_FILES;
     fill_files(t);
     pump_transfer(t);
@@ -525,6 +532,7 @@ static void complete_transfer(struct gn_files_transfer *t)
     if (!gn_files_folder_job_was_denied(t->job))
         forget_verified(t);
     t->shared->planned(t->owner, true);
+    gn_files_patch_job_keep(t->patch);
     if (t->only) {
         complete_partial(t);
         return;
@@ -674,7 +682,7 @@ static void begin_wanted_files(struct gn_files_transfer *t)
         return;
     }
     t->total = t->link.folder ? 0 : t->length;
-    if (!t->link.folder && !request_admission(t))
+    if (!t->link.folder && (!request_admission(t) || start_patch(t)))
         return;
     err = t->link.folder ? add_manifest(t) : add_single(t);
     if (err)
@@ -787,6 +795,7 @@ static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_p
 {
     gn_files_active_remove(&t->active, g);
     gn_files_part_end(g, true);
+    gn_files_patch_job_stop(t->patch, true);
     t->kind_known = true;
     const enum gn_err err = switch_kind(t);
     if (err)
@@ -845,6 +854,58 @@ static void note_written(struct gn_files_transfer *t, uint32_t file, uint64_t by
     }
 }
 
+/* ---- the link's patch ---- */
+
+static void on_patch_planned(void *owner)
+{
+    struct gn_files_transfer *t = owner;
+    t->phase = PHASE_FILES;
+    const enum gn_err err = t->link.folder ? GN_OK : add_single(t);
+    if (err)
+        fail_transfer(t, err, NULL);
+    fill_files(t);
+    pump_transfer(t);
+}
+
+static void on_patch_received(void *owner, uint64_t wire_bytes, uint64_t written)
+{
+    struct gn_files_transfer *t = owner;
+    t->transferred += wire_bytes;
+    if (written == 0)
+        return;
+    t->status.progress_at = gn_os_clock_now();
+    note_written(t, UINT32_MAX, written);
+}
+
+/* Returns true if the files must wait for on_patch_planned. */
+static bool start_patch(struct gn_files_transfer *t)
+{
+    struct gn_files_transfer_shared *s = t->shared;
+    const struct gn_files_patch_job_config config = {
+        .env = s->env,
+        .catalog = s->catalog,
+        .parts = s->parts,
+        .channels = s->channels,
+        .rng = &s->rng,
+        .crypto = &s->crypto,
+        .update = {.link = &t->link,
+                   .selection = t->link.folder ? gn_files_folder_job_selection(t->job) : NULL,
+                   .length = t->length,
+                   .target = t->target,
+                   .reuses_target = t->reuses_target,
+                   .reuse = t->reuse,
+                   .verified = gn_files_parts_verified(s->parts),
+                   .verified_target = t->is_attached ? gn_os_verified_target(t->target) : 0},
+        .total = t->total,
+        .planned = on_patch_planned,
+        .received = on_patch_received,
+        .owner = t};
+    if (t->patch || !t->target || !(t->patch = gn_files_patch_job_start(&config, t->providers)))
+        return false;
+    t->phase = PHASE_PATCH;
+    return true;
+}
+
 /* ---- ending the transfer ---- */
 
 /* Ends a running transfer. If `detail` is NULL, the status message is derived from `err`. */
@@ -872,6 +933,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     t->progress.map = NULL;
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
     gn_files_active_end(&t->active, discard);
+    gn_files_patch_job_stop(t->patch, discard || state == TRANSFER_DONE);
     gn_files_folder_job_release(t->job);
     gn_files_claim_drop(&t->claim);
     const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
@@ -1264,8 +1326,11 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
 
 bool gn_files_transfer_trim(struct gn_files_transfer *t)
 {
-    if (t->fetch || (t->providers && !gn_files_providers_is_idle(t->providers)))
+    if (t->fetch || (t->providers && !gn_files_providers_is_idle(t->providers)) ||
+        !gn_files_patch_job_is_idle(t->patch))
         return false;
+    gn_files_patch_job_free(t->patch);
+    t->patch = NULL;
     gn_files_providers_free(t->providers);
     gn_alloc_free(t->shared->env->alloc, t->active.files);
     t->providers = NULL;
@@ -1277,6 +1342,7 @@ void gn_files_transfer_free(struct gn_files_transfer *t)
 {
     const struct gn_alloc *alloc = t->shared->env->alloc;
     GN_CHECK(t->active.len == 0);
+    gn_files_patch_job_free(t->patch);
     gn_files_providers_free(t->providers);
     gn_fetch_free(t->fetch);
     gn_alloc_free(alloc, t->active.files);
@@ -1566,5 +1632,6 @@ void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_tim
     update_status(t, now);
     skip_missing_bitmap(t, now);
     help_waiting_files(t, now);
+    gn_files_patch_job_tick(t->patch, window, now);
     pump_transfer(t);
 }

@@ -17,6 +17,7 @@
 #include "base/os_io.h"
 #include "node/files/share/os_unpack.h"
 #include "node/files/share/os_walk.h"
+#include "node/files/share/since.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_folder.h"
@@ -86,6 +87,7 @@ struct share {
     struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
     struct access access;
+    struct gn_id since; /* The version from which a patch is shared, or zeros. */
     struct gn_walk walk;
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
     atomic_bool stop;
@@ -251,8 +253,8 @@ static void end_share(struct share *s)
             out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
             /* The paths are compared too, because a file that was edited since `--to` has another content id. */
             out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
-            gn_api_done(call,
-                        &(struct gn_api_shared){.file = out, .skipped = s->walk.skipped, .warning = s->walk.warning});
+            const struct gn_api_shared result = {.file = out, .skipped = s->walk.skipped, .warning = s->walk.warning};
+            gn_files_since_respond(s->import->env, s->import->catalog, call, &result, &s->since);
         }
     }
     free_share(s);
@@ -841,7 +843,7 @@ static void on_share_cancel(struct gn_api_call *call)
 /* Shares req->path in place, or shares the files of `unpack` under that name. Takes `unpack` if it returns true.
  * Otherwise the call has failed. */
 static bool start_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req,
-                        const struct access *access, struct gn_unpack *unpack)
+                        const struct access *access, struct gn_unpack *unpack, const struct gn_id *since)
 {
     struct share *s = import->closing ? NULL : gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
     if (!s || !(s->path = gn_files_text(import->env, req->path))) {
@@ -857,6 +859,7 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->walk.guard = import->env->guard;
     s->unpack = unpack;
     s->access = *access;
+    s->since = *since;
     atomic_init(&s->stop, false);
     for (size_t i = 0; i < HASHERS; i++)
         s->hashers[i].share = s;
@@ -873,12 +876,14 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
 void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
 {
     struct access access;
+    struct gn_id since;
     if (!req->path || req->path[0] != '/') {
         gn_api_fail(call, GN_E_INVALID, "the path to share must be absolute");
         return;
     }
     copy_access(&access, req);
-    (void)start_share(import, call, req, &access, NULL);
+    if (gn_files_since_parse(import->catalog, &since, call, req))
+        (void)start_share(import, call, req, &access, NULL, &since);
 }
 
 static void close_shares(struct gn_files_import *import)
@@ -897,6 +902,7 @@ struct upload {
     struct gn_files_import *import;
     uint64_t handle;
     struct access access;
+    struct gn_id since; /* See struct share. */
     char name[GN_NAME_COMPONENT_MAX + 1U];
     char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
@@ -951,7 +957,10 @@ static enum gn_err create_temporary(struct upload *u, bool bundle)
 
 void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
 {
+    struct gn_id since;
     size_t n = 0;
+    if (!gn_files_since_parse(import->catalog, &since, call, req))
+        return;
     GN_LIST_FOR (at, &import->uploads)
         n++;
     struct upload *u = n < UPLOADS_MAX && !import->closing ? gn_alloc_zeroed(import->env->alloc, 1, sizeof *u) : NULL;
@@ -961,6 +970,7 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
         return;
     }
     u->import = import;
+    u->since = since;
     copy_access(&u->access, req);
     u->handle = import->next_handle++;
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
@@ -1117,7 +1127,7 @@ static void on_upload_committed(struct gn_job *w)
         out.exposed |= u->access.exposes;
         if (u->access.limited)
             describe_alone(u, &out, link);
-        gn_api_done(call, &out);
+        gn_files_since_respond(import->env, import->catalog, call, &(struct gn_api_shared){.file = out}, &u->since);
     }
     free_upload(u);
 }
@@ -1130,7 +1140,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
         return;
     }
     if (u->unpack) {
-        if (start_share(import, call, &(struct gn_files_share){.path = u->name}, &u->access, u->unpack))
+        if (start_share(import, call, &(struct gn_files_share){.path = u->name}, &u->access, u->unpack, &u->since))
             u->unpack = NULL;
         free_upload(u);
         return;

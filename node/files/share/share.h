@@ -19,6 +19,7 @@ struct gn_files_share {
     /* The canonical path of a folder to leave out in place of the node's data folder, or NULL. The string must stay
      * valid until the call has finished. */
     const char *never;
+    struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
 };
 
 #endif

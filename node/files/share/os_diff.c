@@ -1,0 +1,307 @@
+/* node/files/share/os_diff.c - compresses each group of a changed file against a window of the file's base. */
+#include "node/files/share/os_diff.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/minmax.h"
+#include "base/os_file.h"
+#include "base/os_io.h"
+#include "node/files/catalog/catalog.h"
+#include "overlay/files/discovery.h"
+
+#define LEVEL_FAST 3
+#define LEVEL_SMALL 9 /* The level for a base that fits into one window. */
+#define WINDOW_LOG 24
+#define TEMPORARY "/patch-XXXXXX.tmp"
+#define PIECE_CAP (2U * GN_PATCH_GROUP) /* This size exceeds the head and the longest frame of a group. */
+
+_Static_assert(GN_PATCH_GROUP == (size_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF, "a piece covers one group");
+_Static_assert(GN_PATCH_WINDOW + GN_PATCH_GROUP <= (size_t)1 << WINDOW_LOG, "zstd must reach the whole window");
+
+struct gn_diff {
+    const struct gn_files_env *env;
+    struct gn_id version;
+    const struct gn_diff_pair *pairs;
+    size_t pairs_len, position, missing;
+    uint32_t group;
+    bool aligns_ends; /* The last piece matched best with the ends of the two files aligned. */
+    uint64_t bytes;
+    uint8_t *index;
+    size_t index_len, record_at;
+    uint8_t *content, *window, *piece;
+    ZSTD_CCtx *zstd;
+    int fd;
+    uint64_t length;                  /* The length of the patch so far. */
+    char path[GN_BLOB_PATH_MAX + 1U]; /* The path of the temporary file, or an empty string. */
+};
+
+/* ---- pairing the files ---- */
+
+/* Advances `e` to the first entry whose path is not before `path`. Returns false if `path` is not listed. */
+static bool seek_path(const struct gn_manifest *m, struct gn_manifest_entry *e, size_t *at, struct gn_slice path)
+{
+    while (e->path.len == 0 || gn_manifest_compare(e->path, path) < 0) {
+        if (!gn_manifest_next(m, e, at))
+            return false;
+    }
+    return gn_manifest_compare(e->path, path) == 0;
+}
+
+enum gn_err gn_os_diff_pair(const struct gn_alloc *alloc, struct gn_diff_pair **out, size_t *len,
+                            const struct gn_manifest *version, const struct gn_manifest *older)
+{
+    struct gn_manifest_entry e, base = {0};
+    struct gn_map paired;
+    size_t at = 0, base_at = 0, index_len = GN_PATCH_HEADER;
+    *len = 0;
+    *out = gn_alloc_zeroed(alloc, (size_t)gn_min(version->files, GN_PATCH_FILES_MAX) + 1U, sizeof **out);
+    enum gn_err err = *out ? GN_OK : GN_E_NO_MEMORY;
+    gn_map_init(&paired, alloc, GN_ID_BYTES, 0, 0);
+    for (uint32_t entry = 0; !err && *len < GN_PATCH_FILES_MAX && gn_manifest_next(version, &e, &at); entry++) {
+        if (e.length == 0 || !seek_path(older, &base, &base_at, e.path) || base.length == 0)
+            continue;
+        struct gn_diff_pair pair = {.entry = entry, .length = e.length, .base_length = base.length};
+        const size_t size = gn_patch_record_size(gn_patch_groups(e.length));
+        gn_files_member_id(&pair.id, &e);
+        gn_files_member_id(&pair.base, &base);
+        if (gn_id_eq(&pair.id, &pair.base) || gn_map_get(&paired, &pair.id) || index_len + size > GN_PATCH_INDEX_MAX)
+            continue;
+        err = gn_map_set(&paired, &pair.id, NULL);
+        index_len += size;
+        (*out)[(*len)++] = pair;
+    }
+    gn_map_fini(&paired);
+    return err;
+}
+
+/* ---- pieces ---- */
+
+/* One group of a new file, whose bytes are in d->content. */
+struct source_group {
+    struct gn_blob *base;
+    uint64_t base_length, offset;
+    size_t len;
+    uint8_t *frame; /* The position of the frame in d->piece. */
+    size_t frame_len;
+    uint64_t base_offset;
+};
+
+static enum gn_err compress_group(struct gn_diff *d, struct source_group *g, size_t window_len)
+{
+    const bool is_small = window_len == g->base_length;
+    (void)ZSTD_CCtx_reset(d->zstd, ZSTD_reset_session_and_parameters);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_compressionLevel, is_small ? LEVEL_SMALL : LEVEL_FAST);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_windowLog, WINDOW_LOG);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_enableLongDistanceMatching, window_len > GN_PATCH_GROUP / 16U);
+    (void)ZSTD_CCtx_refPrefix(d->zstd, d->window, window_len);
+    g->frame_len = ZSTD_compress2(d->zstd, g->frame, PIECE_CAP - (size_t)(g->frame - d->piece), d->content, g->len);
+    return ZSTD_isError(g->frame_len) ? GN_E_NO_MEMORY : GN_OK;
+}
+
+/* Encodes the group against the window around `expected`, which is the group's presumed offset in the base. */
+static enum gn_err encode_near(struct gn_diff *d, struct source_group *g, uint64_t expected)
+{
+    const size_t window_len = (size_t)gn_min(g->base_length, GN_PATCH_WINDOW);
+    enum gn_err err = GN_OK;
+    g->frame_len = 0;
+    g->base_offset = expected;
+    if (expected + g->len <= g->base_length) {
+        err = gn_blob_read(g->base, d->window, expected, g->len);
+        if (err || memcmp(d->window, d->content, g->len) == 0)
+            return err;
+    }
+    g->base_offset = gn_min(expected - gn_min(expected, GN_PATCH_GROUP), g->base_length - window_len);
+    err = gn_blob_read(g->base, d->window, g->base_offset, window_len);
+    return err ? err : compress_group(d, g, window_len);
+}
+
+static uint64_t expected_offset(const struct gn_diff *d, const struct source_group *g, bool aligns_ends)
+{
+    const uint64_t to_end = d->pairs[d->position].length - g->offset;
+    return aligns_ends ? g->base_length - gn_min(to_end, g->base_length) : g->offset;
+}
+
+/* Encodes the group. After a large insertion or deletion, its data has kept its distance from the end of the file. Sets
+ * *is_useful to false if an ordinary download, which searches further, would not be larger. */
+static enum gn_err encode_group(struct gn_diff *d, struct source_group *g, bool *is_useful)
+{
+    const uint64_t first = expected_offset(d, g, d->aligns_ends), second = expected_offset(d, g, !d->aligns_ends);
+    enum gn_err err = encode_near(d, g, first);
+    *is_useful = g->frame_len < g->len - g->len / 16U;
+    if (err || g->base_length <= GN_PATCH_WINDOW || g->frame_len < g->len / 64U)
+        return err;
+    if (gn_max(first, second) - gn_min(first, second) > GN_PATCH_GROUP) {
+        const size_t first_len = g->frame_len;
+        err = encode_near(d, g, second);
+        if (!err && g->frame_len < first_len)
+            d->aligns_ends = !d->aligns_ends;
+        else if (!err)
+            err = encode_near(d, g, first);
+    }
+    const size_t plain = ZSTD_compressCCtx(d->zstd, d->window, GN_PATCH_WINDOW, d->content, g->len, LEVEL_FAST);
+    *is_useful = g->frame_len < plain - plain / 8U;
+    return err;
+}
+
+/* Builds the piece of the current group in d->piece. Sets *len to 0 if the patch omits the group. */
+static enum gn_err build_piece(struct gn_diff *d, size_t *len, struct gn_blob *file, struct gn_blob *base)
+{
+    struct gn_merkle_hash leaves[GN_MERKLE_GROUP_LEAVES], uncles[GN_MERKLE_UNCLES_MAX];
+    struct source_group g = {
+        .base = base, .base_length = gn_blob_length(base), .offset = (uint64_t)d->group * GN_PATCH_GROUP};
+    size_t uncles_len = 0;
+    bool is_useful = false;
+    g.len = (size_t)gn_min(gn_blob_length(file) - g.offset, GN_PATCH_GROUP);
+    enum gn_err err = gn_blob_read(file, d->content, g.offset, g.len);
+    if (!err)
+        err = gn_blob_prove(file, leaves, uncles, &uncles_len, g.offset / GN_MERKLE_LEAF, gn_merkle_leaves(g.len));
+    const size_t head = gn_patch_piece_head_size(uncles_len);
+    g.frame = d->piece + head;
+    if (!err)
+        err = encode_group(d, &g, &is_useful);
+    gn_patch_piece_head_write(d->piece, g.base_offset, gn_slice_of(uncles, uncles_len * sizeof *uncles));
+    *len = !err && is_useful ? head + g.frame_len : 0;
+    return err;
+}
+
+static enum gn_err append_piece(struct gn_diff *d, size_t len)
+{
+    if (d->fd < 0) {
+        if ((size_t)snprintf(d->path, sizeof d->path, "%s" TEMPORARY, d->env->path) < sizeof d->path)
+            d->fd = mkostemps(d->path, (int)strlen(".tmp"), O_CLOEXEC);
+        if (d->fd < 0) {
+            d->path[0] = '\0';
+            return errno ? gn_err_from_errno(errno) : GN_E_LIMIT;
+        }
+    }
+    gn_patch_record_set_piece(d->index + d->record_at, d->group, len);
+    d->length += len;
+    return gn_os_io_write_at(d->fd, d->piece, len, d->length - len);
+}
+
+enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file, const struct gn_blob_entry *base)
+{
+    const struct gn_diff_pair *pair = &d->pairs[d->position];
+    struct gn_patch_record record = {
+        .entry = pair->entry, .groups = gn_patch_groups(pair->length), .base_length = pair->base_length};
+    struct gn_blob *new_blob = NULL, *base_blob = NULL;
+    size_t len = 0;
+    gn_discovery_key(&record.base_key, &pair->base);
+    gn_patch_record_write(d->index + d->record_at, &record);
+    enum gn_err err = gn_blob_open(&base_blob, d->env->dir, base);
+    d->missing += err != GN_OK;
+    if (!err)
+        err = gn_blob_open(&new_blob, d->env->dir, file);
+    if (!err)
+        err = build_piece(d, &len, new_blob, base_blob);
+    gn_blob_close(new_blob);
+    gn_blob_close(base_blob);
+    if (err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS)
+        return err;
+    const enum gn_err write_err = len > 0 ? append_piece(d, len) : GN_OK;
+    const uint64_t left = pair->length - (uint64_t)d->group * GN_PATCH_GROUP;
+    d->bytes += err ? left : gn_min(left, GN_PATCH_GROUP);
+    if (err || ++d->group == record.groups) {
+        d->record_at += gn_patch_record_size(record.groups);
+        d->position++;
+        d->group = 0;
+        d->aligns_ends = false;
+    }
+    return write_err;
+}
+
+/* ---- life cycle ---- */
+
+struct gn_diff *gn_os_diff_new(const struct gn_files_env *env, const struct gn_id *version,
+                               const struct gn_diff_pair *pairs, size_t len)
+{
+    struct gn_diff *d = gn_alloc_zeroed(env->alloc, 1, sizeof *d);
+    if (!d)
+        return NULL;
+    *d = (struct gn_diff){.env = env, .version = *version, .pairs = pairs, .pairs_len = len, .fd = -1};
+    d->index_len = d->record_at = GN_PATCH_HEADER;
+    for (size_t i = 0; i < len; i++)
+        d->index_len += gn_patch_record_size(gn_patch_groups(pairs[i].length));
+    d->length = d->index_len;
+    d->index = gn_alloc_zeroed(env->alloc, 1, d->index_len);
+    d->content = gn_alloc_resize(env->alloc, NULL, GN_PATCH_GROUP);
+    d->window = gn_alloc_resize(env->alloc, NULL, GN_PATCH_WINDOW);
+    d->piece = gn_alloc_resize(env->alloc, NULL, PIECE_CAP);
+    d->zstd = ZSTD_createCCtx();
+    if (d->index && d->content && d->window && d->piece && d->zstd)
+        return d;
+    gn_os_diff_free(d);
+    return NULL;
+}
+
+size_t gn_os_diff_position(const struct gn_diff *d)
+{
+    return d->position;
+}
+
+uint64_t gn_os_diff_bytes(const struct gn_diff *d)
+{
+    return d->bytes;
+}
+
+size_t gn_os_diff_missing(const struct gn_diff *d)
+{
+    return d->missing;
+}
+
+static enum gn_err hash_patch(const struct gn_diff *d, struct gn_blob_entry *out)
+{
+    struct gn_blob_hash *h = NULL;
+    enum gn_err err = gn_blob_hash_open(&h, d->env->dir, d->path);
+    while (!err && !gn_blob_hash_done(h))
+        err = gn_blob_hash_step(h, d->length);
+    if (!err)
+        err = gn_blob_hash_finish(h, out);
+    gn_blob_hash_close(h);
+    return err;
+}
+
+enum gn_err gn_os_diff_finish(struct gn_diff *d, struct gn_blob_entry *out, uint64_t length_max)
+{
+    GN_CHECK(d->position == d->pairs_len);
+    out->length = 0;
+    if (d->fd < 0 || d->length > length_max || d->index_len > GN_PATCH_INDEX_MAX)
+        return GN_OK;
+    gn_patch_header_write(d->index, &d->version, d->index_len);
+    enum gn_err err = gn_os_io_write_at(d->fd, d->index, d->index_len, 0);
+    if (!err && fsync(d->fd) != 0)
+        err = gn_err_from_errno(errno);
+    if (!err)
+        err = hash_patch(d, out);
+    if (!err)
+        err = gn_files_own_path(d->env, out->path, &out->id);
+    if (!err && rename(d->path, out->path) != 0)
+        err = gn_err_from_errno(errno);
+    if (err)
+        return err;
+    d->path[0] = '\0';
+    out->flags = GN_BLOB_OWN_FILE;
+    return gn_os_file_sync_dir(d->env->path);
+}
+
+void gn_os_diff_free(struct gn_diff *d)
+{
+    if (!d)
+        return;
+    if (d->fd >= 0)
+        (void)close(d->fd);
+    if (d->path[0])
+        (void)unlink(d->path);
+    (void)ZSTD_freeCCtx(d->zstd);
+    gn_alloc_free(d->env->alloc, d->piece);
+    gn_alloc_free(d->env->alloc, d->window);
+    gn_alloc_free(d->env->alloc, d->content);
+    gn_alloc_free(d->env->alloc, d->index);
+    gn_alloc_free(d->env->alloc, d);
+}

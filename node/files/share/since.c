@@ -1,0 +1,239 @@
+/* node/files/share/since.c - runs the steps of os_diff.h as short jobs, so that a cancelled call ends soon. */
+#include "node/files/share/since.h"
+
+#include "node/files/share/os_diff.h"
+
+#define BATCH_PAIRS 32U
+#define BATCH_BYTES (UINT64_C(16) * 1024U * 1024U)
+#define WARNING_MAX 640U
+#define NO_PATCH "the link has no patch, because "
+
+struct since {
+    const struct gn_files_env *env;
+    struct gn_files_catalog *catalog;
+    struct gn_api_call *call;
+    struct gn_files_claim claim;
+    struct gn_id version, older;
+    uint64_t version_size, changed_size, skipped;
+    bool is_folder, is_exposed;
+    char warning[WARNING_MAX];
+    struct gn_job work;
+    enum gn_err err;
+    struct gn_diff_pair *pairs;
+    size_t pairs_len;
+    size_t unlisted; /* Number of pairs that were dropped because the index has no usable base. */
+    struct gn_diff *diff;
+    size_t batch_first;
+    struct gn_blob_entry files[BATCH_PAIRS], bases[BATCH_PAIRS]; /* The entries of the pairs from `batch_first` on. */
+    struct gn_blob_entry patch;
+};
+
+static bool is_restricted(const struct gn_files_item *item)
+{
+    return item && (item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED));
+}
+
+bool gn_files_since_parse(struct gn_files_catalog *catalog, struct gn_id *older, struct gn_api_call *call,
+                          const struct gn_files_share *req)
+{
+    struct gn_file_link link;
+    *older = (struct gn_id){{0}};
+    if (req->since.len == 0)
+        return true;
+    if (req->limited) {
+        gn_api_fail(call, GN_E_PERMISSION, "a limited token cannot share a patch");
+    } else if (gn_file_link_parse(&link, (const char *)req->since.data, req->since.len)) {
+        gn_api_fail(call, GN_E_INVALID, "invalid link in \"since\": expected 'ghost:' followed by a 52-character id");
+    } else if (req->restricted || link.restricted || is_restricted(gn_files_item_get(catalog, &link.root))) {
+        gn_api_fail(call, GN_E_REFUSED,
+                    req->restricted ? "cannot share a patch, because the new version is restricted to named peers"
+                                    : "cannot share a patch, because the old version is restricted to named peers");
+    } else {
+        *older = link.root;
+        return true;
+    }
+    return false;
+}
+
+/* ---- responding ---- */
+
+static void add_warning(struct since *s, const char *text, const char *cause)
+{
+    const size_t len = strlen(s->warning);
+    (void)snprintf(s->warning + len, sizeof s->warning - len, "%s%s%s", len > 0 ? "; " : "", text, cause);
+}
+
+static bool is_stopped(const struct since *s)
+{
+    return s->call->gone || gn_files_catalog_is_closing(s->catalog);
+}
+
+static void end_since(struct since *s)
+{
+    char link[GN_FILE_LINK_MAX + 1U];
+    struct gn_api_shared out = {.skipped = s->skipped, .warning = s->warning};
+    const struct gn_files_item *item = gn_files_item_get(s->catalog, &s->version);
+    if (s->err)
+        add_warning(s, "cannot create the patch: ", gn_err_text(s->err));
+    if (is_stopped(s)) {
+        gn_api_fail(s->call, GN_E_CANCELLED, NULL);
+    } else if (!item || !item->name) {
+        gn_api_fail(s->call, GN_E_NOT_FOUND, "the content was unshared while its patch was being created");
+    } else {
+        gn_files_item_describe(s->catalog, &out.file, link, item);
+        out.file.exposed = s->is_exposed;
+        gn_api_done(s->call, &out);
+    }
+    const struct gn_files_env *env = s->env;
+    gn_files_claim_drop(&s->claim);
+    gn_os_diff_free(s->diff);
+    gn_alloc_free(env->alloc, s->pairs);
+    gn_alloc_free(env->alloc, s);
+    gn_files_ended(env);
+}
+
+/* ---- writing the patch ---- */
+
+static void run_finish_patch(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    s->err = gn_os_diff_finish(s->diff, &s->patch, s->version_size);
+}
+
+static void on_patch_finished(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    const struct gn_files_item *item = gn_files_item_get(s->catalog, &s->version);
+    const size_t missing = s->unlisted + gn_os_diff_missing(s->diff);
+    if (!s->err && s->patch.length > 0 && item && item->name && !is_restricted(item))
+        s->err = gn_files_item_set_patch(s->catalog, &s->version, &s->patch);
+    if (!s->err)
+        s->err = gn_files_items_flush(s->catalog);
+    if (s->patch.length > 0) /* The files are deleted only if the index lacks the patch. */
+        gn_files_discard(s->catalog, &s->patch.id, GN_BLOB_OWN_FILE);
+    if (!s->err && missing > 0)
+        add_warning(s, s->patch.length > 0 ? "the patch omits some files, because " : NO_PATCH,
+                    "files of the old version have changed or are missing. Share each version with --copy");
+    end_since(s);
+}
+
+static void run_diff_batch(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    const uint64_t until = gn_os_diff_bytes(s->diff) + BATCH_BYTES;
+    for (size_t i = 0; !s->err && i < BATCH_PAIRS && s->batch_first + i < s->pairs_len;) {
+        s->err = gn_os_diff_step(s->diff, &s->files[i], &s->bases[i]);
+        i = gn_os_diff_bytes(s->diff) < until ? gn_os_diff_position(s->diff) - s->batch_first : BATCH_PAIRS;
+    }
+}
+
+/* A content that has left the index gets an entry without a path, which cannot be opened. */
+static void load_entry(struct since *s, struct gn_blob_entry *out, const struct gn_id *id)
+{
+    if (gn_files_item_entry(s->catalog, out, id))
+        memset(out, 0, sizeof *out);
+}
+
+static void continue_diff(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    if (s->err || is_stopped(s)) {
+        end_since(s);
+        return;
+    }
+    s->batch_first = gn_os_diff_position(s->diff);
+    for (size_t i = 0; i < BATCH_PAIRS && s->batch_first + i < s->pairs_len; i++) {
+        load_entry(s, &s->files[i], &s->pairs[s->batch_first + i].id);
+        load_entry(s, &s->bases[i], &s->pairs[s->batch_first + i].base);
+    }
+    gn_api_part(s->call, &(struct gn_api_progress){.stage = "patch",
+                                                   .done = gn_os_diff_bytes(s->diff),
+                                                   .total = s->changed_size,
+                                                   .files = s->pairs_len});
+    if (s->batch_first < s->pairs_len)
+        gn_job_start(&s->work, s->env->group, GN_JOB_HEAVY, run_diff_batch, continue_diff);
+    else
+        gn_job_start(&s->work, s->env->group, GN_JOB_HEAVY, run_finish_patch, on_patch_finished);
+}
+
+/* ---- pairing the files ---- */
+
+static void run_pair_files(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    struct gn_manifest version, older;
+    uint8_t *version_bytes = NULL, *older_bytes = NULL;
+    s->err = gn_files_manifest_read(s->catalog, &version_bytes, &version, &s->version);
+    if (!s->err)
+        s->err = gn_files_manifest_read(s->catalog, &older_bytes, &older, &s->older);
+    if (!s->err)
+        s->err = gn_os_diff_pair(s->env->alloc, &s->pairs, &s->pairs_len, &version, &older);
+    gn_alloc_free(s->env->alloc, version_bytes);
+    gn_alloc_free(s->env->alloc, older_bytes);
+}
+
+static void begin_diff(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    size_t len = 0;
+    for (size_t i = 0; !s->err && i < s->pairs_len; i++) {
+        const struct gn_files_item *base = gn_files_item_get(s->catalog, &s->pairs[i].base);
+        if (!base || is_restricted(base))
+            continue;
+        s->changed_size += s->pairs[i].length;
+        s->pairs[len++] = s->pairs[i];
+    }
+    s->unlisted = s->pairs_len - len;
+    s->pairs_len = len;
+    if (!s->err && !(s->diff = gn_os_diff_new(s->env, &s->version, s->pairs, len)))
+        s->err = GN_E_NO_MEMORY;
+    continue_diff(w);
+}
+
+static void pair_single_files(struct since *s, const struct gn_files_item *older)
+{
+    s->pairs = gn_alloc_zeroed(s->env->alloc, 1, sizeof *s->pairs);
+    s->err = s->pairs ? GN_OK : GN_E_NO_MEMORY;
+    if (s->pairs && s->version_size > 0 && older->length > 0)
+        s->pairs[s->pairs_len++] = (struct gn_diff_pair){
+            .id = s->version, .base = s->older, .length = s->version_size, .base_length = older->length};
+    begin_diff(&s->work);
+}
+
+void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
+                            const struct gn_api_shared *result, const struct gn_id *older)
+{
+    if (gn_id_is_zero(older) || gn_id_eq(older, &result->file.root)) {
+        gn_api_done(call, result);
+        return;
+    }
+    struct since *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
+    if (!s) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    s->env = env;
+    s->catalog = catalog;
+    s->call = call;
+    s->version = result->file.root;
+    s->older = *older;
+    s->version_size = result->file.size;
+    s->skipped = result->skipped;
+    s->is_exposed = result->file.exposed;
+    s->is_folder = strcmp(result->file.kind, "folder") == 0;
+    add_warning(s, result->warning ? result->warning : "", "");
+    gn_group_hold(env->group);
+    gn_files_claim(catalog, &s->claim, GN_FILES_CLAIM_HASH, NULL);
+    const struct gn_files_item *item = gn_files_item_get(catalog, older);
+    if (!item || is_restricted(item)) {
+        add_warning(s, NO_PATCH, "this node does not have the old version");
+        end_since(s);
+    } else if (s->is_folder != ((item->flags & GN_BLOB_MANIFEST) != 0)) {
+        add_warning(s, NO_PATCH, "one version is a folder, and the other is a single file");
+        end_since(s);
+    } else if (s->is_folder) {
+        gn_job_start(&s->work, env->group, GN_JOB_HEAVY, run_pair_files, begin_diff);
+    } else {
+        pair_single_files(s, item);
+    }
+}

@@ -1,0 +1,335 @@
+"""`share --since` makes an update small, and a missing, stalled or hostile patch only makes the update ordinary."""
+import base64
+import hashlib
+import json
+import os
+import pathlib
+import re
+import signal
+import struct
+import time
+
+from libswarm import SANITIZED, check, extended, main, wait_for
+from releases import differences, expect, make, nodes, post
+from updates import KIB, MIB, changed, noise, outcome, served, start, transfer
+
+FORCE = "--force", "--delete"
+
+
+def edited(data, number):
+    """Changes a byte in each leaf, so that an update without a patch downloads everything."""
+    return changed(data, *range(number, len(data), 8 * KIB))
+
+
+def version(number):
+    files = {"large": noise(5 * MIB), "d/medium": noise(300 * KIB, 1), "d/caf\udce9": noise(20 * KIB, 2)}
+    return {name: b"v" * number + edited(data, number) for name, data in files.items()} | {"same": noise(KIB), f"only{number}": b"new", "empty": b""}
+
+
+def publish(node, path, since="", *options):
+    return expect(node.cli("share", path, "--since", since, *options))
+
+
+def publish_two(top, node, old=None, new=None):
+    first = publish(node, make(top / "v1", old or version(1)))
+    return first, publish(node, make(top / "v2", new or version(2)), first)
+
+
+def update(node, link, source, target, *options):
+    """Fetches the link, compares the result, and returns the transferred bytes."""
+    done = json.loads(expect(node.cli("fetch", link, "-o", target, "--json", *options)))
+    check(not differences(source, target), f"{target} differs from {source}")
+    return done["transferred"]
+
+
+def forget(node, link):
+    expect(node.cli("files", "--unshare", link[6:58]))
+
+
+def log_of(node):
+    return pathlib.Path(node.dir + ".log").read_text(errors="replace")
+
+
+def patches_of(node):
+    return [path for path in pathlib.Path(node.dir, "blobs").glob("*.data") if path.read_bytes().startswith(b"GNPT")]
+
+
+def base32(data):
+    return base64.b32encode(data).decode().lower().rstrip("=")
+
+
+def id_bytes(link):
+    return base64.b32decode(link[6:58].upper() + "====")
+
+
+def merkle_root(data):
+    row = [hashlib.sha256(data[at:at + 16 * KIB]).digest() for at in range(0, len(data), 16 * KIB)]
+    row += [bytes(32)] * ((1 << (len(row) - 1).bit_length()) - len(row))
+    while len(row) > 1:
+        row = [hashlib.sha256(row[at] + row[at + 1]).digest() for at in range(0, len(row), 2)]
+    return row[0]
+
+
+def content_id(data):
+    return hashlib.blake2b(b"ghostnet/1 file" + struct.pack(">Q", len(data)) + merkle_root(data), digest_size=32).digest()
+
+
+def with_patch(link, data):
+    return re.sub("&patch=[^&]*", "", link) + f"&patch={base32(merkle_root(data))}.{len(data)}"
+
+
+def encode_patch(link, records):
+    """Each record is an entry's index, the content of its base, and its pieces."""
+    index = b"".join(struct.pack(">IIQ", entry, len(pieces), len(base))
+                     + hashlib.blake2b(b"ghostnet/2 file discovery", key=content_id(base), digest_size=32).digest()
+                     + b"".join(struct.pack(">I", len(piece)) for piece in pieces) for entry, base, pieces in records)
+    return b"GNPT\1" + id_bytes(link) + struct.pack(">I", 41 + len(index)) + index + b"".join(b"".join(record[2]) for record in records)
+
+
+def offer(node, top, link, patch):
+    """Makes the node serve any bytes as the patch of the link."""
+    expect(node.cli("share", make(top / f"offer-{base32(content_id(patch))}", {"patch": patch}) / "patch"))
+    return with_patch(link, patch)
+
+
+def a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared():
+    with nodes(3) as (top, publisher, node, late):
+        first, second = publish_two(top, publisher)
+        check("patch=" not in first and "&patch=" in second, f"unexpected links: {first} {second}")
+        check(len(publisher.json("GET", "/v1/files")["files"]) == 2, "the patch is listed")
+        patch, = [path.read_bytes() for path in patches_of(publisher)]
+        for old in list(version(1).values())[:3]:
+            check(merkle_root(old) not in patch and content_id(old) not in patch and id_bytes(first) not in patch, "the patch grants access")
+        for each in node, late:
+            update(each, first, top / "v1", top / each.id)
+        publisher.stop()
+        publisher.start().wait_ready()
+        second, = [file["link"] for file in publisher.json("GET", "/v1/files")["files"] if file["name"] == "v2"]
+        check(update(node, second, top / "v2", top / node.id, *FORCE) < 50 * KIB, "the patch was not used")
+        publisher.stop()
+        node.stop()
+        node.start().wait_ready()
+        passed_on, = [file["link"] for file in node.json("GET", "/v1/files")["files"]]
+        check(update(late, passed_on, top / "v2", top / late.id, *FORCE) < 50 * KIB, "the patch was not passed on")
+        forget(node, second)
+        wait_for("the deletion of the patch", lambda: not patches_of(node))
+
+
+def copies_single_files_and_reuse_have_patches_too():
+    with nodes(2) as (top, publisher, node):
+        old, new = noise(MIB), edited(noise(MIB), 1)
+        source = make(top / "source", {"app-1.tar": old, "app-2.tar": new})
+        first = publish(publisher, source / "app-1.tar", "", "--copy")
+        (source / "app-1.tar").rename(top / "mine")
+        second = expect(publisher.cli("share", "-", "--since", first, stdin=new))
+        check("&patch=" in second and "&patch=" in publish(publisher, source / "app-2.tar", first, "--copy"), "an upload has no patch")
+        (top / "current").symlink_to(top / "mine")
+        for name in "mine", "current":
+            check(update(node, second, source / "app-2.tar", top / f"from-{name}", "--reuse", top / name) < 20 * KIB, "the patch was not used")
+            forget(node, second)
+        check((top / "mine").read_bytes() == old, "the base was modified")
+        first = publish(publisher, make(top / "dist", version(1)), "", "--copy")
+        second = publish(publisher, make(top / "dist", version(2)), first, "--copy")
+        check(update(node, second, top / "dist", top / "next", "--reuse", make(top / "live", version(1))) < 50 * KIB, "the patch was not used")
+
+
+def share_explains_why_a_link_has_no_patch():
+    with nodes(2) as (top, publisher, node):
+        def shared(path, since, warning):
+            file = json.loads(expect(publisher.cli("share", path, "--since", since, "--json"), 0, warning))
+            check(file["skipped"] == 0 and "patch=" not in file["link"] and warning in file["warning"], str(file))
+
+        first = publish(publisher, make(top / "dist", version(1)))
+        check(first == expect(publisher.cli("share", top / "dist")) == publish(publisher, top / "dist", first), "the link has changed")
+        shared(make(top / "dist", version(2)), first, "have changed or are missing")
+        shared(top / "dist", "ghost:" + "b" * 51 + "a", "does not have the old version")
+        shared(top / "dist/large", first, "one version is a folder")
+        listed = len(publisher.json("GET", "/v1/files")["files"])
+        restricted = expect(publisher.cli("share", make(top / "secret", {"a": b"secret"}), "--to", node.id))
+        for options in ["--since", restricted], ["--since", restricted[:58]], ["--since", first, "--to", node.id]:
+            for copy in [], ["--copy"]:
+                expect(publisher.cli("share", make(top / "v3", {"a": b"3"}), *options, *copy), 6, "is restricted")
+        expect(publisher.cli("share", top / "v3", "--since", "ghost:abc"), 2, "invalid --since")
+        expect(publisher.cli("share", top / "v3", top / "dist", "--since", first), 2, "exactly one PATH")
+        publisher.json("POST", "/v1/files", {"path": str(top / "v3"), "since": "abc"}, expect=(400,))
+        token = expect(publisher.cli("token", "new", "uploads", "--files"))
+        check("limited token" in post(publisher, token, f"/v1/files?name=a&since={first[6:58]}", b"a")["detail"], "a limited token has a patch")
+        check(len(publisher.json("GET", "/v1/files")["files"]) == listed + 1, "a refused share is listed")
+
+
+def skipped_versions_rollbacks_and_edited_files_arrive_exactly():
+    with nodes(2) as (top, publisher, node):
+        first, second = publish_two(top, publisher)
+        third = publish(publisher, make(top / "v3", version(3)), second)
+        check(publish(publisher, top / "v3", third) == third, "unchanged content has lost its link")
+        for link, name in (first, "v1"), (third, "v3"), (second, "v2"), (first, "v1"):
+            update(node, link, top / name, top / "live", *FORCE)
+        (top / "live/d/medium").write_bytes(noise(len(version(1)["d/medium"]), 9))
+        check(300 * KIB < update(node, second, top / "v2", top / "live", *FORCE) < 400 * KIB, "expected a download of only the edited file")
+
+
+def only_the_needed_ranges_of_a_patch_are_downloaded():
+    old = {f"file{i}": noise(600 * KIB, i) for i in range(8)} | {f"many/{i}": noise(200, i) for i in range(1500)}
+    new = {name: data + noise(len(data) // 2, name) for name, data in old.items()}
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, old, new)
+        check(patches_of(publisher)[0].stat().st_size > 2 * MIB, "the patch is too small for this test")
+        done = json.loads(expect(node.cli("fetch", link, "-o", top / "part", "--reuse", top / "v1", "--only", "file0", "--json")))
+        check((top / "part/file0").read_bytes() == new["file0"] and done["transferred"] < 700 * KIB, str(done))
+        wait_for("the deletion of the incomplete patch", lambda: not list(pathlib.Path(node.dir, "blobs").glob("*.state")))
+
+
+def a_large_insertion_does_not_defeat_a_patch():
+    old = noise(20 * MIB)
+    new = old[:MIB] + bytes(9 * MIB) + edited(old[MIB:], 1)
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, {"a": old}, {"a": new})
+        check(update(node, link, top / "v2", top / "next", "--reuse", top / "v1") < 200 * KIB, "the moved data was downloaded")
+
+
+def downloaders_of_a_patch_serve_each_other():
+    old = {f"file{i}": noise(MIB, i) for i in range(8)}
+    with nodes(5) as (top, publisher, *others):
+        _, link = publish_two(top, publisher, old, {name: data + noise(MIB // 2, name) for name, data in old.items()})
+        expect(publisher.cli("limits", "up=2MB"))
+        for node, number in [(node, start(node, link, top / node.id, reuse=str(top / "v1"))) for node in others]:
+            check(outcome(node, number) == "done" and not differences(top / "v2", top / node.id), "a copy is wrong")
+        check(served(publisher) < 3 * 4 * MIB, f"the publisher has sent {served(publisher)} bytes")
+
+
+def a_patch_reads_only_files_that_may_be_searched():
+    with nodes(2) as (top, publisher, node):
+        first, second = publish_two(top, publisher)
+        check(update(node, second, top / "v2", make(top / "own", version(1)), *FORCE) > 5 * MIB, "a file of the user was patched")
+        forget(node, second)
+        expect(node.cli("share", make(top / "secret", version(1)), "--to", publisher.id))
+        for name, folder in ("a", top / "secret"), ("b", make(top / "copy", version(1))):
+            check(update(node, second, top / "v2", top / name, "--reuse", folder) > 5 * MIB, "a restricted file was patched")
+            forget(node, second)
+
+
+def a_hostile_patch_only_causes_an_ordinary_download():
+    old, new = {"a": noise(100 * KIB), "b": noise(100 * KIB, 1)}, {"a": noise(100 * KIB, 1)}
+    zeros = b"\x28\xb5\x2f\xfd\x00\x58" + b"\x02\x00\x10\x00" * 20_000 + b"\x03\x00\x10\x00"  # This frame decodes to 2.6 GB.
+    with nodes(2) as (top, publisher, node):
+        link, offset = publish(publisher, make(top / "v2", new)), bytes(8)
+        make(top / "v1", old)
+        wrong = encode_patch(link, [(0, old["a"], [offset])])
+        cases = [(wrong, "failed"), (encode_patch(link, [(0, old["a"], [offset + zeros])]), "failed"),
+                 (encode_patch(link, [(0, old["a"], [b"\xff" * 8])]), "failed"), (encode_patch(link, [(0, old["a"], [b"x"])]), "failed"),
+                 (encode_patch(link, [(0, old["b"], [offset])]), None), (encode_patch(link, [(2**32 - 1, old["a"], [offset])]), None),
+                 (encode_patch(link, [(0, old["a"], [offset] * 2)]), None), (encode_patch(link, [(0, old["a"], [offset])] * 2), "unused"),
+                 (wrong[:37] + b"\xff" * 4 + wrong[41:], "unused"), (wrong[:-1], "unused"), (wrong[:5] + bytes(32) + wrong[37:], "unused")]
+        for number, (patch, event) in enumerate(cases):
+            logged = len(log_of(node))
+            sent = update(node, offer(publisher, top, link, patch), top / "v2", top / f"copy{number}", "--reuse", top / "v1")
+            check(sent > 100 * KIB, f"patch {number} has read a file that is not its base")
+            wait_for(f"the event {event} for patch {number}", lambda: re.findall(r"files\.patch\.(\w+)", log_of(node)[logged:]) == [event] * bool(event))
+            forget(node, link)
+        update(node, f"{link}&patch={'a' * 52}.{1 << 43}", top / "v2", top / "huge", "--reuse", top / "v1")
+        check(not differences(top / "v1", make(top / "expected", old)), "an old file was modified")
+        wait_for("the deletion of the patches", lambda: len(os.listdir(f"{node.dir}/blobs")) == 2)
+
+
+def an_edited_link_neither_exposes_nor_removes_another_item():
+    with nodes(3) as (top, publisher, node, stranger):
+        first, second = publish_two(top, publisher)
+        third = publish(publisher, make(top / "v3", version(3)), second)
+        update(node, second, top / "v2", top / "live", "--reuse", top / "v1")
+        patch = patches_of(node)[0].read_bytes()
+        secret, member = encode_patch(third, []), encode_patch(third, [(0, b"a", [b"a"])])
+        hidden = expect(node.cli("share", make(top / "secret", {"a": secret}) / "a", "--to", publisher.id, "--copy"))
+        folder = expect(node.cli("share", make(top / "folder", {"a": member}), "--copy"))
+        for number, other in enumerate((patch, secret, member)):
+            update(node, with_patch(third, other), top / "v3", top / f"copy{number}", "--reuse", top / "v1")
+            check(all("patch=" not in f["link"] for f in node.json("GET", "/v1/files")["files"] if f["root"] in third), "the item was adopted")
+            forget(node, third)
+        forget(publisher, second)
+        second, = [file["link"] for file in node.json("GET", "/v1/files")["files"] if file["root"] in second]
+        check(update(stranger, second, top / "v2", top / "a", "--reuse", top / "v1") < 50 * KIB, "the other patch was removed")
+        update(stranger, folder, top / "folder", top / "b")
+        update(publisher, hidden, top / "secret/a", top / "c")
+        check(stranger.cli("fetch", hidden, "-o", top / "d", "--timeout", "1s").returncode != 0, "the restricted file is served")
+
+
+def a_missing_or_stalled_patch_is_given_up():
+    old = {"a": noise(MIB)}
+    with nodes(3) as (top, publisher, mirror, node):
+        _, link = publish_two(top, publisher, old, {"a": old["a"] + noise(MIB // 2, 1)})
+        plain = publish(mirror, top / "v2")
+        both = f"{link}&peer={mirror.address}"
+
+        def falls_back(text, name):
+            logged = len(log_of(node))
+            update(node, text, top / "v2", top / name, "--reuse", top / "v1", "--timeout", "25s")
+            wait_for(f"the event for the {name} patch", lambda: "files.patch.unused" in log_of(node)[logged:])
+            check(len(node.json("GET", "/v1/files")["files"]) == 1, f"the {name} patch is listed")
+            forget(node, link)
+
+        falls_back(with_patch(plain, noise(KIB)), "missing")
+        expect(publisher.cli("limits", "up=2kB"))
+        falls_back(both, "slow")
+        publisher.process.send_signal(signal.SIGSTOP)
+        try:
+            falls_back(both, "stalled")
+        finally:
+            publisher.process.send_signal(signal.SIGCONT)
+
+
+@extended
+def killing_either_node_at_20_moments_damages_no_file():
+    old = {f"file{i}": noise(150 * KIB * i + 999, i) for i in range(8)} | {"large": noise(9 * MIB)}
+    new = {name: edited(data, 1) + noise(100 * KIB, name) for name, data in old.items()}
+    with nodes(2) as (top, publisher, node):
+        first, second = publish_two(top, publisher, old, new)
+        duration, live = 0, top / "live"
+        for moment in range(-1, 20):
+            expect(publisher.cli("limits", "up=0"))
+            links = {file["name"]: file["link"] for file in publisher.json("GET", "/v1/files")["files"]}
+            update(node, links["v1"], top / "v1", live, *FORCE)
+            expect(publisher.cli("limits", "up=2MB"))
+            began, number = time.monotonic(), start(node, links["v2"], live, overwrite=True, delete=True)
+            if moment < 0:
+                while transfer(node, number)["state"] != "done":
+                    check(time.monotonic() < began + 60, str(transfer(node, number)))
+                    time.sleep(0.01)
+                duration = time.monotonic() - began
+                continue
+            time.sleep(duration * moment / 20)
+            victim = (node, publisher)[moment % 2]
+            victim.kill()
+            check(all((live / name).read_bytes() in (old[name], new[name]) for name in old), f"a file is damaged at moment {moment}")
+            victim.options = [*victim.options, "--listen", victim.listen] if "--listen" not in victim.options else victim.options
+            victim.start().wait_ready()
+            update(node, links["v2"], top / "v2", live, *FORCE)
+
+
+def peak_mb(node):
+    return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) / 1000
+
+
+@extended
+def a_patch_for_a_large_file_needs_less_than_100_mb():
+    """GN_PATCH_MIB sets the size of the file."""
+    if SANITIZED:
+        return "SKIPPED: the sanitizer keeps freed memory"
+    with nodes(2) as (top, publisher, node):
+        with open(top / "old", "wb") as old, open(top / "new", "wb") as new:
+            for number in range(int(os.environ.get("GN_PATCH_MIB", 256)) // 4):
+                old.write(data := noise(4 * MIB, number))
+                new.write(b"moved" + edited(data, 1))
+        before = peak_mb(publisher), peak_mb(node)
+        link = expect(publisher.cli("share", top / "new", "--since", publish(publisher, top / "old"), timeout=600))
+        sent = update(node, link, top / "new", top / "copy", "--reuse", top / "old")
+        growth = peak_mb(publisher) - before[0], peak_mb(node) - before[1]
+        check(sent < (top / "new").stat().st_size / 100 and max(growth) < 100, f"{sent} bytes were sent, and the nodes grew by {growth} MB")
+        return f"{sent} bytes were sent, and the nodes grew by {growth[0]:.0f} and {growth[1]:.0f} MB"
+
+
+if __name__ == "__main__":
+    main(a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared, copies_single_files_and_reuse_have_patches_too,
+         share_explains_why_a_link_has_no_patch, skipped_versions_rollbacks_and_edited_files_arrive_exactly,
+         only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
+         a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
+         an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
+         killing_either_node_at_20_moments_damages_no_file, a_patch_for_a_large_file_needs_less_than_100_mb)
