@@ -208,17 +208,17 @@ static bool try_base(struct gn_files_bases *all, struct candidate *c, const char
     const struct gn_patch_record *record = &c->base.patch.record;
     struct gn_files_older *older = &c->base.patch.base;
     struct stat st;
-    *older = (struct gn_files_older){.path = path, .root_len = root_len};
+    if (!path || lstat(path, &st) != 0 || (uint64_t)st.st_size != record->base_length)
+        return false;
+    *older =
+        (struct gn_files_older){.path = path, .root_len = root_len, .ino = (uint64_t)st.st_ino, .mtime = st.st_mtim};
+    if (has_stamp(&st, &c->base_stamp))
+        return true;
+    /* The requested ranges reveal the result of the comparison, so only a file that may be reused is hashed. */
     const int fd = gn_files_reuse_open(&older->length, all->env->dir, older, &unrestricted);
-    if (fd < 0)
-        return false;
-    const bool may_match = fstat(fd, &st) == 0 && older->length == record->base_length;
-    (void)close(fd);
-    if (!may_match)
-        return false;
-    older->ino = (uint64_t)st.st_ino;
-    older->mtime = st.st_mtim;
-    return has_stamp(&st, &c->base_stamp) || has_key(all, path, &st, &record->base_key);
+    if (fd >= 0)
+        (void)close(fd);
+    return fd >= 0 && has_key(all, path, &st, &record->base_key);
 }
 
 static bool is_needed(struct gn_files_bases *all, struct candidate *c)

@@ -16,6 +16,7 @@
 /* Providers that serve the patch to other downloaders can extend that time up to this limit. */
 #define QUEUE_TIMEOUT GN_SECONDS(30)
 #define RATE_MIN 8192U /* After QUEUE_TIMEOUT, this many bytes must have been verified for each further second. */
+#define SPARE_TIME GN_SECONDS(2)
 /* A patch may have this length even if the selected files are smaller. */
 #define LENGTH_ALWAYS_ALLOWED (UINT64_C(64) * 1024U * 1024U)
 
@@ -45,7 +46,7 @@ struct gn_files_patch_job {
     struct gn_files_providers *providers;
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
-    gn_time_us progress_at, queued_at;
+    gn_time_us progress_at, queued_at, spares_until;
     gn_time_us deadline; /* Each verified byte postpones this time, which no other reply of a provider can do. */
 };
 
@@ -128,6 +129,17 @@ static uint64_t range_bytes(const struct gn_files_patch_job *job)
     return (uint64_t)gn_files_part_range_leaves(job->part) * GN_MERKLE_LEAF;
 }
 
+/* Returns true unless the link names the provider. Such a provider is asked for its blocks before any request. */
+static bool may_be_downloader(const struct gn_files_patch_job *job, uint32_t provider)
+{
+    const struct gn_file_link *link = job->config.update.link;
+    for (size_t i = 0; i < link->peers_len; i++) {
+        if (gn_id_eq(&link->peers[i].id, gn_fetch_provider_id(job->fetch, provider)))
+            return false;
+    }
+    return true;
+}
+
 static void restart_timers(struct gn_files_patch_job *job)
 {
     job->progress_at = gn_os_clock_now();
@@ -156,6 +168,11 @@ static void schedule_patch(struct gn_files_patch_job *job, enum patch_stage stag
             gn_fetch_file_mark(job->fetch, job->file, range);
     }
     gn_files_availability_local(job->fetch, job->file, job->part);
+    /* The scheduler assumes that a provider which is already connected has all of a new file. */
+    for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
+        if (gn_files_providers_channel(job->providers, i) && may_be_downloader(job, i))
+            gn_files_providers_reconnect(job->providers, i);
+    }
     pump_patch(job);
 }
 
@@ -241,15 +258,35 @@ static bool adopt_descriptor(struct gn_files_patch_job *job, int fd)
 
 /* ---- the scheduler ---- */
 
+/* Returns true if the publisher should not yet be asked for a block that it has sent to another downloader. A patch is
+ * often so short that the downloaders would otherwise get most blocks twice before they have found each other. */
+static bool spares_publisher(struct gn_files_patch_job *job, const struct gn_fetch_act *act, gn_time_us now)
+{
+    struct gn_fetch_stats stats;
+    gn_fetch_stats(job->fetch, &stats);
+    if (job->stage != STAGE_PIECES || !act->in_swarm || act->may_refer || stats.connected < 2U ||
+        may_be_downloader(job, act->provider))
+        return false;
+    if (job->spares_until == 0)
+        job->spares_until = gn_time_add(now, SPARE_TIME);
+    return now < job->spares_until;
+}
+
 static void request_patch_range(struct gn_files_patch_job *job, const struct gn_fetch_act *act)
 {
     struct gn_files_channel *c = gn_files_providers_channel(job->providers, act->provider);
+    const gn_time_us now = gn_os_clock_now();
     uint64_t bytes = 0;
+    if (spares_publisher(job, act, now)) {
+        job->queued_at = now;
+        gn_fetch_failed(job->fetch, act->provider, act->file, act->range, GN_FETCH_F_BUSY, now);
+        return;
+    }
     const enum gn_err err = c ? gn_files_channel_request(c, &bytes, job->part, act) : GN_E_CLOSED;
     if (!err)
         gn_fetch_request_shrink(job->fetch, act, bytes);
     else if (err == GN_E_EXISTS)
-        gn_fetch_done(job->fetch, act->provider, act->file, act->range, gn_os_clock_now());
+        gn_fetch_done(job->fetch, act->provider, act->file, act->range, now);
     else
         gn_files_providers_disconnect(job->providers, act->provider);
 }
@@ -279,6 +316,8 @@ static void do_patch_act(struct gn_files_patch_job *job, const struct gn_fetch_a
 {
     switch (act->type) {
     case GN_FETCH_CONNECT:
+        if (may_be_downloader(job, act->provider))
+            gn_fetch_provider_is_partial(job->fetch, act->provider);
         gn_files_providers_connect(job->providers, act->provider);
         return;
     case GN_FETCH_QUERY:
@@ -338,6 +377,17 @@ static void count_arrived(struct gn_files_patch_job *job, uint64_t bytes)
     }
 }
 
+static void note_patch_refusal(struct gn_files_patch_job *job, const struct gn_files_channel_event *ev)
+{
+    if (ev->status == GN_FILE_WIRE_BUSY || ev->status == GN_FILE_WIRE_ELSEWHERE)
+        job->queued_at = gn_os_clock_now();
+    /* Another downloader serves the patch as soon as it has read the index, so it is asked again after a back-off. */
+    if (ev->status == GN_FILE_WIRE_NOT_FOUND)
+        gn_files_providers_disconnect(job->providers, ev->provider);
+    else
+        gn_files_availability_refusal(job->fetch, ev, UINT32_MAX);
+}
+
 static void on_patch_event(void *owner, const struct gn_files_channel_event *ev)
 {
     struct gn_files_patch_job *job = owner;
@@ -350,9 +400,7 @@ static void on_patch_event(void *owner, const struct gn_files_channel_event *ev)
     } else if (ev->type == GN_FILES_CHANNEL_INFO) {
         gn_files_availability_info(job->fetch, job->part, ev->provider, ev->file, ev->info);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED) {
-        if (ev->status == GN_FILE_WIRE_BUSY || ev->status == GN_FILE_WIRE_ELSEWHERE)
-            job->queued_at = gn_os_clock_now();
-        gn_files_availability_refusal(job->fetch, ev, UINT32_MAX);
+        note_patch_refusal(job, ev);
     } else if (ev->type == GN_FILES_CHANNEL_RANGE) {
         job->deadline = gn_time_add(job->deadline, ev->bytes * GN_SECONDS(1) / RATE_MIN);
         job->config.received(job->config.owner, 0, ev->bytes);
@@ -503,14 +551,6 @@ struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *j
     return job && job->bases && !job->is_stopped ? gn_files_bases_find(job->bases, entry) : NULL;
 }
 
-/* Returns true if every provider has refused the patch, or cannot be reached. */
-static bool is_missing(const struct gn_files_patch_job *job)
-{
-    struct gn_fetch_stats stats;
-    gn_fetch_stats(job->fetch, &stats);
-    return stats.providers == 0 && gn_files_providers_are_exhausted(job->providers);
-}
-
 static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
 {
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);
@@ -526,9 +566,7 @@ void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn
     gn_fetch_set_window(job->fetch, window);
     gn_files_providers_tick(job->providers, now);
     const bool is_fetching = job->stage == STAGE_INDEX || job->stage == STAGE_PIECES;
-    if (is_fetching && is_missing(job))
-        give_up(job, GN_E_NOT_FOUND);
-    else if ((is_fetching || job->stage == STAGE_BLOCKED) && is_stalled(job, now))
+    if ((is_fetching || job->stage == STAGE_BLOCKED) && is_stalled(job, now))
         give_up(job, GN_E_TIMEOUT);
     else if (job->stage == STAGE_BLOCKED)
         open_patch(job);
