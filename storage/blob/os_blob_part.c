@@ -227,7 +227,11 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
 enum gn_err gn_blob_part_store(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                const struct gn_merkle_hash *leaves, const uint8_t *data)
 {
-    GN_CHECK(!p->small && first + count <= p->leaves);
+    GN_CHECK((data || !p->small) && first + count <= p->leaves);
+    if (p->small) {
+        keep_small_leaves(p, first, count, data);
+        return GN_OK;
+    }
     const size_t len = (size_t)gn_merkle_range_len(p->what.length, first, count);
     enum gn_err e = gn_blob_part_is_broken(p) ? (enum gn_err)atomic_load(&p->lost_err) : repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
@@ -257,12 +261,7 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
         return (enum gn_err)atomic_load(&p->lost_err);
     if (p->small && !leaves)
         return GN_E_AGAIN;
-    enum gn_err e = verify_leaves(p, bad ? bad : &unused, first, count, leaves, data);
-    if (p->small) {
-        if (e == GN_OK)
-            keep_small_leaves(p, first, count, data.data);
-        return e;
-    }
+    const enum gn_err e = verify_leaves(p, bad ? bad : &unused, first, count, leaves, data);
     return e == GN_OK ? gn_blob_part_store(p, first, count, leaves, data.data) : e;
 }
 

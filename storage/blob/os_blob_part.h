@@ -86,8 +86,8 @@ GN_MUST_CHECK enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t f
  */
 GN_MUST_CHECK enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
                                              const struct gn_merkle_hash *leaves, struct gn_slice data);
-/* Like gn_blob_part_write for leaves that the caller has verified. If `data` is NULL, they are full leaves of zeros.
- * The file must have more than GN_BLOB_TREELESS leaves. */
+/* Like gn_blob_part_write for leaves that the caller has verified. If `data` is NULL, they are full leaves of zeros,
+ * and the file must have more than GN_BLOB_TREELESS leaves. */
 GN_MUST_CHECK enum gn_err gn_blob_part_store(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                              const struct gn_merkle_hash *leaves, const uint8_t *data);
 /* Syncs the data and the hashes, and then the bitmap. Call this on a worker thread every few seconds or about every

@@ -648,7 +648,8 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
         link.private_files[0] = '1';
     if (item->bitmap)
         link.bitmap = *item->bitmap;
-    if (item->patch)
+    const struct gn_files_item *patch = find_patch(c, item);
+    if (patch && !patch->lost)
         link.patch = *item->patch;
     if (item->name)
         gn_name_sanitize(link.name, gn_slice_str(item->name));

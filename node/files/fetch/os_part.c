@@ -283,6 +283,8 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
         return errno == ENOENT ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
     if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
         return GN_E_EXISTS;
+    if (g->patch && g->policy == GN_PLACE_REPLACE && gn_files_reuse_is_unchanged(&g->patch->base, &st))
+        return GN_E_EXISTS; /* The target is the base of a patch, so its content is already known. */
     if (!g->copied)
         return hash_target(g, folder, &st);
     /* Size and time do not reveal damage, so the file is hashed, unless this transfer verified it before it was

@@ -41,11 +41,7 @@ static enum gn_err store_group(const struct patching *p, struct gn_merkle_range 
     gn_merkle_leaf_hashes(leaves, content, p->dir->sha256);
     const enum gn_err err =
         gn_blob_part_accept(p->part, group.first, group.count, leaves, uncles, proof.len / sizeof *uncles);
-    if (err)
-        return err;
-    return gn_blob_is_treeless(group.length)
-               ? gn_blob_part_write(p->part, NULL, group.first, group.count, leaves, content)
-               : gn_blob_part_store(p->part, group.first, group.count, leaves, content.data);
+    return err ? err : gn_blob_part_store(p->part, group.first, group.count, leaves, content.data);
 }
 
 static enum gn_err apply_piece(const struct patching *p, struct gn_merkle_range group, uint64_t offset, size_t size)

@@ -499,9 +499,11 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (all->waiting == 0)
             return;
+        if (g->state != GN_FILES_PART_WAITING)
+            continue;
         const size_t extra = gn_files_part_is_awaited(g) ? GN_FILES_PARTS_AWAITED : 0;
         const bool has_slot = needs_slot(g) ? all->active < all->max + extra : all->short_active < SHORT_MAX + extra;
-        if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !must_wait(g))
+        if (has_slot && now >= g->retry_at && !must_wait(g))
             start_part(g);
     }
 }
