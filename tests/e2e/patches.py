@@ -115,6 +115,23 @@ def a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared
         wait_for("the deletion of the patch", lambda: not patches_of(node))
 
 
+def a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch():
+    def references():
+        return re.findall("&(bitmap|patch)=", next(f["link"] for f in node.json("GET", "/v1/files")["files"] if f["name"] == "v2"))
+
+    with nodes(1) as (top, node):
+        first = publish(node, make(top / "v1", {"a": noise(KIB)}))
+        for path in sorted(make(top / "v2", {"a": noise(KIB) + b"!"} | {f"{i:03}": b"" for i in range(200)}).iterdir())[::2]:
+            path.chmod(0o600)
+        publish(node, top / "v2", first)
+        node.stop()
+        node.start().wait_ready()
+        check(references() == ["bitmap", "patch"], f"the link has {references()}")
+        patches_of(node)[0].unlink()
+        wait_for("a link without the patch", lambda: references() == ["bitmap"], 30)
+        check("&patch=" in publish(node, top / "v2", first), "the patch was not created again")
+
+
 def copies_single_files_and_reuse_have_patches_too():
     with nodes(2) as (top, publisher, node):
         old, new = noise(MIB), edited(noise(MIB), 1)
@@ -332,4 +349,5 @@ if __name__ == "__main__":
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
+         a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch,
          killing_either_node_at_20_moments_damages_no_file, a_patch_for_a_large_file_needs_less_than_100_mb)

@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(gn_file_link_parse(&b, text, strlen(text)) == GN_OK);
     GN_CHECK(gn_id_eq(&a.root, &b.root) && a.folder == b.folder && a.has_size == b.has_size && a.size == b.size);
     GN_CHECK(a.bitmap.length == b.bitmap.length && gn_id_eq(&a.bitmap.root, &b.bitmap.root));
+    GN_CHECK(a.patch.length == b.patch.length && gn_id_eq(&a.patch.root, &b.patch.root));
     GN_CHECK(a.peers_len == b.peers_len && (a.name[0] == '\0') == (b.name[0] == '\0'));
     for (size_t i = 0; i < a.peers_len; i++)
         GN_CHECK(gn_id_eq(&a.peers[i].id, &b.peers[i].id) && gn_addr_eq(&a.peers[i].addr, &b.peers[i].addr));

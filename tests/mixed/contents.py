@@ -58,6 +58,26 @@ def distribute(source_program: str, *fetching_programs: str) -> None:
                     check(not differences(top / name, f"{node.dir}-{name}"), f"version {number} of the {name} differs on node {node.index}")
 
 
+def an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one() -> None:
+    with Swarm() as swarm:
+        source, old, new = (start_node(swarm, program) for program in (NEW, OLD, NEW))
+        link = ""
+        for number in 1, 2:
+            top = make(pathlib.Path(swarm.dir, f"v{number}"), version(number))
+            link = source.json("POST", "/v1/files", {"path": str(top), "since": link})["link"]
+            for node in old, new:
+                check(outcome(node, start(node, link, f"{node.dir}-copy", overwrite=True)) == "done", f"node {node.index} has failed")
+                check(not differences(top, f"{node.dir}-copy"), f"version {number} differs on node {node.index}")
+        check("&patch=" in link, f"the link has no patch: {link}")
+        source.stop()
+        libswarm.PROGRAM = OLD
+        try:
+            files = source.start().wait_ready().json("GET", "/v1/files")["files"]
+        finally:
+            libswarm.PROGRAM = NEW
+        check(sorted((file["name"], file["state"]) for file in files) == [("v1", "shared"), ("v2", "shared")], str(files))
+
+
 def an_old_node_fetches_from_a_new_node() -> None:
     distribute(NEW, OLD)
 
@@ -94,4 +114,4 @@ def old_and_new_members_sync_a_folder() -> str | None:
 
 if __name__ == "__main__":
     main(an_old_node_fetches_from_a_new_node, a_new_node_fetches_from_an_old_node, old_and_new_nodes_fetch_together,
-         old_and_new_members_sync_a_folder)
+         old_and_new_members_sync_a_folder, an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one)
