@@ -73,10 +73,10 @@ function dropZone(peers) {
   return box;
 }
 
-async function sharePaths(paths, to, symlinks) {
+async function sharePaths(paths, to, symlinks, since) {
   for (const path of paths) {
     const skipped = [];
-    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(to.length > 0 && { to }) });
+    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(since && { since }), ...(to.length > 0 && { to }) });
     const warning = exposureOf(shared) + (shared.warning ? ` ${sentence(shared.warning)}` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
@@ -88,8 +88,10 @@ function shareButton(typed) {
   return h("button", { type: "button", onclick: act(null, () => {
     const peers = peersField(typed.values());
     const links = h("select", {}, h("option", { value: "skip" }, "Skip them"), h("option", { value: "keep" }, "Keep them as links"));
-    const fields = [peers.element, field("Symbolic links in a folder", links)];
-    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value),
+    const versions = (state.files ?? []).filter((file) => isWhole(file) && !file.restricted);
+    const since = h("select", {}, h("option", { value: "" }, "No patch"), ...versions.map((file) => h("option", { value: file.root }, `${file.name} (${short(file.root)})`)));
+    const fields = [peers.element, field("Symbolic links in a folder", links), field("Also share a patch from this older version", since)];
+    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value, since.value),
       note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while." });
   }) }, "Share from the node's disk");
 }

@@ -24,6 +24,8 @@ export interface ShareOptions {
   to?: string[];
   /** The treatment of the symbolic links inside a folder, "skip" by default. "follow" needs the Unix socket. */
   symlinks?: "skip" | "keep" | "follow";
+  /** The link of an older version that the node still has. Its downloaders then fetch only a patch. A limited token cannot set it. */
+  since?: string;
 }
 
 export interface FetchOptions {
@@ -32,7 +34,7 @@ export interface FetchOptions {
   overwrite?: boolean;
   /** Finally deletes the entries of `path` that the folder does not list. Needs `overwrite` and the Unix socket. */
   delete?: boolean;
-  /** The absolute path of a folder with an older version, whose unchanged blocks are copied. Needs the Unix socket. */
+  /** The absolute path of the folder or file of an older version, whose unchanged blocks are copied. Needs the Unix socket. */
   reuse?: string;
   /** The gitignore-style patterns that select a part of a folder. */
   only?: string[];
@@ -107,9 +109,9 @@ export class BaseClient {
   // ---- Files ----
 
   /** Stores `content` in the node's data folder and shares it as `name`. A Blob or a File is streamed. Uploads have no timeout. */
-  async upload(name: string, content: Data | Blob, { to }: ShareOptions = {}): Promise<File> {
+  async upload(name: string, content: Data | Blob, { to, since }: ShareOptions = {}): Promise<File> {
     const body = content instanceof Blob ? content : toBytes(content);
-    return this.api.call("shareFile", { query: { name, to: to?.join(",") }, body }, Infinity);
+    return this.api.call("shareFile", { query: { name, to: to?.join(","), since }, body }, Infinity);
   }
 
   /**

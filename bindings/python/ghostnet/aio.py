@@ -757,15 +757,17 @@ class Client:
     # ---- Files ----
 
     async def share(self, path: Path, *, to: Iterable[str] | None = None,
-                    progress: Callable[[ShareProgress], object] | None = None, symlinks: str | None = None) -> File:
+                    progress: Callable[[ShareProgress], object] | None = None, symlinks: str | None = None,
+                    since: str | None = None) -> File:
         """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
 
         `symlinks` is "skip" (the default), "keep" or "follow", and applies to the symbolic links inside a folder.
+        `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
         body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)}),
-                **({} if symlinks is None else {"symlinks": symlinks})}
+                **({} if symlinks is None else {"symlinks": symlinks}), **({"since": since} if since else {})}
         request = Request("POST", "/v1/files", body=body)
         with contextlib.closing(await self._http.stream(request)) as connection:
             while "result" not in (line := await connection.read_object(None)):
@@ -773,12 +775,15 @@ class Client:
                     progress(decode(ShareProgress, line["progress"]))
         return decode(File, line["result"])
 
-    async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None) -> File:
-        """Stores `content` in the node's data folder and shares it as a file called `name`. See `share` for `to`.
+    async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None,
+                     since: str | None = None) -> File:
+        """Stores `content` in the node's data folder and shares it as a file called `name`.
 
+        See `share` for `to` and `since`.
         Without `to`, anyone who has the link can download the content.
         """
-        query = {"name": name, **({} if to is None else {"to": ",".join(_peer_list(to))})}
+        query = {"name": name, **({} if to is None else {"to": ",".join(_peer_list(to))}),
+                 **({"since": since} if since else {})}
         return decode(File, await self._http.call(Request("POST", "/v1/files", query=query, body=_to_bytes(content))))
 
     async def file_peers(self, link: str) -> list[str]:
@@ -793,7 +798,7 @@ class Client:
         """Downloads and verifies a file or folder. Without `path`, the content is stored in the data folder.
 
         `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
-        `reuse` names a folder with an older version, whose unchanged files and blocks are copied.
+        `reuse` names the folder or file of an older version, whose unchanged files and blocks are copied.
         `delete` needs `overwrite`, and finally deletes the entries of `path` that the folder does not list.
         Unlike the command's `-o`, a `path` of "." or "DIR/" names that directory itself, and not a subdirectory.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an

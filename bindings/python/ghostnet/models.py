@@ -244,7 +244,7 @@ class File:
 
 @dataclass(frozen=True)
 class ShareProgress:
-    """The progress of Client.share. `stage` is "scan", "hash", "announce" or "skip"."""
+    """The progress of Client.share. `stage` is "scan", "hash", "announce", "patch" or "skip"."""
     stage: str
     name: str | None
     done: int
