@@ -110,6 +110,7 @@ def the_recipe_brings_three_versions_to_three_machines():
                 wait_for(f"version {number}", lambda: len(re.findall("(?m)^updated", (home / "log").read_text())) >= number, 30)
                 found = differences(top / "dist", home / "app")
                 check(not found, f"version {number}: {found} {(home / 'log').read_text()}")
+        check("&patch=" in expect(build.cli("kv", "get", "releases/latest")), "the last version has no patch")
 
 
 def a_killed_update_leaves_whole_files_and_deletes_only_at_its_end():
