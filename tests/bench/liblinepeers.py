@@ -10,21 +10,21 @@ import time
 from functools import partial
 from typing import Any, Callable
 
-from liblines import PROGRAM, Lab, read_line, wait_for
+from liblines import Figures, PROGRAM, Lab, read_line, wait_for
 
 Fetch = Callable[[str], float | None]
 LIMIT_S = 120  # of one transfer
 
 
-def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False) -> Fetch:
-    """With `cold`, the fetchers have never met the provider."""
+def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False, figures: Figures | None = None) -> Fetch:
+    """With `cold`, the fetchers have never met the provider. With `figures`, the provider shares a patch, whose cost is added there."""
     program = PROGRAM
 
     def start(host: str, *options: str) -> str:
         return lab.start_node(host, lab.folder / f"node-{host}", f"{lab.ip[host]}:4747", "--no-mdns", "--no-portmap", *options).address
 
-    def share(name: str) -> str:
-        return lab.run("a", program, "share", lab.folder / "src" / name, "--data-dir", lab.folder / "node-a").strip()
+    def share(name: str, *options: str) -> str:
+        return lab.run("a", program, "share", lab.folder / "src" / name, *options, "--data-dir", lab.folder / "node-a").strip()
 
     def fetch(link: str, host: str) -> None:
         target = lab.folder / host / "data"
@@ -33,6 +33,12 @@ def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False) -> Fetch:
 
     provider = start("a")
     link = share("data")
+    if figures is not None:
+        old, began = share("old"), time.monotonic()
+        share("data")
+        hashed = time.monotonic()
+        link = share("data", "--since", old)
+        figures["patch creation", "s"] = time.monotonic() - hashed - (hashed - began)
     for host in fetchers:
         start(host, *([] if cold else ["--bootstrap", provider]))
         if (lab.folder / "src/old").exists():

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import librealdata
 from libfolderpeers import Ghostnet
-from liblinepeers import LIMIT_S, SYSTEMS
+from liblinepeers import LIMIT_S, SYSTEMS, ghostnet
 from liblines import Figures, Lab, Line, wait_for
 
 
@@ -19,9 +19,10 @@ def disk_figures(name: str, copy: pathlib.Path) -> Figures:
     return {("disk used", "MB"): copy.stat().st_blocks * 512 / 1e6} if name == "image" else {}
 
 
-def measure_transfer(lab: Lab, fetchers: list[str], system: str) -> Figures:
+def measure_transfer(lab: Lab, fetchers: list[str], system: str, has_patch: bool = False) -> Figures:
     """Copies src/data to all fetchers concurrently, and compares the copies with it."""
-    fetch = SYSTEMS[system](lab, fetchers)
+    publisher: Figures = {}
+    fetch = ghostnet(lab, fetchers, figures=publisher) if has_patch and system == "ghostnet" else SYSTEMS[system](lab, fetchers)
     before, began = {host: lab.sent(host) for host in lab.lines}, time.monotonic()
     with ThreadPoolExecutor(len(fetchers)) as pool:
         list(pool.map(fetch, fetchers))
@@ -33,23 +34,23 @@ def measure_transfer(lab: Lab, fetchers: list[str], system: str) -> Figures:
         figures["both directions", "MB"] = sum(sent.values())
     for host in fetchers:
         lab.run(host, "diff", "-rq", lab.folder / "src/data", lab.folder / host / "data")
-    return figures
+    return figures | publisher
 
 
-def measure(lab: Lab, fetchers: list[str], name: str, is_update: bool, system: str) -> Figures:
+def measure(lab: Lab, fetchers: list[str], name: str, is_update: bool, system: str, has_patch: bool = False) -> Figures:
     for folder in "src", *fetchers:
         (lab.folder / folder).mkdir()
     librealdata.copy(name, lab.folder / "src/data")
     if is_update:
         librealdata.copy(f"{name}-old", lab.folder / "src/old")
-    return measure_transfer(lab, fetchers, system) | disk_figures(name, lab.folder / fetchers[0] / "data")
+    return measure_transfer(lab, fetchers, system, has_patch) | disk_figures(name, lab.folder / fetchers[0] / "data")
 
 
-def download(source: Line, lines: list[Line], name: str, system: str, is_update: bool = False) -> Figures:
-    """One host on each of `lines` downloads the data. With `is_update`, those hosts have the previous version."""
+def download(source: Line, lines: list[Line], name: str, system: str, is_update: bool = False, has_patch: bool = False) -> Figures:
+    """One host on each of `lines` downloads the data. With `is_update`, those hosts have the previous version. `has_patch` adds --since."""
     fetchers = {f"b{i}": line for i, line in enumerate(lines)}
     with Lab(a=source, **fetchers) as lab:
-        return measure(lab, list(fetchers), name, is_update, system)
+        return measure(lab, list(fetchers), name, is_update, system, has_patch)
 
 
 def loopback(name: str, system: str, is_update: bool = False) -> Figures:

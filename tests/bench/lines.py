@@ -178,6 +178,11 @@ for kind, texts in ("first", FIRST), ("next", NEXT):
              for name, text in texts.items()}
     ROWS |= {f"loopback-{kind}-{name}": Row(f"{text}, on loopback", partial(loopback, name, is_update=texts is NEXT), ["rsync-z"], False)
              for name, text in texts.items()}
+ROWS |= {f"patch-{name}": Row(f"{text}, with a patch, 50 Mbit/s", partial(download, Line(), [DSL], name, is_update=True, has_patch=True),
+                              ["rsync-z"], False) for name, text in NEXT.items()}
+ROWS |= {f"{kind}-five-{up}": Row(f"five fetchers, {NEXT['postgresql']}, {text} a patch, one uplink of {up} Mbit/s",
+                                  partial(download, replace(DSL, up=up), [OFFICE] * 5, "postgresql", is_update=True, has_patch=kind == "patch"),
+                                  ["rsync-z"], False) for kind, text in {"next": "without", "patch": "with"}.items() for up in (10, 50)}
 ROWS |= {
     "synced-photos": Row("photos with a new tag in a synced folder, 50 Mbit/s", partial(synced_folder, DSL, "photos", is_update=True), []),
     "synced-image": Row("the sparse disk image in a synced folder, 50 Mbit/s", partial(synced_folder, DSL, "image"), []),
