@@ -293,6 +293,27 @@ def a_missing_or_stalled_patch_is_given_up():
             publisher.process.send_signal(signal.SIGCONT)
 
 
+def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
+    old = {"a": noise(MIB), "b": noise(MIB, 1)}
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, old, {name: data + noise(MIB // 2, name) for name, data in old.items()})
+        expect(publisher.cli("limits", "up=500kB"))
+        for step, delay in enumerate((0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.4)):
+            number = start(node, link, top / f"cancelled{step}", reuse=str(top / "v1"))
+            time.sleep(delay)
+            node.json("DELETE", f"/v1/transfers/{number}", expect=(200, 204))
+            unshared = node.cli("files", "--unshare", link[6:58])
+            check(unshared.returncode in (0, 3), str(unshared))
+        wait_for("the deletion of the cancelled patches", lambda: not os.listdir(f"{node.dir}/blobs"))
+        number = start(node, link, top / "copy", reuse=str(top / "v1"))
+        wait_for("half of the patch", lambda: transfer(node, number)["transferred"] > 600 * KIB, 30)
+        node.stop()
+        expect(publisher.cli("limits", "up=0"))
+        node.start().wait_ready()
+        check(outcome(node, number) == "done" and not differences(top / "v2", top / "copy"), str(transfer(node, number)))
+        check(transfer(node, number)["transferred"] < 900 * KIB, f"the patch was not resumed: {transfer(node, number)}")
+
+
 @extended
 def killing_either_node_at_20_moments_damages_no_file():
     old = {f"file{i}": noise(150 * KIB * i + 999, i) for i in range(8)} | {"large": noise(9 * MIB)}
@@ -350,4 +371,5 @@ if __name__ == "__main__":
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch,
-         killing_either_node_at_20_moments_damages_no_file, a_patch_for_a_large_file_needs_less_than_100_mb)
+         an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
+         a_patch_for_a_large_file_needs_less_than_100_mb)

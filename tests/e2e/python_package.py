@@ -156,10 +156,9 @@ async def use_two_nodes(folder, one, two):
     await one.unshare(file.link)
     check(await one.read_file((await one.upload("note", "text")).link) == b"text", "an upload")
     older = await one.upload("table", bytes(5000))
-    check("&patch=" in (await one.upload("table", bytes(5001), since=older.link)).link, "an upload with a patch")
-    for file in await one.files():
-        if file.name == "table":
-            await one.unshare(file.root)
+    newer = await one.upload("table", bytes(5001), since=older.link)
+    check("&patch=" in newer.link, "an upload with a patch")
+    await asyncio.gather(one.unshare(older.link), one.unshare(newer.link))
     album = pathlib.Path(path + ".album")
     album.mkdir()
     for name in ("a.txt", "b.jpg"):

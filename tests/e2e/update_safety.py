@@ -231,8 +231,9 @@ def an_update_keeps_the_access_to_a_file_and_reports_private_ones() -> None:
         check((found.st_uid, found.st_gid) == (os.geteuid(), os.getegid()), "the creator of the old file owns the new file")
         (live / "equal").chmod(0o755)
         file = expect(node.cli("share", top / "new/equal"))
-        expect(node.cli("fetch", file[:58], "-o", live / "equal", "--force", "--reuse", live / "changed"), text="expected a directory")
+        expect(node.cli("fetch", file[:58], "-o", live / "equal", "--force", "--reuse", live / "changed"))
         check(os.access(live / "equal", os.X_OK), "a bare id has cleared the executable permission")
+        expect(node.cli("fetch", link, "-o", top / "other", "--reuse", live / "changed"), text="expected a directory")
 
 
 def share_reports_the_entries_that_arrive_differently() -> None:

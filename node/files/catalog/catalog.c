@@ -664,6 +664,7 @@ void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out,
                             const struct gn_files_item *item)
 {
     bool shared = !item->lost; /* A file that has changed and is still being checked is reported as shared. */
+    const struct gn_files_item *patch = find_patch(c, item);
     if (shared)
         gn_files_item_link(c, link, item);
     *out = (struct gn_api_file){
@@ -675,7 +676,7 @@ void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out,
         .link = shared ? link : NULL,
         .size = item->total,
         .have = shared ? item->total : 0,
-        .served = item->served + item->sent_members,
+        .served = item->served + item->sent_members + (patch ? patch->served : 0),
         .kept = !item->path,
         .pinned = item->pinned,
         .is_public = (item->flags & GN_BLOB_PUBLIC) != 0,
