@@ -9,10 +9,10 @@ const node = new Client({ dataDir: settings.dataDir }), [limited, other] = setti
 await checkPackage({ node, other, text, perform });
 
 const { link } = await other.upload("é 2.bin", new Uint8Array(500000));
-assert.match((await other.upload("next", new Uint8Array(500001), { since: link })).link, /&patch=/);
 let reported;
 assert.equal((await node.fetch(link, { progress: ({ have }) => (reported = have) })).name, "é 2.bin");
 assert.deepEqual([reported, (await limited.readFile(link)).length], [500000, 500000]);
+assert.match((await node.upload("next", new Uint8Array(500001), { since: link })).link, /&patch=/);
 await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Timeout");
 await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).link, { path: "copy" });
 assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
