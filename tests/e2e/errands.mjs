@@ -204,6 +204,21 @@ async function aFolderIsSharedFetchedAndSaved() {
   await laptop.inspect("files");
 }
 
+async function aNewVersionIsSharedWithAPatch() {
+  for (const number of [1, 2]) await writeFile(`${desk.root}/table-${number}`, "row\n".repeat(1000 + number));
+  const older = desk.run("share", `${desk.root}/table-1`).slice(6, 58);
+  await desk.open("Files");
+  await desk.row("table-1").waitFor();
+  await desk.page.getByLabel("Share only with").fill("");
+  await desk.click("Share from the node's disk");
+  await desk.page.getByLabel("Select table-2").check();
+  await desk.page.getByLabel("Also share a patch").selectOption(older);
+  await desk.inspect("patch");
+  await desk.click("Share table-2");
+  await desk.row("table-2").waitFor();
+  assert.match(desk.run("files", "--json"), /name=table-2[^"]*&patch=/);
+}
+
 async function filesAreSentWithACode() {
   await Promise.all([desk.open("Send"), laptop.open("Send")]);
   await desk.click("Choose files");
@@ -284,7 +299,7 @@ async function aDeviceIsRemoved() {
 
 let failed = false;
 for (const test of [aNewUserIsToldHowToAllowADirectory, aDeviceIsPaired, aFolderIsOfferedAndAccepted, aDirectoryAndAVersionAreRestored, aConflictIsResolved,
-  onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, filesAreSentWithACode, aSendIsCancelled,
+  onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, aNewVersionIsSharedWithAPatch, filesAreSentWithACode, aSendIsCancelled,
   aFolderIsJoinedWithATicket, theFolderOfALostOwnerIsTakenOver, aDeviceIsRemoved]) {
   try {
     await test();
