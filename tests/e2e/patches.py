@@ -293,6 +293,30 @@ def a_missing_or_stalled_patch_is_given_up():
             publisher.process.send_signal(signal.SIGCONT)
 
 
+def a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version():
+    old = {"a": noise(MIB)}
+    with nodes(4) as (top, publisher, mirror, node, newcomer):
+        _, link = publish_two(top, publisher, old, {"a": old["a"] + noise(MIB // 2, 1)})
+        expect(publisher.cli("limits", "up=100kB"))
+        expect(newcomer.cli("limits", "down=20kB"))
+        number = start(newcomer, link, top / "first")
+        wait_for("the newcomer's manifest", lambda: transfer(newcomer, number)["transferred"] > KIB, 30)
+        update(node, f"{link}&peer={newcomer.address}", top / "v2", top / "alone", "--reuse", top / "v1")
+        check("files.patch.unused" not in log_of(node), "an incomplete provider has ended the patch")
+        forget(node, link)
+        newcomer.stop()
+        wait_for("the deletion of the patch", lambda: not patches_of(node))
+        for name, path in ("folder", "v2"), ("file", "v2/a"):
+            base = top / path.replace("2", "1")
+            link = publish(publisher, top / path, publish(publisher, base))
+            publish(mirror, top / path)
+            expect(publisher.cli("limits", "up=30kB"))
+            logged = len(log_of(node))
+            update(node, f"{link}&peer={mirror.address}", top / path, top / name, "--reuse", base)
+            wait_for(f"the end of the patch for the {name}", lambda: "files.patch.unused" in log_of(node)[logged:])
+            forget(node, link)
+
+
 def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
     old = {"a": noise(MIB), "b": noise(MIB, 1)}
     with nodes(2) as (top, publisher, node):
@@ -370,6 +394,7 @@ if __name__ == "__main__":
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
+         a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
          a_patch_for_a_large_file_needs_less_than_100_mb)

@@ -523,8 +523,10 @@ static enum gn_err receive_info_reply(struct gn_files_channel *c)
 static enum gn_err receive_map(struct gn_files_channel *c)
 {
     uint8_t *bytes = c->info;
-    const struct gn_files_channel_event ev = {
-        .type = GN_FILES_CHANNEL_MAP, .range = expected_reply(c)->range, .map = gn_slice_of(bytes, c->reply.len)};
+    const struct gn_files_channel_event ev = {.type = GN_FILES_CHANNEL_MAP,
+                                              .status = c->reply.status,
+                                              .range = expected_reply(c)->range,
+                                              .map = gn_slice_of(bytes, c->reply.len)};
     c->info = NULL;
     await_next_reply(c);
     send_channel_event(c, ev);

@@ -15,7 +15,9 @@
 #define STALL_ROUND_TRIPS 4U
 /* Providers that serve the patch to other downloaders can extend that time up to this limit. */
 #define QUEUE_TIMEOUT GN_SECONDS(30)
-#define RATE_MIN 8192U /* After QUEUE_TIMEOUT, this many bytes must have been verified for each further second. */
+/* A mirror is a provider that has the whole version but lacks the patch. It is assumed to send this many bytes per
+ * second, and the patch is given up once the mirror would have sent all patched files. */
+#define MIRROR_RATE 20000000U
 #define SPARE_TIME GN_SECONDS(2)
 /* A patch may have this length even if the selected files are smaller. */
 #define LENGTH_ALWAYS_ALLOWED (UINT64_C(64) * 1024U * 1024U)
@@ -47,7 +49,9 @@ struct gn_files_patch_job {
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
     gn_time_us progress_at, queued_at, spares_until;
-    gn_time_us deadline; /* Each verified byte postpones this time, which no other reply of a provider can do. */
+    bool has_mirror;
+    gn_time_us mirror_at;   /* The time at which the first mirror was found, or the later start of the stage. */
+    uint64_t patched_bytes; /* The total length of the located bases. */
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
@@ -140,18 +144,12 @@ static bool may_be_downloader(const struct gn_files_patch_job *job, uint32_t pro
     return true;
 }
 
-static void restart_timers(struct gn_files_patch_job *job)
-{
-    job->progress_at = gn_os_clock_now();
-    job->deadline = gn_time_add(job->progress_at, QUEUE_TIMEOUT);
-}
-
 /* Gives the patch to the scheduler, with the ranges that overlap the index or the pieces of a located base. */
 static void schedule_patch(struct gn_files_patch_job *job, enum patch_stage stage)
 {
     const uint64_t size = range_bytes(job);
     job->stage = stage;
-    restart_timers(job);
+    job->progress_at = job->mirror_at = gn_os_clock_now();
     gn_fetch_set_range_bytes(job->fetch, size);
     const enum gn_err err = gn_fetch_file_add(job->fetch, &job->file, job->what.length);
     if (err) {
@@ -218,6 +216,8 @@ static void on_bases_located(struct gn_job *w)
         end_download(job);
         return;
     }
+    for (size_t i = 0; i < gn_files_bases_len(job->bases); i++)
+        job->patched_bytes += gn_files_bases_at(job->bases, i)->patch.record.base_length;
     gn_files_part_publish(job->part);
     schedule_patch(job, STAGE_PIECES);
     release_files(job);
@@ -377,13 +377,31 @@ static void count_arrived(struct gn_files_patch_job *job, uint64_t bytes)
     }
 }
 
+/* Requests the version's progress map from a provider that lacks the patch. The reply shows whether it is a mirror. */
+static void query_version(struct gn_files_patch_job *job, uint32_t provider)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(job->providers, provider);
+    if (!c || job->has_mirror ||
+        gn_files_channel_query_map(c, &job->config.update.link->root, &(struct gn_fetch_act){.pages = 1}))
+        gn_files_providers_disconnect(job->providers, provider);
+}
+
+static void note_version(struct gn_files_patch_job *job, const struct gn_files_channel_event *ev)
+{
+    if (ev->status == GN_FILE_WIRE_BAD_RANGE && !job->has_mirror) { /* A complete version has no progress map. */
+        job->has_mirror = true;
+        job->mirror_at = gn_os_clock_now();
+    }
+    /* Another downloader serves the patch as soon as it has read the index, so it is asked again after a back-off. */
+    gn_files_providers_disconnect(job->providers, ev->provider);
+}
+
 static void note_patch_refusal(struct gn_files_patch_job *job, const struct gn_files_channel_event *ev)
 {
     if (ev->status == GN_FILE_WIRE_BUSY || ev->status == GN_FILE_WIRE_ELSEWHERE)
         job->queued_at = gn_os_clock_now();
-    /* Another downloader serves the patch as soon as it has read the index, so it is asked again after a back-off. */
     if (ev->status == GN_FILE_WIRE_NOT_FOUND)
-        gn_files_providers_disconnect(job->providers, ev->provider);
+        query_version(job, ev->provider);
     else
         gn_files_availability_refusal(job->fetch, ev, UINT32_MAX);
 }
@@ -401,8 +419,9 @@ static void on_patch_event(void *owner, const struct gn_files_channel_event *ev)
         gn_files_availability_info(job->fetch, job->part, ev->provider, ev->file, ev->info);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED) {
         note_patch_refusal(job, ev);
+    } else if (ev->type == GN_FILES_CHANNEL_MAP) {
+        note_version(job, ev);
     } else if (ev->type == GN_FILES_CHANNEL_RANGE) {
-        job->deadline = gn_time_add(job->deadline, ev->bytes * GN_SECONDS(1) / RATE_MIN);
         job->config.received(job->config.owner, 0, ev->bytes);
         if (ev->ended)
             end_patch_range(job, ev);
@@ -523,7 +542,7 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
     job->config = *config;
     job->file = UINT32_MAX;
     job->index_len = (size_t)GN_FILES_PATCH_INDEX_LEAVES * GN_MERKLE_LEAF;
-    restart_timers(job);
+    job->progress_at = gn_os_clock_now();
     /* No other download has GN_BLOB_MEMBER in its state file. */
     job->what = (struct gn_blob_state){.id = gn_files_patch_id(ref),
                                        .length = ref->length,
@@ -556,7 +575,8 @@ static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);
     const gn_time_us waited = gn_time_sub(now, job->progress_at);
     const bool is_queued = waited < QUEUE_TIMEOUT && gn_time_sub(now, job->queued_at) < timeout;
-    return now >= job->deadline || (waited >= timeout && !is_queued);
+    const gn_time_us mirror_needs = timeout + job->patched_bytes / (MIRROR_RATE / GN_SECONDS(1));
+    return (waited >= timeout && !is_queued) || (job->has_mirror && gn_time_sub(now, job->mirror_at) >= mirror_needs);
 }
 
 void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn_time_us now)

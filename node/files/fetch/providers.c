@@ -447,7 +447,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     case GN_FILES_CHANNEL_MAP:
         if (all->fetch)
             gn_fetch_mapped(all->fetch, ev->provider, ev->range, ev->map, gn_os_clock_now());
-        return;
+        break;
     case GN_FILES_CHANNEL_REFUSED:
         if (all->fetch)
             note_refusal(all, ev);

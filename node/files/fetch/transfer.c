@@ -1012,6 +1012,8 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
     case GN_FILES_CHANNEL_INFO:
         learn_content(t, ev->provider, ev->file, ev->info);
         return; /* The READ event that follows runs the scheduler. */
+    case GN_FILES_CHANNEL_MAP:
+        return;
     case GN_FILES_CHANNEL_REFUSED:
         if (t->fetch)
             gn_files_availability_refusal(t->fetch, ev, t->info_file);
@@ -1025,7 +1027,6 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
             return;
         break;
     case GN_FILES_CHANNEL_UP:
-    case GN_FILES_CHANNEL_MAP:
     case GN_FILES_CHANNEL_LOST:
     case GN_FILES_CHANNEL_FREED:
         break;
