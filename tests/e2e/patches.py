@@ -317,6 +317,27 @@ def a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version():
             forget(node, link)
 
 
+def observe(node, number):
+    """Returns the distinct pairs of a transfer's state and its field `have`, in order."""
+    seen = {}
+    while (now := transfer(node, number))["state"] not in ("done", "failed", "cancelled"):
+        seen[now["state"], now["have"]] = None
+        time.sleep(0.01)
+    check(now["state"] == "done" and now["have"] == now["size"], str(now))
+    return list(seen)
+
+
+def a_download_shows_progress_while_its_patch_arrives():
+    """The Python and npm packages report a stall if `have` does not grow."""
+    old = noise(MIB)
+    with nodes(2) as (top, publisher, node):
+        make(top / "source", {"old": old, "new": old + noise(MIB, 1)})
+        link = publish(publisher, top / "source/new", publish(publisher, top / "source/old"))
+        expect(publisher.cli("limits", "up=500kB"))
+        values = [have for _, have in observe(node, start(node, link, top / "copy", reuse=str(top / "source/old")))]
+        check(values == sorted(values) and len({have for have in values if 0 < have < MIB}) >= 3, f"unexpected progress: {values}")
+
+
 def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
     old = {"a": noise(MIB), "b": noise(MIB, 1)}
     with nodes(2) as (top, publisher, node):
@@ -382,7 +403,10 @@ def a_patch_for_a_large_file_needs_less_than_100_mb():
                 new.write(b"moved" + edited(data, 1))
         before = peak_mb(publisher), peak_mb(node)
         link = expect(publisher.cli("share", top / "new", "--since", publish(publisher, top / "old"), timeout=600))
-        sent = update(node, link, top / "new", top / "copy", "--reuse", top / "old")
+        seen = observe(node, number := start(node, link, top / "copy", reuse=str(top / "old")))
+        check(any(state == "verifying" and have < MIB * 64 for state, have in seen), f"the download looked stalled: {seen}")
+        check(not differences(top / "new", top / "copy"), "the copy is wrong")
+        sent = transfer(node, number)["transferred"]
         growth = peak_mb(publisher) - before[0], peak_mb(node) - before[1]
         check(sent < (top / "new").stat().st_size / 100 and max(growth) < 100, f"{sent} bytes were sent, and the nodes grew by {growth} MB")
         return f"{sent} bytes were sent, and the nodes grew by {growth[0]:.0f} and {growth[1]:.0f} MB"
@@ -394,7 +418,7 @@ if __name__ == "__main__":
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
-         a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version,
+         a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version, a_download_shows_progress_while_its_patch_arrives,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
          a_patch_for_a_large_file_needs_less_than_100_mb)

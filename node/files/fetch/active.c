@@ -84,7 +84,9 @@ uint64_t gn_files_active_bytes(const struct gn_files_active *a)
 bool gn_files_active_are_finishing(const struct gn_files_active *a)
 {
     for (size_t i = 0; i < a->len; i++) {
-        if (gn_files_part_state(a->files[i].part) != GN_FILES_PART_FINISHING)
+        const struct gn_files_part *g = a->files[i].part;
+        const bool is_patched = gn_files_part_state(g) == GN_FILES_PART_OPENING && gn_files_part_config(g)->base;
+        if (gn_files_part_state(g) != GN_FILES_PART_FINISHING && !is_patched)
             return false;
     }
     return a->len > 0;

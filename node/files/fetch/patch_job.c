@@ -570,6 +570,11 @@ struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *j
     return job && job->bases && !job->is_stopped ? gn_files_bases_find(job->bases, entry) : NULL;
 }
 
+bool gn_files_patch_job_is_working(const struct gn_files_patch_job *job)
+{
+    return job && job->is_working;
+}
+
 static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
 {
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);

@@ -92,6 +92,7 @@ struct gn_files_transfer {
     uint64_t total;       /* Total size of all files, or 0 if it is not known. */
     uint64_t have;        /* Total size of the finished files. */
     uint64_t written;     /* Bytes of the files that providers have sent, after decompression. */
+    uint64_t patch_bytes; /* Verified bytes of the patch that providers have sent. */
     uint64_t transferred; /* All bytes that have arrived on the channels, before decompression. */
 };
 
@@ -112,7 +113,15 @@ static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32
 
 static uint64_t count_have(const struct gn_files_transfer *t)
 {
-    return t->have + (t->state == TRANSFER_RUNNING && t->phase >= PHASE_FILES ? gn_files_active_bytes(&t->active) : 0);
+    if (t->state != TRANSFER_RUNNING)
+        return t->have;
+    const uint64_t have = t->have + (t->phase >= PHASE_FILES ? gn_files_active_bytes(&t->active) : 0);
+    if (t->patch_bytes == 0 || have >= t->total)
+        return have;
+    /* Clients report a stall unless this value grows. The patch counts as a fraction of the missing bytes, so the
+     * value neither falls nor reaches the total early. */
+    const double fraction = (double)t->patch_bytes / (double)(t->patch_bytes + t->total);
+    return have + (uint64_t)(fraction * (double)(t->total - have));
 }
 
 /* Returns true if this node passes the content on while it is downloading. */
@@ -873,6 +882,7 @@ static void on_patch_received(void *owner, uint64_t wire_bytes, uint64_t written
     t->transferred += wire_bytes;
     if (written == 0)
         return;
+    t->patch_bytes += written;
     t->status.progress_at = gn_os_clock_now();
     note_written(t, UINT32_MAX, written);
 }
@@ -916,6 +926,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
     if (!fetch)
         return;
+    t->patch_bytes = 0;
     t->have = count_have(t);
     gn_files_folder_job_cancel(t->job);
     t->state = state;
@@ -1602,7 +1613,8 @@ static const char *transfer_state_name(const struct gn_files_transfer *t)
         return ended[t->state];
     if (t->phase == PHASE_INFO || t->status.wait == GN_FILES_WAIT_PROVIDERS)
         return "searching";
-    return t->phase == PHASE_LAST_FILES && gn_files_active_are_finishing(&t->active) ? "verifying" : "fetching";
+    const bool are_finishing = t->phase == PHASE_LAST_FILES && gn_files_active_are_finishing(&t->active);
+    return are_finishing || gn_files_patch_job_is_working(t->patch) ? "verifying" : "fetching";
 }
 
 void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api_transfer *out)
