@@ -115,6 +115,18 @@ def a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared
         wait_for("the deletion of the patch", lambda: not patches_of(node))
 
 
+def regular_updates_of_a_file_leave_only_eight_patches():
+    with nodes(2) as (top, publisher, node):
+        link = ""
+        for number in range(11):
+            (top / "table").write_bytes(edited(noise(100 * KIB), number))
+            link = publish(publisher, top / "table", link, "--copy")
+            check(update(node, link, top / "table", top / "live", "--force") < 20 * KIB or number == 0, "the patch was not used")
+        wait_for("the deletion of the old patches", lambda: len(patches_of(node)) == 8)
+        check("&patch=" in next(f["link"] for f in node.json("GET", "/v1/files")["files"] if f["root"] in link), "the newest patch was removed")
+        check(len(patches_of(publisher)) == 10, "the publisher has lost a patch")
+
+
 def a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch():
     def references():
         return re.findall("&(bitmap|patch)=", next(f["link"] for f in node.json("GET", "/v1/files")["files"] if f["name"] == "v2"))
@@ -419,6 +431,6 @@ if __name__ == "__main__":
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
          a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version, a_download_shows_progress_while_its_patch_arrives,
-         a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch,
+         a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch, regular_updates_of_a_file_leave_only_eight_patches,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
          a_patch_for_a_large_file_needs_less_than_100_mb)

@@ -769,6 +769,38 @@ enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id
     return err;
 }
 
+static void remove_patch(struct gn_files_catalog *c, struct gn_files_item *version)
+{
+    struct gn_files_item *patch = find_patch(c, version);
+    if (patch && !patch->name)
+        erase_item(c, patch);
+    gn_alloc_free(c->env->alloc, version->patch);
+    version->patch = NULL;
+}
+
+/* A replaced download stays listed, so regular updates would otherwise fill the data folder with patches. */
+#define FETCHED_PATCHES_MAX 8U
+
+/* Removes the patch of the least recently used download other than `newest`, if too many downloads have a patch. */
+static enum gn_err limit_fetched_patches(struct gn_files_catalog *c, const struct gn_files_item *newest)
+{
+    struct gn_files_item *oldest = NULL;
+    void *value = NULL;
+    size_t others = 0;
+    for (uint32_t cursor = 0; gn_map_next(&c->items, &cursor, NULL, &value);) {
+        struct gn_files_item *item = *(struct gn_files_item **)value;
+        if (item == newest || !item->patch || !(item->flags & GN_BLOB_FETCHED))
+            continue;
+        others++;
+        if (!oldest || item->used_at < oldest->used_at)
+            oldest = item;
+    }
+    if (others < FETCHED_PATCHES_MAX)
+        return GN_OK;
+    remove_patch(c, oldest);
+    return gn_files_item_rewrite(c, oldest);
+}
+
 enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_id *id,
                                     const struct gn_blob_entry *patch)
 {
@@ -785,16 +817,7 @@ enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_
         err = gn_files_item_put(c, patch, NULL, NULL, patch->length);
     if (old && !old->name && old != find_patch(c, item))
         erase_item(c, old);
-    return err;
-}
-
-static void remove_patch(struct gn_files_catalog *c, struct gn_files_item *version)
-{
-    struct gn_files_item *patch = find_patch(c, version);
-    if (patch && !patch->name)
-        erase_item(c, patch);
-    gn_alloc_free(c->env->alloc, version->patch);
-    version->patch = NULL;
+    return !err && (item->flags & GN_BLOB_FETCHED) ? limit_fetched_patches(c, item) : err;
 }
 
 static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
