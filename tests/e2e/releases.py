@@ -105,7 +105,7 @@ def the_recipe_brings_three_versions_to_three_machines():
                 os.mkfifo(top / "dist/skipped")
                 type_block(build, top, publish, succeeds=False)
                 (top / "dist/skipped").unlink()
-            type_block(build, top, publish)
+            type_block(build, top, "set -e\n" + publish)
             for home in homes:
                 wait_for(f"version {number}", lambda: len(re.findall("(?m)^updated", (home / "log").read_text())) >= number, 30)
                 found = differences(top / "dist", home / "app")
