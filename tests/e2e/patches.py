@@ -305,6 +305,13 @@ def a_missing_or_stalled_patch_is_given_up():
             publisher.process.send_signal(signal.SIGCONT)
 
 
+def a_repeated_download_does_not_request_the_patch():
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, {"a": noise(KIB)}, {"a": noise(KIB) + b"!"})
+        update(node, link, top / "v2", top / "live", *FORCE)
+        check(update(node, link, top / "v2", top / "live", *FORCE) == 0, "the repeated download has used the network")
+
+
 def a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version():
     old = {"a": noise(MIB)}
     with nodes(4) as (top, publisher, mirror, node, newcomer):
@@ -425,7 +432,8 @@ def a_patch_for_a_large_file_needs_less_than_100_mb():
 
 
 if __name__ == "__main__":
-    main(a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared, copies_single_files_and_reuse_have_patches_too,
+    main(a_repeated_download_does_not_request_the_patch,
+         a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared, copies_single_files_and_reuse_have_patches_too,
          share_explains_why_a_link_has_no_patch, skipped_versions_rollbacks_and_edited_files_arrive_exactly,
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,

@@ -34,7 +34,7 @@ bool gn_files_active_expects_data(const struct gn_files_active *a);
 const struct gn_files_part *gn_files_active_waiting(const struct gn_files_active *a);
 /* Returns the number of bytes that the files have on disk. */
 uint64_t gn_files_active_bytes(const struct gn_files_active *a);
-/* Returns true if the table has files, and all of them are being finished. */
+/* Returns true if the table has files, and all of them are being patched or finished. */
 bool gn_files_active_are_finishing(const struct gn_files_active *a);
 /* Returns true if another file of the folder may be opened. */
 bool gn_files_active_may_open(const struct gn_files_active *a, const struct gn_files_parts *parts, gn_time_us rtt);

@@ -479,14 +479,6 @@ static bool is_other_content(const struct gn_files_patch_job *job)
             earlier.flags != job->what.flags);
 }
 
-static bool is_kept(const struct gn_files_patch_job *job)
-{
-    const struct gn_file_link *link = job->config.update.link;
-    const struct gn_files_item *version = gn_files_item_get(job->config.catalog, &link->root);
-    return version && version->patch && gn_id_eq(&version->patch->root, &link->patch.root) &&
-           gn_files_item_get(job->config.catalog, &job->what.id);
-}
-
 static void open_patch(struct gn_files_patch_job *job)
 {
     const struct gn_files_part_config config = {.what = job->what,
@@ -496,8 +488,15 @@ static void open_patch(struct gn_files_patch_job *job)
                                                 .owner = job,
                                                 .opened = on_patch_opened,
                                                 .finished = on_patch_stored};
-    if (is_kept(job)) {
+    const struct gn_file_link *link = job->config.update.link;
+    const struct gn_files_item *version = gn_files_item_get(job->config.catalog, &link->root);
+    if (version && version->patch && gn_id_eq(&version->patch->root, &link->patch.root) &&
+        gn_files_item_get(job->config.catalog, &job->what.id)) {
         read_complete_patch(job);
+        return;
+    }
+    if (version && version->name && version->state == GN_FILES_SHARED && version->changed == 0) {
+        end_download(job); /* The node has the whole version, so the transfer needs no provider. */
         return;
     }
     if (gn_files_is_claimed(job->config.catalog, GN_FILES_CLAIM_FETCH, &job->what.id))
