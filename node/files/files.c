@@ -544,7 +544,15 @@ void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct 
 
 void gn_files_api_transfers(void *files, struct gn_api_call *call)
 {
-    gn_files_download_list(((struct gn_files *)files)->download, call);
+    struct gn_files *f = files;
+    struct gn_files_server_stats server;
+    gn_files_server_stats(f->server, &server);
+    struct gn_api_outgoing *uploads = gn_alloc_zeroed(f->env.alloc, server.streams + 1U, sizeof *uploads);
+    if (uploads)
+        gn_files_download_list(f->download, call, uploads, gn_files_server_list(f->server, uploads, server.streams));
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    gn_alloc_free(f->env.alloc, uploads);
 }
 
 void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t id)

@@ -196,9 +196,17 @@ struct gn_api_transfer {
     uint64_t reused;    /* The part of `have` that no provider had to send. */
     uint64_t transferred; /* Bytes that the providers have sent, after compression and including hashes. */
 };
+/* A stream on which a peer is fetching a file or a folder from this node. */
+struct gn_api_outgoing {
+    struct gn_id peer, root;
+    const char *name; /* NULL if the content is not listed by itself. */
+    uint64_t sent;    /* Bytes of content that have reached the peer. */
+};
 struct gn_api_transfers {
     const struct gn_api_transfer *items;
     size_t len;
+    const struct gn_api_outgoing *uploads;
+    size_t uploads_len;
 };
 
 #endif

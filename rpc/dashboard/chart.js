@@ -30,7 +30,7 @@ export class Chart {
     this.drawing = svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": title,
       onpointermove: (event) => this.point(event), onpointerleave: () => this.point(null) }, this.grid, this.paths.flat(), this.cursor);
     this.element = h("figure", { class: "chart" },
-      h("figcaption", {}, h("span", {}, title), this.now, this.when),
+      h("figcaption", {}, h("span", {}, small ? `${title} (logarithmic scale)` : title), this.now, this.when),
       h("div", { class: "plot" }, h("div", { class: "y-axis" }, this.yLabels), this.drawing, h("div", { class: "x-axis" }, this.xLabels)));
     this.drawAxes([0], (value) => HEIGHT - value, LEAST);
   }

@@ -5,7 +5,7 @@ import * as api from "./api.js";
 import { h, act, actionButton, attribute, confirm, field, sentence, toast } from "./dom.js";
 import { codeInput, exchangeList, reachOptions, startExchange } from "./exchanges.js";
 import { ago, short } from "./format.js";
-import { namedPeers, renameButton, swarmLabel } from "./names.js";
+import { isReplaced, namedPeers, renameButton, swarmLabel } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
 import { describe, planRemoval } from "./removal.js";
@@ -15,9 +15,9 @@ import { Table } from "./table.js";
 
 const RIGHTS = { own: "owner", write: "read and write", read: "read only", "rotate-key": "can change the key" };
 
-function presenceOf({ removed, online }, peer) {
+function presenceOf({ id, removed, online }, peer) {
   if (removed) return ["fail", "Removed"];
-  if (!online && !peer?.connected && peer?.state !== "good") return ["gone", "Not connected"];
+  if (isReplaced(id) || (!online && !peer?.connected && peer?.state !== "good")) return ["gone", "Not connected"];
   return ["ok", peer?.path === "relayed" ? "Connected through a relay" : "Connected"];
 }
 

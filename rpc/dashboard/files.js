@@ -4,10 +4,11 @@ import * as api from "./api.js";
 import { h, text, attribute, keyed, act, copyButton, field, toast, sentence, confirm } from "./dom.js";
 import { Browser, list, mediaOf, view } from "./browse.js";
 import { bytes, count, short } from "./format.js";
+import { nameOf } from "./names.js";
 import { baseName, pick } from "./picker.js";
 import { qrButton } from "./qr.js";
 import { Table } from "./table.js";
-import { state, watch, repeat, loadFiles } from "./state.js";
+import { state, watch, poll, repeat, loadFiles, loadUploads } from "./state.js";
 
 const STATES = { shared: "shared", complete: "downloaded, sharing", hashing: "hashing", fetching: "downloading", failed: "incomplete, download failed", changed: "changed on disk, not shared", missing: "missing from disk" };
 const TROUBLE = ["changed", "missing", "failed"];
@@ -124,6 +125,7 @@ function fetchForm() {
 }
 
 function wordsOf(t) {
+  if (t.peer) return `uploading to ${nameOf(t.peer)}, ${bytes(t.done)} sent`;
   if (t.up) return `${bytes(t.done)} of ${bytes(t.total)}`;
   if (t.state === "failed") return sentence(t.error?.detail ?? "the download failed");
   if (t.state === "done") {
@@ -148,10 +150,20 @@ function showTransfer(li, t) {
   text(name, t.name ?? short(t.root));
   if (total > 0) bar.value = done / total;
   else bar.removeAttribute("value");
-  bar.hidden = !t.up && ENDED.includes(t.state);
+  bar.hidden = Boolean(t.peer) || (!t.up && ENDED.includes(t.state)); // This node does not know how much a peer still needs.
   text(words, wordsOf(t));
   if (cancel) cancel.hidden = ENDED.includes(t.state);
   attribute(li, "data-state", t.state ?? "sending");
+}
+
+// Returns one row for each peer and link, because a peer can fetch a link on several streams.
+function uploadsToPeers() {
+  const rows = new Map();
+  for (const { peer, root, name, sent } of state.live === false ? [] : state.uploads) {
+    const id = `${root} ${peer}`, download = [...state.transfers.values()].find((t) => t.root === root);
+    rows.set(id, { id, up: true, peer, root, name: name ?? download?.name, done: sent + (rows.get(id)?.done ?? 0) });
+  }
+  return [...rows.values()].sort((a, b) => a.id.localeCompare(b.id));
 }
 
 // Creates the section that lists the running uploads and downloads, and at most `endedMax` finished downloads.
@@ -160,7 +172,7 @@ export function transferList(endedMax) {
   function update() {
     let ended = 0;
     const transfers = [...state.transfers.values()].reverse().filter((t) => !ENDED.includes(t.state) || ++ended <= endedMax);
-    const all = [...uploads.map((u) => ({ ...u, up: true, id: `up-${u.number}` })), ...transfers];
+    const all = [...uploads.map((u) => ({ ...u, up: true, id: `up-${u.number}` })), ...transfers, ...uploadsToPeers()];
     element.hidden = all.length === 0;
     keyed(rows, all, (t) => t.id, transferRow, showTransfer);
   }
@@ -273,10 +285,11 @@ export default {
     };
     main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton(peers)), h("div", { class: "halves" }, dropZone(peers), fetchForm()), browser.element, transfers.element,
       h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
-    const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // No event reports the bytes sent to peers, so poll.
+    const end = watch("files transfers uploads live", redraw);
+    const stops = [repeat(loadFiles, 10000), poll(loadUploads, 2000)]; // No event reports the bytes sent to peers, so poll.
     return () => {
       end();
-      stop();
+      stops.forEach((stop) => stop());
       redraw = () => {};
     };
   },

@@ -10,9 +10,9 @@ import { bytes, clock, count, ms, padded, short } from "./format.js";
 import { nameOf } from "./names.js";
 import { offerList } from "./offers.js";
 import { addressToShare, trafficChart } from "./overview.js";
-import { PeerRing, wordOf } from "./peers.js";
+import { PeerRing, isResponsive, wordOf } from "./peers.js";
 import { ROLES } from "./spaces.js";
-import { state, watch, poll, repeat, loadSpaces } from "./state.js";
+import { state, watch, poll, repeat, loadSpaces, loadUploads } from "./state.js";
 
 const ITEMS_SHOWN = 10; // This limit applies to the peers, the spaces and the devices.
 const ERRANDS = [
@@ -22,6 +22,7 @@ const ERRANDS = [
   ["#/devices", "Pair a device", "Add another machine under its name."],
 ];
 
+const oneColumn = matchMedia("(max-width: 640px)");
 const mark = () => h("span", { class: "mark", "aria-hidden": "true" });
 const heading = (title, href) => h("h2", {}, href ? h("a", { href }, title) : title);
 
@@ -46,8 +47,14 @@ function panel(title, href, empty, most = Infinity) {
   return { element, body, show };
 }
 
+// Moves the panels only if their order has changed, because a move removes the focus.
+function placePanels(parent, panels) {
+  const elements = panels.map((one) => one.element);
+  if (elements.some((element, i) => parent.children[i] !== element)) parent.append(...elements);
+}
+
 function peerItem(peer) {
-  const responds = peer.connected || peer.state === "good", title = nameOf(peer.id);
+  const responds = isResponsive(peer), title = nameOf(peer.id);
   return { id: peer.id, status: responds ? "ok" : "gone", title, href: "#/peers", words: responds ? ms(peer.rtt_ms) : wordOf(peer),
     order: `${Number(!responds)}${Number(title === short(peer.id))}${padded(title)}` }; // Responsive peers with a name are first.
 }
@@ -76,7 +83,7 @@ function transferPanel() {
     update();
     none.hidden = !element.hidden; // The list hides itself if it is empty.
     element.hidden = false;
-    text(none, `No download is running.${state.files?.length ? ` This node has ${count(state.files.length, "shared or downloaded item")}.` : ""}`);
+    text(none, `No link is being downloaded or uploaded.${state.files?.length ? ` This node has ${count(state.files.length, "shared or downloaded item")}.` : ""}`);
   }
   return { element, show };
 }
@@ -120,8 +127,8 @@ export default {
     const attention = panel("Needs attention"), folders = panel("Folders", "#/folders", "No folder is synced yet.");
     const spaces = panel("Spaces", "#/spaces", "This node is in no space yet.", ITEMS_SHOWN), devices = panel("Devices", "#/devices", "No device is paired yet.", ITEMS_SHOWN);
     const peers = peerPanel(), traffic = trafficPanel(), transfers = transferPanel();
-    const activity = h("div", { class: "panels" }, h("div", { class: "halves" }, peers.element, h("div", { class: "panels" }, traffic.element, transfers.element)),
-      h("div", { class: "thirds" }, spaces.element, folders.element, devices.element));
+    const first = h("div", { class: "panels" }), last = h("div", { class: "thirds" });
+    const activity = h("div", { class: "panels" }, first, h("div", { class: "halves" }, peers.element, h("div", { class: "panels" }, traffic.element, transfers.element)), last);
     const exchanges = exchangeList("Running exchanges", isOpen), offers = offerList();
     let problems = [];
     attention.element.classList.add("attention");
@@ -135,6 +142,11 @@ export default {
       folders.show((state.folders ?? []).map(folderItem));
       devices.show(known.map(deviceItem));
       transfers.show();
+      // A phone shows one column, in which the peers would push the folders and devices far down.
+      const early = oneColumn.matches ? [state.folders?.length > 0 && folders, known.length > 0 && devices].filter(Boolean) : [];
+      first.hidden = early.length === 0;
+      placePanels(first, early);
+      placePanels(last, [spaces, folders, devices].filter((one) => !early.includes(one)));
       if (!state.node && state.live !== false) return;
       attribute(dot, "data-status", status);
       text(title, headline);
@@ -144,11 +156,12 @@ export default {
       problems = await collectProblems();
       show();
     }
-    const stops = [peers.stop, traffic.stop, poll(loadSpaces, 3000)];
+    const stops = [peers.stop, traffic.stop, poll(loadSpaces, 3000), poll(loadUploads, 2000), () => oneColumn.removeEventListener("change", show)];
+    oneColumn.addEventListener("change", show);
     main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element, exchanges.element, activity,
       h("ul", { class: "errands", "aria-label": "Tasks" }, ERRANDS.map(([href, name, words]) => h("li", {}, h("a", { href }, h("b", {}, name), h("span", {}, words))))),
       h("section", { "aria-label": "This device" }, h("h2", {}, "This device"), ...addressToShare(stops)));
-    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers access offers spaces", show), watch("folders files nat codes", check), repeat(check, 5000));
+    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers uploads access offers spaces", show), watch("folders files nat codes", check), repeat(check, 5000));
     return () => stops.forEach((stop) => stop());
   },
 };

@@ -7,12 +7,16 @@ import { change } from "./state.js";
 
 let names = new Map(), peers = [];
 let numbers = null; // Maps the ids of a local swarm to labels such as "node 7". The map is empty outside a swarm.
+let replacedIds = new Set();
 
 // Returns {id, name} for each peer that has a local name.
 export const namedPeers = () => peers;
 
 // Returns the label of a node that `ghostnet swarm` has started, or undefined.
 export const swarmLabel = (id) => numbers?.get(id);
+
+// Returns true if the swarm has killed this node and started a new one in its place. A routing table keeps such a node for minutes.
+export const isReplaced = (id) => replacedIds.has(id);
 
 // Returns the local name of a peer or space, its label in the swarm, or the start of its id.
 export const nameOf = (id) => names.get(id) ?? swarmLabel(id) ?? short(id);
@@ -31,7 +35,9 @@ export const peerName = (id) => h("code", { class: "name", title: id, "data-peer
 
 async function loadNumbers() {
   if (numbers?.size === 0) return; // A running node cannot become part of a swarm.
-  numbers = new Map((await api.get("/v1/swarm")).nodes.map(({ id, node, replaced }) => [id, `${replaced ? "former " : ""}node ${node}`]));
+  const { nodes } = await api.get("/v1/swarm");
+  numbers = new Map(nodes.map(({ id, node, replaced }) => [id, `${replaced ? "former " : ""}node ${node}`]));
+  replacedIds = new Set(nodes.filter((node) => node.replaced).map((node) => node.id));
 }
 
 export async function loadNames() {

@@ -4,7 +4,7 @@ import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { forecastSection } from "./forecast.js";
 import { ago, count, ms, padded } from "./format.js";
-import { nameOf, peerName, renameButton } from "./names.js";
+import { isReplaced, nameOf, peerName, renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, since, loadPeers } from "./state.js";
@@ -12,10 +12,12 @@ import { state, watch, repeat, since, loadPeers } from "./state.js";
 const STATES = {
   good: "responsive", spare: "spare", silent: "unresponsive", questionable: "not seen recently", connecting: "connecting",
 };
-const kindOf = (peer) => (peer.connected ? "connected" : peer.state);
+const kindOf = (peer) => (isReplaced(peer.id) ? "replaced" : peer.connected ? "connected" : peer.state);
 export const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
+export const isResponsive = (peer) => ["connected", "good"].includes(kindOf(peer));
+const roundTripOf = (peer) => (isReplaced(peer.id) ? null : peer.rtt_ms);
 
-const pathOf = (peer) => (!peer.connected ? "–" : peer.relay ? `relayed by ${nameOf(peer.relay.id)}` : peer.path);
+const pathOf = (peer) => (kindOf(peer) !== "connected" ? "–" : peer.relay ? `relayed by ${nameOf(peer.relay.id)}` : peer.path);
 
 // Draws this node and its known peers, with their number in the middle.
 export class PeerRing extends Ring {
@@ -30,8 +32,8 @@ export class PeerRing extends Ring {
     if (!state.node) return;
     const peers = [...state.peers.values()], [total, unit] = this.middle.children;
     this.setOwn(state.node.id);
-    this.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), onPoint);
-    this.setBows(peers.length <= 80 ? peers.filter((p) => p.state === "good") : peers.filter((p) => p.connected));
+    this.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(roundTripOf(p))}` })), onPoint);
+    this.setBows(peers.filter((p) => isResponsive(p) && (peers.length <= 80 ? p.state === "good" : p.connected)));
     text(total, peers.length.toLocaleString("en"));
     text(unit, peers.length === 1 ? "peer" : "peers");
   }
@@ -69,7 +71,7 @@ export default {
     const table = new Table("Known peers", [
       { name: "Peer", sort: (p) => padded(nameOf(p.id)), kind: "wrap", cell: (p) => h("span", {}, peerName(p.id), h("span", { class: "label" }, p.address)), stamp: (p) => p.id + p.address },
       { name: "State", sort: wordOf, cell: wordOf },
-      { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
+      { name: "Round trip", kind: "number", sort: (p) => roundTripOf(p) ?? 1e9, cell: (p) => ms(roundTripOf(p)) },
       { name: "Path", kind: "path", sort: pathOf, cell: pathOf },
       { name: "Last seen", kind: "number extra", sort: (p) => p.seen_ago_ms ?? 1e15, cell: (p) => ago(p.seen_ago_ms === null ? null : p.seen_ago_ms + since(p.asked)) },
       { name: "Shared bits", kind: "number extra", sort: (p) => -p.common_bits, cell: (p) => p.common_bits },

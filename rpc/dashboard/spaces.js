@@ -1,4 +1,4 @@
-// spaces.js - the Keys page, which creates, joins and edits replicated spaces.
+// spaces.js - the Spaces page, which creates, joins and edits replicated spaces.
 
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
@@ -168,7 +168,7 @@ class View {
 export default {
   path: "/spaces",
   needs: "/v1/spaces",
-  title: "Keys",
+  title: "Spaces",
   show(main) {
     let spaces = [], chosen = new URLSearchParams(location.hash.split("?")[1]).get("id");
     const view = new View(() => load(null)), onNew = (space) => load(space.id).catch(() => {});
@@ -196,7 +196,7 @@ export default {
       const wanted = spaces.some((s) => s.id === id) ? id : spaces[0]?.id ?? null;
       if (wanted !== chosen || (wanted && !view.space)) choose(wanted);
     }
-    main.append(h("div", { class: "title" }, h("h1", {}, "Keys"), h("a", { href: "#/values" }, "Public values in the DHT")),
+    main.append(h("div", { class: "title" }, h("h1", {}, "Spaces"), h("a", { href: "#/values" }, "Public values in the DHT")),
       h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none), view.element);
     load().catch((error) => toast(error.message, true));
     const stop = repeat(load, 5000);

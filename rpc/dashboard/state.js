@@ -12,6 +12,7 @@ export const state = {
   nat: null,
   peers: new Map(),
   transfers: new Map(),
+  uploads: [], // The streams on which peers fetch from this node, which loadUploads updates.
   files: null,
   folders: null, // No event reports the synced folders, so the pages that show them call loadFolders.
   access: null, // The devices, permissions and tickets, which loadAccess updates.
@@ -71,6 +72,7 @@ export function poll(load, ms) {
 export const loadNode = async () => set("node", { ...await api.get("/v1/node"), asked: Date.now() });
 export const loadNat = async () => set("nat", await api.get("/v1/nat"));
 export const loadFiles = async () => set("files", (await api.get("/v1/files")).files);
+export const loadUploads = async () => set("uploads", (await api.get("/v1/transfers")).uploads);
 export const loadFolders = async () => set("folders", (await api.get("/v1/folders")).folders);
 export const loadAccess = async () => set("access", await api.get("/v1/access"));
 export const loadOffers = async () => set("offers", (await api.get("/v1/offers")).offers);

@@ -32,8 +32,12 @@ GN_JSON_TABLE(gn_rpc_transfer_json, struct gn_api_transfer, "Transfer", GN_FIELD
                                 .write = write_error),
               GN_FIELD(reused), GN_FIELD(transferred));
 
+static GN_JSON_TABLE(outgoing_json, struct gn_api_outgoing, NULL, GN_FIELD(peer), GN_FIELD(root),
+                     GN_FIELD(name, GN_NULLABLE), GN_FIELD(sent));
+
 static GN_JSON_TABLE(transfers_json, struct gn_api_transfers, NULL,
-                     GN_FIELD_LIST("transfers", items, len, gn_rpc_transfer_json));
+                     GN_FIELD_LIST("transfers", items, len, gn_rpc_transfer_json),
+                     GN_FIELD_LIST("uploads", uploads, uploads_len, outgoing_json));
 
 static GN_JSON_TABLE(transfer_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_AS_PATH));
 
@@ -131,8 +135,9 @@ const struct gn_rpc_route gn_rpc_transfers_routes[] = {
      "content from this node too, unless the link is restricted",
      .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202,
      .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
-    {GN_HTTP_GET, "/v1/transfers", "listTransfers", "List the running and recently finished downloads",
-     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
+    {GN_HTTP_GET, "/v1/transfers", "listTransfers",
+     "List the running and recently finished downloads, and the running uploads", .right = GN_RPC_RIGHT_READ,
+     GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
     {GN_HTTP_GET, "/v1/transfers/{id}", "getTransfer", "Get or watch a download", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(transfer_watch, transfer_id_json, gn_rpc_transfer_json), .part_name = "progress",
      .part = gn_rpc_transfer_json, .begin = begin_get},

@@ -135,7 +135,7 @@ async function valuesAreSetChangedAndDeleted() {
 }
 
 async function aSpaceIsMadeAndFilled() {
-  await open("Keys");
+  await open("Spaces");
   await sees(/^No spaces yet/);
   await page.getByLabel("Size limit").selectOption("1 MiB");
   await button("New space").click();
@@ -390,7 +390,7 @@ async function aDeviceIsRemovedAndAnInvitationRevoked() {
 }
 
 async function aSpaceIsRenamed() {
-  await open("Keys");
+  await open("Spaces");
   await page.getByRole("button", { name: "Rename" }).first().click();
   await page.getByRole("button", { name: "kitchen" }).waitFor();
 }

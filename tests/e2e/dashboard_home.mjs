@@ -41,7 +41,7 @@ for (const name of spaces) {
 for (const width of [1280, 530, 360]) {
   await page.setViewportSize({ width, height: 800 });
   await page.locator("nav > a").getByText("Devices").waitFor({ state: width > 360 ? "visible" : "detached" });
-  for (const name of ["Network", "Keys"]) await link(page.locator("nav"), name).waitFor();
+  for (const name of ["Network", "Spaces"]) await link(page.locator("nav"), name).waitFor();
   problems.push(...await layoutProblems(page));
 }
 assert.deepEqual([...problems, ...await axeProblems(page)], []);

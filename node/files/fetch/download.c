@@ -534,9 +534,10 @@ void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *c
     start_fetch(d, call, req, NULL, GN_FILES_TRANSFER_REPAIR);
 }
 
-void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call)
+void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call,
+                            const struct gn_api_outgoing *uploads, size_t uploads_len)
 {
-    struct gn_api_transfers out = {0};
+    struct gn_api_transfers out = {.uploads = uploads, .uploads_len = uploads_len};
     size_t n = 0;
     GN_LIST_FOR (at, &d->transfers)
         n++;

@@ -58,7 +58,8 @@ void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_deman
 /* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */
 void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call,
                               const struct gn_api_fetch_request *req);
-void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);
+void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call,
+                            const struct gn_api_outgoing *uploads, size_t uploads_len);
 void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
 void gn_files_download_cancel(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
 void gn_files_download_stop(struct gn_files_download *d, uint64_t id, bool discard);

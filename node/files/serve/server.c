@@ -48,6 +48,8 @@ struct stream {
     uint64_t serial;       /* Identifies the stream once it has been sent a block. */
     bool in_folder;        /* The peer has asked for a progress map, so it fetches and serves a whole folder. */
     struct gn_id swarm;    /* The id of that folder, or else of the file that was last sent in blocks. */
+    struct gn_id listed;   /* The latest named content that was sent, or else the first content. */
+    uint64_t sent;         /* Bytes of content that were passed to QUIC. */
     uint32_t turn_left;    /* Number of leaves that the stream may request before it needs an upload slot again. */
     /* The following fields describe the request that is being served. */
     struct gn_file_wire_request now;
@@ -87,6 +89,7 @@ static struct gn_files_server *server_of(const struct stream *s)
 }
 
 #define STREAMS_MAX 512U
+#define LISTED_IDLE_MAX GN_SECONDS(5) /* A stream that has been idle for longer is not listed as an upload. */
 /* Number of buffers that a stream may always pass to QUIC. With their Merkle proofs, they fit the stream's initial
  * send buffer of 4 MiB. */
 #define LENT_ALWAYS 15U
@@ -269,6 +272,10 @@ static void run_read_bufs(struct gn_job *w)
 
 static void count_served(struct stream *s, const struct gn_id *content, uint64_t bytes)
 {
+    const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, content);
+    if (s->sent == 0 || (item && item->name))
+        s->listed = *content;
+    s->sent += bytes;
     server_of(s)->served_bytes += bytes;
     gn_files_item_served(server_of(s)->catalog, content, bytes);
 }
@@ -776,6 +783,26 @@ void gn_files_server_free(struct gn_files_server *server)
     GN_CHECK(gn_list_is_empty(&server->base.streams) && server->base.bufs_lent == 0);
     gn_alloc_free(server->env->alloc, server->sent);
     gn_alloc_free(server->env->alloc, server);
+}
+
+size_t gn_files_server_list(const struct gn_files_server *server, struct gn_api_outgoing *out, size_t cap)
+{
+    size_t len = 0;
+    GN_LIST_FOR (n, &server->base.streams) {
+        const struct stream *s = GN_CONTAINER_OF(n, struct stream, base.node);
+        if (len == cap || s->sent == 0 || !gn_transfer_stream_is_open(&s->base))
+            continue;
+        const struct gn_id *root = s->in_folder ? &s->swarm : &s->listed;
+        const struct gn_files_item *item = gn_files_item_get(server->catalog, root);
+        uint64_t in_flight = 0;
+        const uint64_t unacked = gn_link_unacked(s->base.link, &in_flight);
+        if (unacked > 0 || gn_os_clock_now() < s->base.active_at + LISTED_IDLE_MAX)
+            out[len++] = (struct gn_api_outgoing){.peer = s->base.peer,
+                                                  .root = *root,
+                                                  .name = item ? item->name : NULL,
+                                                  .sent = s->sent > unacked ? s->sent - unacked : 0};
+    }
+    return len;
 }
 
 void gn_files_server_stats(const struct gn_files_server *server, struct gn_files_server_stats *out)

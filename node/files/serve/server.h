@@ -25,5 +25,7 @@ struct gn_files_server_stats {
     uint64_t bytes; /* Bytes of file data sent since the node started. */
 };
 void gn_files_server_stats(const struct gn_files_server *server, struct gn_files_server_stats *out);
+/* Describes at most `cap` streams that are sending content, and returns their number. The names are borrowed. */
+size_t gn_files_server_list(const struct gn_files_server *server, struct gn_api_outgoing *out, size_t cap);
 
 #endif
