@@ -26,7 +26,8 @@
  *   grid.c          the manifest of a sweep, which lists its settings and seeds
  *   study_folder.c  the folder of `sim sweep --out`
  *   runner.c        runs a sweep in child processes
- *   plot.c, summary.c   the plots, tables and CSV files of a study
+ *   answer.c      the criteria that each combination of a study has met
+ *   plot.c, study_page.c, summary.c   the plots, the HTML report, the tables and the CSV files of a study
  *   speculation.c   runs the shrinker's candidates in parallel
  *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands; merge.c also has `sim report`
  *   commands.c      the command table and help texts
@@ -187,7 +188,8 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
 
 /* ---- pass.c ---- */
 
-#define GN_CLI_SIM_DEMANDS (9U * GN_POPULATION_MAX)
+#define GN_CLI_SIM_NOT_MEASURED 1e12 /* The value of a metric without samples, which exceeds every maximum. */
+#define GN_CLI_SIM_DEMANDS (11U * GN_POPULATION_MAX)
 struct gn_cli_sim_demand {
     char name[GN_POPULATION_NAME_MAX + 16U]; /* A group's criterion has the form "GROUP.NAME". */
     const char *unit;

@@ -148,6 +148,11 @@ static void print_other_lookups(const struct gn_sim_report *r)
 
 static void print_value_groups(const struct gn_sim_report *r)
 {
+    if (r->fidelity != GN_TESTBED_WHOLE && r->gets_succeeded > 0) { /* Whole nodes list each operation. */
+        (void)printf("              puts: p50 %.0f ms, p95 %.0f ms; reads: p50 %.0f ms, p95 %.0f ms\n",
+                     (double)r->put_p50_us / 1e3, (double)r->put_p95_us / 1e3, (double)r->read_p50_us / 1e3,
+                     (double)r->read_p95_us / 1e3);
+    }
     if (r->stops > 0 && r->values_before_crash > 0) {
         (void)printf("              %" PRIu64 " of the %" PRIu64
                      " values that were acknowledged before the first crash were lost\n",
@@ -420,9 +425,10 @@ static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
                                 (json_int_t)r->lookups_failed, "node_died", (json_int_t)r->lookups_died, "node_slept",
                                 (json_int_t)r->lookups_slept, "alone", (json_int_t)r->lookups_alone, "not_joined",
                                 (json_int_t)r->lookups_unjoined, "warm_up", (json_int_t)r->lookups_early);
-    json_t *values = json_pack("{s:I,s:I,s:I,s:I}", "reads_node_died", (json_int_t)r->gets_died, "before_crash",
+    json_t *values = json_pack("{s:I,s:I,s:I,s:I,s:f,s:f}", "reads_node_died", (json_int_t)r->gets_died, "before_crash",
                                (json_int_t)r->values_before_crash, "before_crash_lost",
-                               (json_int_t)r->values_before_crash_gone, "expired", (json_int_t)r->values_expired);
+                               (json_int_t)r->values_before_crash_gone, "expired", (json_int_t)r->values_expired,
+                               "put_p50_ms", (double)r->put_p50_us / 1e3, "put_p95_ms", (double)r->put_p95_us / 1e3);
     bool added = lookups && values && json_object_update(json_object_get(doc, "lookups"), lookups) == 0 &&
                  json_object_update(json_object_get(doc, "values"), values) == 0;
 

@@ -11,7 +11,7 @@ static const struct {
     [GN_GROUP_LOOKUP] = {"lookups", "lookups", "judged", "succeeded", "p50_ms", "p95_ms"},
     [GN_GROUP_GET] = {"reads", "values", "reads", "reads_found", "read_p50_ms", "read_p95_ms"},
     [GN_GROUP_MEASURED] = {"operations", "workload", "count", "ok", "p50_ms", "p95_ms"},
-    [GN_GROUP_PUT] = {"puts", "values", "puts", "acknowledged", NULL, NULL},
+    [GN_GROUP_PUT] = {"puts", "values", "puts", "acknowledged", "put_p50_ms", "put_p95_ms"},
 };
 
 void gn_cli_sim_print_groups(const struct gn_sim_report *r)
@@ -45,7 +45,7 @@ static json_t *group_json(const struct gn_group_result *g, bool is_whole)
         json_t *object = json_object_get(doc, kinds[op].object);
         (void)json_object_set_new(object, kinds[op].count, gn_json_u64(m->count));
         (void)json_object_set_new(object, kinds[op].ok, gn_json_u64(m->ok));
-        if (m->timed > 0 && kinds[op].p50) {
+        if (m->timed > 0) {
             (void)json_object_set_new(object, kinds[op].p50, json_real((double)m->p50_us / 1e3));
             (void)json_object_set_new(object, kinds[op].p95, json_real((double)m->p95_us / 1e3));
         }

@@ -7,8 +7,6 @@
 
 #include "cli/sim/cli_sim.h"
 
-#define NOT_MEASURED 1e12 /* The value of a metric without samples, which exceeds every maximum. */
-
 static double share_of(uint64_t part, uint64_t whole)
 {
     return whole > 0 ? 100.0 * (double)part / (double)whole : 0.0;
@@ -22,7 +20,7 @@ static void add_demand(struct gn_cli_sim_demands *d, const char *name, double li
                                                      .limit = limit,
                                                      .value = value,
                                                      .at_least = at_least,
-                                                     .measured = value < NOT_MEASURED,
+                                                     .measured = value < GN_CLI_SIM_NOT_MEASURED,
                                                      .met = at_least ? value >= limit : value <= limit};
         (void)snprintf(d->list[d->len++].name, sizeof d->list[0].name, "%s", name);
     }
@@ -40,31 +38,33 @@ static void add_share_demand(struct gn_cli_sim_demands *d, const char *name, uin
     }
 }
 
+static void add_latency_demand(struct gn_cli_sim_demands *d, const char *name, gn_time_us limit, gn_time_us value,
+                               uint64_t samples)
+{
+    add_demand(d, name, (double)limit / 1e3, samples > 0 ? (double)value / 1e3 : GN_CLI_SIM_NOT_MEASURED, "ms", false);
+}
+
 static void add_network_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_pass *p,
                                 const struct gn_sim_report *r)
 {
     uint64_t gone = r->values_lost + r->values_orphaned;
-    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : NOT_MEASURED;
-    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : NOT_MEASURED;
+    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : GN_CLI_SIM_NOT_MEASURED;
+    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : GN_CLI_SIM_NOT_MEASURED;
 
     add_share_demand(d, "lookups_right", p->lookups_right, r->lookups_succeeded, r->lookups_judged, "scored lookups");
     add_demand(d, "lookup_p50", (double)p->lookup_p50 / 1e3, p50, "ms", false);
     add_demand(d, "lookup_p95", (double)p->lookup_p95 / 1e3, p95, "ms", false);
     add_share_demand(d, "reads_found", p->reads_found, r->gets_succeeded, r->gets_started - r->gets_died,
                      "reads whose node stayed up");
+    add_latency_demand(d, "read_p95", p->read_p95, r->read_p95_us, r->gets_succeeded);
+    add_latency_demand(d, "put_p95", p->put_p95, r->put_p95_us, r->values_acknowledged);
     add_share_demand(d, "values_kept", p->values_kept, r->values_acknowledged - gone, r->values_acknowledged,
                      "values acknowledged during the whole run");
     add_share_demand(d, "reads_fresh", p->reads_fresh, r->keys.fresh, r->keys.reads, "reads of keys");
     add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
     add_share_demand(d, "operations_ok", p->operations_ok, r->measured.ok, r->measured.count, "operations");
     add_demand(d, "operation_p95", (double)p->operation_p95 / 1e3,
-               r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : NOT_MEASURED, "ms", false);
-}
-
-static void add_latency_demand(struct gn_cli_sim_demands *d, const char *name, gn_time_us limit, gn_time_us value,
-                               uint64_t samples)
-{
-    add_demand(d, name, (double)limit / 1e3, samples > 0 ? (double)value / 1e3 : NOT_MEASURED, "ms", false);
+               r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : GN_CLI_SIM_NOT_MEASURED, "ms", false);
 }
 
 static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_group *group,
@@ -74,7 +74,7 @@ static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scen
     const size_t first = d->len;
     struct gn_group_result g = {0};
     const struct gn_group_metric *lookups = &g.ops[GN_GROUP_LOOKUP], *gets = &g.ops[GN_GROUP_GET],
-                                 *measured = &g.ops[GN_GROUP_MEASURED];
+                                 *stores = &g.ops[GN_GROUP_PUT], *measured = &g.ops[GN_GROUP_MEASURED];
     char name[sizeof d->list[0].name];
 
     for (size_t i = 0; i < results->len; i++) {
@@ -84,8 +84,10 @@ static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scen
     add_latency_demand(d, "lookup_p50", p->lookup_p50, lookups->p50_us, lookups->timed);
     add_latency_demand(d, "lookup_p95", p->lookup_p95, lookups->p95_us, lookups->timed);
     add_share_demand(d, "reads_found", p->reads_found, gets->ok, gets->count, "reads whose node stayed up");
-    add_demand(d, "traffic", (double)p->traffic, g.node_seconds > 0 ? (double)gn_group_stats_traffic(&g) : NOT_MEASURED,
-               "B/s", false);
+    add_latency_demand(d, "read_p95", p->read_p95, gets->p95_us, gets->timed);
+    add_latency_demand(d, "put_p95", p->put_p95, stores->p95_us, stores->timed);
+    add_demand(d, "traffic", (double)p->traffic,
+               g.node_seconds > 0 ? (double)gn_group_stats_traffic(&g) : GN_CLI_SIM_NOT_MEASURED, "B/s", false);
     add_share_demand(d, "operations_ok", p->operations_ok, measured->ok, measured->count, "operations");
     add_latency_demand(d, "operation_p95", p->operation_p95, measured->p95_us, measured->timed);
     for (size_t i = first; i < d->len; i++) {

@@ -164,13 +164,22 @@ static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool
     return -1;
 }
 
-static int check_sites(const struct gn_cli_sim_input *in)
+static int check_sites(const struct gn_cli_sim_input *in, const char *path)
 {
     for (size_t i = 0; in->matrix.spots > 0 && i < GN_REGIONS_MAX; i++) {
         uint32_t region = in->scenario.net.regions[i];
         if (gn_regions_is_set(region) && gn_regions_city(region) >= in->matrix.spots) {
             return gn_cli_fail(GN_EXIT_FAILED, "[regions] places lists site%" PRIu32 ", but %s has %" PRIu32 " rows",
                                gn_regions_city(region) + 1U, in->scenario.latency_file, in->matrix.spots);
+        }
+    }
+    for (uint32_t i = 0; in->matrix.spots > 0 && i < in->scenario.groups_len; i++) {
+        const struct gn_scenario_group *g = &in->scenario.groups[i];
+        if (g->own.location > in->matrix.spots) {
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "%s:%u: in [group %s]: unknown place 'site%" PRIu32 "': expected site1 to site%" PRIu32
+                               ", which are the rows of %s",
+                               path, g->line, g->name, g->own.location, in->matrix.spots, in->scenario.latency_file);
         }
     }
     return -1;
@@ -230,7 +239,7 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
                               : fail_scenario_text(err == GN_E_UNSUPPORTED ? GN_EXIT_USAGE : GN_EXIT_FAILED, path, &e);
     }
     int code = load_named(cli, in, path);
-    code = code < 0 ? check_sites(in) : code;
+    code = code < 0 ? check_sites(in, path) : code;
     code = code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
     return code < 0 && in->scenario.groups_len > 0 ? check_group_sizes(cli, &in->scenario, path) : code;
 }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "sim/engine/draw.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
 #include "sim/scenario/group.h"
@@ -85,8 +86,32 @@ static bool keeps_nodes_public(const struct gn_scenario *s)
     struct gn_population population;
 
     gn_group_populate(&population, s, s->nodes);
-    const uint32_t first = gn_group_find(s, gn_slice_str(population.names[0]));
-    return first < s->groups_len ? gn_group_has_nats(&s->groups[first]) : gn_scenario_has_nats(s);
+    return gn_group_keeps_public(s, &population);
+}
+
+static bool restart_is_unfinished(const struct gn_scenario *s)
+{
+    bool found = s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration);
+
+    for (const struct gn_scenario_group *g = s->groups; g < s->groups + s->groups_len; g++) {
+        found |= g->own.restart_over > s->duration - gn_scenario_when(&g->own.restart_at, s->duration);
+    }
+    return found;
+}
+
+static void warn_of_empty_crashes(struct gn_cli_sim_input *in, const char *name)
+{
+    const struct gn_scenario *s = &in->scenario;
+    struct gn_population p;
+
+    gn_group_populate(&p, s, s->nodes);
+    for (uint32_t i = 0; i < p.len; i++) {
+        const uint32_t group = gn_group_find(s, gn_slice_str(p.names[i]));
+        const uint32_t percent = group < s->groups_len ? s->groups[group].own.crash_percent : 0;
+        if (percent > 0 && gn_draw_share(gn_population_size(&p, i, s->nodes), percent) == 0) {
+            gn_cli_sim_add_warning(in, "%s: [group %s] churn.crash is less than one node", name, p.names[i]);
+        }
+    }
 }
 
 /* Refuses a fault that does not fit into a run of whole nodes, because the run would pass without testing it. */
@@ -100,8 +125,7 @@ static int check_whole_faults(const struct gn_scenario *s, const char *name)
                           ? "[churn] crowd is less than one node"
                       : s->cluster_over > s->duration - gn_scenario_when(&s->cluster_at, s->duration)
                           ? "the measurement ends before the crowd has joined"
-                      : s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)
-                          ? "the measurement ends before the rolling restart does"
+                      : restart_is_unfinished(s)      ? "the measurement ends before the rolling restart does"
                       : s->suspend_for >= s->duration ? "[clock] suspend_for must be shorter than the duration"
                                                       : NULL;
 
@@ -132,6 +156,7 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
         gn_cli_sim_add_warning(in, "%s: every group has NATs, so one node in 16, and at least 4, are kept public",
                                name);
     }
+    warn_of_empty_crashes(in, name);
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
     }

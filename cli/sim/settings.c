@@ -34,7 +34,8 @@ static json_t *list_not_measured(const json_t *document)
     } fields[] = {{"lookups", "p50_ms", "judged"},          {"lookups", "p95_ms", "judged"},
                   {"lookups", "mean_hops", "judged"},       {"values", "read_p50_ms", "reads_found"},
                   {"values", "read_p95_ms", "reads_found"}, {"values", "overlap_percent", "acknowledged"},
-                  {"values", "lost", "acknowledged"},       {"partitions", "whole_s", "whole"}};
+                  {"values", "lost", "acknowledged"},       {"values", "put_p50_ms", "acknowledged"},
+                  {"values", "put_p95_ms", "acknowledged"}, {"partitions", "whole_s", "whole"}};
     json_t *list = json_array();
 
     for (size_t i = 0; i < GN_ARRAY_LEN(fields); i++) {

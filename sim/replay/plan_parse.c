@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "sim/replay/plan_text.h"
 #include "sim/run/action.h"
+#include "sim/testbed/cities.h"
 
 #define HEX_BYTES 8U
 
@@ -274,6 +275,25 @@ static enum gn_err read_plan_group(struct in *in, struct gn_population *p, uint3
     return err == GN_OK ? read_net(in, &p->nets[p->len++], true) : err;
 }
 
+/* Parses the optional lines that follow the latest "group" line, and reads the name on the line after them. */
+static enum gn_err read_group_details(struct in *in, struct gn_plan_head *head, struct gn_slice *name)
+{
+    const uint32_t group = head->population.len - 1U;
+    uint64_t location = 0;
+    enum gn_err err = read_name(in, name);
+
+    if (err == GN_OK && gn_text_is(*name, "place")) {
+        err = read_number(in, &location, gn_text_trim(in->line), "place", (uint64_t[2]){1, GN_CITIES});
+        head->population.locations[group] = (uint32_t)location;
+        err = err == GN_OK ? read_name(in, name) : err;
+    }
+    if (err == GN_OK && gn_text_is(*name, "options")) {
+        err = read_escaped(in, head->group_options[group], "options");
+        err = err == GN_OK ? read_name(in, name) : err;
+    }
+    return err;
+}
+
 /* Parses the header, up to and including the line "entries". */
 static enum gn_err read_head(struct in *in, struct gn_plan *p)
 {
@@ -290,7 +310,7 @@ static enum gn_err read_head(struct in *in, struct gn_plan *p)
     }
     while (err == GN_OK && gn_text_is(name, "group")) {
         err = read_plan_group(in, &p->head.population, p->head.nodes);
-        err = err == GN_OK ? read_name(in, &name) : err;
+        err = err == GN_OK ? read_group_details(in, &p->head, &name) : err;
     }
     if (err == GN_OK && !gn_text_is(name, "entries")) {
         err = FAIL(in, "found '%.*s' instead of 'entries'", shown_word_length(name), (const char *)name.data);

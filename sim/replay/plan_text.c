@@ -174,15 +174,25 @@ static bool is_field_set(const struct gn_plan *p, const struct gn_plan_text_fiel
                : (f->kind == GN_PLAN_TEXT_U32 ? load_u32(at) : load_u64(at)) != 0;
 }
 
-/* Prints one line for each group, with its name, its first node and its own network parameters. */
-static void put_groups(struct out *o, const struct gn_population *p)
+/* Prints one line for each group, with its name, its first node and its own network parameters. The group's place and
+ * its options follow on their own lines. */
+static void put_groups(struct out *o, const struct gn_plan_head *head)
 {
+    const struct gn_population *p = &head->population;
+
     for (uint32_t i = 0; i < p->len; i++) {
         put(o, "group %s %" PRIu32, p->names[i], p->first[i]);
         for (const struct gn_plan_net_field *f = gn_plan_net_fields; f->name; f++) {
             if (gn_plan_net_is_per_group(f->offset) && gn_plan_net_get(&p->nets[i], f) != 0) {
                 put(o, " %s=%" PRIu32, f->name, gn_plan_net_get(&p->nets[i], f));
             }
+        }
+        if (p->locations[i] > 0) {
+            put(o, "\nplace %" PRIu32, p->locations[i]);
+        }
+        if (head->group_options[i][0]) {
+            put(o, "\noptions ");
+            put_escaped(o, (const uint8_t *)head->group_options[i]);
         }
         put(o, "\n");
     }
@@ -198,7 +208,7 @@ size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *
             put_field(&o, p, f);
         }
     }
-    put_groups(&o, &p->head.population);
+    put_groups(&o, &p->head);
     put(&o, "entries\n");
     return o.len;
 }

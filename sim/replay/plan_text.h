@@ -6,6 +6,7 @@
  *     seed 7
  *     ...
  *     group servers 0 up=100000
+ *     place 28
  *     entries
  *     0.000000 0 start fresh
  *     150.250000 * cut
@@ -26,7 +27,7 @@
 
 #define GN_PLAN_TEXT_MAGIC "ghostnet plan"
 #define GN_PLAN_TEXT_VERSION 1U
-#define GN_PLAN_TEXT_HEAD_MAX 10240U
+#define GN_PLAN_TEXT_HEAD_MAX 24576U
 #define GN_PLAN_TEXT_LINE_MAX 256U
 
 /* ---- Header fields, shared by the printer and the parser ---- */

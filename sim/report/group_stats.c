@@ -14,7 +14,7 @@ void gn_group_stats_init(struct gn_group_stats *s, const struct gn_alloc *alloc,
         struct gn_group_result *g = &s->results.list[i];
         memcpy(g->name, population->names[i], sizeof g->name);
         g->first = population->first[i];
-        g->nodes = (i + 1U < population->len ? population->first[i + 1U] : nodes) - g->first;
+        g->nodes = gn_population_size(population, i, nodes);
     }
 }
 

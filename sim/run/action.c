@@ -83,6 +83,14 @@ static enum gn_err run_cut(struct gn_sim *s, const struct gn_plan_entry *e)
     return GN_OK;
 }
 
+static enum gn_err run_isolation(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    if (e->args[0] <= s->head.population.len) {
+        gn_sim_isolate(s, (uint32_t)e->args[0] - 1U, e->act == GN_ACTION_ISOLATE);
+    }
+    return GN_OK;
+}
+
 static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     s->has_nats = true;
@@ -250,6 +258,11 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_READ_KEY] = {"read-key", "reads a mutable key on a random node other than its owner", GN_ACTION_WORK,
                             .worldwide = true, .args = {{"key", GN_SHAPE_NUMBER, 0, GN_PLAN_KEYS_MAX - 1U}},
                             .run = run_read_key},
+    [GN_ACTION_ISOLATE] = {"isolate", "cuts a group off from all other nodes; groups are numbered from 1",
+                           GN_ACTION_FAULT, .worldwide = true,
+                           .args = {{"group", GN_SHAPE_NUMBER, 1, GN_POPULATION_MAX}}, .run = run_isolation},
+    [GN_ACTION_RECONNECT] = {"reconnect", "ends the isolation of a group", GN_ACTION_FAULT, .worldwide = true,
+                             .args = {{"group", GN_SHAPE_NUMBER, 1, GN_POPULATION_MAX}}, .run = run_isolation},
 };
 
 bool gn_action_find(uint16_t *out, const struct gn_plan *p, struct gn_slice name)

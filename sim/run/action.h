@@ -46,6 +46,8 @@ enum gn_action_id {
     GN_ACTION_QUEUE_KEY,
     GN_ACTION_QUEUE_END,
     GN_ACTION_READ_KEY,
+    GN_ACTION_ISOLATE,
+    GN_ACTION_RECONNECT,
     GN_ACTIONS,
 };
 

@@ -7,9 +7,11 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/generate.h"
+#include "sim/run/sim.h"
 #include "sim/scenario/group.h"
 
 #define SETTLE GN_MINUTES(2)
@@ -45,9 +47,10 @@ struct gn_expand {
     gn_time_us window_end;
     bool filling;    /* True while the current window is only partly filled. */
     uint32_t values; /* Number of put entries generated so far. */
-    /* For each node, whether the entries so far leave it running. NULL if the scenario has no mass crash. */
+    /* For each node, whether the entries so far leave it running. NULL if the scenario has no crash. */
     bool *running;
-    uint64_t crash_below; /* The mass crash hits the running nodes whose gn_generator_crash_order is lower. */
+    /* A crash hits the running nodes whose gn_generator_crash_order is lower. */
+    uint64_t crash_below[GN_GENERATOR_CRASHES];
 };
 
 /* ---- Sorting entries ---- */
@@ -175,39 +178,61 @@ static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
     return true;
 }
 
-/* ---- The mass crash ---- */
+/* ---- Crashes ---- */
 
-static uint32_t count_running_below(const struct gn_expand *x, uint64_t order)
+/* The nodes from `first` to just before `end`, of which a crash hits `percent`. */
+struct crash {
+    enum gn_generator_crash kind;
+    uint32_t first, end, percent;
+};
+
+static struct crash describe_crash(const struct gn_generator_view *v, enum gn_generator_crash kind, uint32_t place)
+{
+    const struct gn_population *p = &v->head.population;
+    const uint32_t group = gn_population_find(p, place), first = p->first[group];
+
+    return kind == GN_GENERATOR_MASS_CRASH
+               ? (struct crash){kind, 0, v->head.nodes, v->scenario->crash_percent}
+               : (struct crash){kind, first, first + gn_population_size(p, group, v->head.nodes),
+                                v->groups[group]->own.crash_percent};
+}
+
+static uint32_t count_running_below(const struct gn_expand *x, const struct crash *c, uint64_t order)
 {
     uint32_t count = 0;
 
-    for (uint32_t place = 0; place < x->view.head.nodes; place++) {
-        count += x->running[place] && gn_generator_crash_order(&x->view, place) < order;
+    for (uint32_t place = c->first; place < c->end; place++) {
+        count += x->running[place] && gn_generator_crash_order(&x->view, c->kind, place) < order;
     }
     return count;
 }
 
-/* Sets `crash_below` by bisection, so that exactly the scenario's share of the running nodes crashes. */
-static void choose_crash_victims(struct gn_expand *x)
+/* Finds by bisection the order below which exactly the crash's share of the running nodes is. */
+static uint64_t choose_crash_victims(const struct gn_expand *x, const struct crash *c)
 {
-    uint32_t wanted = gn_draw_share(count_running_below(x, UINT64_MAX), x->view.scenario->crash_percent), count = 0;
+    uint32_t wanted = gn_draw_share(count_running_below(x, c, UINT64_MAX), c->percent), count = 0;
+    uint64_t below = 0;
 
     for (uint64_t bit = UINT64_C(1) << 63U; bit != 0 && count != wanted; bit >>= 1U) {
-        count = count_running_below(x, x->crash_below | bit);
-        x->crash_below |= count <= wanted ? bit : 0;
+        count = count_running_below(x, c, below | bit);
+        below |= count <= wanted ? bit : 0;
     }
+    return below;
 }
 
-/* Tracks which nodes are running. Returns false if the entry is a candidate for the mass crash that is spared. */
+/* Tracks which nodes are running. Returns false if the entry is a candidate for a crash that is spared. The candidates
+ * of a crash arrive in the order of their nodes, so the crashes of two groups never interleave. */
 static bool track_running(struct gn_expand *x, const struct due *d)
 {
     const struct gn_plan_entry *e = &d->entry;
+    const enum gn_generator_crash kind = gn_generators[d->source].crash;
 
-    if (gn_generators[d->source].is_mass_crash) {
-        if (e->place == 0) {
-            choose_crash_victims(x);
+    if (kind != GN_GENERATOR_NO_CRASH) {
+        const struct crash c = describe_crash(&x->view, kind, e->place);
+        if (e->place == c.first) {
+            x->crash_below[kind] = choose_crash_victims(x, &c);
         }
-        if (!x->running[e->place] || gn_generator_crash_order(&x->view, e->place) >= x->crash_below) {
+        if (!x->running[e->place] || gn_generator_crash_order(&x->view, kind, e->place) >= x->crash_below[kind]) {
             return false;
         }
     }
@@ -230,7 +255,9 @@ enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
         }
         const struct due *d = &x->due[x->due_next++];
         *out = d->entry;
-        if (number_values(x, out) && (!x->running || track_running(x, d))) {
+        const bool lacks_power =
+            out->act == GN_ACTION_START && gn_generator_is_group_gone(&x->view, out->place, out->at);
+        if (!lacks_power && number_values(x, out) && (!x->running || track_running(x, d))) {
             GN_CHECK(gn_action_is_valid(out, x->view.head.nodes));
             return GN_OK;
         }
@@ -263,6 +290,12 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
     if (scenario->net.fidelity == GN_TESTBED_WHOLE) {
         out->concurrency = 0;
         out->workload = scenario->workload;
+        for (uint32_t i = 0; i < out->population.len; i++) {
+            const uint32_t found = gn_group_find(scenario, gn_slice_str(out->population.names[i]));
+            if (found < scenario->groups_len) {
+                memcpy(out->group_options[i], scenario->groups[found].own.options, sizeof out->group_options[i]);
+            }
+        }
         out->workload.settle = gn_time_max(out->workload.settle, gn_scenario_has_values(scenario) ? TAIL_VALUES : 0);
         out->end = out->workload.program[0] ? out->work_end + out->workload.settle : out->end;
     }
@@ -309,6 +342,7 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
                           const struct gn_churn_trace *trace, const struct gn_alloc *alloc)
 {
     struct gn_expand *x = gn_alloc_zeroed(alloc, 1, sizeof *x);
+    bool has_crash = scenario->crash_percent > 0;
     enum gn_err err;
 
     *out = NULL;
@@ -320,10 +354,14 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
     for (uint32_t i = 0; i < GN_POPULATION_MAX; i++) {
         const uint32_t found = gn_group_find(scenario, gn_slice_str(head->population.names[i]));
         x->view.groups[i] = found < scenario->groups_len ? &scenario->groups[found] : &x->view.other;
+        has_crash |= x->view.groups[i]->own.crash_percent > 0;
+    }
+    if (gn_group_keeps_public(scenario, &head->population)) {
+        x->view.kept_public = (uint32_t)gn_max(head->nodes / 16U, GN_SIM_PUBLIC_NODES_MIN);
     }
     x->cursors = gn_alloc_zeroed(alloc, GN_GENERATORS, sizeof *x->cursors);
-    x->running = scenario->crash_percent > 0 ? gn_alloc_zeroed(alloc, head->nodes, sizeof *x->running) : NULL;
-    err = x->cursors && (x->running || scenario->crash_percent == 0) ? GN_OK : GN_E_NO_MEMORY;
+    x->running = has_crash ? gn_alloc_zeroed(alloc, head->nodes, sizeof *x->running) : NULL;
+    err = x->cursors && (x->running || !has_crash) ? GN_OK : GN_E_NO_MEMORY;
     for (size_t i = 0; err == GN_OK && i < GN_GENERATORS; i++) {
         err = open_source(x, i);
     }

@@ -2,6 +2,7 @@
 #include "sim/run/generate.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/state.h"
@@ -21,6 +22,8 @@
 #define DRAW_CUT 7U /* The random choices for a partition use this counter value and the next four. */
 #define DRAW_BACK 12U
 #define DRAW_LEAVE 13U
+#define DRAW_GROUP_CRASH 14U
+#define DRAW_GROUP_BACK 15U
 /* Nodes that should initially be offline leave within the first 1 / LEAVE_WITHIN of the warm-up. */
 #define LEAVE_WITHIN 4U
 /* First gn_draw counter value for freezes and suspends, which each use a range of 2^33 values. */
@@ -66,7 +69,8 @@ bool gn_generator_keeps_tables(const struct gn_scenario *s)
     bool back = returns_with_disk(&s->churn);
 
     for (uint32_t i = 0; i < s->groups_len; i++) {
-        back |= returns_with_disk(&s->groups[i].churn);
+        const struct gn_scenario_group *g = &s->groups[i];
+        back |= returns_with_disk(&g->churn) || g->own.restart_over > 0 || g->own.gone_for > 0;
     }
     return back || s->restart_over > 0 || s->gone_region > 0 || s->trace_file[0] != '\0';
 }
@@ -142,38 +146,95 @@ static void end_life(const struct gn_generator_view *v, struct gn_plan_entry *e,
     e->act = graceful ? GN_ACTION_LEAVE : GN_ACTION_CRASH;
 }
 
-/* ---- Regions ---- */
+/* ---- Outages and cuts of regions and groups ---- */
 
 static bool is_in_region(const struct gn_generator_view *v, uint32_t place, uint32_t number)
 {
-    return number > 0 && gn_regions_of(v->head.net.regions, v->head.seed, place, v->head.nodes) + 1U == number;
+    return number > 0 &&
+           gn_testbed_region_of(&v->head.net, &v->head.population, v->head.seed, place, v->head.nodes) + 1U == number;
 }
 
-#define BACK_WITHIN GN_MINUTES(1) /* Nodes restart within this time after a regional outage ends. */
+#define BACK_WITHIN GN_MINUTES(1) /* Nodes restart within this time after an outage ends. */
 
-static gn_time_us region_is_back(const struct gn_generator_view *v, uint32_t place)
+/* An outage as one node experiences it. All fields are 0 if the node has no such outage. */
+struct outage {
+    gn_time_us from, to;
+    gn_time_us back; /* The time at which the node starts again. */
+};
+
+static struct outage make_outage(const struct gn_generator_view *v, const struct gn_scenario_time *at, gn_time_us span,
+                                 uint64_t draw)
 {
-    return plan_time(v, &v->scenario->gone_at) + v->scenario->gone_for +
-           gn_draw_below(draw_fault(v, place, DRAW_BACK), (uint32_t)BACK_WITHIN);
+    const gn_time_us from = plan_time(v, at);
+
+    return (struct outage){from, from + span, from + span + gn_draw_below(draw, (uint32_t)BACK_WITHIN)};
+}
+
+static struct outage outage_of_region(const struct gn_generator_view *v, uint32_t place)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    return s->gone_for > 0 && is_in_region(v, place, s->gone_region)
+               ? make_outage(v, &s->gone_at, s->gone_for, draw_fault(v, place, DRAW_BACK))
+               : (struct outage){0};
+}
+
+static struct outage outage_of_group(const struct gn_generator_view *v, uint32_t place)
+{
+    const struct gn_scenario_own *own = &settings_of(v, place)->own;
+
+    return own->gone_for > 0 ? make_outage(v, &own->gone_at, own->gone_for, draw_fault(v, place, DRAW_GROUP_BACK))
+                             : (struct outage){0};
+}
+
+/* Returns the start time `at`, or the node's return if that time is within the outage. */
+static gn_time_us postpone_start(struct outage o, gn_time_us at)
+{
+    return at >= o.from && at < o.to ? o.back : at;
+}
+
+static gn_time_us when_power_is_back(const struct gn_generator_view *v, uint32_t place, gn_time_us at)
+{
+    const struct outage region = outage_of_region(v, place);
+
+    return postpone_start(region, postpone_start(outage_of_group(v, place), postpone_start(region, at)));
+}
+
+bool gn_generator_is_group_gone(const struct gn_generator_view *v, uint32_t place, gn_time_us at)
+{
+    return postpone_start(outage_of_group(v, place), at) != at;
+}
+
+static bool next_outage(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number, struct outage o)
+{
+    e->at = number == 0 ? o.from : when_power_is_back(v, e->place, o.back);
+    e->act = number == 0 ? GN_ACTION_CRASH : GN_ACTION_START;
+    e->word = number == 0 ? 0 : GN_START_AGAIN;
+    return number <= 1 && o.to > 0 && e->place < hostile_from(v);
 }
 
 static bool next_region_gone(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
-    e->at = number == 0 ? plan_time(v, &v->scenario->gone_at) : region_is_back(v, e->place);
-    e->act = number == 0 ? GN_ACTION_CRASH : GN_ACTION_START;
-    e->word = number == 0 ? 0 : GN_START_AGAIN;
-    return number <= 1 && v->scenario->gone_for > 0 && e->place < hostile_from(v) &&
-           is_in_region(v, e->place, v->scenario->gone_region);
+    return next_outage(v, e, number, outage_of_region(v, e->place));
 }
 
-/* Returns the start time `at`, postponed to the end of the outage if the node's region is down at that time. */
-static gn_time_us when_power_is_back(const struct gn_generator_view *v, uint32_t place, gn_time_us at)
+static bool next_group_gone(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
-    const struct gn_scenario *s = v->scenario;
-    gn_time_us gone = s->gone_region > 0 ? plan_time(v, &s->gone_at) : GN_TIME_NEVER;
+    return next_outage(v, e, number, outage_of_group(v, e->place));
+}
 
-    return at >= gone && at < gone + s->gone_for && is_in_region(v, place, s->gone_region) ? region_is_back(v, place)
-                                                                                           : at;
+/* The first node of a group generates the entries for that group. */
+static bool next_group_severed(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const uint32_t group = gn_population_find(&v->head.population, e->place);
+    const struct gn_scenario_own *own = &v->groups[group]->own;
+    const bool is_first = e->place == v->head.population.first[group];
+
+    e->at = plan_time(v, &own->cut_at) + (number == 0 ? 0 : own->cut_for);
+    e->place = 0;
+    e->act = number == 0 ? GN_ACTION_ISOLATE : GN_ACTION_RECONNECT;
+    e->args[0] = group + 1U;
+    return number <= 1 && own->cut_for > 0 && is_first;
 }
 
 static bool next_region_severed(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
@@ -268,37 +329,88 @@ static bool next_mass_crash(const struct gn_generator_view *v, struct gn_plan_en
     return number == 0 && v->scenario->crash_percent > 0;
 }
 
-uint64_t gn_generator_crash_order(const struct gn_generator_view *v, uint32_t place)
+static bool next_group_crash(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
+    const struct gn_scenario_own *own = &settings_of(v, e->place)->own;
+
+    e->at = plan_time(v, &own->crash_at);
+    e->act = GN_ACTION_CRASH;
+    return number == 0 && own->crash_percent > 0;
+}
+
+uint64_t gn_generator_crash_order(const struct gn_generator_view *v, enum gn_generator_crash crash, uint32_t place)
+{
+    if (crash == GN_GENERATOR_GROUP_CRASH) {
+        return draw_fault(v, place, DRAW_GROUP_CRASH);
+    }
     /* The nodes that drive the workload crash last. */
     return place < gn_scenario_drivers(v->scenario) ? UINT64_MAX - 1U - place : draw_fault(v, place, DRAW_CRASH);
+}
+
+/* Returns a node's turn in a rolling restart that lasts `over`. Each group is spread evenly over that time, and so are
+ * the nodes that are kept public. The first turn of each such set is delayed by a different part of
+ * its interval, so that small groups do not stop together. Multiples of the golden ratio keep those parts far apart. */
+static gn_time_us restart_turn(const struct gn_generator_view *v, uint32_t place, gn_time_us over)
+{
+    const struct gn_population *p = &v->head.population;
+    const uint32_t group = gn_population_find(p, place), set = group + (v->kept_public > 0 && place >= v->kept_public);
+    uint32_t first = p->first[group], end = first + gn_population_size(p, group, v->head.nodes);
+
+    if (place < v->kept_public) {
+        end = (uint32_t)gn_min(end, v->kept_public);
+    } else {
+        first = (uint32_t)gn_max(first, v->kept_public);
+    }
+    const gn_time_us interval = over / (end - first);
+    return interval * (place - first) + interval / 1000U * (set * 618U % 1000U);
+}
+
+static bool next_stop_and_start(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number,
+                                gn_time_us stop, gn_time_us down)
+{
+    e->at = number == 0 ? stop : stop + down;
+    if (number == 0) {
+        end_life(v, e, UINT32_MAX);
+    } else {
+        e->act = GN_ACTION_START;
+        e->word = GN_START_AGAIN;
+    }
+    return number <= 1;
 }
 
 static bool next_restart(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     const struct gn_scenario *s = v->scenario;
 
-    if (number == 0) {
-        e->at = plan_time(v, &s->restart_at) + s->restart_over / v->head.nodes * e->place;
-        end_life(v, e, UINT32_MAX);
-    } else {
-        e->at += s->restart_down;
-        e->act = GN_ACTION_START;
-        e->word = GN_START_AGAIN;
+    return s->restart_over > 0 &&
+           next_stop_and_start(v, e, number, plan_time(v, &s->restart_at) + restart_turn(v, e->place, s->restart_over),
+                               s->restart_down);
+}
+
+static bool next_group_restart(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario_own *own = &settings_of(v, e->place)->own;
+
+    if (own->restart_over == 0 || e->place >= hostile_from(v)) {
+        return false;
     }
-    return s->restart_over > 0 && number <= 1;
+    const struct gn_population *p = &v->head.population;
+    const uint32_t group = gn_population_find(p, e->place);
+    const gn_time_us interval = own->restart_over / gn_population_size(p, group, v->head.nodes);
+    const gn_time_us stop = plan_time(v, &own->restart_at) + interval * (e->place - p->first[group]);
+    const gn_time_us start = when_power_is_back(v, e->place, stop + own->restart_down);
+    return next_stop_and_start(v, e, number, stop, start - stop);
 }
 
 /* ---- Faults ---- */
 
 static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
-    uint32_t x = gn_draw_below(draw_fault(v, e->place, DRAW_NAT), 100), seeds = v->head.nodes / 16U;
+    uint32_t x = gn_draw_below(draw_fault(v, e->place, DRAW_NAT), 100);
 
     e->at = 0;
     e->act = GN_ACTION_NAT;
-    /* A network needs public nodes. If a group has no NAT, that group is the first, and provides those nodes. */
-    if (number > 0 || (gn_group_has_nats(v->groups[0]) && (e->place < seeds || e->place < GN_SIM_PUBLIC_NODES_MIN))) {
+    if (number > 0 || e->place < v->kept_public || e->place >= hostile_from(v)) {
         return false;
     }
     for (uint32_t kind = GN_NAT_NONE + 1U; kind < GN_NAT_KINDS; kind++) {
@@ -456,11 +568,14 @@ static bool next_lookup(const struct gn_generator_view *v, struct gn_plan_entry 
     return next_work(v, e, number, settings_of(v, e->place)->lookup_every);
 }
 
-/* Generates a put. One value in 16 is too large for a datagram and is sent over a stream. */
+/* Generates a put. With mixed sizes, one value in 16 is too large for a datagram and is sent over a stream. */
 static bool next_put(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
+    const uint32_t bytes = settings_of(v, e->place)->value_bytes;
+
     e->act = GN_ACTION_PUT;
-    e->args[1] = (draw_work(v, e, number, 1) & 15U) == 0
+    e->args[1] = bytes > 0 ? bytes
+                 : (draw_work(v, e, number, 1) & 15U) == 0
                      ? GN_SIM_VALUE_MAX
                      : VALUE_MIN + gn_draw_below(draw_work(v, e, number, 2), VALUE_SPAN);
     return next_work(v, e, number, settings_of(v, e->place)->put_every);
@@ -548,7 +663,7 @@ static bool next_key_read(const struct gn_generator_view *v, struct gn_plan_entr
 const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_nat},
     {.next = next_life},
-    {.next = next_mass_crash, .is_mass_crash = true},
+    {.next = next_mass_crash, .crash = GN_GENERATOR_MASS_CRASH},
     {.next = next_trace, .worldwide = true},
     {.next = next_restart},
     {.next = next_cut, .worldwide = true},
@@ -570,4 +685,8 @@ const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_key_write, .worldwide = true},
     {.next = next_key_update, .worldwide = true},
     {.next = next_key_read, .worldwide = true},
+    {.next = next_group_restart},
+    {.next = next_group_gone},
+    {.next = next_group_severed},
+    {.next = next_group_crash, .crash = GN_GENERATOR_GROUP_CRASH},
 };

@@ -1,4 +1,5 @@
 /* sim/run/lifecycle.c - nodes join, leave, crash and sleep, and partitions start and end. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -116,6 +117,9 @@ static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
 
     if (other == place) { /* The first node has no peer to bootstrap from. */
         finish_join(s, place, GN_OK);
+        if (s->measuring && !is_server(s, place)) { /* All servers are down, and none of them can find this client. */
+            schedule_check(s, place);
+        }
         return s->err;
     }
     return join_through(s, place, other);
@@ -297,11 +301,33 @@ void gn_sim_begin(struct gn_sim *s)
                        "only %u of %u nodes had joined when the measurement started", joined, up);
 }
 
+static void update_cut(struct gn_sim *s)
+{
+    const bool cut = s->is_partitioned || s->isolated != 0;
+
+    gn_sim_partition_changes(s, cut);
+    s->cut = cut;
+    gn_sim_disturbed(s);
+}
+
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
 {
     gn_sim_record_fault(s, "partition", groups != NULL);
     gn_testbed_set_groups(s->testbed, groups);
-    gn_sim_partition_changes(s, groups != NULL);
-    s->cut = groups != NULL;
-    gn_sim_disturbed(s);
+    s->is_partitioned = groups != NULL;
+    update_cut(s);
+}
+
+void gn_sim_isolate(struct gn_sim *s, uint32_t group, bool begins)
+{
+    char label[GN_POPULATION_NAME_MAX + sizeof " cut off"];
+
+    if (begins == ((s->isolated >> group & 1U) != 0)) {
+        return;
+    }
+    (void)snprintf(label, sizeof label, "%s cut off", s->head.population.names[group]);
+    gn_sim_record_fault(s, label, begins);
+    s->isolated ^= 1U << group;
+    gn_testbed_set_isolated(s->testbed, s->isolated);
+    update_cut(s);
 }

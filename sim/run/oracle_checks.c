@@ -258,10 +258,11 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
 
 void gn_sim_keep_time(struct gn_sim *s, const struct gn_sim_op *op, gn_time_us elapsed)
 {
-    const bool is_get = op->type == GN_SIM_OP_GET;
-    struct gn_sim_times *t = is_get ? &s->reads : &s->latencies;
+    const bool is_get = op->type == GN_SIM_OP_GET, is_put = op->type == GN_SIM_OP_PUT;
+    const enum gn_group_op kind = is_get ? GN_GROUP_GET : is_put ? GN_GROUP_PUT : GN_GROUP_LOOKUP;
+    struct gn_sim_times *t = is_get ? &s->reads : is_put ? &s->puts : &s->latencies;
 
-    if (!gn_group_stats_add_duration(&s->groups, op->place, is_get ? GN_GROUP_GET : GN_GROUP_LOOKUP, elapsed)) {
+    if (!gn_group_stats_add_duration(&s->groups, op->place, kind, elapsed)) {
         s->err = GN_E_NO_MEMORY;
     }
     if (t->len == t->cap) {

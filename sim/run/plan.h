@@ -62,7 +62,8 @@ struct gn_plan_head {
     gn_time_us end;      /* End of the run. It can be earlier than `begin` or `work_end` if the run was stopped. */
     struct gn_testbed_net net;
     struct gn_population population;
-    gn_time_us recover;   /* Grace period after a fault in which lookups may fail. */
+    char group_options[GN_POPULATION_MAX][GN_PLAN_PATH_MAX]; /* The further settings of each group's whole nodes. */
+    gn_time_us recover;                                      /* Grace period after a fault in which lookups may fail. */
     gn_time_us ttl;       /* Lifetime of the records that are put, or 0 for the longest possible lifetime. */
     uint32_t concurrency; /* Number of queued operations that one node runs concurrently. 0 means 1. */
     struct gn_plan_workload workload;

@@ -112,7 +112,8 @@ void gn_sim_record_entry(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     const struct gn_action *a = &s->actions[e->act];
     bool elsewhere = e->act == GN_ACTION_CUT || e->act == GN_ACTION_SPLIT || e->act == GN_ACTION_HEAL ||
-                     e->act == GN_ACTION_SEVER || e->act == GN_ACTION_CRASH ||
+                     e->act == GN_ACTION_SEVER || e->act == GN_ACTION_ISOLATE || e->act == GN_ACTION_RECONNECT ||
+                     e->act == GN_ACTION_CRASH ||
                      e->act == GN_ACTION_LEAVE; /* These actions are recorded by the functions that execute them. */
     char label[GN_RECORDER_LABEL];
 

@@ -85,6 +85,10 @@ static void report_values(const struct gn_sim *s, struct gn_sim_report *out)
         out->values_before_crash_gone += v->before_crash && gone;
         out->values_expired += v->acknowledged && !gone && gn_testbed_wall(s->testbed) >= v->expires_at;
     }
+    out->read_p50_us = percentile_of(&s->reads, 50);
+    out->read_p95_us = percentile_of(&s->reads, 95);
+    out->put_p50_us = percentile_of(&s->puts, 50);
+    out->put_p95_us = percentile_of(&s->puts, 95);
     out->not_started = s->not_started;
     out->keys = s->key_counts;
     out->puts_started = s->puts_started;
@@ -102,6 +106,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     gn_testbed_totals(s->testbed, &totals);
     sort_times(&s->latencies);
     sort_times(&s->reads);
+    sort_times(&s->puts);
     memset(out, 0, sizeof *out); /* Clear the padding too, because reports are compared with memcmp. */
     out->nodes = s->head.nodes;
     out->nodes_up = s->joined;
@@ -114,8 +119,6 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     out->claims = s->claims;
     out->p50_us = percentile_of(&s->latencies, 50);
     out->p95_us = percentile_of(&s->latencies, 95);
-    out->read_p50_us = percentile_of(&s->reads, 50);
-    out->read_p95_us = percentile_of(&s->reads, 95);
     out->mean_hops_milli = s->hops_of > 0 ? s->hops * 1000U / s->hops_of : 0;
     out->traffic_bytes_per_node_s = traffic_rate(s, measured, measured->bytes - s->bytes_at_begin) / 1000U;
     report_values(s, out);

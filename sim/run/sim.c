@@ -62,6 +62,8 @@ static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_
         return gn_sim_wake(s, place, argument);
     case GN_SIM_RECHECK:
         return gn_sim_recheck(s, argument);
+    case GN_SIM_PROBE:
+        return gn_sim_probe(s, argument);
     }
     return GN_E_INVALID;
 }
@@ -240,6 +242,7 @@ void gn_sim_free(struct gn_sim *s)
     gn_group_stats_fini(&s->groups);
     gn_alloc_free(&s->meter.alloc, s->latencies.us);
     gn_alloc_free(&s->meter.alloc, s->reads.us);
+    gn_alloc_free(&s->meter.alloc, s->puts.us);
     gn_alloc_free(&s->meter.alloc, s->checks);
     gn_alloc_free(&s->meter.alloc, s->inspectors);
     gn_alloc_free(&s->meter.alloc, s->places);

@@ -24,7 +24,7 @@
 struct gn_recorder;
 
 #define GN_SIM_NODES_MIN 20U
-/* Unless a group has no NAT, this many nodes, and at least 1/16 of all nodes, are kept public. */
+/* If every group has NATs, this many nodes, and at least 1/16 of all nodes, are kept public. */
 #define GN_SIM_PUBLIC_NODES_MIN 4U
 #define GN_SIM_WHOLE_NODES_MIN 2U
 #define GN_SIM_WHOLE_NODES_MAX 1000U
@@ -103,6 +103,7 @@ struct gn_sim_report {
     gn_time_us p50_us, p95_us;
     /* Median and p95 of the time that a read took to receive the first copy of its value. */
     gn_time_us read_p50_us, read_p95_us;
+    gn_time_us put_p50_us, put_p95_us; /* Median and p95 of the time until a put was acknowledged. */
     uint64_t mean_hops_milli;
     uint64_t traffic_bytes_per_node_s; /* Bytes sent per node per second during the measurement. */
     uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */

@@ -43,6 +43,7 @@ enum gn_sim_alarm_kind {
     GN_SIM_RECHECK,         /* Reads a value again from a random node. */
     GN_SIM_CHECK_BOOTSTRAP, /* Joins again if the node has few peers and has lost its bootstrap node. */
     GN_SIM_RUN_QUEUE,       /* Starts the next operations in a node's queue. */
+    GN_SIM_PROBE,           /* Reads a value that the final reads have missed from a well-connected node. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
@@ -66,11 +67,12 @@ struct gn_sim;
 struct gn_sim_op {
     enum gn_sim_op_type type;
     bool running;
-    bool excused; /* True if the node slept or its clock changed, so the operation may finish late or fail. */
-    bool counted; /* True if the operation started during the measurement. */
-    bool strict;  /* True if the operation started outside the grace period of any fault. */
-    bool found;   /* True if a get has received the value. */
-    bool queued;  /* True if the operation is from the node's queue. */
+    bool excused;  /* True if the node slept or its clock changed, so the operation may finish late or fail. */
+    bool counted;  /* True if the operation started during the measurement. */
+    bool strict;   /* True if the operation started outside the grace period of any fault. */
+    bool found;    /* True if a get has received the value. */
+    bool is_probe; /* True if the operation is a get that GN_SIM_PROBE has started. */
+    bool queued;   /* True if the operation is from the node's queue. */
     uint32_t place;
     uint32_t number;
     uint32_t next_free;     /* Number of the next free operation plus 1, or 0 at the end of the free list. */
@@ -100,10 +102,13 @@ struct gn_sim_value {
     bool before_crash; /* True if the put was acknowledged before any node stopped during the measurement. */
     /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
     bool orphaned;
-    uint8_t misses;  /* Number of consecutive reads that did not find the value. */
+    /* The consecutive reads that did not find the value, and those among them that show the value to be unreadable. */
+    uint8_t misses, proofs;
+    bool is_probed;  /* True while GN_SIM_PROBE alarms read the value. */
     bool had_copies; /* True if the observer's previous count found a copy. */
     gn_wall_s expires_at;
     gn_time_us acknowledged_at;
+    gn_time_us missed_at; /* When the latest read that counts in `proofs` ended. */
 };
 
 struct gn_sim_key {
@@ -204,14 +209,18 @@ struct gn_sim {
     bool has_clock_jumps;
     struct gn_sim_times latencies; /* Durations of the lookups whose result was checked. */
     struct gn_sim_times reads;     /* For each successful read, the time until the first copy of the value arrived. */
+    struct gn_sim_times puts;      /* Durations of the acknowledged puts. */
+    bool has_read_all;             /* True once the final reads have started. */
     gn_time_us origin;             /* Testbed time at which the run started. */
     gn_time_us end;                /* Testbed time at which the run ends. */
     gn_time_us calm_from;          /* Testbed time of the latest fault. */
     bool is_recovery_checked;      /* A lookup has been required to succeed since that fault. */
-    bool cut;                      /* True during a partition. */
-    bool healing;                  /* True from the end of a partition until the network has reconnected. */
-    gn_time_us healed_at;          /* Testbed time at which the latest partition ended. */
-    uint64_t healed_bytes;         /* Total bytes that all nodes had sent at `healed_at`. */
+    bool is_partitioned;
+    uint32_t isolated;     /* One bit for each group that is cut off from all other nodes. */
+    bool cut;              /* True during a partition, and while a group is cut off. */
+    bool healing;          /* True from the end of a partition until the network has reconnected. */
+    gn_time_us healed_at;  /* Testbed time at which the latest partition ended. */
+    uint64_t healed_bytes; /* Total bytes that all nodes had sent at `healed_at`. */
     struct gn_sim_heals heals;
     gn_time_us crashed_at; /* Testbed time at which a node last crashed or left. */
     bool measuring;
@@ -268,6 +277,8 @@ void gn_sim_begin(struct gn_sim *s);
 void gn_sim_crash(struct gn_sim *s, uint32_t place);
 /* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups);
+/* Starts or ends the isolation of a group of the population from all other nodes. */
+void gn_sim_isolate(struct gn_sim *s, uint32_t group, bool begins);
 /* Shuts a node down cleanly, which lets it save its routing table. */
 void gn_sim_leave(struct gn_sim *s, uint32_t place);
 enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span);
@@ -332,6 +343,8 @@ enum gn_err gn_sim_read_all(struct gn_sim *s);
  * random. */
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number);
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
+/* Handles GN_SIM_PROBE. */
+enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value);
 void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 /* Flags the values that only this node stores, so that losing them violates no invariant. Call it just before the
  * node stops. */
@@ -345,7 +358,7 @@ bool gn_sim_is_calm(const struct gn_sim *s);
 /* Writes the id of the node closest to `target` that `requester` can reach to `out`, or zero if there is no such
  * node. */
 void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
-/* Keeps the duration of a lookup or a get. Sets s->err if allocation fails, which ends the run. */
+/* Keeps the duration of a lookup, a get or a put. Sets s->err if allocation fails, which ends the run. */
 void gn_sim_keep_time(struct gn_sim *s, const struct gn_sim_op *op, gn_time_us elapsed);
 /* Scores a finished lookup, and returns true if it found the closest node. */
 bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);

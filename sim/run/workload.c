@@ -1,4 +1,5 @@
 /* sim/run/workload.c - runs lookups, puts and gets on the nodes, and checks their results. */
+#include <limits.h>
 #include <string.h>
 
 #include "base/array.h"
@@ -50,6 +51,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
     op->counted = s->measuring;
     op->found = false;
     op->queued = false;
+    op->is_probe = false;
     op->version = op->version_found = 0;
     op->place = place;
     op->value = 0;
@@ -280,6 +282,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 
 #define RECHECK_AFTER GN_SECONDS(30)
 #define UNSURE_AFTER GN_SECONDS(5)
+#define PROBE_EVERY GN_SECONDS(3)
 #define RECHECKS 3U
 #define VALUE_DRAWS 64U /* Random attempts to find a readable value, after which all values are scanned. */
 /* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
@@ -504,6 +507,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     v->acknowledged_at = gn_testbed_now(s->testbed);
     v->before_crash = s->crashed_at < s->origin + s->head.begin;
     s->values_acknowledged++;
+    gn_sim_keep_time(s, op, v->acknowledged_at - op->began);
     /* A crash during the put may have removed all the nodes that stored the value. */
     bool crashed = s->crashed_at >= op->began;
     v->orphaned = crashed && find_holder(s, v, NO_PLACE) == NO_PLACE;
@@ -515,7 +519,9 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
                        (unsigned)event->stored, op->stored);
 }
 
-static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, bool queued)
+enum read_kind { READ_PLAIN, READ_QUEUED, READ_PROBE };
+
+static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, enum read_kind kind)
 {
     struct gn_command c = {.type = s->head.providers ? GN_CMD_GET_PROVIDERS : GN_CMD_GET,
                            .target = s->values[value].target,
@@ -525,7 +531,8 @@ static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, 
     if (!op) {
         return GN_E_NO_MEMORY;
     }
-    op->queued = queued;
+    op->queued = kind == READ_QUEUED;
+    op->is_probe = kind == READ_PROBE;
     op->value = value;
     enum gn_err err = gn_sim_op_start(s, op, &c);
     s->gets_started += err != GN_E_AGAIN;
@@ -565,14 +572,14 @@ enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
     }
     /* A plan cannot know which puts succeed, and omitting the read would lower the rate of the workload. */
     v = is_value_readable(s, v) ? v : choose_readable_value(s, place);
-    return v ? read_value(s, place, (uint32_t)(v - s->values), false) : GN_OK;
+    return v ? read_value(s, place, (uint32_t)(v - s->values), READ_PLAIN) : GN_OK;
 }
 
 enum gn_err gn_sim_get_queued(struct gn_sim *s, uint32_t place, uint32_t number)
 {
     const struct gn_sim_value *v = find_value(s, number);
 
-    return is_value_readable(s, v) ? read_value(s, place, (uint32_t)(v - s->values), true) : GN_E_NOT_FOUND;
+    return is_value_readable(s, v) ? read_value(s, place, (uint32_t)(v - s->values), READ_QUEUED) : GN_E_NOT_FOUND;
 }
 
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number)
@@ -603,7 +610,47 @@ enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
     if (!v->acknowledged || v->lost || has_value_expired(s, v) || !s->places[reader].joined) {
         return GN_OK;
     }
-    return read_value(s, reader, value, false);
+    return read_value(s, reader, value, READ_PLAIN);
+}
+
+static bool has_good_link(const struct gn_sim *s, uint32_t place)
+{
+    const struct gn_population *p = &s->head.population;
+
+    return gn_testbed_net_is_good(p->len > 0 ? &p->nets[gn_population_find(p, place)] : &s->head.net);
+}
+
+/* Returns a random node among those that can best test a value, or NO_PLACE if no node has joined. A node that is not
+ * cut off is preferred, then a node with a good link, and then a node that cannot read the value from its own disk. */
+static uint32_t choose_prober(struct gn_sim *s, const struct gn_sim_value *v)
+{
+    const uint32_t first = gn_draw_below(gn_sim_draw(s, v->number % s->head.nodes), s->head.nodes);
+    uint32_t best = NO_PLACE;
+    unsigned least = UINT_MAX;
+
+    for (uint32_t i = 0; i < s->head.nodes && least > 0; i++) {
+        const uint32_t place = (first + i) % s->head.nodes;
+        const unsigned flaws = 4U * gn_population_is_in(&s->head.population, s->isolated, place) +
+                               2U * !has_good_link(s, place) + holds_value(s, place, v);
+        if (s->places[place].joined && flaws < least) {
+            least = flaws;
+            best = place;
+        }
+    }
+    return best;
+}
+
+enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value)
+{
+    struct gn_sim_value *v = &s->values[value];
+
+    v->is_probed = v->misses > 0 && v->proofs < RECHECKS && !v->lost && !has_value_expired(s, v);
+    if (!v->is_probed) {
+        return GN_OK;
+    }
+    const uint32_t reader = choose_prober(s, v);
+    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + PROBE_EVERY, 0, GN_SIM_PROBE, value);
+    return err == GN_OK && reader != NO_PLACE ? read_value(s, reader, value, READ_PROBE) : err;
 }
 
 /* Counts how many of the k nodes closest to a value store it. Kang et al. (2009) measured 18% in Kad. */
@@ -622,6 +669,7 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
 {
     enum gn_err err = GN_OK;
 
+    s->has_read_all = true;
     for (uint32_t i = 0; i < s->values_len; i++) {
         if (s->values[i].acknowledged && !has_value_expired(s, &s->values[i])) {
             count_replicas(s, &s->values[i]);
@@ -633,7 +681,9 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
     return err;
 }
 
-/* Records a value as lost after RECHECKS consecutive reads have missed it. */
+/* ---- Judging the reads ---- */
+
+/* Records that a value has no holder, or that its holders cannot be read. */
 static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
 {
     uint32_t holders = 0;
@@ -658,6 +708,69 @@ static bool is_unsure(const struct gn_sim *s, const struct gn_sim_value *v, cons
            find_holder(s, v, NO_PLACE) != NO_PLACE;
 }
 
+/* Returns true if the reader can reach a DHT server that stores the value. */
+static bool is_served(const struct gn_sim *s, const struct gn_sim_value *v, uint32_t reader)
+{
+    uint32_t places[GN_ORACLE_MOST];
+    const size_t len = gn_oracle_nearest(&s->oracle, places, GN_ORACLE_MOST, &v->target);
+
+    for (size_t i = 0; i < len; i++) {
+        if (holds_value(s, places[i], v) && gn_testbed_reaches(s->testbed, reader, places[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if a miss shows that a stored value is unreadable. Apart from a probe, that requires a read that no
+ * link, overload or partition has hindered, and that did not overlap the previous such read. */
+static bool is_proof(const struct gn_sim *s, const struct gn_sim_value *v, const struct gn_sim_op *op,
+                     const struct gn_op_event *event)
+{
+    return op->is_probe || (event->queries > 0 && event->answers == event->queries && op->began > v->missed_at &&
+                            !s->cut && !s->healing && !s->head.once && is_served(s, v, op->place));
+}
+
+static void schedule_read(struct gn_sim *s, enum gn_sim_alarm_kind what, uint32_t value, gn_time_us after)
+{
+    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, 0, what, value);
+
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+/* A random node repeats a read that has missed. After RECHECKS misses, the value is lost if no node stores it. A stored
+ * value is lost only after RECHECKS proofs, which the probes at the end of the run can provide. */
+static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op,
+                       const struct gn_op_event *event)
+{
+    const bool unsure = is_unsure(s, v, event), is_stored = find_holder(s, v, NO_PLACE) != NO_PLACE;
+
+    if (unsure || s->is_partitioned || gn_testbed_wall_of(s->testbed, op->place) >= v->expires_at) {
+        if (!op->is_probe) {
+            schedule_read(s, GN_SIM_RECHECK, op->value, unsure ? UNSURE_AFTER : RECHECK_AFTER);
+        }
+        return;
+    }
+    v->misses = (uint8_t)(v->misses + (v->misses < RECHECKS));
+    if (v->proofs < RECHECKS && is_proof(s, v, op, event)) {
+        v->proofs++;
+        v->missed_at = gn_testbed_now(s->testbed);
+    }
+    if (v->misses < RECHECKS) {
+        /* During an outage or a cut, repetitions would only multiply the failed reads. */
+        if (s->has_read_all || !is_stored || is_served(s, v, op->place)) {
+            schedule_read(s, GN_SIM_RECHECK, op->value, RECHECK_AFTER);
+        }
+    } else if (!is_stored || v->proofs == RECHECKS) {
+        if (!v->orphaned) {
+            count_lost(s, v);
+        }
+    } else if (s->has_read_all && !v->is_probed) {
+        v->is_probed = true;
+        schedule_read(s, GN_SIM_PROBE, op->value, 0);
+    }
+}
+
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     struct gn_sim_value *v = &s->values[op->value];
@@ -669,22 +782,12 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
         GN_CHECK(s->values_orphaned > 0);
         s->values_orphaned--;
     }
-    if (op->found || v->lost || v->orphaned || has_value_expired(s, v)) {
+    /* The final reads give an orphaned value the same chances as any other value, if one of its holders is back. */
+    const bool stays_orphaned = v->orphaned && !(s->has_read_all && find_holder(s, v, NO_PLACE) != NO_PLACE);
+    if (op->found || v->lost || stays_orphaned || has_value_expired(s, v)) {
         (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
-        v->misses = 0;
-        return;
+        v->misses = v->proofs = 0;
+    } else {
+        judge_miss(s, v, op, event);
     }
-    /* A value is declared lost after RECHECKS consecutive reads have failed to find it. A failed read is not counted
-     * during a network partition, or if the value has already expired according to the reader's clock. */
-    bool unsure = is_unsure(s, v, event);
-    bool excused = unsure || s->cut || gn_testbed_wall_of(s->testbed, op->place) >= v->expires_at;
-    v->misses += !excused;
-    if (v->misses >= RECHECKS) {
-        count_lost(s, v);
-        return;
-    }
-    gn_time_us after = unsure ? UNSURE_AFTER : RECHECK_AFTER;
-    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, 0, GN_SIM_RECHECK, op->value);
-
-    s->err = s->err != GN_OK ? s->err : err;
 }

@@ -50,10 +50,14 @@ static const char *check_churn_effect(const struct gn_scenario *s, const struct 
         {"churn", " trace_from ", trace, "without trace"},
         {"churn", " offline warm_up core new_identity day ", leave, "without session, rate or model"},
         {"churn", " warm_up new_identity day ", s->churn.offline.kind != GN_DISTRIBUTION_NEVER, "without offline"},
-        {"churn", " graceful ", (leave && !trace) || s->restart_over > 0, "without session, rate or restart_within"},
+        {"churn", " graceful ", (leave && !trace) || s->restart_over > 0 || s->own.restart_over > 0,
+         "without session, rate or restart_within"},
         {"churn", " crowd_at crowd_within ", s->cluster_percent > 0, "without crowd"},
         {"churn", " crash_at ", s->crash_percent > 0, "without crash"},
         {"churn", " restart_at restart_down ", s->restart_over > 0, "without restart_within"},
+        {GN_PARAMS_OWN, " churn.crash_at ", s->own.crash_percent > 0, "without churn.crash"},
+        {GN_PARAMS_OWN, " churn.restart_at churn.restart_down ", s->own.restart_over > 0,
+         "without churn.restart_within"},
     };
 
     return find_broken(rules, sizeof rules / sizeof *rules, k);
@@ -64,6 +68,8 @@ static const char *check_workload_effect(const struct gn_scenario *s, const stru
     const bool values = gn_scenario_has_values(s), keys = s->keys.count > 0;
     const struct rule rules[] = {
         {"users", " records ", values, "without put_every or [burst] puts"},
+        {"users", " size ", s->put_every > 0, "without put_every"},
+        {"users", " size ", !s->providers, "on provider records"},
         {"users", " renew ttl ", values || keys, "without put_every, [burst] puts or [keys] count"},
         {"users", " ttl ", keys || !s->providers || s->renew == GN_SCENARIO_ONCE,
          "on provider records unless renew = no"},
@@ -75,6 +81,7 @@ static const char *check_workload_effect(const struct gn_scenario *s, const stru
         {"scenario", " recover ", s->net.fidelity != GN_TESTBED_WHOLE || s->lookup_every > 0,
          "on whole nodes without [users] lookup_every"},
         {"nodes", " options ", s->net.fidelity == GN_TESTBED_WHOLE, "without --fidelity whole"},
+        {GN_PARAMS_OWN, " nodes.options ", s->net.fidelity == GN_TESTBED_WHOLE, "without --fidelity whole"},
         {"workload", " program arguments on settle measure ", s->net.fidelity == GN_TESTBED_WHOLE,
          "without --fidelity whole"},
         {"workload", " arguments on settle ", s->workload.program[0] != '\0', "without program"},
@@ -137,6 +144,8 @@ static const char *check_effect(const struct gn_scenario *s, const struct gn_par
         {"regions", " cut ", s->severed_for > 0, "without cut_for"},
         {"regions", " gone_at ", s->gone_region > 0, "without gone"},
         {"regions", " cut_at cut_from ", s->severed_region > 0, "without cut"},
+        {GN_PARAMS_OWN, " regions.gone_at ", s->own.gone_for > 0, "without regions.gone_for"},
+        {GN_PARAMS_OWN, " regions.cut_at ", s->own.cut_for > 0, "without regions.cut_for"},
     };
 
     if (s->is_topic || strcmp(k->section, "topic") == 0) {
@@ -162,18 +171,19 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
 bool gn_scenario_is_per_group(const struct gn_param *k)
 {
     static const struct rule rules[] = {
-        {"users", " lookup_every put_every get_every ", false, ""},
+        {"users", " lookup_every put_every get_every size ", false, ""},
         {"churn", " model rate session offline core graceful new_identity day ", false, ""},
         {"nat", " full_cone address_restricted port_restricted symmetric carrier blocked unsure ", false, ""},
-        {"pass", " lookups_right lookup_p50 lookup_p95 reads_found traffic operations_ok operation_p95 ", false, ""},
+        {"pass", " lookups_right lookup_p50 lookup_p95 reads_found read_p95 put_p95 ", false, ""},
+        {"pass", " traffic operations_ok operation_p95 ", false, ""},
     };
     const size_t net = offsetof(struct gn_scenario, net);
 
-    return find_broken(rules, sizeof rules / sizeof *rules, k) ||
+    return gn_params_is_own(k) || find_broken(rules, sizeof rules / sizeof *rules, k) ||
            (k->offset >= net && gn_plan_net_is_per_group(k->offset - net));
 }
 
-bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)
+static bool find_late_in(const struct gn_scenario *s, struct gn_text_error *e, const char *group)
 {
     char at[GN_UNITS_TEXT_MAX], duration[GN_UNITS_TEXT_MAX];
 
@@ -183,12 +193,25 @@ bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)
         if (t && t->percent == 0 && t->at > s->duration) {
             gn_units_print_duration(at, t->at);
             gn_units_print_duration(duration, s->duration);
-            (void)gn_text_fail(e, GN_E_INVALID, 0, "[%s] %s = %s is after the end of the measurement, which lasts %s",
-                               k->section, k->name, at, duration);
+            (void)gn_text_fail(e, GN_E_INVALID, 0,
+                               "[%s%s%s] %s = %s is after the end of the measurement, which lasts %s", k->section,
+                               group[0] ? " " : "", group, k->name, at, duration);
             return true;
         }
     }
     return false;
+}
+
+bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)
+{
+    bool found = find_late_in(s, e, "");
+    struct gn_scenario members;
+
+    for (uint32_t i = 0; !found && i < s->groups_len; i++) {
+        gn_group_as_scenario(&members, s, &s->groups[i]);
+        found = find_late_in(&members, e, s->groups[i].name);
+    }
+    return found;
 }
 
 bool gn_scenario_needs_testbed(const struct gn_param *k)

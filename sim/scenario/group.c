@@ -23,6 +23,8 @@ void gn_group_copy_settings(struct gn_scenario_group *g, const struct gn_scenari
     g->lookup_every = s->lookup_every;
     g->put_every = s->put_every;
     g->get_every = s->get_every;
+    g->value_bytes = s->value_bytes;
+    g->own = s->own;
     g->churn = s->churn;
     g->net = s->net;
     g->pass = s->pass;
@@ -36,6 +38,8 @@ void gn_group_as_scenario(struct gn_scenario *out, const struct gn_scenario *s, 
     out->lookup_every = g->lookup_every;
     out->put_every = g->put_every;
     out->get_every = g->get_every;
+    out->value_bytes = g->value_bytes;
+    out->own = g->own;
     out->churn = g->churn;
     out->net = g->net;
     out->pass = g->pass;
@@ -47,6 +51,17 @@ bool gn_group_has_nats(const struct gn_scenario_group *g)
     static const uint32_t none[GN_NAT_KINDS] = {0};
 
     return memcmp(g->nat_percent, none, sizeof none) != 0;
+}
+
+bool gn_group_keeps_public(const struct gn_scenario *s, const struct gn_population *population)
+{
+    const uint32_t first = gn_group_find(s, gn_slice_str(population->names[0]));
+    bool keeps = first < s->groups_len ? gn_group_has_nats(&s->groups[first]) : gn_scenario_has_nats(s);
+
+    for (uint32_t i = 0; i < s->groups_len && s->net.fidelity != GN_TESTBED_WHOLE; i++) {
+        keeps &= gn_group_has_nats(&s->groups[i]);
+    }
+    return keeps;
 }
 
 void gn_group_union(struct gn_scenario *out, const struct gn_scenario *s)
@@ -112,6 +127,7 @@ void gn_group_populate(struct gn_population *out, const struct gn_scenario *s, u
             if (rank_of_group(g, size) == rank && (is_named || size > 0)) {
                 memcpy(out->names[out->len], g->name, sizeof g->name);
                 out->nets[out->len] = g->net;
+                out->locations[out->len] = g->own.location;
                 out->first[out->len++] = first;
                 first += size;
             }

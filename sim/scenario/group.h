@@ -13,6 +13,9 @@ void gn_group_as_scenario(struct gn_scenario *out, const struct gn_scenario *s, 
 /* Fills `out` with a copy of `s` in which churn, NATs and each operation are on if any group has them. */
 void gn_group_union(struct gn_scenario *out, const struct gn_scenario *s);
 bool gn_group_has_nats(const struct gn_scenario_group *g);
+/* Returns true if the first nodes are kept public in spite of their settings, because every group has NATs. An empty
+ * group without NAT leaves the network without public nodes, except among whole nodes, which need machine 0. */
+bool gn_group_keeps_public(const struct gn_scenario *s, const struct gn_population *population);
 /* Returns true, and describes the error in `e`, if the groups need more than `nodes` nodes. */
 bool gn_group_find_excess(const struct gn_scenario *s, struct gn_text_error *e, uint32_t nodes);
 /* Assigns `nodes` nodes to the groups, which must fit. The first nodes start the network, so the groups without NAT

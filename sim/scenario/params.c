@@ -12,6 +12,7 @@
 
 static const char *const latency_words[] = {"cities", "aws", "plane", NULL};
 static const char *const fidelity_words[] = {"model", "sealed", "quic", "whole", NULL};
+static const char *const size_words[] = {"mixed", NULL};
 static const char *const record_words[] = {"values", "providers", NULL};
 static const char *const renew_words[] = {[GN_SCENARIO_RENEW] = "yes", [GN_SCENARIO_ONCE] = "no", NULL};
 static const char *const then_words[] = {
@@ -43,6 +44,7 @@ const struct gn_param gn_params[] = {
     {"users", "lookup_every", GN_PARAM_TIME, AT(lookup_every), GN_MS(10), DAYS(30), NULL},
     {"users", "put_every", GN_PARAM_TIME, AT(put_every), GN_MS(10), DAYS(30), NULL},
     {"users", "get_every", GN_PARAM_TIME, AT(get_every), GN_MS(10), DAYS(30), NULL},
+    {"users", "size", GN_PARAM_BYTES, AT(value_bytes), 8, GN_SIM_VALUE_MAX, size_words},
     {"users", "records", GN_PARAM_CHOICE, AT(providers), 0, 0, record_words},
     {"users", "renew", GN_PARAM_CHOICE, AT(renew), 0, 0, renew_words},
     {"users", "ttl", GN_PARAM_TIME, AT(ttl), GN_MINUTES(2), GN_SECONDS(GN_RECORD_TTL_MAX), NULL},
@@ -191,11 +193,25 @@ const struct gn_param gn_params[] = {
     {"pass", "lookup_p50", GN_PARAM_TIME, AT(pass.lookup_p50), 0, GN_MINUTES(1), NULL},
     {"pass", "lookup_p95", GN_PARAM_TIME, AT(pass.lookup_p95), 0, GN_MINUTES(1), NULL},
     {"pass", "reads_found", GN_PARAM_SHARE, AT(pass.reads_found), 0, MILLION, NULL},
+    {"pass", "read_p95", GN_PARAM_TIME, AT(pass.read_p95), 0, GN_MINUTES(10), NULL},
+    {"pass", "put_p95", GN_PARAM_TIME, AT(pass.put_p95), 0, GN_MINUTES(10), NULL},
     {"pass", "values_kept", GN_PARAM_SHARE, AT(pass.values_kept), 0, MILLION, NULL},
     {"pass", "reads_fresh", GN_PARAM_SHARE, AT(pass.reads_fresh), 0, MILLION, NULL},
     {"pass", "traffic", GN_PARAM_COUNT, AT(pass.traffic), 0, 1U << 30U, NULL},
     {"pass", "operations_ok", GN_PARAM_SHARE, AT(pass.operations_ok), 0, MILLION, NULL},
     {"pass", "operation_p95", GN_PARAM_TIME, AT(pass.operation_p95), 0, DAYS(1), NULL},
+
+    {GN_PARAMS_OWN, "place", GN_PARAM_PLACE, AT(own.location), 0, 0, NULL},
+    {GN_PARAMS_OWN, "regions.gone_at", GN_PARAM_WHEN, AT(own.gone_at), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "regions.gone_for", GN_PARAM_TIME, AT(own.gone_for), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "regions.cut_at", GN_PARAM_WHEN, AT(own.cut_at), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "regions.cut_for", GN_PARAM_TIME, AT(own.cut_for), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "churn.crash", GN_PARAM_WHOLE, AT(own.crash_percent), 0, 100, NULL},
+    {GN_PARAMS_OWN, "churn.crash_at", GN_PARAM_WHEN, AT(own.crash_at), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "churn.restart_within", GN_PARAM_TIME, AT(own.restart_over), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "churn.restart_at", GN_PARAM_WHEN, AT(own.restart_at), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "churn.restart_down", GN_PARAM_TIME, AT(own.restart_down), 0, DAYS(14), NULL},
+    {GN_PARAMS_OWN, "nodes.options", GN_PARAM_TEXT, AT(own.options), 0, GN_PLAN_PATH_MAX, NULL},
 };
 const size_t gn_params_len = sizeof gn_params / sizeof gn_params[0];
 
@@ -225,6 +241,19 @@ void gn_params_begin(struct gn_scenario *s)
                               GN_SCENARIO_WORK_DEFAULTS};
 }
 
+bool gn_params_is_own(const struct gn_param *k)
+{
+    return strcmp(k->section, GN_PARAMS_OWN) == 0;
+}
+
+const char *gn_params_name_in_group(char out[GN_PARAMS_NAME_MAX], const struct gn_param *k)
+{
+    const bool is_own = gn_params_is_own(k);
+
+    (void)snprintf(out, GN_PARAMS_NAME_MAX, "%s%s%s", is_own ? "" : k->section, is_own ? "" : ".", k->name);
+    return out;
+}
+
 /* ---- Describing the allowed values ---- */
 
 struct words {
@@ -249,6 +278,14 @@ static void describe_times(struct words *w, const struct gn_param *k)
     gn_units_print_duration(least, k->least);
     gn_units_print_duration(most, k->most);
     append(w, "a time like 500ms, 30s, 10m or 2h, from %s to %s", least, most);
+}
+
+static void describe_sizes(struct words *w, const struct gn_param *k)
+{
+    append(w, "a size like 1280 or 64KiB, from %" PRIu64 " to %" PRIu64 " bytes", k->least, k->most);
+    if (k->words) {
+        append(w, ", or %s", k->words[0]);
+    }
 }
 
 static void describe_choices(struct words *w, const char *const *words)
@@ -309,7 +346,7 @@ static void describe_param(struct words *w, const struct gn_param *k)
         append(w, "a percentage like 0.1%%, from 0%% to 100%%");
         break;
     case GN_PARAM_BYTES:
-        append(w, "a size like 1280 or 64KiB, from %" PRIu64 " to %" PRIu64 " bytes", k->least, k->most);
+        describe_sizes(w, k);
         break;
     case GN_PARAM_RATE:
         append(w, "a rate like 512kbit, 20Mbit or 1Gbit, at most 100Gbit, or 0 for no limit");
@@ -335,7 +372,10 @@ static void describe_param(struct words *w, const struct gn_param *k)
         describe_regions(w);
         break;
     case GN_PARAM_REGION:
-        append(w, "one of the cities in an earlier `places` line");
+    case GN_PARAM_PLACE:
+        append(w, k->shape == GN_PARAM_REGION
+                      ? "one of the cities in an earlier `places` line"
+                      : "a city that `ghostnet sim cities` lists, or a row of a latency table, like site2");
         break;
     case GN_PARAM_WHEN:
         append(w, "1%% to 95%% of the duration, or ");

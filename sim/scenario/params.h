@@ -15,7 +15,7 @@ enum gn_param_shape {
     GN_PARAM_COUNT,         /* An integer, stored as uint32_t. */
     GN_PARAM_WHOLE,         /* A whole percentage such as "30%", stored as uint32_t. */
     GN_PARAM_SHARE,         /* A percentage such as "1.5%", stored as uint32_t parts per million. */
-    GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. */
+    GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. An optional word stands for 0. */
     GN_PARAM_RATE,          /* A rate such as "20Mbit", stored as uint32_t kbit/s. */
     GN_PARAM_TIME,          /* A duration, stored as gn_time_us. */
     GN_PARAM_TIME32,        /* A duration, stored as uint32_t microseconds. */
@@ -33,6 +33,7 @@ enum gn_param_shape {
     GN_PARAM_TURNOVER,      /* A churn rate such as "20%/h", stored as the equivalent exponential session length. */
     GN_PARAM_REGIONS,       /* A list of cities with percentages, stored in net.regions. */
     GN_PARAM_REGION,        /* A city from the list of regions, stored as a uint32_t index starting at 1. */
+    GN_PARAM_PLACE,         /* Any city or site, stored as a uint32_t index starting at 1. */
     GN_PARAM_PER_S,         /* A rate such as "10/s", stored as uint32_t. */
     GN_PARAM_SHARE_PER_MIN, /* A rate such as "1.5%/min", stored as uint32_t parts per million. */
 };
@@ -46,6 +47,9 @@ struct gn_param {
     const char *const *words;
 };
 
+/* The section of the settings that only a group has. Their names are complete, such as "churn.crash". */
+#define GN_PARAMS_OWN "group"
+
 extern const struct gn_param gn_params[];
 extern const size_t gn_params_len;
 
@@ -57,6 +61,10 @@ void gn_params_allowed(char *out, size_t cap, const struct gn_param *k);
 const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k);
 /* Returns true if a group can have its own value of setting `k`. */
 bool gn_scenario_is_per_group(const struct gn_param *k);
+bool gn_params_is_own(const struct gn_param *k);
+#define GN_PARAMS_NAME_MAX 40U
+/* Writes the name that setting `k` has in a group, such as "churn.rate", and returns `out`. */
+const char *gn_params_name_in_group(char out[GN_PARAMS_NAME_MAX], const struct gn_param *k);
 /* Returns true if whole nodes support only the default of setting `k`. */
 bool gn_scenario_needs_testbed(const struct gn_param *k);
 /* Writes the value of setting `k` as a scenario file would contain it. */

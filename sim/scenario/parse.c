@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/edit_distance.h"
+#include "base/minmax.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "overlay/msg/record.h"
@@ -26,7 +28,8 @@
 /* A sweep stores the printed scenario with other paths, and must be able to parse that text again. */
 #define PRINTED_MAX (GN_SCENARIO_TEXT_MAX - 4U * GN_SCENARIO_PATH_MAX)
 
-#define PARAMS_MAX 160U
+#define CITY_NAME_MAX 40U
+#define PARAMS_MAX 176U
 #define LIKE_PARAM 0U      /* The index of `like` in gn_params. */
 #define BY_CHANGE UINT_MAX /* The line number of a setting that is not from the file. */
 
@@ -216,6 +219,45 @@ static uint32_t find_city(struct gn_slice name)
     return city;
 }
 
+static void copy_in_lower_case(char out[CITY_NAME_MAX], struct gn_slice name)
+{
+    memset(out, 0, CITY_NAME_MAX);
+    for (size_t i = 0; i < name.len && i + 1U < CITY_NAME_MAX; i++) {
+        out[i] = (char)(name.data[i] >= 'A' && name.data[i] <= 'Z' ? name.data[i] - 'A' + 'a' : name.data[i]);
+    }
+}
+
+/* Returns the city whose name is most similar to `name`, or NULL if no name is similar. */
+static const char *find_similar_city(struct gn_slice name)
+{
+    char word[CITY_NAME_MAX], city[CITY_NAME_MAX];
+    const char *best = NULL;
+
+    copy_in_lower_case(word, name);
+    struct gn_similar similar = gn_similar_to(word);
+    for (uint32_t i = 0; i < GN_CITIES; i++) {
+        const unsigned least = similar.least;
+        copy_in_lower_case(city, gn_slice_str(gn_cities_names[i]));
+        gn_similar_try(&similar, city);
+        best = similar.least < least ? gn_cities_names[i] : best;
+    }
+    return best;
+}
+
+/* Parses the place of a group. The scenario's latency model is known, because the groups are parsed last. */
+static bool parse_location(struct reader *r, uint32_t *out, struct gn_slice name)
+{
+    const uint32_t city = find_city(name);
+
+    *out = city + 1U;
+    if (city < GN_CITIES && r->s->net.latency != (is_site(name) ? GN_LATENCY_MATRIX : GN_LATENCY_CITIES)) {
+        (void)snprintf(r->cause, sizeof r->cause, "that place requires [network] latency = %s; ",
+                       is_site(name) ? "FILE.csv" : "cities");
+        return false;
+    }
+    return city < GN_CITIES;
+}
+
 /* Parses one region such as "Frankfurt 30%". On failure, returns false and may set r->cause. */
 static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
@@ -360,7 +402,8 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
     case GN_PARAM_SHARE_PER_MIN:
         return strip_suffix(&v, "/min") && parse_percent(&x, v, 4) && parse_u32(to, x, k);
     case GN_PARAM_BYTES:
-        return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && parse_u32(to, x, k);
+        return (k->words && parse_choice(to, v, k->words)) ||
+               (gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && parse_u32(to, x, k));
     case GN_PARAM_RATE:
         return parse_rate(to, v, k);
     case GN_PARAM_TIME: /* A group can switch off an operation that it would inherit. */
@@ -379,6 +422,8 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
         return parse_regions(r, v);
     case GN_PARAM_REGION:
         return r->has_sites == is_site(v) && parse_region(to, v, r->s->net.regions);
+    case GN_PARAM_PLACE:
+        return parse_location(r, to, v);
     case GN_PARAM_SPAN:
         return gn_distribution_parse(to, &why, (const char *)v.data, v.len) == GN_OK;
     case GN_PARAM_WHEN:
@@ -413,7 +458,7 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
     size_t len = 0;
 
     r->section = NULL;
-    for (size_t i = 0; i < gn_params_len; i++) {
+    for (size_t i = 0; i < gn_params_len && !gn_params_is_own(&gn_params[i]); i++) {
         const char *section = gn_params[i].section;
         if (line.data[line.len - 1U] == ']' && gn_text_is_keyword(name, section)) {
             r->section = section;
@@ -495,6 +540,11 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
     }
     r->given[i] = r->line;
     if (!parse_param_value(r, k, value)) {
+        const char *similar = k->shape == GN_PARAM_PLACE && !r->cause[0] ? find_similar_city(value) : NULL;
+        if (similar) {
+            return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown place '%.*s'. Did you mean '%s'?",
+                                (int)(value.len < 40 ? value.len : 40), (const char *)value.data, similar);
+        }
         gn_params_allowed(allowed, sizeof allowed, k);
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "invalid %s '%.*s': %sexpected %s", k->name,
                             (int)(value.len < 40 ? value.len : 40), (const char *)value.data, r->cause, allowed);
@@ -722,8 +772,9 @@ static bool nodes_fail(const struct gn_scenario *s)
     bool come_and_go = s->churn.session.kind != GN_DISTRIBUTION_NEVER || s->trace_file[0] != '\0' ||
                        s->cluster_percent > 0 || s->crash_percent > 0 || s->restart_over > 0;
     bool sleep = s->freeze_every > 0 || s->suspend_every > 0;
+    bool has_events = s->own.gone_for > 0 || s->own.cut_for > 0 || s->own.crash_percent > 0 || s->own.restart_over > 0;
 
-    return come_and_go || sleep || s->cut_for > 0 || s->gone_region > 0 || s->severed_region > 0 ||
+    return come_and_go || sleep || has_events || s->cut_for > 0 || s->gone_region > 0 || s->severed_region > 0 ||
            s->hostile_percent > 0 || s->sybils > 0;
 }
 
@@ -795,6 +846,10 @@ static enum gn_err check_demands(struct reader *r)
         of_lookups && s->lookup_every == 0 ? "the lookup criteria in [pass] require [users] lookup_every"
         : s->pass.reads_found > 0 && s->get_every + s->burst.gets == 0
             ? "[pass] reads_found requires [burst] gets or [users] get_every"
+        : s->pass.read_p95 > 0 && s->get_every + s->burst.gets == 0
+            ? "[pass] read_p95 requires [burst] gets or [users] get_every"
+        : s->pass.put_p95 > 0 && !gn_scenario_has_values(s)
+            ? "[pass] put_p95 requires [burst] puts or [users] put_every"
         : s->pass.reads_fresh > 0 && s->keys.count == 0 ? "[pass] reads_fresh requires [keys] count"
         : s->pass.values_kept > 0 && !gn_scenario_has_values(s)
             ? "[pass] values_kept requires [burst] puts or [users] put_every"
@@ -926,6 +981,10 @@ static enum gn_err read_group_param(struct reader *r, size_t i, struct gn_slice 
                             "churn.%s cannot be combined with [churn] trace, which applies to all nodes", k->name);
     }
     enum gn_err err = read_param(r, i, value);
+    if (err == GN_OK && strstr(r->s->own.options, "node.network-key")) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line,
+                            "node.network-key applies to all nodes. Set it in the section [nodes]");
+    }
     if (err == GN_OK && r->s->net.fidelity == GN_TESTBED_WHOLE && gn_scenario_needs_testbed(k) &&
         !is_switched_off(r->s, k)) {
         return gn_text_fail(r->e, GN_E_UNSUPPORTED, r->line, "whole nodes cannot simulate %s.%s", k->section, k->name);
@@ -936,31 +995,34 @@ static enum gn_err read_group_param(struct reader *r, size_t i, struct gn_slice 
 /* Parses a line of the form "nodes = value" or "section.name = value". */
 static enum gn_err read_group_line(struct reader *r, struct gn_slice line)
 {
-    struct gn_slice key, section = {0};
-    char all[GN_TEXT_WHY_MAX] = "";
+    struct gn_slice key;
+    char all[GN_TEXT_WHY_MAX] = "", name[GN_PARAMS_NAME_MAX];
 
     if (!gn_text_piece(&key, &line, '=') || !line.data) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected 'nodes = value' or 'section.name = value'");
     }
-    struct gn_slice name = key, value = gn_text_unquote(gn_text_trim(line));
+    struct gn_slice value = gn_text_unquote(gn_text_trim(line));
     if (gn_text_is_keyword(key, "nodes")) {
         return read_group_size(r, value);
     }
-    (void)gn_text_piece(&section, &name, '.');
+    struct gn_slice section = {0}, rest = key;
+    (void)gn_text_piece(&section, &rest, '.');
     for (size_t i = 0; i < gn_params_len; i++) {
-        const struct gn_param *k = &gn_params[i];
-        if (!gn_text_is_keyword(section, k->section) || !gn_scenario_is_per_group(k)) {
+        struct gn_slice known = {0}, known_rest = gn_slice_str(gn_params_name_in_group(name, &gn_params[i]));
+        (void)gn_text_piece(&known, &known_rest, '.');
+        if (!gn_text_same(section, known) || !gn_scenario_is_per_group(&gn_params[i])) {
             continue;
         }
-        if (gn_text_is_keyword(name, k->name)) {
+        if (gn_text_same(gn_text_trim(rest), known_rest)) {
             return read_group_param(r, i, value);
         }
-        (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s.%s", all[0] ? ", " : "one of ", k->section,
-                       k->name);
+        (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", all[0] ? ", " : "one of ", name);
     }
-    return gn_text_fail(r->e, GN_E_INVALID, r->line, "a group cannot set '%.*s': expected %s",
-                        (int)(key.len < 40 ? key.len : 40), (const char *)key.data,
-                        all[0] ? all : "nodes, or a setting of users, network, churn, nat or pass, like churn.rate");
+    return gn_text_fail(
+        r->e, GN_E_INVALID, r->line, "a group cannot set '%.*s': expected %s", (int)(key.len < 40 ? key.len : 40),
+        (const char *)key.data,
+        all[0] ? all
+               : "nodes, place, or a setting of users, network, churn, regions, nat, nodes or pass, like churn.rate");
 }
 
 /* Parses the lines and the changes that belong to r->group. */
@@ -987,6 +1049,33 @@ static enum gn_err read_group_lines(struct reader *r, struct gn_slice text, cons
                                               : err;
 }
 
+/* Returns true if the scenario states a churn setting, and no later model has replaced that setting. */
+static bool states_churn(const struct reader *scenario, const char *name)
+{
+    const unsigned line = line_of(scenario, "churn", name);
+
+    return line != 0 && line >= line_of(scenario, "churn", "model");
+}
+
+/* Resets the values that the scenario's churn model only implies, because they would distort a group's own rate. */
+static void reset_implied_churn(struct reader *r, const struct reader *scenario)
+{
+    const bool has_model = line_of(scenario, "churn", "model") != 0;
+
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        if (r->given[i] != 0 || strcmp(k->section, "churn") != 0 || k->shape != GN_PARAM_WHOLE ||
+            !gn_scenario_is_per_group(k)) {
+            continue;
+        }
+        if (states_churn(scenario, k->name)) {
+            r->given[i] = scenario->given[i];
+        } else if (has_model || strcmp(k->name, "core") == 0) { /* A core can also come from `like`. */
+            memset(param_value_at(r->s, k), 0, size_of_value(k));
+        }
+    }
+}
+
 /* Completes and checks a group's settings as if they replaced those of the scenario in one file. A group's own
  * churn rate replaces its nodes immediately, even if the scenario has absences. */
 static enum gn_err check_group(const struct reader *own, const struct reader *scenario)
@@ -1002,6 +1091,9 @@ static enum gn_err check_group(const struct reader *own, const struct reader *sc
         if (r.given[i] == 0 && strcmp(section, "pass") != 0 && !(has_own_churn && strcmp(section, "churn") == 0)) {
             r.given[i] = scenario->given[i];
         }
+    }
+    if (line_of(own, "churn", "rate") != 0 && line_of(own, "churn", "model") == 0) {
+        reset_implied_churn(&r, scenario);
     }
     complete_rate(&r);
     return check_consistency(&r);
@@ -1027,16 +1119,38 @@ static enum gn_err read_group(const struct reader *scenario, struct gn_scenario_
     return GN_OK;
 }
 
-/* Parses all groups. As with a trace, a scenario that does not give its size grows to the size that is needed. */
+/* Derives the size of a scenario that does not state its size. An inherited size, and the default size to which
+ * percentages refer, can only grow. */
+static void fit_size_to_groups(struct gn_scenario *s, const struct gn_scenario_changes *changes, bool is_inherited)
+{
+    const uint32_t least = gn_sim_nodes_min(s);
+    bool can_shrink = !is_inherited;
+    uint32_t sum = 0;
+    struct gn_text_error warning;
+
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        sum += s->groups[i].nodes;
+        can_shrink &= s->groups[i].nodes_ppm == 0;
+    }
+    if (sum <= GN_TESTBED_PLACES_MAX) {
+        s->nodes = (uint32_t)gn_max(sum, can_shrink ? least : s->nodes);
+    }
+    if (can_shrink && sum < least && !changes->overrides_nodes && changes->warn) {
+        (void)gn_text_fail(&warning, GN_E_INVALID, s->groups[0].line,
+                           "the groups have %" PRIu32 " nodes, but a run needs at least %" PRIu32 ", so %" PRIu32
+                           " are added as the group '" GN_SCENARIO_OTHER "'. Those nodes also store and serve values",
+                           sum, least, least - sum);
+        changes->warn(changes->ctx, &warning);
+    }
+}
+
 static enum gn_err read_groups(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
 {
     struct gn_scenario *s = r->s;
     enum gn_err err = GN_OK;
-    uint32_t nodes = 0;
 
     for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
         err = read_group(r, &s->groups[i], text, changes);
-        nodes += s->groups[i].nodes;
     }
     for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
         if (s->groups[i].get_every > 0 && !gn_scenario_has_values(s)) {
@@ -1044,8 +1158,8 @@ static enum gn_err read_groups(struct reader *r, struct gn_slice text, const str
                                "in [group %s]: users.get_every requires nodes that put values", s->groups[i].name);
         }
     }
-    if (line_of(r, "scenario", "nodes") == 0 && nodes > s->nodes && nodes <= GN_TESTBED_PLACES_MAX) {
-        s->nodes = nodes;
+    if (err == GN_OK && s->groups_len > 0 && line_of(r, "scenario", "nodes") == 0) {
+        fit_size_to_groups(s, changes, r->given[LIKE_PARAM] != 0);
     }
     return err;
 }

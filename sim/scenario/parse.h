@@ -38,7 +38,8 @@ struct gn_scenario_changes {
     bool overrides_nodes;     /* The caller replaces the number of nodes, and checks the new number. */
     bool has_nodes;           /* Receives true if the file or a change sets the number of nodes. */
     bool failed;              /* Receives true if there are changes, and the error is not on a line of the file. */
-    /* Is called for each setting that is ignored because it has no effect. May be NULL. */
+    /* Is called for each setting that is ignored because it has no effect, and if nodes are added to the groups. May be
+     * NULL. */
     void (*warn)(void *ctx, const struct gn_text_error *warning);
     void *ctx;
 };

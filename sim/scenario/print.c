@@ -94,15 +94,19 @@ static void put_span(struct printer *p, const struct gn_distribution *s)
     put(p, "%s", text);
 }
 
+/* Prints the city or site with this number, or nothing for 0. */
+static void put_location(struct printer *p, const struct gn_testbed_net *net, uint32_t number)
+{
+    if (number > 0 && net->latency == GN_LATENCY_MATRIX) {
+        put(p, "site%" PRIu32, number);
+    } else if (number > 0) {
+        put(p, "%s", gn_cities_names[number - 1U]);
+    }
+}
+
 static void put_region(struct printer *p, const struct gn_testbed_net *net, uint32_t index)
 {
-    uint32_t city = gn_regions_city(net->regions[index]);
-
-    if (net->latency == GN_LATENCY_MATRIX) {
-        put(p, "site%" PRIu32, city + 1U);
-    } else {
-        put(p, "%s", gn_cities_names[city]);
-    }
+    put_location(p, net, gn_regions_city(net->regions[index]) + 1U);
 }
 
 /* Prints the region with this number, or nothing for 0. */
@@ -131,6 +135,15 @@ static void put_auto(struct printer *p, gn_time_us t)
     }
 }
 
+static void put_count(struct printer *p, uint32_t count, const struct gn_param *k)
+{
+    if (count == 0 && k->words) {
+        put(p, "%s", k->words[0]);
+    } else {
+        put(p, "%" PRIu32, count);
+    }
+}
+
 static void put_value(struct printer *p, const struct gn_scenario *s, const struct gn_param *k)
 {
     const void *at = gn_params_at(s, k);
@@ -142,7 +155,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_COUNT:
     case GN_PARAM_BYTES:
-        put(p, "%" PRIu32, u32_of(at));
+        put_count(p, u32_of(at), k);
         break;
     case GN_PARAM_WHOLE:
         put(p, "%" PRIu32 "%%", u32_of(at));
@@ -175,6 +188,9 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_REGION:
         put_chosen_region(p, &s->net, u32_of(at));
+        break;
+    case GN_PARAM_PLACE:
+        put_location(p, &s->net, u32_of(at));
         break;
     case GN_PARAM_TIME32:
         put_time(p, u32_of(at));
@@ -213,7 +229,7 @@ void gn_scenario_print_param(char out[GN_SCENARIO_PATH_MAX], const struct gn_sce
 /* Prints a group's size, and the settings that the group does not inherit. */
 static void put_group(struct printer *p, const struct gn_scenario *s, const struct gn_scenario_group *g)
 {
-    char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
+    char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX], name[GN_PARAMS_NAME_MAX];
     struct gn_scenario members, inherited = *s;
 
     inherited.pass = (struct gn_scenario_pass){0};
@@ -229,7 +245,7 @@ static void put_group(struct printer *p, const struct gn_scenario *s, const stru
         gn_scenario_print_param(one, &members, k);
         gn_scenario_print_param(other, &inherited, k);
         if (gn_scenario_is_per_group(k) && strcmp(one, other) != 0) {
-            put(p, "%s.%s = %s\n", k->section, k->name, one);
+            put(p, "%s = %s\n", gn_params_name_in_group(name, k), one);
         }
     }
 }

@@ -34,8 +34,9 @@ struct gn_scenario_pass {
     uint32_t reads_fresh;
     gn_time_us lookup_p50; /* Upper limits for the median and the p95 of the lookup latency. */
     gn_time_us lookup_p95;
-    uint32_t traffic;       /* Maximum bytes sent per node per second. */
-    uint32_t operations_ok; /* The minimum success rate of the operations on whole nodes, in parts per million. */
+    gn_time_us read_p95, put_p95; /* Upper limits for the p95 of the successful reads and puts. */
+    uint32_t traffic;             /* Maximum bytes sent per node per second. */
+    uint32_t operations_ok;       /* The minimum success rate of the operations on whole nodes, in parts per million. */
     gn_time_us operation_p95;
 };
 
@@ -62,7 +63,21 @@ struct gn_scenario_keys {
     uint32_t delete_percent; /* Percentage of the keys that the update deletes instead of replacing. */
 };
 
+/* The settings that only a group has. Its events add to those of the whole network. */
+struct gn_scenario_own {
+    uint32_t location; /* The index of a city, or of a row of the latency table, plus 1. 0 means random locations. */
+    struct gn_scenario_time gone_at, cut_at, crash_at, restart_at;
+    gn_time_us gone_for, cut_for;
+    uint32_t crash_percent;
+    gn_time_us restart_over, restart_down;
+    char options[GN_PLAN_PATH_MAX]; /* The settings that whole nodes get after those of [nodes]. */
+};
+
 #define GN_SCENARIO_WORK_DEFAULTS \
+    .own = {.gone_at = {.percent = 25}, \
+            .cut_at = {.percent = 25}, \
+            .crash_at = {.percent = 25}, \
+            .restart_at = {.percent = 25}}, \
     .burst = {.at = {.percent = 10}, .writers = 1, .bytes = 256, .concurrency = 64, .gets_at = {.percent = 75}}, \
     .keys = {.update_at = {.percent = 25}, .read_at = {.percent = 75}}, \
     .workload = {.percent = 100, .settle = GN_MINUTES(2)}, \
@@ -82,8 +97,10 @@ struct gn_scenario_group {
     uint32_t nat_percent[GN_NAT_KINDS];
     struct gn_testbed_net net;
     gn_time_us lookup_every, put_every, get_every;
+    uint32_t value_bytes;
     struct gn_churn churn;
     struct gn_scenario_pass pass;
+    struct gn_scenario_own own;
 };
 
 struct gn_scenario {
@@ -97,6 +114,7 @@ struct gn_scenario {
     gn_time_us lookup_every; /* Mean time between the lookups of one node, or 0 for no lookups. */
     gn_time_us put_every;    /* Mean time between the puts of one node, or 0 for no puts. */
     gn_time_us get_every;    /* Mean time between the gets of one node, or 0 for no gets. */
+    uint32_t value_bytes;    /* Size of the values of `put_every`, or 0 for mixed sizes. */
     uint32_t providers;      /* 1 if puts and gets use provider records instead of values. */
     uint32_t renew;          /* An enum gn_scenario_renew. */
     gn_time_us ttl;          /* Lifetime of a record, or 0 for the longest possible lifetime. */
@@ -172,6 +190,7 @@ struct gn_scenario {
     bool is_topic;
     struct gn_gtrial_scenario topic;
 
+    struct gn_scenario_own own; /* This field has its defaults, except in the result of gn_group_as_scenario. */
     uint32_t groups_len;
     struct gn_scenario_group groups[GN_SCENARIO_GROUPS_MAX];
 };

@@ -35,13 +35,29 @@ static unsigned region_of_city(const uint32_t regions[GN_REGIONS_MAX], uint32_t 
     return best;
 }
 
+unsigned gn_regions_around(const uint32_t regions[GN_REGIONS_MAX], uint32_t city, bool is_row)
+{
+    unsigned region = 0;
+
+    if (!is_row) {
+        region = region_of_city(regions, city);
+        return region < GN_REGIONS_MAX && gn_cities_rtt(gn_regions_city(regions[region]), city) <= RADIUS
+                   ? region
+                   : GN_REGIONS_MAX;
+    }
+    while (region < GN_REGIONS_MAX &&
+           !(gn_regions_is_set(regions[region]) && gn_regions_city(regions[region]) == city)) {
+        region++;
+    }
+    return region;
+}
+
 uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region, uint64_t draw)
 {
     GN_CHECK(region < GN_REGIONS_MAX && gn_regions_is_set(regions[region]));
     for (unsigned i = 0; i < TRIES; i++) {
         uint32_t city = gn_draw_below(gn_draw_mix(draw + i), GN_CITIES);
-        if (region_of_city(regions, city) == region &&
-            gn_cities_rtt(gn_regions_city(regions[region]), city) <= RADIUS) {
+        if (gn_regions_around(regions, city, false) == region) {
             return city;
         }
     }

@@ -34,6 +34,8 @@ static inline bool gn_regions_is_set(uint32_t region)
 /* Returns the region of one of `places` simulated nodes, or GN_REGIONS_MAX if the node is in no region. Each region
  * has its share of the nodes to within one node. */
 unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place, uint32_t places);
+/* Returns the region that contains a city, or a row of a latency table, or GN_REGIONS_MAX if no region does. */
+unsigned gn_regions_around(const uint32_t regions[GN_REGIONS_MAX], uint32_t city, bool is_row);
 /* Returns a random city in the region. */
 uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region, uint64_t draw);
 

@@ -35,7 +35,8 @@ const char *gn_testbed_event_name(unsigned kind)
 void gn_testbed_name_region(const struct gn_testbed *w, char out[GN_TESTBED_REGION_MAX], uint32_t place)
 {
     const uint32_t *regions = w->config.net.regions;
-    unsigned region = gn_regions_of(regions, w->config.seed, place, w->config.places);
+    unsigned region =
+        gn_testbed_region_of(&w->config.net, &w->config.population, w->config.seed, place, w->config.places);
     uint32_t spot = region < GN_REGIONS_MAX ? gn_regions_city(regions[region]) : w->sites[place].spot;
 
     if (w->latency.kind == GN_LATENCY_PLANE || (region == GN_REGIONS_MAX && gn_regions_is_set(regions[0]))) {
@@ -54,8 +55,12 @@ uint16_t gn_testbed_locate(const struct gn_testbed_config *c, uint16_t *access_u
 {
     uint64_t draw = gn_draw(c->seed, place, GN_DRAW_IDENTITY, 0);
     unsigned region = gn_regions_of(c->net.regions, c->seed, place, c->places);
+    const uint32_t location = c->population.locations[gn_population_find(&c->population, place)];
 
     *access_us = (uint16_t)(ACCESS_MIN_US + gn_draw_below(gn_draw_mix(draw), ACCESS_SPAN_US));
+    if (location > 0 && (latency->kind == GN_LATENCY_CITIES || latency->kind == GN_LATENCY_MATRIX)) {
+        return (uint16_t)((location - 1U) % latency->spots);
+    }
     if (region < GN_REGIONS_MAX && latency->kind == GN_LATENCY_MATRIX) { /* The region is a row of the table. */
         return (uint16_t)(gn_regions_city(c->net.regions[region]) % latency->spots);
     }

@@ -90,6 +90,14 @@ static inline bool gn_testbed_net_is_usable(const struct gn_testbed_net *net)
     return net->narrow_ppm == 0 || net->mtu_bytes >= GN_TESTBED_MTU_LEAST;
 }
 
+/* Returns true if an access link has no bursts, at most 2% loss and at least 256 kbit/s. A read that fails on a worse
+ * link shows nothing about the value. */
+static inline bool gn_testbed_net_is_good(const struct gn_testbed_net *net)
+{
+    return (net->burst_gap_us == 0 || net->burst_us == 0 || net->burst_loss_ppm == 0) && net->loss_ppm <= 20000U &&
+           (net->up_kbit == 0 || net->up_kbit >= 256U) && (net->down_kbit == 0 || net->down_kbit >= 256U);
+}
+
 #define GN_TESTBED_KBIT_MAX 100000000U /* The highest bandwidth, 100 Gbit/s. */
 
 #define GN_POPULATION_MAX 17U /* A scenario has up to 16 named groups, and one for its other nodes. */
@@ -102,6 +110,8 @@ struct gn_population {
         first[GN_POPULATION_MAX]; /* The index of each group's first node. A group ends where the next one starts. */
     char names[GN_POPULATION_MAX][GN_POPULATION_NAME_MAX];
     struct gn_testbed_net nets[GN_POPULATION_MAX]; /* Only the fields of gn_plan_net_is_per_group are used. */
+    /* The index of each group's city, or of its row of the latency table, plus 1. 0 means random locations. */
+    uint32_t locations[GN_POPULATION_MAX];
 };
 
 /* Returns the index of a node's group, or 0 if there are no groups. */
@@ -113,6 +123,25 @@ static inline uint32_t gn_population_find(const struct gn_population *p, uint32_
         group++;
     }
     return group;
+}
+
+/* Returns the number of nodes in a group of a network of `places` nodes. Without groups, group 0 has all nodes. */
+static inline uint32_t gn_population_size(const struct gn_population *p, uint32_t group, uint32_t places)
+{
+    return (group + 1U < p->len ? p->first[group + 1U] : places) - p->first[group];
+}
+
+/* Returns true if the node's group is in `groups`, which has one bit for each group. */
+static inline bool gn_population_is_in(const struct gn_population *p, uint32_t groups, uint32_t place)
+{
+    return groups != 0 && (groups >> gn_population_find(p, place) & 1U) != 0;
+}
+
+/* Returns true if two nodes cannot reach each other while the groups in `isolated` are cut off from all other nodes. */
+static inline bool gn_population_separates(const struct gn_population *p, uint32_t isolated, uint32_t a, uint32_t b)
+{
+    return (gn_population_is_in(p, isolated, a) || gn_population_is_in(p, isolated, b)) &&
+           gn_population_find(p, a) != gn_population_find(p, b);
 }
 
 /* Returns the name of a node's group, or an empty string if there are no groups. */
@@ -132,6 +161,9 @@ struct gn_testbed_config;
 /* Returns the location of a node in `latency`, and sets *access_us to the delay of its access link. */
 uint16_t gn_testbed_locate(const struct gn_testbed_config *c, uint16_t *access_us, const struct gn_latency *latency,
                            uint32_t place);
+/* Returns the region of one of `places` nodes, or GN_REGIONS_MAX if the node is in no region. */
+unsigned gn_testbed_region_of(const struct gn_testbed_net *net, const struct gn_population *population, uint64_t seed,
+                              uint32_t place, uint32_t places);
 
 #define GN_TESTBED_SHARDS_MAX 64U
 #define GN_TESTBED_WINDOW \
@@ -330,6 +362,9 @@ void gn_testbed_set_population(struct gn_testbed *w, const struct gn_population 
 
 /* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_testbed_set_groups(struct gn_testbed *w, const struct gn_groups *groups);
+/* Cuts groups of the population off from all other nodes, in addition to any partition. `groups` has one bit for each
+ * such group. */
+void gn_testbed_set_isolated(struct gn_testbed *w, uint32_t groups);
 /* Returns true if no partition currently blocks packets from node `from` to node `to`. */
 bool gn_testbed_reaches(const struct gn_testbed *w, uint32_t from, uint32_t to);
 /* Puts the unoccupied node index `place` behind a NAT, or removes the NAT if `kind` is GN_NAT_NONE. A node that

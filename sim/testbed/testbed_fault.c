@@ -6,19 +6,30 @@
 
 #include "base/check.h"
 #include "sim/engine/draw.h"
+#include "sim/testbed/latency.h"
 #include "sim/testbed/testbed_state.h"
 
 /* ---- Partitions ---- */
 
+unsigned gn_testbed_region_of(const struct gn_testbed_net *net, const struct gn_population *population, uint64_t seed,
+                              uint32_t place, uint32_t places)
+{
+    const uint32_t location = population->locations[gn_population_find(population, place)];
+
+    return location > 0 ? gn_regions_around(net->regions, location - 1U, net->latency == GN_LATENCY_MATRIX)
+                        : gn_regions_of(net->regions, seed, place, places);
+}
+
 static unsigned group_of(const struct gn_testbed *w, uint32_t place)
 {
-    return w->groups.regions ? gn_regions_of(w->config.net.regions, w->config.seed, place, w->config.places)
-                             : gn_groups_of(&w->groups, gn_draw(w->config.seed, place, GN_DRAW_FAULT, 0));
+    return w->groups.regions
+               ? gn_testbed_region_of(&w->config.net, &w->config.population, w->config.seed, place, w->config.places)
+               : gn_groups_of(&w->groups, gn_draw(w->config.seed, place, GN_DRAW_FAULT, 0));
 }
 
 static void update_obstructed(struct gn_testbed *w)
 {
-    w->obstructed = w->has_lines || w->groups.count > 0;
+    w->obstructed = w->has_lines || w->groups.count > 0 || w->isolated != 0;
 }
 
 void gn_testbed_set_groups(struct gn_testbed *w, const struct gn_groups *groups)
@@ -27,8 +38,17 @@ void gn_testbed_set_groups(struct gn_testbed *w, const struct gn_groups *groups)
     update_obstructed(w);
 }
 
+void gn_testbed_set_isolated(struct gn_testbed *w, uint32_t groups)
+{
+    w->isolated = groups;
+    update_obstructed(w);
+}
+
 bool gn_testbed_reaches(const struct gn_testbed *w, uint32_t from, uint32_t to)
 {
+    if (gn_population_separates(&w->config.population, w->isolated, from, to)) {
+        return false;
+    }
     return w->groups.count == 0 ||
            !gn_groups_is_shut(&w->groups, group_of(w, from), group_of(w, to), gn_testbed_now(w));
 }
@@ -128,6 +148,11 @@ enum gn_testbed_fate gn_testbed_obstruct(struct gn_shard *l, gn_time_us *t, cons
 
     if (w->has_lines && !pass_lines(l, t, from, to, p->via == GN_VIA_DATAGRAM, bytes)) {
         return GN_TESTBED_LOST;
+    }
+    if (gn_population_separates(&w->config.population, w->isolated, gn_testbed_place(w, from),
+                                gn_testbed_place(w, to))) {
+        l->totals.cut++;
+        return GN_TESTBED_CUT_OFF;
     }
     if (w->groups.count > 0) {
         unsigned a = group_of(w, gn_testbed_place(w, from)), b = group_of(w, gn_testbed_place(w, to));

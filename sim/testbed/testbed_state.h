@@ -205,6 +205,7 @@ struct gn_testbed {
     uint64_t second; /* The current virtual second, whose events have not been mixed into `fold` yet. */
     struct gn_latency latency;
     struct gn_groups groups;
+    uint32_t isolated;       /* One bit for each group of the population that is cut off. */
     struct gn_path *paths;   /* Access link of each node, or NULL if no link has limits. */
     struct gn_nat **nats;    /* NAT of each node, or NULL if there are no NATs. */
     struct gn_clock *clocks; /* Clock of each node, or NULL if all clocks are accurate. */

@@ -538,7 +538,7 @@ function stored() {
   const soFar = (name) => sums(name).map((n, i, all) => total(all.slice(0, i + 1)));
   return section("values", "Values",
     overTime({ id: "c-values", title: "Values acknowledged and lost (cumulative)", shape: "filled", say: count,
-      note: "An acknowledged value counts as lost when three consecutive reads fail to find it.",
+      note: "An acknowledged value counts as lost when no node stores it, or when well-connected nodes cannot read it.",
       traces: [["acknowledged", "s1", soFar("values_acknowledged")], ["lost", "s2", soFar("values_lost")]] }),
     report.copies.length > 0 && copies(),
     overTime({ id: "c-reads", title: "Reads that found the value", note: "Success rate in each time window. The y axis may not start at 0.",

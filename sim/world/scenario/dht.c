@@ -15,7 +15,8 @@
 #include "sim/world/scenario/links.h"
 #include "sim/world/scenario/results.h"
 
-#define FINAL_READS 3U /* A value is lost if this many reads at the end fail to find it. */
+/* A value is lost if this many reads at the end fail to find it, and then as many reads by well-connected nodes. */
+#define FINAL_READS 3U
 #define FINAL_READS_WITHIN GN_SECONDS(30)
 
 struct operation {
@@ -122,17 +123,28 @@ static void on_final_read(void *context, const struct response *r)
 {
     struct operation *o = context;
     results_report()->values_lost -= r->status == 200;
-    if (r->status != 200 && ++o->attempts < FINAL_READS)
-        scheduler_add(&o->retry, scheduler_now() + GN_SECONDS(10));
+    if (r->status != 200 && ++o->attempts < 2 * FINAL_READS)
+        scheduler_add(&o->retry, scheduler_now() + GN_SECONDS(o->attempts < FINAL_READS ? 10 : 1));
     else
         free(o);
+}
+
+/* Advances to the next ready node, and returns false if there is none. */
+static bool choose_reader(bool needs_good_link)
+{
+    for (unsigned i = 0; i < dht.head->nodes; i++) {
+        dht.reader = (dht.reader + 1) % dht.head->nodes;
+        if (nodes_is_ready(dht.reader) && (!needs_good_link || links_are_good(dht.reader)))
+            return true;
+    }
+    return false;
 }
 
 static void start_final_read(struct event *e)
 {
     struct operation *o = GN_CONTAINER_OF(e, struct operation, retry);
-    for (unsigned i = 0; i < dht.head->nodes && (i == 0 || !nodes_is_ready(dht.reader)); i++)
-        dht.reader = (dht.reader + 1) % dht.head->nodes;
+    if (!choose_reader(o->attempts >= FINAL_READS))
+        (void)choose_reader(false);
     results_report()->values_lost += o->attempts == 0; /* The value counts as lost until it is found. */
     client_send(&(struct call){.node = dht.reader, .is_detached = true, .on_done = on_final_read, .context = o},
                 "GET /v1/records/%s", (const char *)gn_map_get(&dht.keys, &o->value));

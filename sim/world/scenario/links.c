@@ -22,6 +22,7 @@ static struct {
     struct gn_testbed_config config;
     struct gn_latency latency;
     struct gn_groups groups;
+    uint32_t isolated; /* One bit for each group of the population that is cut off. */
     uint64_t bytes;
     struct link {
         struct gn_path path;
@@ -93,6 +94,7 @@ static bool is_lost(unsigned from, unsigned to)
     const struct gn_testbed_net *net = net_of(from);
     struct link *l = &links.sites[from];
     if (is_isolated(from) || is_isolated(to) ||
+        gn_population_separates(&links.config.population, links.isolated, from, to) ||
         gn_groups_is_shut(&links.groups, l->group, links.sites[to].group, scheduler_now()))
         results_report()->cut++;
     else if (net->burst_gap_us > 0 && net->burst_us > 0 &&
@@ -164,16 +166,31 @@ void links_partition(const struct gn_plan_entry *e)
 {
     const struct gn_testbed_config *c = &links.config;
     char side[SIDE_MAX];
-    if (links_are_partitioned())
+    if (links.groups.count > 0)
         results_add_event(GN_WHOLE_STATE, GN_WHOLE_NO_NODE, "heal", "");
     links.groups = gn_action_groups(e, scheduler_now());
     for (unsigned i = 0; i < c->places; i++) {
         links.sites[i].group = links.groups.regions
-                                   ? gn_regions_of(c->net.regions, c->seed, i, c->places)
+                                   ? gn_testbed_region_of(&c->net, &c->population, c->seed, i, c->places)
                                    : gn_groups_of(&links.groups, gn_draw_rank(gn_draw_mix(c->seed), i, c->places));
-        if (links_are_partitioned() && name_side(side, e, links.sites[i].group))
+        if (links.groups.count > 0 && name_side(side, e, links.sites[i].group))
             results_add_event(GN_WHOLE_STATE, i, "partition", side);
     }
+}
+
+void links_isolate_group(uint32_t group, bool begins)
+{
+    const struct gn_population *p = &links.config.population;
+    if (group >= p->len || begins == ((links.isolated >> group & 1U) != 0))
+        return;
+    links.isolated ^= 1U << group;
+    for (unsigned i = 0; i < gn_population_size(p, group, links.config.places); i++)
+        results_add_event(GN_WHOLE_STATE, p->first[group] + i, begins ? "isolate" : "reconnect", "");
+}
+
+bool links_are_good(unsigned site)
+{
+    return gn_testbed_net_is_good(net_of(site)) && !gn_population_is_in(&links.config.population, links.isolated, site);
 }
 
 static void on_reconnection(struct event *e)
@@ -194,7 +211,7 @@ void links_isolate(unsigned site, gn_time_us until)
 
 bool links_are_partitioned(void)
 {
-    return links.groups.count > 0;
+    return links.groups.count > 0 || links.isolated != 0;
 }
 
 uint64_t links_bytes(void)

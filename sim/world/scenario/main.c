@@ -68,14 +68,22 @@ static void set_option(struct gn_config *settings, const char *option)
         world_fail(GN_WHOLE_SETUP, "whole nodes cannot use the option '%.60s': %s", option, why);
 }
 
-static void configure(unsigned node, struct gn_config *settings)
+static void set_options(struct gn_config *settings, const char list[GN_PLAN_PATH_MAX])
 {
-    char options[GN_PLAN_PATH_MAX], why[GN_CONF_WHY_MAX], *rest = NULL;
-    if (run.nats[node] == GN_NAT_NONE) /* As in the DHT simulator, such a node knows that it is reachable. */
-        GN_CHECK(gn_config_set(settings, why, GN_CONF_MODE, "server", GN_CONF_FROM_FLAG) == GN_OK);
-    memcpy(options, run.job.head.workload.options, sizeof options);
+    char options[GN_PLAN_PATH_MAX], *rest = NULL;
+    memcpy(options, list, sizeof options);
     for (const char *option = strtok_r(options, " ", &rest); option; option = strtok_r(NULL, " ", &rest))
         set_option(settings, option);
+}
+
+static void configure(unsigned node, struct gn_config *settings)
+{
+    const struct gn_plan_head *head = &run.job.head;
+    char why[GN_CONF_WHY_MAX];
+    if (run.nats[node] == GN_NAT_NONE) /* As in the DHT simulator, such a node knows that it is reachable. */
+        GN_CHECK(gn_config_set(settings, why, GN_CONF_MODE, "server", GN_CONF_FROM_FLAG) == GN_OK);
+    set_options(settings, head->workload.options);
+    set_options(settings, head->group_options[gn_population_find(&head->population, node)]);
 }
 
 /* ---- Actions ---- */
@@ -172,12 +180,20 @@ static void run_suspend(const struct gn_plan_entry *e)
     scheduler_add(&run.resumptions[e->place], gn_time_min(e->at + e->args[0], run.job.head.work_end));
 }
 
+static void run_isolation(const struct gn_plan_entry *e)
+{
+    links_isolate_group((uint32_t)e->args[0] - 1, e->act == GN_ACTION_ISOLATE);
+}
+
 static void (*const actions[GN_ACTIONS])(const struct gn_plan_entry *e) = {
-    [GN_ACTION_START] = run_start,      [GN_ACTION_CRASH] = run_stop,        [GN_ACTION_LEAVE] = run_stop,
-    [GN_ACTION_NAT] = run_nat,          [GN_ACTION_JUMP] = run_jump,         [GN_ACTION_SUSPEND] = run_suspend,
-    [GN_ACTION_CUT] = links_partition,  [GN_ACTION_SPLIT] = links_partition, [GN_ACTION_SEVER] = links_partition,
-    [GN_ACTION_HEAL] = links_partition, [GN_ACTION_LOOKUP] = dht_run,        [GN_ACTION_PUT] = dht_run,
-    [GN_ACTION_GET] = dht_run,          [GN_ACTION_READ_ALL] = dht_run,
+    [GN_ACTION_START] = run_start,       [GN_ACTION_CRASH] = run_stop,
+    [GN_ACTION_LEAVE] = run_stop,        [GN_ACTION_NAT] = run_nat,
+    [GN_ACTION_JUMP] = run_jump,         [GN_ACTION_SUSPEND] = run_suspend,
+    [GN_ACTION_CUT] = links_partition,   [GN_ACTION_SPLIT] = links_partition,
+    [GN_ACTION_SEVER] = links_partition, [GN_ACTION_HEAL] = links_partition,
+    [GN_ACTION_LOOKUP] = dht_run,        [GN_ACTION_PUT] = dht_run,
+    [GN_ACTION_GET] = dht_run,           [GN_ACTION_READ_ALL] = dht_run,
+    [GN_ACTION_ISOLATE] = run_isolation, [GN_ACTION_RECONNECT] = run_isolation,
 };
 
 static void execute(const struct gn_plan_entry *e)
@@ -273,6 +289,8 @@ static void finish(const struct gn_plan_head *head)
 {
     scheduler_run_until(head->work_end);
     execute(&(struct gn_plan_entry){.act = GN_ACTION_HEAL});
+    for (uint32_t group = 0; group < head->population.len; group++)
+        links_isolate_group(group, false);
     for (unsigned i = 0; i < head->nodes; i++)
         machine_at(i)->wall_offset_s = 0;
     for (unsigned i = 0; i < head->nodes; i++)

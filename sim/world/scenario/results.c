@@ -170,6 +170,9 @@ void results_send_tick(struct gn_whole_event tick, bool is_last)
         } else if (strcmp(t->name, "dht.get") == 0) {
             r->read_p50_us = t->p50_us;
             r->read_p95_us = t->p95_us;
+        } else if (strcmp(t->name, "dht.put") == 0) {
+            r->put_p50_us = t->p50_us;
+            r->put_p95_us = t->p95_us;
         }
     }
     const bool is_measured =
