@@ -157,7 +157,8 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "1 if they differ, and 2 or more if they cannot be compared.",
      diff_options, 2, 2, gn_cli_sim_diff},
     {"sim sweep", "[SCENARIO|FILE.ini]", "run a scenario with many seeds and settings",
-     "Runs the seeds in parallel processes, and prints their outcomes and main metrics. If a run fails or\n"
+     "Runs the seeds in parallel processes, and prints how many seeds meet each [pass] criterion, followed\n"
+     "by the main metrics. A sweep without lists of values first prints one row per seed. If a run fails or\n"
      "crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
      "Each --set option can list up to 32 values. The seeds then run with each combination of values, and\n"
      "the plans of the Nth combination are named SCENARIO-N-SEED.plan. A different earlier plan with\n"
@@ -167,7 +168,8 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "To extend a sweep, repeat the command with more seeds or values.",
      sweep_options, 0, 1, gn_cli_sim_sweep},
     {"sim report", "DIR", "write the tables and plots of a sweep",
-     "Reads the folder of `sim sweep --out`, and prints the mean of each metric with its 95% confidence\n"
+     "Reads the folder of `sim sweep --out`, and prints how many seeds meet each [pass] criterion.\n"
+     "Then prints the mean of each metric with its 95% confidence\n"
      "interval, or with --json one result per line. Unless you name other output files, writes runs.csv,\n"
      "summary.csv, report.html and plots/*.svg into DIR. The exit code is 1 if a run is missing or failed.",
      study_options, 1, 1, gn_cli_sim_report_study},

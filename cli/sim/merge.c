@@ -1,6 +1,7 @@
 /* cli/sim/merge.c - `ghostnet sim merge` and `sim report`, which summarize stored results. */
 #include <sys/stat.h>
 
+#include "cli/sim/answer.h"
 #include "cli/sim/study_folder.h"
 #include "cli/sim/summary.h"
 
@@ -46,8 +47,12 @@ static int summarize(const struct gn_cli *cli, const struct gn_study *study, con
     if (cli->json) {
         print_json_lines(study);
     } else if (folder || study->len > 1U) {
+        gn_summary_print_answer(study);
         gn_summary_print_means(study);
     } else {
+        if (gn_answer_has_criteria(study)) {
+            gn_summary_print_answer(study);
+        }
         gn_summary_print_head();
         for (size_t i = 0; i < study->points[0].len; i++) {
             gn_summary_print_row(&study->points[0].runs[i]);

@@ -57,6 +57,26 @@ const char *gn_plot_title(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, 
     return out;
 }
 
+const char *gn_plot_group(const struct gn_study *s, size_t metric)
+{
+    return metric < GN_CLI_SIM_FIGURES ? "all nodes" : s->groups[metric / GN_CLI_SIM_FIGURES - 1U];
+}
+
+size_t gn_plot_list_lines(size_t out[GN_PLOT_LINES_MAX], const struct gn_study *s, size_t figure)
+{
+    size_t len = 0;
+
+    for (size_t metric = figure + GN_CLI_SIM_FIGURES; metric < gn_study_metrics(s); metric += GN_CLI_SIM_FIGURES) {
+        if (gn_study_has(s, metric)) {
+            out[len++] = metric;
+        }
+    }
+    if (len != 1U && gn_study_has(s, figure)) {
+        out[len++] = figure;
+    }
+    return len;
+}
+
 /* ---- Axes ---- */
 
 /* The coordinate of a point on one axis, with its confidence interval. */
@@ -67,6 +87,7 @@ struct estimate {
 
 struct axis {
     struct estimate of[GN_STUDY_POINTS_MAX];
+    struct gn_cli_sim_samples ends, means; /* These samples cover all lines that the axis was fitted to. */
     bool has_data, is_log;
     size_t numbered;  /* The number of categories if their names are too long for the axis, or 0. */
     double low, high; /* The range of the data. */
@@ -100,21 +121,20 @@ static double position_of(const struct axis *a, double value)
     return a->from + (a->to - a->from) * share;
 }
 
+/* Extends the range of an axis to its current estimates. */
 static void fit_axis(struct axis *a, size_t len)
 {
-    struct gn_cli_sim_samples ends = {0}, means = {0};
-
     for (size_t i = 0; i < len; i++) {
         if (a->of[i].is_known) {
-            gn_cli_sim_add_sample(&ends, a->of[i].low);
-            gn_cli_sim_add_sample(&ends, a->of[i].high);
-            gn_cli_sim_add_sample(&means, a->of[i].mean);
+            gn_cli_sim_add_sample(&a->ends, a->of[i].low);
+            gn_cli_sim_add_sample(&a->ends, a->of[i].high);
+            gn_cli_sim_add_sample(&a->means, a->of[i].mean);
         }
     }
-    a->has_data = means.len > 0;
-    a->low = ends.least;
-    a->high = ends.most;
-    a->is_log = a->low > 1 / NUMBER_MAX && means.most >= means.least * LOG_RATIO;
+    a->has_data = a->means.len > 0;
+    a->low = a->ends.least;
+    a->high = a->ends.most;
+    a->is_log = a->low > 1 / NUMBER_MAX && a->means.most >= a->means.least * LOG_RATIO;
 }
 
 /* Fills an axis with a metric. The intervals are limited to the values that the metric can have. */
@@ -132,7 +152,6 @@ static void measure_metric(struct axis *a, const struct gn_study *s, size_t metr
                               .mean = x.mean,
                               .high = is_share && x.most <= 100 && x.mean + margin > 100 ? 100 : x.mean + margin};
     }
-    fit_axis(a, s->len);
 }
 
 static const char *first_value(const struct gn_study *s, size_t point)
@@ -274,9 +293,11 @@ struct picture {
     size_t order[GN_STUDY_POINTS_MAX];  /* The points, sorted by the first varied setting. */
     size_t series[GN_STUDY_POINTS_MAX]; /* The number of each point's line. */
     size_t series_len;
+    size_t metrics[GN_PLOT_LINES_MAX]; /* Each of these metrics has `series_len` lines. */
+    size_t metrics_len;
 };
 
-static void put_escaped(FILE *file, const char *text)
+void gn_plot_put_escaped(FILE *file, const char *text)
 {
     for (const char *c = text; *c; c++) {
         (void)fprintf(file, strchr("<>&\"'", *c) ? "&#%d;" : "%c", (uint8_t)*c < ' ' ? '?' : *c);
@@ -286,7 +307,7 @@ static void put_escaped(FILE *file, const char *text)
 static void put_text(FILE *file, double x, double y, const char *anchor, const char *text)
 {
     (void)fprintf(file, "<text x=\"%.1f\" y=\"%.1f\" text-anchor=\"%s\" stroke=\"none\">", x, y, anchor);
-    put_escaped(file, text);
+    gn_plot_put_escaped(file, text);
     (void)fputs("</text>\n", file);
 }
 
@@ -300,10 +321,10 @@ static void put_tick(const struct picture *p, const struct axis *a, double value
     double at = position_of(a, value);
 
     if (a == &p->x) {
-        put_line(p->file, at, TOP, at, BOTTOM, "stroke=\"#ddd\"");
+        put_line(p->file, at, TOP, at, BOTTOM, "class=\"grid\" stroke=\"#ddd\"");
         put_text(p->file, at, BOTTOM + 17, "middle", label);
     } else {
-        put_line(p->file, LEFT, at, RIGHT, at, "stroke=\"#ddd\"");
+        put_line(p->file, LEFT, at, RIGHT, at, "class=\"grid\" stroke=\"#ddd\"");
         put_text(p->file, LEFT - 6, at + 4, "end", label);
     }
 }
@@ -367,7 +388,8 @@ static void put_axes(const struct picture *p, const char *setting)
     } else {
         put_metric_ticks(p, &p->x);
     }
-    (void)fprintf(p->file, "<path d=\"M%g,%gV%gH%g\" fill=\"none\" stroke=\"#222\"/>\n", LEFT, TOP, BOTTOM, RIGHT);
+    (void)fprintf(p->file, "<path class=\"axis\" d=\"M%g,%gV%gH%g\" fill=\"none\" stroke=\"#222\"/>\n", LEFT, TOP,
+                  BOTTOM, RIGHT);
     (void)snprintf(text, sizeof text, "%s%s",
                    p->plot.x == GN_PLOT_SETTING ? setting : gn_plot_title(title, p->study, p->plot.x),
                    p->x.is_log ? ", logarithmic" : "");
@@ -424,20 +446,33 @@ static void put_dot_label(const struct picture *p, struct label_box *last, size_
     }
 }
 
-/* Draws one line with its dots and its entry in the legend. The dashes distinguish the lines on paper. */
-static void put_series(const struct picture *p, size_t series)
+static void put_legend_entry(const struct picture *p, size_t line, const char *style, const char *settings)
 {
+    const double y = LEGEND + LINE_HEIGHT * (double)line;
+    const char *group = p->metrics_len > 1U ? gn_plot_group(p->study, p->metrics[line / p->series_len]) : "";
+    char label[GN_STUDY_LABEL_MAX + GN_POPULATION_NAME_MAX + 2U];
+
+    (void)snprintf(label, sizeof label, "%s%s%s", group, group[0] && settings[0] ? ", " : "", settings);
+    put_line(p->file, LEFT, y - 4, LEFT + 30, y - 4, style);
+    put_text(p->file, LEFT + 38, y, "start", label);
+}
+
+/* Draws one line with its dots and its entry in the legend. The dashes distinguish the lines on paper. */
+static void put_series(const struct picture *p, size_t line)
+{
+    const size_t series = line % p->series_len;
     static const char *const colours[] = {"#0072b2", "#c25400", "#008060", "#a8508a", "#222", "#8a6d00", "#5b4bc4"};
     static const char *const dashes[] = {"none", "7 3", "2 3", "9 3 2 3", "14 4"};
-    const char *colour = colours[series % GN_ARRAY_LEN(colours)];
+    const char *colour = colours[line % GN_ARRAY_LEN(colours)];
     char style[64], label[GN_STUDY_LABEL_MAX] = "";
-    double last_x = 0, last_y = 0, legend = LEGEND + LINE_HEIGHT * (double)series;
+    double last_x = 0, last_y = 0;
     struct label_box last_label = {0};
     bool has_last = false;
 
     (void)snprintf(style, sizeof style, "stroke-width=\"1.6\" stroke-dasharray=\"%s\"",
-                   dashes[series % GN_ARRAY_LEN(dashes)]);
-    (void)fprintf(p->file, "<g stroke=\"%s\" fill=\"%s\">\n", colour, colour);
+                   dashes[line % GN_ARRAY_LEN(dashes)]);
+    (void)fprintf(p->file, "<g class=\"k%zu\" stroke=\"%s\" fill=\"%s\">\n", line % GN_ARRAY_LEN(colours), colour,
+                  colour);
     for (size_t n = 0; n < p->study->len; n++) {
         const size_t i = p->order[n];
         if (p->series[i] != series) {
@@ -462,9 +497,8 @@ static void put_series(const struct picture *p, size_t series)
         last_x = x;
         last_y = y;
     }
-    if (p->series_len > 1U) {
-        put_line(p->file, LEFT, legend - 4, LEFT + 30, legend - 4, style);
-        put_text(p->file, LEFT + 38, legend, "start", label);
+    if (p->series_len * p->metrics_len > 1U) {
+        put_legend_entry(p, line, style, label);
     }
     (void)fputs("</g>\n", p->file);
 }
@@ -495,6 +529,29 @@ static void arrange_points(struct picture *p)
     }
 }
 
+/* Selects the metrics of the lines, and fits both axes to the data. */
+static void measure_picture(struct picture *p)
+{
+    const struct gn_study *s = p->study;
+
+    p->metrics_len = p->plot.by_group ? gn_plot_list_lines(p->metrics, s, p->plot.y) : 0;
+    if (p->metrics_len == 0) {
+        p->metrics[p->metrics_len++] = p->plot.y;
+    }
+    p->plot.y = p->metrics_len == 1U ? p->metrics[0] : p->plot.y;
+    for (size_t i = 0; i < p->metrics_len; i++) {
+        measure_metric(&p->y, s, p->metrics[i]);
+        fit_axis(&p->y, s->len);
+    }
+    measure_setting(&p->x, s, p->words);
+    arrange_points(p);
+    if (p->plot.x != GN_PLOT_SETTING) {
+        p->x = (struct axis){.from = p->x.from, .to = p->x.to};
+        measure_metric(&p->x, s, p->plot.x);
+        fit_axis(&p->x, s->len);
+    }
+}
+
 void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot)
 {
     struct picture p = {.file = file,
@@ -511,14 +568,9 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     if (s->varied_len > 0) {
         name_setting(setting, s, p.words);
     }
-    measure_metric(&p.y, s, plot.y);
-    measure_setting(&p.x, s, p.words);
-    arrange_points(&p);
-    if (plot.x != GN_PLOT_SETTING) {
-        measure_metric(&p.x, s, plot.x);
-        p.x.numbered = 0;
-    }
-    const double names = LEGEND + (p.series_len > 1U ? LINE_HEIGHT * (double)p.series_len : 0),
+    measure_picture(&p);
+    const size_t lines = p.series_len * p.metrics_len;
+    const double names = LEGEND + (lines > 1U ? LINE_HEIGHT * (double)lines : 0),
                  notes = names + LINE_HEIGHT * (double)(p.x.numbered + has_labels),
                  height = notes + (has_crosses ? LINE_HEIGHT : 0) + 10;
     (void)fprintf(
@@ -529,7 +581,10 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         WIDTH, height, WIDTH, height, gn_plot_label(text, s, plot.y));
     put_axes(&p, setting);
     put_category_names(&p, names);
-    for (size_t i = 0; i < p.series_len; i++) {
+    for (size_t i = 0; i < lines; i++) {
+        if (i % p.series_len == 0) {
+            measure_metric(&p.y, s, p.metrics[i / p.series_len]);
+        }
         put_series(&p, i);
     }
     if (has_labels) {
@@ -546,113 +601,4 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         put_text(file, LEFT + 38, notes + LINE_HEIGHT, "start", text);
     }
     (void)fputs("</svg>\n", file);
-}
-
-/* ---- The page ---- */
-
-static const char page_head[] =
-    "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
-    "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
-    "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
-    "<title>ghostnet sim sweep</title><style>\n"
-    ":root{color-scheme:light dark}body{font:16px/1.5 system-ui,sans-serif;max-width:1200px;margin:32px auto;"
-    "padding:0 24px;overflow-wrap:anywhere}\n"
-    "main{display:grid;gap:32px;grid-template-columns:repeat(auto-fill,minmax(min(100%,480px),1fr))}\n"
-    "h2{font-size:16px}svg{width:100%;height:auto}details{overflow-x:auto}\n"
-    "td,th{padding:0 10px;font-size:14px;text-align:left;overflow-wrap:normal}\n</style></head><body>\n";
-
-static void put_row_start(FILE *file, const struct gn_study *s, size_t point)
-{
-    char label[GN_STUDY_LABEL_MAX];
-
-    gn_study_label(s, label, &s->points[point], 0);
-    (void)fputs("\n<tr><th>", file);
-    put_escaped(file, label[0] ? label : first_value(s, point));
-}
-
-static void put_values(FILE *file, const struct gn_study *s, size_t metric)
-{
-    (void)fputs("<details><summary>Values</summary><table><tr><th>settings<th>runs<th>min<th>max<th>mean", file);
-    for (size_t i = 0; i < s->len; i++) {
-        struct gn_cli_sim_samples x = gn_study_samples(&s->points[i], metric);
-        put_row_start(file, s, i);
-        (void)fprintf(file, x.len > 0 ? "<td>%zu<td>%.2f<td>%.2f<td>%.2f" : "<td>%zu<td><td><td>not measured", x.len,
-                      x.least, x.most, x.mean);
-        if (x.len > 1U) {
-            (void)fprintf(file, " &plusmn; %.2f", gn_cli_sim_margin(&x, GN_CLI_SIM_95));
-        }
-    }
-    (void)fputs("</table></details>", file);
-}
-
-/* Writes a table with the settings of each point, and with the numbers of its failed and missing runs. */
-static void put_points(FILE *file, const struct gn_study *s)
-{
-    struct gn_study_counts c = gn_study_count(s->points, s->len);
-
-    (void)fprintf(file,
-                  "<details%s><summary>Of %zu runs, %zu failed and %zu are missing</summary>\n"
-                  "<table><tr><th>settings<th>runs<th>failed<th>missing<th>options",
-                  c.failed + c.missing > 0 ? " open" : "", c.runs, c.failed, c.missing);
-    for (size_t i = 0; i < s->len; i++) {
-        const struct gn_study_point *p = &s->points[i];
-        double nodes = json_number_value(json_object_get(p->settings, "nodes"));
-        double duration = json_number_value(json_object_get(p->settings, "duration_s"));
-        c = gn_study_count(p, 1);
-        put_row_start(file, s, i);
-        (void)fprintf(file, "<td>%zu<td>%zu<td>%zu<td><code>", c.runs, c.failed, c.missing);
-        if (nodes > 0) {
-            (void)fprintf(file, duration > 0 ? "--nodes %.0f --duration %.0fs" : "--nodes %.0f", nodes, duration);
-        }
-        (void)fputs(json_is_true(json_object_get(p->settings, "warm")) ? " --warm" : "", file);
-        for (size_t j = 0; json_is_string(json_array_get(p->set, j)); j++) {
-            (void)fputs(" --set ", file);
-            put_escaped(file, json_string_value(json_array_get(p->set, j)));
-        }
-        (void)fputs("</code>", file);
-    }
-    (void)fputs("</table></details>\n", file);
-}
-
-static void put_warnings(FILE *file, const struct gn_study *s)
-{
-    char label[GN_STUDY_LABEL_MAX];
-
-    for (size_t i = 0; i < s->len; i++) {
-        json_t *list = gn_study_warnings(&s->points[i]);
-        gn_study_label(s, label, &s->points[i], 0);
-        for (size_t j = 0; j < json_array_size(list); j++) {
-            (void)fputs(label[0] ? "<p><b>Warning</b> for " : "<p><b>Warning</b>", file);
-            put_escaped(file, label);
-            (void)fputs(": ", file);
-            put_escaped(file, json_string_value(json_array_get(list, j)));
-            (void)fputs("</p>\n", file);
-        }
-        json_decref(list);
-    }
-}
-
-void gn_plot_write_page(FILE *file, const struct gn_study *s, const struct gn_plot *plots, size_t len)
-{
-    char title[GN_PLOT_NAME_MAX];
-
-    (void)fprintf(file, "%s<h1>Sweep of the scenario ", page_head);
-    put_escaped(file, gn_cli_sim_text_at(s->points[0].settings, "scenario"));
-    (void)fputs("</h1>\n<p>The means include every run that reached its end, even if the run failed. Build ", file);
-    put_escaped(file, gn_cli_sim_text_at(s->points[0].settings, "build"));
-    (void)fputs(".</p>\n", file);
-    put_points(file, s);
-    put_warnings(file, s);
-    (void)fputs("<main>\n", file);
-    for (size_t i = 0; i < len; i++) {
-        (void)fprintf(file, "<section><h2>%s", gn_plot_title(title, s, plots[i].y));
-        if (plots[i].x != GN_PLOT_SETTING) {
-            (void)fprintf(file, " against %s", gn_plot_title(title, s, plots[i].x));
-        }
-        (void)fputs("</h2>\n", file);
-        gn_plot_write_svg(file, s, plots[i]);
-        put_values(file, s, plots[i].y);
-        (void)fputs("</section>\n", file);
-    }
-    (void)fputs("</main></body></html>\n", file);
 }

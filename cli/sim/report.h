@@ -44,5 +44,7 @@ json_t *gn_cli_sim_report_json(const struct gn_recorder *r, gn_time_us end);
 
 /* The HTML before and after the embedded JSON. cmake/GnReport.cmake generates it from sim/report/page/. */
 extern const struct gn_slice gn_cli_sim_report_page[2];
+/* The style sheet within that HTML, which the report of a study also uses. */
+extern const struct gn_slice gn_cli_sim_report_style;
 
 #endif

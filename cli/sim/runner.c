@@ -237,9 +237,7 @@ static int deliver_next(struct runner *r)
     int code = gn_study_add(o->study, point, *doc);
 
     r->next_result += o->shards;
-    bool is_last =
-        gn_grid_point(o->grid, r->next_result) != point || (r->interrupted && r->next_result == r->next_start);
-    if (code < 0 && o->on_result && !o->on_result(o->ctx, &o->study->points[point], *doc, is_last)) {
+    if (code < 0 && o->on_result && !o->on_result(o->ctx, &o->study->points[point], *doc)) {
         interrupt_runs(r);
     }
     json_decref(*doc);

@@ -9,7 +9,7 @@ struct gn_runner_options {
     struct gn_study *study; /* An empty study, which receives the points and the results. */
     /* Is called after a result was added to `point`, in the order of the grid. Returns false to interrupt the sweep.
      * May be NULL. */
-    bool (*on_result)(void *ctx, const struct gn_study_point *point, const json_t *doc, bool is_last_of_point);
+    bool (*on_result)(void *ctx, const struct gn_study_point *point, const json_t *doc);
     void *ctx;
     size_t *reused; /* Counts the stored results that were used instead of new runs. May be NULL. */
     /* gn_runner_parse sets the remaining fields. */

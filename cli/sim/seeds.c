@@ -28,8 +28,11 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
     {"operation p50", "operation p50", "workload", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
     [GN_CLI_SIM_OK_P95] = {"operation p95", "operation p95", "workload", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
-    {"invariants violated", "invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
+    [GN_CLI_SIM_VIOLATED] = {"invariants violated", "invariants violated", "invariants", "violated", NULL, "",
+                             GN_CLI_SIM_NONE},
     {"nodes at the end", "nodes at the end", "churn", "up", NULL, "", GN_CLI_SIM_NONE},
+    {"read p95", "read latency p95", "values", "read_p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"put p95", "put latency p95", "values", "put_p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
 };
 
 static bool get_number(const json_t *at, const char *name, double *out)
@@ -73,9 +76,10 @@ static bool is_zero_measured(const json_t *doc, const struct gn_cli_sim_figure *
     const json_t *workload = json_object_get(doc, "workload");
 
     if (f->object) {
-        const char *samples = strcmp(f->object, "workload") == 0 ? "ok"
-                              : strcmp(f->object, "values") == 0 ? "reads_found"
-                                                                 : "succeeded";
+        const char *samples = strcmp(f->object, "workload") == 0    ? "ok"
+                              : strncmp(f->name_in, "put_", 4) == 0 ? "acknowledged"
+                              : strcmp(f->object, "values") == 0    ? "reads_found"
+                                                                    : "succeeded";
         return json_integer_value(json_object_get(json_object_get(doc, f->object), samples)) > 0;
     }
     return workload && strcmp(f->unit, "B/s") == 0;
@@ -182,6 +186,15 @@ void gn_cli_sim_read_group(struct gn_cli_sim_group_metrics *out, const json_t *g
     for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
         out->has[i] = get_figure(group, &gn_cli_sim_figures[i], &out->values[i]);
     }
+}
+
+void gn_cli_sim_read_criterion(struct gn_cli_sim_criterion *out, const json_t *criterion)
+{
+    const bool has_no_items = strncmp(gn_cli_sim_text_at(criterion, "counts"), "0 of the 0 ", 11) == 0;
+
+    out->is_met = json_is_true(json_object_get(criterion, "met"));
+    out->is_measured =
+        get_number(criterion, "value", &out->value) && out->value < GN_CLI_SIM_NOT_MEASURED && !has_no_items;
 }
 
 /* ---- Means ---- */

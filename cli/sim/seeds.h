@@ -20,12 +20,18 @@ struct gn_cli_sim_figure {
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
 };
-#define GN_CLI_SIM_FIGURES 21U
-#define GN_CLI_SIM_COMPARED \
-    20U /* The remaining metrics describe the conditions of a run, and are never better or worse. */
+#define GN_CLI_SIM_FIGURES 23U
+#define GN_CLI_SIM_COMPARED 20U /* `sim compare` does not judge the remaining metrics. */
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
-/* The indexes of the metrics that the table of seeds shows. */
-enum { GN_CLI_SIM_CORRECT = 0, GN_CLI_SIM_P95 = 2, GN_CLI_SIM_LOST = 7, GN_CLI_SIM_OK = 15, GN_CLI_SIM_OK_P95 = 17 };
+/* The indexes of the metrics that the table of seeds and the answer of a study show. */
+enum {
+    GN_CLI_SIM_CORRECT = 0,
+    GN_CLI_SIM_P95 = 2,
+    GN_CLI_SIM_LOST = 7,
+    GN_CLI_SIM_OK = 15,
+    GN_CLI_SIM_OK_P95 = 17,
+    GN_CLI_SIM_VIOLATED = 19
+};
 
 enum gn_cli_sim_state {
     GN_CLI_SIM_FAILED, /* The run reached its end, but violated an invariant or a [pass] criterion. */
@@ -38,6 +44,12 @@ enum gn_cli_sim_state {
 struct gn_cli_sim_group_metrics {
     bool has[GN_CLI_SIM_FIGURES];
     double values[GN_CLI_SIM_FIGURES];
+};
+
+/* The result of one [pass] criterion in one run. */
+struct gn_cli_sim_criterion {
+    bool is_measured, is_met;
+    double value;
 };
 
 /* The result of one run. Only a complete run has a trace hash and metrics. */
@@ -56,6 +68,9 @@ struct gn_cli_sim_result {
     struct gn_cli_sim_group_metrics
         *groups; /* The metrics for the study's first `groups_len` groups. The study owns them. */
     size_t groups_len;
+    /* The criteria of a complete run, in the order of the field "pass". Only a study sets this field, and owns it. */
+    struct gn_cli_sim_criterion *criteria;
+    size_t criteria_len;
 };
 
 static inline bool gn_cli_sim_is_complete(const struct gn_cli_sim_result *r)
@@ -70,6 +85,8 @@ static inline bool gn_cli_sim_has_failed(const struct gn_cli_sim_result *r)
 void gn_cli_sim_read_result(struct gn_cli_sim_result *out, const json_t *doc);
 /* Fills `out` from one element of a result's "groups", which may be NULL. */
 void gn_cli_sim_read_group(struct gn_cli_sim_group_metrics *out, const json_t *group);
+/* Fills `out` from one element of a result's "pass". */
+void gn_cli_sim_read_criterion(struct gn_cli_sim_criterion *out, const json_t *criterion);
 /* Returns the string in the field `name`, or "" if `object` has no such string. */
 const char *gn_cli_sim_text_at(const json_t *object, const char *name);
 

@@ -17,6 +17,7 @@ static void free_result(struct gn_cli_sim_result *r)
 {
     free(r->json);
     free(r->groups);
+    free(r->criteria);
     json_decref(r->warnings);
 }
 
@@ -30,6 +31,7 @@ void gn_study_fini(struct gn_study *s)
         gn_alloc_free(gn_alloc_default(), p->runs);
         json_decref(p->set);
         json_decref(p->settings);
+        json_decref(p->criteria);
     }
     gn_alloc_free(gn_alloc_default(), s->points);
     *s = (struct gn_study){0};
@@ -137,6 +139,22 @@ static int add_group_metrics(struct gn_study *s, struct gn_cli_sim_result *r, js
     return r->groups ? -1 : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
 }
 
+/* Keeps the criteria of a complete result. Returns false if allocation fails. */
+static bool add_criteria(struct gn_study_point *p, struct gn_cli_sim_result *r, json_t *list)
+{
+    const size_t len = json_array_size(list);
+
+    if (!gn_cli_sim_is_complete(r) || len == 0 || len > GN_CLI_SIM_DEMANDS) {
+        return true;
+    }
+    p->criteria = p->criteria ? p->criteria : json_incref(list);
+    r->criteria = calloc(len, sizeof *r->criteria);
+    for (; r->criteria && r->criteria_len < len; r->criteria_len++) {
+        gn_cli_sim_read_criterion(&r->criteria[r->criteria_len], json_array_get(list, r->criteria_len));
+    }
+    return r->criteria != NULL;
+}
+
 int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
 {
     static const char *const shared[] = {"scenario", "build",     "nodes",        "duration_s",
@@ -170,8 +188,10 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     json_t *warnings = json_object_get(doc, "warnings");
     r->warnings = json_array_size(warnings) > 0 ? json_incref(warnings) : NULL;
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
-    return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len)
-                                     : add_group_metrics(s, r, json_object_get(doc, "groups"));
+    if ((s->keeps_json && !r->json) || !add_criteria(p, r, json_object_get(doc, "pass"))) {
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len);
+    }
+    return add_group_metrics(s, r, json_object_get(doc, "groups"));
 }
 
 /* Adds a result to the point with the same --set arguments. Different points must be from the same sweep command,

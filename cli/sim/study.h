@@ -14,6 +14,8 @@
 struct gn_study_point {
     json_t *set;      /* The arguments of --set, as an array of NAME=VALUE strings. */
     json_t *settings; /* The fields that all results of the point must share, such as "build". */
+    json_t
+        *criteria; /* The field "pass" of the first complete result, which has the names and the limits. May be NULL. */
     struct gn_cli_sim_result *runs;
     size_t len, cap;
     uint64_t first_seed, last_seed; /* The range of seeds that the sweeps of these results were to run. */

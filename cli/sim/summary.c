@@ -7,7 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/minmax.h"
 #include "base/os_file.h"
+#include "cli/sim/answer.h"
+#include "cli/sim/study_page.h"
 
 #define CELL_MAX 64U
 #define METRICS_PER_TABLE 3U
@@ -107,8 +110,9 @@ static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_stu
     return len;
 }
 
-/* Prints the varied values of a point in columns, or the names of the settings if `p` is NULL. */
-static void print_varied(const struct gn_study *s, const struct gn_study_point *p)
+/* Prints the varied values of a point in columns, or the names of the settings if `p` is NULL. With `is_blank`, prints
+ * only the space of those columns. */
+static void print_varied(const struct gn_study *s, const struct gn_study_point *p, bool is_blank)
 {
     char name[GN_STUDY_LABEL_MAX];
 
@@ -119,8 +123,43 @@ static void print_varied(const struct gn_study *s, const struct gn_study_point *
             size_t len = strlen(gn_study_value(s, &s->points[i], v));
             width = len > width ? len : width;
         }
-        print_text(p ? gn_study_value(s, p, v) : name, width + 2U);
+        print_text(is_blank ? "" : p ? gn_study_value(s, p, v) : name, width + 2U);
     }
+}
+
+static void print_answer_row(const struct gn_answer_row *row, const size_t widths[GN_ANSWER_CELLS])
+{
+    for (size_t c = 0; c < GN_ANSWER_CELLS; c++) {
+        print_text(row->cells[c], c + 1U < GN_ANSWER_CELLS ? widths[c] + 2U : 0);
+    }
+    (void)putchar('\n');
+}
+
+void gn_summary_print_answer(const struct gn_study *s)
+{
+    json_t *sentence = gn_answer_sentence(s);
+    size_t widths[GN_ANSWER_CELLS] = {0};
+    struct gn_answer_row row;
+
+    print_text(sentence ? json_string_value(sentence) : "", 0);
+    json_decref(sentence);
+    (void)puts("\n");
+    for (size_t i = 0; i < s->len; i++) {
+        for (size_t n = 0; gn_answer_get_row(&row, s, i, n); n++) {
+            for (size_t c = 0; c < GN_ANSWER_CELLS; c++) {
+                widths[c] = (size_t)gn_max(widths[c], gn_max(strlen(row.cells[c]), strlen(gn_answer_head.cells[c])));
+            }
+        }
+    }
+    print_varied(s, NULL, false);
+    print_answer_row(&gn_answer_head, widths);
+    for (size_t i = 0; i < s->len; i++) {
+        for (size_t n = 0; gn_answer_get_row(&row, s, i, n); n++) {
+            print_varied(s, &s->points[i], n > 0);
+            print_answer_row(&row, widths);
+        }
+    }
+    (void)putchar('\n');
 }
 
 static void print_mean(struct gn_cli_sim_samples samples, size_t runs, int width)
@@ -147,14 +186,14 @@ void gn_summary_print_means(const struct gn_study *s)
     for (size_t first = 0; first < len; first += METRICS_PER_TABLE) {
         size_t end = first + METRICS_PER_TABLE < len ? first + METRICS_PER_TABLE : len;
         (void)puts(first == 0 ? "Means over the finished runs, with 95% confidence intervals:\n" : "");
-        print_varied(s, NULL);
+        print_varied(s, NULL, false);
         (void)printf("%5s", "runs");
         for (size_t m = first; m < end; m++) {
             (void)printf(" %*s", width, gn_plot_title(title, s, metrics[m]));
         }
         (void)putchar('\n');
         for (size_t i = 0; i < s->len; i++) {
-            print_varied(s, &s->points[i]);
+            print_varied(s, &s->points[i], false);
             const size_t runs = gn_study_count(&s->points[i], 1).complete;
             (void)printf("%5zu", runs);
             for (size_t m = first; m < end; m++) {
@@ -263,7 +302,7 @@ static void write_means(FILE *file, const struct gn_summary_files *f, const stru
 
 static void write_page(FILE *file, const struct gn_summary_files *f, const struct gn_study *s)
 {
-    gn_plot_write_page(file, s, f->plots, f->plots_len);
+    gn_study_page_write(file, s, f->plots, f->plots_len);
 }
 
 static const struct {
@@ -386,7 +425,10 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     struct gn_cli_sim_output to;
 
     (void)snprintf(path, sizeof path, "%s/%.71s%s%.71s.svg", f->paths[GN_SUMMARY_SVG], gn_plot_name(y, s, plot.y),
-                   has_x ? "-vs-" : "", has_x ? gn_plot_name(x, s, plot.x) : "");
+                   has_x           ? "-vs-"
+                   : plot.by_group ? "-by-group"
+                                   : "",
+                   has_x ? gn_plot_name(x, s, plot.x) : "");
     if (only_existing && access(path, F_OK) != 0) {
         return -1;
     }
@@ -394,6 +436,32 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     if (code < 0) {
         gn_plot_write_svg(to.file, s, plot);
         code = finish_file(&to);
+    }
+    return code;
+}
+
+/* In the folder of a sweep, also rewrites the plots of earlier reports, which would otherwise keep showing old results.
+ */
+static int save_plots(const struct gn_summary_files *f, const struct gn_study *s)
+{
+    int code = -1;
+
+    for (size_t y = 0; code < 0 && y < gn_study_metrics(s); y++) {
+        size_t lines[GN_PLOT_LINES_MAX];
+        const bool has_metric = gn_study_has(s, y);
+        const bool has_groups = y < GN_CLI_SIM_FIGURES && gn_plot_list_lines(lines, s, y) > 1U;
+        if (has_metric || f->in_study_folder) {
+            code = save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING}, !has_metric);
+        }
+        if (code < 0 && y < GN_CLI_SIM_FIGURES && (has_groups || f->in_study_folder)) {
+            code = save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING, .by_group = true}, !has_groups);
+        }
+        for (size_t x = 0; code < 0 && f->in_study_folder && x < gn_study_metrics(s); x++) {
+            code = save_plot(f, s, (struct gn_plot){.y = y, .x = x}, true);
+        }
+    }
+    for (size_t i = 0; code < 0 && i < f->plots_len; i++) {
+        code = save_plot(f, s, f->plots[i], false);
     }
     return code;
 }
@@ -413,30 +481,15 @@ static int select_group(size_t *metric, const struct gn_study *s, struct gn_slic
 
 static int write_outputs(struct gn_summary_files *f, const struct gn_study *s)
 {
-    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
     int code = -1;
 
-    for (size_t m = 0; m < len; m++) {
-        f->plots[f->plots_len++] = (struct gn_plot){.y = metrics[m], .x = GN_PLOT_SETTING};
-    }
     for (size_t i = 0; i < GN_SUMMARY_SVG; i++) {
         if (f->outputs[i].file) {
             outputs[i].write(f->outputs[i].file, f, s);
             code = finish_file(&f->outputs[i]) < 0 ? code : GN_EXIT_FAILED;
         }
     }
-    /* The plots of earlier reports would otherwise keep showing old results. */
-    for (size_t y = 0; f->in_study_folder && y < gn_study_metrics(s); y++) {
-        code = code < 0 && !gn_study_has(s, y) ? save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING}, true)
-                                               : code;
-        for (size_t x = 0; code < 0 && x < gn_study_metrics(s); x++) {
-            code = save_plot(f, s, (struct gn_plot){.y = y, .x = x}, true);
-        }
-    }
-    for (size_t i = 0; code < 0 && f->paths[GN_SUMMARY_SVG][0] != '\0' && i < f->plots_len; i++) {
-        code = save_plot(f, s, f->plots[i], false);
-    }
-    return code;
+    return code < 0 && f->paths[GN_SUMMARY_SVG][0] != '\0' ? save_plots(f, s) : code;
 }
 
 int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)

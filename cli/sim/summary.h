@@ -4,6 +4,8 @@
 
 #include "cli/sim/plot.h"
 
+/* Prints the sentence and the table of cli/sim/answer.h. */
+void gn_summary_print_answer(const struct gn_study *s);
 /* These functions print the header and one row of the table of seeds. */
 void gn_summary_print_head(void);
 void gn_summary_print_row(const struct gn_cli_sim_result *r);
@@ -19,7 +21,7 @@ struct gn_summary_files {
     const char *scenario; /* Labels the CSV rows if no setting is varied. If NULL, the scenario's name is used. */
     char paths[GN_SUMMARY_OUTPUTS][PATH_MAX - 160]; /* The path of each output, or an empty string. */
     struct gn_cli_sim_output outputs[GN_SUMMARY_SVG];
-    struct gn_plot plots[GN_SUMMARY_PLOTS_MAX + GN_STUDY_METRICS_MAX];
+    struct gn_plot plots[GN_SUMMARY_PLOTS_MAX];           /* The plots that --plot requests. */
     struct gn_slice plot_groups[GN_SUMMARY_PLOTS_MAX][2]; /* The groups that each --plot names for Y and X, if any. */
     size_t plots_len;
     bool in_study_folder; /* True if the outputs have their default paths in the folder of a sweep. */

@@ -1,7 +1,9 @@
 /* cli/sim/sweep.c - `ghostnet sim sweep`: runs a scenario with many seeds and settings, and prints the results. */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "cli/sim/answer.h"
 #include "cli/sim/runner.h"
 #include "cli/sim/study_folder.h"
 #include "cli/sim/summary.h"
@@ -12,16 +14,21 @@ struct sweep {
     struct gn_study study;
     struct gn_runner_options runner;
     struct gn_summary_files files;
-    size_t reused;
+    size_t reused, finished;
     bool stdout_closed; /* True if the sweep was stopped because its only output cannot be written. */
 };
 
-/* Prints a row for each run, or in a sweep with several points, the ranges of the metrics for each point. */
-static void print_progress(const struct sweep *w, const struct gn_study_point *p, bool is_last)
+static bool shows_progress_line(const struct sweep *w)
+{
+    return w->study.len > 1U && !w->cli->quiet && !w->cli->json && isatty(STDERR_FILENO);
+}
+
+/* Prints a row for each run. A sweep with several points starts its output with the answer, so it only shows a count.
+ */
+static void print_progress(struct sweep *w, const struct gn_study_point *p)
 {
     const struct gn_cli_sim_result *r = &p->runs[p->len - 1U];
     const bool quiet = w->cli->quiet, has_rows = w->study.len == 1U;
-    char label[GN_STUDY_LABEL_MAX];
 
     if (has_rows && !quiet && p->len == 1U) {
         gn_summary_print_head();
@@ -29,12 +36,29 @@ static void print_progress(const struct sweep *w, const struct gn_study_point *p
     if (has_rows && (!quiet || gn_cli_sim_has_failed(r) || r->lost > 0)) {
         gn_summary_print_row(r);
     }
-    if (is_last && !quiet && !has_rows) {
-        gn_study_label(&w->study, label, p, 0);
-        (void)printf("%s%s\n", p > w->study.points ? "\n" : "", label);
+    if (shows_progress_line(w)) {
+        (void)fprintf(stderr, "\r\033[K%zu of %zu runs have finished", ++w->finished, (size_t)w->grid.runs);
     }
-    if (is_last && !quiet && (!has_rows || p->len > 2U)) {
-        gn_summary_print_ranges(&w->study, p);
+}
+
+/* Prints the answer, and the ranges of the metrics for each point. A shard has too few results for an answer. */
+static void print_summary(const struct sweep *w)
+{
+    const struct gn_study *s = &w->study;
+    char label[GN_STUDY_LABEL_MAX];
+
+    if (w->runner.shards <= 1U && (s->len > 1U || gn_answer_has_criteria(s))) {
+        (void)fputs(s->len > 1U ? "" : "\n", stdout);
+        gn_summary_print_answer(s);
+    }
+    for (const struct gn_study_point *p = s->points; p < s->points + s->len; p++) {
+        if (s->len > 1U && p->len > 0) {
+            gn_study_label(s, label, p, 0);
+            (void)printf("%s%s\n", p > s->points ? "\n" : "", label);
+        }
+        if (p->len > (s->len > 1U ? 0U : 2U)) {
+            gn_summary_print_ranges(s, p);
+        }
     }
 }
 
@@ -50,19 +74,27 @@ static int print_json(const struct sweep *w, const json_t *doc)
     return code;
 }
 
-static bool print_result(void *ctx, const struct gn_study_point *point, const json_t *doc, bool is_last)
+/* Returns false if stdout cannot be written. A closed pipe is not an error of the command. */
+static bool flush_output(void)
+{
+    const bool is_written = fflush(stdout) == 0;
+
+    if (!is_written && errno == EPIPE) {
+        clearerr(stdout);
+    }
+    return is_written;
+}
+
+static bool print_result(void *ctx, const struct gn_study_point *point, const json_t *doc)
 {
     struct sweep *w = ctx;
 
     if (!w->cli->json) {
-        print_progress(w, point, is_last);
+        print_progress(w, point);
     } else if (print_json(w, doc) != GN_EXIT_DONE) {
         return false;
     }
-    if (fflush(stdout) != 0) {
-        if (errno == EPIPE) { /* A closed pipe is not an error. */
-            clearerr(stdout);
-        }
+    if (!flush_output()) {
         w->stdout_closed = !w->runner.folder && !gn_summary_is_requested(w->cli);
     }
     return !w->stdout_closed;
@@ -95,10 +127,15 @@ static int run_and_report(struct sweep *w)
     int code = gn_runner_run(&w->runner);
     const bool interrupted = code == GN_EXIT_INTERRUPTED;
 
+    (void)fputs(shows_progress_line(w) ? "\r\033[K" : "", stderr);
     if (code >= 0 && !interrupted) {
         return code;
     }
     struct gn_study_counts counts = gn_study_count(w->study.points, w->study.len);
+    if (counts.runs > 0 && !w->cli->json && !w->cli->quiet && !w->stdout_closed) {
+        print_summary(w);
+        (void)flush_output();
+    }
     code = counts.runs > 0 ? gn_summary_write(&w->files, &w->study) : -1;
     if (w->runner.shards > 1U && gn_summary_is_requested(w->cli)) {
         gn_cli_say(w->cli, "warning: the output files cover only this shard. For all runs, use `sim %s`",
