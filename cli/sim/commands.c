@@ -168,10 +168,10 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "To extend a sweep, repeat the command with more seeds or values.",
      sweep_options, 0, 1, gn_cli_sim_sweep},
     {"sim report", "DIR", "write the tables and plots of a sweep",
-     "Reads the folder of `sim sweep --out`, and prints how many seeds meet each [pass] criterion.\n"
-     "Then prints the mean of each metric with its 95% confidence\n"
-     "interval, or with --json one result per line. Unless you name other output files, writes runs.csv,\n"
-     "summary.csv, report.html and plots/*.svg into DIR. The exit code is 1 if a run is missing or failed.",
+     "Reads the folder of `sim sweep --out`, and prints how many seeds meet each [pass] criterion. The mean\n"
+     "of each metric follows, with its 95% confidence interval. --json prints one result per line instead.\n"
+     "Unless you name other output files, writes runs.csv, summary.csv, report.html and plots/*.svg into\n"
+     "DIR. The exit code is 1 if a run is missing or failed.",
      study_options, 1, 1, gn_cli_sim_report_study},
     {"sim compare", "A B", "compare two scenarios or two sets of results",
      "A and B are scenarios, which are run with the same seeds, folders of `sim sweep --out`, or files with\n"

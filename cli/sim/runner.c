@@ -223,7 +223,9 @@ static int finish_run(struct runner *r, const struct gn_child_end *end)
     }
     int code = -1;
     if (gn_cli_sim_has_failed(&result)) {
-        print_child_error(&result, end->err);
+        if (!r->o->hides_unmet || result.state == GN_CLI_SIM_DIED || result.values[GN_CLI_SIM_VIOLATED] > 0) {
+            print_child_error(&result, end->err);
+        }
         code = g->has_plans ? keep_plan(r, run, doc) : -1;
     }
     return code < 0 && r->o->folder ? gn_study_folder_write(r->o->folder, g, run, doc) : code;

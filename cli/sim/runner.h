@@ -11,7 +11,8 @@ struct gn_runner_options {
      * May be NULL. */
     bool (*on_result)(void *ctx, const struct gn_study_point *point, const json_t *doc);
     void *ctx;
-    size_t *reused; /* Counts the stored results that were used instead of new runs. May be NULL. */
+    bool hides_unmet; /* A run that only misses a [pass] criterion prints no error, because the caller reports that. */
+    size_t *reused;   /* Counts the stored results that were used instead of new runs. May be NULL. */
     /* gn_runner_parse sets the remaining fields. */
     const char *folder; /* The folder of --out, or NULL. Its complete results are used instead of new runs. */
     const char *memory;

@@ -37,7 +37,7 @@ static void print_progress(struct sweep *w, const struct gn_study_point *p)
         gn_summary_print_row(r);
     }
     if (shows_progress_line(w)) {
-        (void)fprintf(stderr, "\r\033[K%zu of %zu runs have finished", ++w->finished, (size_t)w->grid.runs);
+        (void)fprintf(stderr, "\033[K%zu of %zu runs have finished\r", ++w->finished, (size_t)w->grid.runs);
     }
 }
 
@@ -124,10 +124,11 @@ static int run_and_report(struct sweep *w)
 {
     char advice[PATH_MAX] = ": repeat them with `sim run --seed`";
     w->runner.reused = &w->reused;
+    w->runner.hides_unmet = !w->cli->json && !w->cli->quiet && w->runner.shards <= 1U;
     int code = gn_runner_run(&w->runner);
     const bool interrupted = code == GN_EXIT_INTERRUPTED;
 
-    (void)fputs(shows_progress_line(w) ? "\r\033[K" : "", stderr);
+    (void)fputs(shows_progress_line(w) ? "\033[K" : "", stderr);
     if (code >= 0 && !interrupted) {
         return code;
     }

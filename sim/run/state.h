@@ -102,13 +102,12 @@ struct gn_sim_value {
     bool before_crash; /* True if the put was acknowledged before any node stopped during the measurement. */
     /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
     bool orphaned;
-    /* The consecutive reads that did not find the value, and those among them that show the value to be unreadable. */
-    uint8_t misses, proofs;
+    /* The consecutive reads that did not find the value, and those among them that were probes. */
+    uint8_t misses, failed_probes;
     bool is_probed;  /* True while GN_SIM_PROBE alarms read the value. */
     bool had_copies; /* True if the observer's previous count found a copy. */
     gn_wall_s expires_at;
     gn_time_us acknowledged_at;
-    gn_time_us missed_at; /* When the latest read that counts in `proofs` ended. */
 };
 
 struct gn_sim_key {

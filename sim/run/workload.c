@@ -644,7 +644,7 @@ enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value)
 {
     struct gn_sim_value *v = &s->values[value];
 
-    v->is_probed = v->misses > 0 && v->proofs < RECHECKS && !v->lost && !has_value_expired(s, v);
+    v->is_probed = v->misses > 0 && v->failed_probes < RECHECKS && !v->lost && !has_value_expired(s, v);
     if (!v->is_probed) {
         return GN_OK;
     }
@@ -722,15 +722,6 @@ static bool is_served(const struct gn_sim *s, const struct gn_sim_value *v, uint
     return false;
 }
 
-/* Returns true if a miss shows that a stored value is unreadable. Apart from a probe, that requires a read that no
- * link, overload or partition has hindered, and that did not overlap the previous such read. */
-static bool is_proof(const struct gn_sim *s, const struct gn_sim_value *v, const struct gn_sim_op *op,
-                     const struct gn_op_event *event)
-{
-    return op->is_probe || (event->queries > 0 && event->answers == event->queries && op->began > v->missed_at &&
-                            !s->cut && !s->healing && !s->head.once && is_served(s, v, op->place));
-}
-
 static void schedule_read(struct gn_sim *s, enum gn_sim_alarm_kind what, uint32_t value, gn_time_us after)
 {
     enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, 0, what, value);
@@ -739,7 +730,8 @@ static void schedule_read(struct gn_sim *s, enum gn_sim_alarm_kind what, uint32_
 }
 
 /* A random node repeats a read that has missed. After RECHECKS misses, the value is lost if no node stores it. A stored
- * value is lost only after RECHECKS proofs, which the probes at the end of the run can provide. */
+ * value can be missed because of a bad link, an overload or an outage, so only the probes after the final reads can
+ * declare such a value lost. */
 static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op,
                        const struct gn_op_event *event)
 {
@@ -752,16 +744,13 @@ static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn
         return;
     }
     v->misses = (uint8_t)(v->misses + (v->misses < RECHECKS));
-    if (v->proofs < RECHECKS && is_proof(s, v, op, event)) {
-        v->proofs++;
-        v->missed_at = gn_testbed_now(s->testbed);
-    }
+    v->failed_probes = (uint8_t)(v->failed_probes + (op->is_probe && v->failed_probes < RECHECKS));
     if (v->misses < RECHECKS) {
         /* During an outage or a cut, repetitions would only multiply the failed reads. */
         if (s->has_read_all || !is_stored || is_served(s, v, op->place)) {
             schedule_read(s, GN_SIM_RECHECK, op->value, RECHECK_AFTER);
         }
-    } else if (!is_stored || v->proofs == RECHECKS) {
+    } else if (!is_stored || v->failed_probes == RECHECKS) {
         if (!v->orphaned) {
             count_lost(s, v);
         }
@@ -786,7 +775,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     const bool stays_orphaned = v->orphaned && !(s->has_read_all && find_holder(s, v, NO_PLACE) != NO_PLACE);
     if (op->found || v->lost || stays_orphaned || has_value_expired(s, v)) {
         (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
-        v->misses = v->proofs = 0;
+        v->misses = v->failed_probes = 0;
     } else {
         judge_miss(s, v, op, event);
     }

@@ -1,6 +1,8 @@
 // dashboard_home.mjs FOLDER - checks the first page of node 1 in a swarm of three nodes. dashboard.py starts this script.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { axeProblems, layoutProblems } from "./dashboard_layout.mjs";
 
@@ -28,7 +30,21 @@ const replaced = swarm("exec", "2", "id").slice(0, 52), names = await page.evalu
 swarm("churn", "--protect", "2");
 await page.waitForFunction(([{ nameOf }, id]) => nameOf(id) === "former node 2", [names, replaced]);
 await link(region("Peers"), "node 2").waitFor();
+assert.equal(await region("Peers").locator("li[data-status=ok]", { hasText: "former" }).count(), 0);
+assert.doesNotMatch(await region("Peers").locator("li").first().textContent(), /former/);
 await region("Devices").getByText("No device is paired yet.").waitFor();
+await region("Traffic").getByText("logarithmic scale").waitFor();
+
+// The limit keeps the upload running until the test ends it.
+writeFileSync(`${process.argv[2]}/film`, randomBytes(32 << 20));
+swarm("exec", "1", "limits", "up=300KB");
+const fetch = spawn(process.env.GN_PROGRAM, ["-q", "swarm", "exec", "--dir", process.argv[2], "0", "fetch", swarm("exec", "1", "share", "-q", `${process.argv[2]}/film`),
+  "-o", `${process.argv[2]}/copy`, "--timeout", "100s"], { stdio: "ignore" });
+const fetched = new Promise((resolve) => fetch.on("exit", resolve));
+await region("Transfers").locator("li", { hasText: "film" }).getByText(/^uploading to node 0, .*iB sent$/).waitFor();
+swarm("exec", "1", "limits", "up=1GB");
+assert.equal(await fetched, 0);
+await region("Transfers").getByText("No link is being downloaded or uploaded.").waitFor();
 
 const spaces = ["first", "second"];
 for (const name of spaces) swarm("exec", "1", "kv", "space", "new", "--name", name);
@@ -44,5 +60,16 @@ for (const width of [1280, 530, 360]) {
   for (const name of ["Network", "Spaces"]) await link(page.locator("nav"), name).waitFor();
   problems.push(...await layoutProblems(page));
 }
+
+// On a phone, only the folders and devices that exist are above the peers. A read-only token cannot list the folders.
+const order = () => page.locator(".panels section").evaluateAll((all) => all.map((section) => section.ariaLabel).filter((name) => /Peers|Folders|Devices/.test(name)));
+mkdirSync(`${process.argv[2]}/notes`);
+swarm("exec", "1", "folder", "add", `${process.argv[2]}/notes`);
+await page.goto(swarm("exec", "1", "dashboard"));
+await link(region("Folders"), "notes").waitFor();
+assert.deepEqual(await order(), ["Folders", "Peers", "Devices"]);
+await page.setViewportSize({ width: 1280, height: 800 });
+await page.locator(".thirds").getByRole("region", { name: "Folders" }).waitFor();
+assert.deepEqual(await order(), ["Peers", "Folders", "Devices"]);
 assert.deepEqual([...problems, ...await axeProblems(page)], []);
 await browser.close();

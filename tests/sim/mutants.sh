@@ -85,6 +85,15 @@ mutate overlay/kad/op/op_write.c 'op->write.holders = (uint8_t)n;' 'op->write.st
 link put overlay/kad/op/op_write.c
 caught put "a put that acknowledges before it stores" put.counted
 
+# A stored value is judged only by the final reads, which must still notice these two faults.
+mutate overlay/kad/server/server.c 'request.entry.target = query->q.target;' 'request.entry.target = query->self;'
+link unreadable overlay/kad/server/server.c
+expect "a server that does not find its values" value.readable "$("$folder/unreadable" run kv 60 1 120)"
+
+mutate sim/testbed/disk.c '&removed, request->wall,' '&removed, request->wall + 200000U,'
+link loss sim/testbed/disk.c
+expect "a store that expires its values early" value.kept "$("$folder/loss" run kv 60 1 900)"
+
 # The checker of histories: each rule of replicated spaces, broken, is a promise that it sees broken.
 expect "kv-history, nothing broken" "0 -" "$("$folder/whole" history 10)"
 

@@ -1,0 +1,241 @@
+#!/usr/bin/env python3
+"""rehearsal.py - tests the size, place and events of groups, the verdict on values, and the answer of a sweep."""
+import csv
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+from xml.etree import ElementTree
+
+PROGRAM = pathlib.Path(os.environ["GN_PROGRAM"]).absolute()
+HAS_WHOLE_NODES = (PROGRAM.parent / "libexec/ghostnet/ghostnet-world").exists()
+EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples" / "sim"
+WHOLE = ("--fidelity", "whole")
+LAPTOPS = "[group laptops]\nnodes = 20\nnat.port_restricted = 100%\nusers.put_every = 2m\nusers.get_every = 10s\n"
+EVENTS = """[group a]
+nodes = 2
+place = Frankfurt
+regions.gone_at = 30s
+regions.gone_for = 20s
+[group b]
+nodes = 4
+regions.cut_at = 10s
+regions.cut_for = 30s
+churn.crash = 50%
+churn.crash_at = 90%
+[group c]
+nodes = 3
+churn.restart_within = 1m
+churn.restart_down = 5s
+churn.graceful = 100%
+"""
+
+
+def sim(*arguments, code=0):
+    done = subprocess.run([PROGRAM, "sim", *map(str, arguments)], capture_output=True, text=True, timeout=300)
+    assert done.returncode == code, done
+    return done
+
+
+def scenario(text, duration="2m"):
+    pathlib.Path("s.ini").write_text(f"[scenario]\nduration = {duration}\n{text}")
+    return "s.ini"
+
+
+def run(*arguments, code=0):
+    return json.loads(sim("run", *arguments, "--json", code=code).stdout)
+
+
+def read(path):
+    return pathlib.Path(path).read_text()
+
+
+def plan(*arguments):
+    """Returns the entries of the measurement as (seconds since its start, node, words)."""
+    sim("run", *arguments, "--only-plan", "--record", "p.plan")
+    begin = float(re.search(r"^begin (\S+)", read("p.plan"), re.M)[1])
+    rows = [line.split(" ", 2) for line in read("p.plan").splitlines() if line[0].isdigit()]
+    return [(round(float(at) - begin, 3), node if node == "*" else int(node), words) for at, node, words in rows if float(at) >= begin]
+
+
+def times(entries, action, nodes):
+    return [at for at, node, words in entries if words.startswith(action) and node in nodes]
+
+
+def groups_determine_the_size_unless_the_scenario_has_one():
+    for text, options, nodes in (("[group a]\nnodes = 30\n", (), 30), ("nodes = 50\n[group a]\nnodes = 30\n", (), 50), ("like = kv\n", (), 500),
+                                 ("[group a]\nnodes = 30\n[group b]\nnodes = 10%\n", (), 200), ("[group a]\nnodes = 5\n", ("--set", "network.fidelity=whole"), 5)):
+        pathlib.Path("s.ini").write_text("[scenario]\n" + text + "[group z]\nnodes = 0\n")
+        shown = sim("show", "s.ini", *options)
+        assert re.search(r"nodes = (\d+)", shown.stdout)[1] == str(nodes) and not shown.stderr, shown
+    padded = sim("run", scenario("[group a]\nnodes = 5\n"), "--json")
+    assert json.loads(padded.stdout)["groups"]["other"]["nodes"] == 15 and "s.ini:3: the groups have 5 nodes" in padded.stderr
+    assert not sim("run", "s.ini", "--nodes", 25).stderr
+
+
+def a_network_without_servers_fails():
+    scenario("[group servers]\nnodes = 2\n" + LAPTOPS + "pass.reads_found = 99%\n")
+    assert run("s.ini")["nodes"] == 22
+    assert not run("s.ini", "--set", "group.servers.nodes=0", code=1)["pass"][0]["met"]
+
+
+def bad_links_and_outages_lose_no_stored_value():
+    sensors = "[group sensors]\nnodes = 20\nnat.port_restricted = 100%\nnetwork.burst_gap = 1m\nnetwork.burst_length = 1m\nnetwork.burst_loss = 100%\nusers.get_every = 10s\n"
+    scenario("[group servers]\nnodes = 3\nusers.put_every = 20s\n" + sensors)
+    for options in [("--warm",), ("--warm", "--set", "group.servers.regions.gone_for=10s")] + [(*WHOLE, "--set", "group.sensors.nodes=6")] * HAS_WHOLE_NODES:
+        values = run("s.ini", *options)["values"]
+        assert values["lost"] + values.get("orphaned", 0) == 0 < values["acknowledged"] and values["reads_found"] < values["reads"] * 0.9, (options, values)
+
+
+def values_that_no_node_can_read_fail_the_run():
+    """Only the publishers, which are behind NAT, still store the values."""
+    doc = run(scenario("[group servers]\nnodes = 2\nchurn.crash = 100%\nchurn.crash_at = 90%\n" + LAPTOPS), code=1)
+    assert doc["values"]["lost"] > doc["values"]["acknowledged"] / 2 and doc["invariants"]["failures"][0]["invariant"] == "value.readable"
+
+
+def reads_fail_while_the_servers_are_away_and_then_recover():
+    for event in "regions.cut_for = 5m", "regions.gone_for = 5m":
+        doc = run(scenario(f"[group servers]\nnodes = 2\n{event}\n{LAPTOPS}churn.restart_within = 1m\nchurn.restart_at = 6m\n", "20m"), "--operations", "o.csv")
+        gets = [(float(row["start_s"]) - 150, row["result"] == "ok") for row in csv.DictReader(read("o.csv").splitlines()) if row["operation"] == "get"]
+        during, after = [ok for at, ok in gets if 301 < at < 360], [ok for at, ok in gets if 720 < at < 1200]
+        assert sum(during) < len(during) / 4 and len(during) < 20 * 6 * 1.3, (event, sum(during), len(during))
+        assert len(after) > 800 and sum(after) > 0.98 * len(after) and doc["values"]["lost"] == 0, (event, sum(after), len(after))
+
+
+def a_rolling_restart_spreads_each_group():
+    restart = "[churn]\nrestart_at = 0s\nrestart_within = 100s\nrestart_down = 1s\n"
+    entries = plan(scenario(restart + "[group a]\nnodes = 4\n[group b]\nnodes = 1\n[group c]\nnodes = 1\n" + LAPTOPS))
+    assert times(entries, "crash", range(4)) == [0, 25, 50, 75]
+    assert abs(times(entries, "crash", [4])[0] - times(entries, "crash", [5])[0]) > 30
+    assert times(plan(scenario("nodes = 64\n[nat]\nsymmetric = 100%\n" + restart)), "crash", range(4)) == [0, 25, 50, 75]
+
+
+def an_own_rate_inherits_only_stated_churn():
+    def settings(lines):
+        return sim("show", scenario(f"[churn]\n{lines}\n[group a]\nnodes = 30\nchurn.rate = 50%/h\n")).stdout.split("[group a]")[1]
+    assert all(line in settings("model = ipfs") for line in ("core = 0%", "graceful = 0%", "new_identity = 100%", "offline = fixed 0"))
+    assert not re.search("core|graceful|new_identity", settings("model = ipfs\ncore = 10%\ngraceful = 20%\nnew_identity = 30%"))
+
+
+def hostile_nodes_are_not_behind_nat():
+    assert run(scenario("nodes = 40\n[users]\nlookup_every = 10s\n[nat]\nport_restricted = 50%\n[hostile]\nshare = 25%\n", "6m"))["hostile"]["asked"] > 0
+
+
+def events_hit_only_their_group():
+    for options in [()] + [WHOLE] * HAS_WHOLE_NODES:
+        entries = plan(scenario(EVENTS + LAPTOPS), *options)
+        assert times(entries, "crash", range(2)) == [30, 30] and [50 <= at < 110 for at in times(entries, "start again", range(2))] == [True, True]
+        assert times(entries, "isolate group=2", "*") == [10] and times(entries, "reconnect group=2", "*") == [40]
+        assert times(entries, "crash", range(2, 6)) == [108, 108] and not times(entries, "start", range(2, 6))
+        assert times(entries, "leave", range(6, 9)) == [30, 50, 70] and times(entries, "start again", range(6, 9)) == [35, 55, 75]
+        assert not times(entries, ("crash", "leave", "start"), range(9, 29))
+    # The times of the whole network's events are not inherited, and no other event starts a node during its outage.
+    entries = plan(scenario("[churn]\ncrash = 1%\ncrash_at = 5s\nrestart_within = 90s\nrestart_at = 0s\n[group a]\nnodes = 30\nregions.gone_at = 10s\n"
+                            "regions.gone_for = 100s\nchurn.crash = 100%\nchurn.crash_at = 95%\n[group b]\nnodes = 4\nchurn.crash = 100%\n"))
+    assert not [at for at in times(entries, "start", range(30)) if 10 <= at < 110] and times(entries, "crash", range(30, 34)).count(30) == 4
+
+
+def a_place_determines_the_latency_and_the_region():
+    scenario("[users]\nlookup_every = 20s\n[group a]\nnodes = 18\nplace = frankfurt\n[group b]\nnodes = 2\nplace = Sydney\n")
+    pathlib.Path("t.csv").write_text("1,300\n300,1\n")
+    for options in [()] + [(*WHOLE, "--set", "group.a.nodes=3", "--set", "group.b.nodes=1")] * HAS_WHOLE_NODES:
+        assert run("s.ini", *options)["groups"]["b"]["lookups"]["p50_ms"] > 250, options
+    assert run("s.ini", "--set", "group.b.place=Frankfurt")["groups"]["b"]["lookups"]["p50_ms"] < 100
+    entries = plan("s.ini", "--set", "regions.places=Paris 50%", "--set", "regions.gone=Paris", "--set", "regions.gone_for=1s")
+    assert [node for _, node, words in entries if words == "crash"] == list(range(18))
+    pathlib.Path("s.ini").write_text(read("s.ini").replace("frankfurt", "site1").replace("Sydney", "site2") + "[network]\nlatency = t.csv\n")
+    assert run("s.ini")["groups"]["b"]["lookups"]["p50_ms"] > 300
+    assert "s.ini:8: in [group b]: unknown place 'site3'" in sim("run", "s.ini", "--set", "group.b.place=site3", code=1).stderr
+
+
+def events_are_replayed_printed_and_sharded():
+    doc = run(scenario(EVENTS + LAPTOPS), "--record", "p.plan", "--report", "r.json")
+    assert doc["packets"]["cut"] > 0 and "b cut off" in [fault["fault"] for fault in json.loads(read("r.json"))["report"]["faults"]]
+    pathlib.Path("shown.ini").write_text(sim("show", "s.ini").stdout)
+    sim("sweep", "s.ini", "--seeds", "1..2", "--out", "study", "--prepare")
+    for shard in "1/2", "2/2":
+        sim("sweep", "--out", "study", "--shard", shard)
+    for again in run("shown.ini", "--threads", 2), json.loads(sim("replay", "p.plan", "--json").stdout), json.loads(read("study/runs/1-1.json")):
+        assert (again["trace_hash"], again["groups"]) == (doc["trace_hash"], doc["groups"])
+
+
+def the_shrinker_keeps_the_cut_that_causes_a_failure():
+    scenario("[group servers]\nnodes = 1\nplace = Paris\nregions.cut_at = 50s\nregions.cut_for = 1h\n" + LAPTOPS, "1m")
+    sim("run", "s.ini", "--record", "f.plan", code=1)
+    sim("shrink", "f.plan")
+    assert "value.readable" in sim("replay", "f.small.plan", code=1).stderr
+    small = read("f.small.plan")
+    assert "\nplace 4\n" in small and int(small.split()[-1]) < 10, small
+
+
+def whole_nodes_have_events_and_options():
+    if not HAS_WHOLE_NODES:
+        return
+    doc = run(scenario("[users]\nlookup_every = 30s\n" + EVENTS + "nodes.options = limits.up=1MB nat.relay=off\n"), *WHOLE, "--record", "p.plan", "--report", "r.json")
+    states = [(state["machine"], state["event"]) for state in json.loads(read("r.json"))["report"]["timeline"]["states"]]
+    assert {(0, "crash"), (2, "isolate"), (5, "reconnect"), (8, "shutdown")} <= set(states) and doc["packets"]["cut"] > 0
+    assert json.loads(sim("replay", "p.plan", "--json").stdout)["trace_hash"] == doc["trace_hash"]
+    assert "cannot use the option 'no.such=1'" in sim("run", "s.ini", *WHOLE, "--set", "group.a.nodes.options=no.such=1", code=2).stderr
+    assert run(EXAMPLES / "whole/relay.ini")["workload"]["ok"] == 1
+    sim("run", EXAMPLES / "whole/relay.ini", "--set", "group.relay.nodes.options=nat.relay=off", code=1)
+    run(EXAMPLES / "whole/relay.ini", "--set", "nodes.options=nat.relay=off", "--set", "group.relay.nodes.options=nat.relay=on")
+
+
+def sizes_and_latency_limits_apply():
+    scenario("[users]\nsize = 100\n[pass]\nread_p95 = 2s\nput_p95 = 1ms\n[group servers]\nnodes = 2\nusers.put_every = 10s\nusers.size = 4KiB\n"
+             + LAPTOPS + "pass.read_p95 = 1ms\npass.put_p95 = 5s\n")
+    assert {(node < 2, words.split("=")[-1]) for _, node, words in plan("s.ini") if words.startswith("put")} == {(True, "4096"), (False, "100")}
+    assert len({words.split("=")[-1] for _, node, words in plan("s.ini", "--set", "group.laptops.users.size=mixed") if words.startswith("put")}) > 5
+    for options in [()] + [(*WHOLE, "--set", "group.laptops.nodes=3")] * HAS_WHOLE_NODES:
+        doc = run("s.ini", *options, code=1)
+        assert {one["figure"]: one["met"] for one in doc["pass"]} == {"read_p95": True, "put_p95": False, "laptops.read_p95": False, "laptops.put_p95": True}
+        assert [one["value"] for one in doc["pass"]] == [values[f"{op}_p95_ms"] for values in (doc["values"], doc["groups"]["laptops"]["values"]) for op in ("read", "put")]
+
+
+def errors_name_their_line_and_cause():
+    for line, message in (("place = frankfrut", "s.ini:5: in [group a]: unknown place 'frankfrut'. Did you mean 'Frankfurt'?"),
+                          ("place = Atlantic Ocean", "s.ini:5: in [group a]: invalid place 'Atlantic Ocean': expected a city that `ghostnet sim cities` lists"),
+                          ("place = site1", "requires [network] latency = FILE.csv"), ("regions.gone = Paris", "one of regions.gone_at, regions.gone_for"),
+                          ("churn.crash = 101%", "0% to 100%"), ("users.size = 7", "from 8 to 5000 bytes, or mixed"), ("pass.read_p95 = 1s", "get_every"),
+                          ("pass.put_p95 = 1s", "put_every"), ("nodes.options = node.network-key=yes", "applies to all nodes"),
+                          ("churn.crash = 50%\n[scenario]\ncalm = yes", "calm")):
+        assert message in sim("run", scenario(f"[group a]\nnodes = 20\n{line}\n"), code=1).stderr, line
+    for line, message in (("regions.gone_at = 1m", "no effect without regions.gone_for"), ("churn.crash = 1%", "less than one node"),
+                          ("nodes.options = nat.relay=on", "without --fidelity whole"),
+                          ("regions.cut_at = 1h\nregions.cut_for = 1m", "[group a] regions.cut_at = 1h is after the end")):
+        assert message in sim("run", scenario(f"[group a]\nnodes = 20\n{line}\n")).stderr, line
+
+
+def a_sweep_starts_with_its_answer():
+    scenario("[group servers]\nnodes = 2\n" + LAPTOPS + "pass.reads_found = 99%\npass.read_p95 = 5s\n", "1m")
+    sentence = "The scenario passes in all 2 seeds with group.servers.nodes = 2 or 4."
+    for done in sim("sweep", "s.ini", "--set", "group.servers.nodes=0,2,4", "--seeds", "1..2", "--out", "d", code=1), sim("report", "d", code=1):
+        lines = [re.split("  +", line) for line in done.stdout.splitlines()]
+        assert "was not met" not in done.stderr and lines[0] == [sentence] and lines[2][:3] == ["group.servers.nodes", "seeds passed", "criterion"], done.stdout
+        assert lines[3][:4] + lines[3][5:] == ["0", "0 of 2", "laptops.reads_found", "at least 99%", "0 of 2"], done.stdout
+        assert ["4", "2 of 2", "laptops.reads_found", "at least 99%", "100.00%", "2 of 2"] in lines, done.stdout
+    page = read("d/report.html")
+    assert page.index(sentence) < page.index("<table") < page.index("<svg") and page.count("<h3>traffic per node") == 1
+    assert "<h3>stale reads" not in page and "<h3>invariants" not in page and "<th>invariants violated<td>0" in page
+    plot = ElementTree.parse("d/plots/traffic-per-node-by-group.svg")
+    assert {"servers", "laptops", "all nodes"} <= {text.text for text in plot.findall(".//{*}text")} and len(plot.findall(".//{*}circle")) == 6
+    os.remove("d/runs/3-2.json")
+    answer = sim("report", "d", code=1).stdout
+    assert answer.startswith("The scenario passes in all 2 seeds with group.servers.nodes = 2. Some runs are missing.") and re.search("complete run +missing +1 of 2", answer)
+    assert sim("sweep", "s.ini", "--seeds", 1, "--set", "overlay.k=8,16", "--set", "group.laptops.pass.read_p95=1ms,9s", code=1).stdout.startswith("2 of 4 combinations pass")
+    assert "only the invariants" in sim("sweep", "lookup", "--nodes", 20, "--duration", "1m", "--seeds", 1, "--set", "overlay.alpha=2,4").stdout.splitlines()[0]
+
+
+for test in (groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
+             values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,
+             an_own_rate_inherits_only_stated_churn, hostile_nodes_are_not_behind_nat, events_hit_only_their_group,
+             a_place_determines_the_latency_and_the_region, events_are_replayed_printed_and_sharded, the_shrinker_keeps_the_cut_that_causes_a_failure,
+             whole_nodes_have_events_and_options, sizes_and_latency_limits_apply, errors_name_their_line_and_cause, a_sweep_starts_with_its_answer):
+    if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
+        with tempfile.TemporaryDirectory(prefix="gn-rehearsal-") as folder:
+            os.chdir(folder)
+            test()
+            print(f"ok      {test.__name__}", flush=True)
