@@ -56,8 +56,10 @@ bool gn_group_has_nats(const struct gn_scenario_group *g)
 bool gn_group_keeps_public(const struct gn_scenario *s, const struct gn_population *population)
 {
     const uint32_t first = gn_group_find(s, gn_slice_str(population->names[0]));
-    bool keeps = first < s->groups_len ? gn_group_has_nats(&s->groups[first]) : gn_scenario_has_nats(s);
+    struct gn_scenario_group other;
 
+    gn_group_copy_settings(&other, s);
+    bool keeps = gn_group_has_nats(first < s->groups_len ? &s->groups[first] : &other);
     for (uint32_t i = 0; i < s->groups_len && s->net.fidelity != GN_TESTBED_WHOLE; i++) {
         keeps &= gn_group_has_nats(&s->groups[i]);
     }

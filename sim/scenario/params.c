@@ -319,12 +319,19 @@ static void describe_distributions(struct words *w)
     }
 }
 
-static void describe_regions(struct words *w)
+static void describe_places(struct words *w, enum gn_param_shape shape)
 {
-    append(w,
-           "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities. "
-           "With a latency table, use site1, site2 and so on for its rows",
-           GN_REGIONS_MAX);
+    if (shape == GN_PARAM_REGION) {
+        append(w, "one of the cities in an earlier `places` line");
+    } else if (shape == GN_PARAM_PLACE) {
+        append(w, "a city that `ghostnet sim cities` lists, or a row of a latency table, like site2");
+    } else {
+        append(
+            w,
+            "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities. "
+            "With a latency table, use site1, site2 and so on for its rows",
+            GN_REGIONS_MAX);
+    }
 }
 
 static void describe_param(struct words *w, const struct gn_param *k)
@@ -369,13 +376,9 @@ static void describe_param(struct words *w, const struct gn_param *k)
         append(w, "a rate from %s", k->shape == GN_PARAM_PER_S ? "0/s to 100/s" : "0%/min to 100%/min");
         break;
     case GN_PARAM_REGIONS:
-        describe_regions(w);
-        break;
     case GN_PARAM_REGION:
     case GN_PARAM_PLACE:
-        append(w, k->shape == GN_PARAM_REGION
-                      ? "one of the cities in an earlier `places` line"
-                      : "a city that `ghostnet sim cities` lists, or a row of a latency table, like site2");
+        describe_places(w, k->shape);
         break;
     case GN_PARAM_WHEN:
         append(w, "1%% to 95%% of the duration, or ");

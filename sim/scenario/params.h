@@ -15,7 +15,7 @@ enum gn_param_shape {
     GN_PARAM_COUNT,         /* An integer, stored as uint32_t. */
     GN_PARAM_WHOLE,         /* A whole percentage such as "30%", stored as uint32_t. */
     GN_PARAM_SHARE,         /* A percentage such as "1.5%", stored as uint32_t parts per million. */
-    GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. An optional word stands for 0. */
+    GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. An optional keyword means 0. */
     GN_PARAM_RATE,          /* A rate such as "20Mbit", stored as uint32_t kbit/s. */
     GN_PARAM_TIME,          /* A duration, stored as gn_time_us. */
     GN_PARAM_TIME32,        /* A duration, stored as uint32_t microseconds. */

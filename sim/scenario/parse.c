@@ -1070,7 +1070,7 @@ static void reset_implied_churn(struct reader *r, const struct reader *scenario)
         }
         if (states_churn(scenario, k->name)) {
             r->given[i] = scenario->given[i];
-        } else if (has_model || strcmp(k->name, "core") == 0) { /* A core can also come from `like`. */
+        } else if (has_model || strcmp(k->name, "core") == 0) { /* `like` can also imply a core. */
             memset(param_value_at(r->s, k), 0, size_of_value(k));
         }
     }

@@ -160,15 +160,13 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
     case GN_PARAM_WHOLE:
         put(p, "%" PRIu32 "%%", u32_of(at));
         break;
-    case GN_PARAM_SHARE:
-        put_share(p, u32_of(at));
-        break;
     case GN_PARAM_PER_S:
         put(p, "%" PRIu32 "/s", u32_of(at));
         break;
+    case GN_PARAM_SHARE:
     case GN_PARAM_SHARE_PER_MIN:
         put_share(p, u32_of(at));
-        put(p, "/min");
+        put(p, "%s", k->shape == GN_PARAM_SHARE ? "" : "/min");
         break;
     case GN_PARAM_RATE:
         put_rate(p, u32_of(at));
@@ -202,10 +200,8 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         put_when(p, at);
         break;
     case GN_PARAM_YES:
-        put(p, "%s", u32_of(at) ? "yes" : "no");
-        break;
     case GN_PARAM_CALM:
-        put(p, "%s", *(const bool *)at ? "yes" : "no");
+        put(p, "%s", (k->shape == GN_PARAM_YES ? u32_of(at) != 0 : *(const bool *)at) ? "yes" : "no");
         break;
     case GN_PARAM_CHOICE:
         put(p, "%s", k->words[u32_of(at)]);

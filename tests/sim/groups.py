@@ -133,7 +133,7 @@ def a_sweep_varies_and_plots_a_group() -> None:
 def errors_name_their_line() -> None:
     group = "[group a]\nnodes = 30\n"
     for text, code, line, message in (
-            (group + "overlay.k = 3\n", 1, 6, "cannot set 'overlay.k'"), (group + "churn.crash = 3%\n", 1, 6, "one of churn.model"),
+            (group + "overlay.k = 3\n", 1, 6, "cannot set 'overlay.k'"), (group + "churn.crowd = 3%\n", 1, 6, "one of churn.model"),
             (group + "churn.rate = 7\n", 1, 6, "invalid rate"), (group + "nodes = 3\n", 1, 6, "twice"), (group * 2, 1, 6, "earlier group"),
             (group + "[group b]\nnodes = 50%\n", 2, 6, "need 50 nodes"), ("[group a]\n", 1, 4, "'nodes' is missing"),
             ("[group ../a]\n", 1, 4, "a letter"), ("[group]\n", 1, 4, "a letter"), ("[group other]\n", 1, 4, "outside all groups"),
