@@ -19,14 +19,16 @@ bool gn_answer_has_criteria(const struct gn_study *s)
     return found;
 }
 
-/* Returns the most runs that any point has. In an interrupted sweep, the later points have fewer runs. */
+/* Returns the number of seeds with which each point should have run. Absent seeds count if they belong to a shard or to
+ * the end of an interrupted sweep, but not if they are a gap between merged sweeps. */
 static size_t count_seeds(const struct gn_study *s)
 {
     size_t most = 0;
 
     for (size_t i = 0; i < s->len; i++) {
         const struct gn_study_point *p = &s->points[i];
-        most = (size_t)gn_max(most, p->is_sharded ? p->last_seed - p->first_seed + 1U : p->len);
+        const bool has_no_gap = p->len > 0 && p->runs[p->len - 1U].seed - p->first_seed + 1U == p->len;
+        most = (size_t)gn_max(most, p->is_sharded || has_no_gap ? p->last_seed - p->first_seed + 1U : p->len);
     }
     return most;
 }

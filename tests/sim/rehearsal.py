@@ -94,6 +94,9 @@ def values_that_no_node_can_read_fail_the_run():
     """Only the publishers, which are behind NAT, still store the values."""
     doc = run(scenario("[group servers]\nnodes = 2\nchurn.crash = 100%\nchurn.crash_at = 90%\n" + LAPTOPS), code=1)
     assert doc["values"]["lost"] > doc["values"]["acknowledged"] / 2 and doc["invariants"]["failures"][0]["invariant"] == "value.readable"
+    if HAS_WHOLE_NODES:
+        values = run("s.ini", *WHOLE, "--set", "group.laptops.nodes=8", "--set", "pass.values_kept=100%", code=1)["values"]
+        assert values["lost"] >= values["acknowledged"] / 4, values
 
 
 def reads_fail_while_the_servers_are_away_and_then_recover():
@@ -226,6 +229,10 @@ def a_sweep_starts_with_its_answer():
     answer = sim("report", "d", code=1).stdout
     assert answer.startswith("The scenario passes in all 2 seeds with group.servers.nodes = 2. Some runs are missing.") and re.search("complete run +missing +1 of 2", answer)
     assert sim("sweep", "s.ini", "--seeds", 1, "--set", "overlay.k=8,16", "--set", "group.laptops.pass.read_p95=1ms,9s", code=1).stdout.startswith("2 of 4 combinations pass")
+    lines = sim("sweep", "s.ini", "--seeds", "1..3", "--json").stdout.splitlines(keepends=True)
+    for kept, expected in (lines[:2], "2 of 3 seeds. Some runs are missing."), (lines[::2], "2 of 2 seeds."):
+        pathlib.Path("part.jsonl").write_text("".join(kept))
+        assert sim("merge", "part.jsonl").stdout.startswith(f"The scenario passes in {expected}\n")
     assert "only the invariants" in sim("sweep", "lookup", "--nodes", 20, "--duration", "1m", "--seeds", 1, "--set", "overlay.alpha=2,4").stdout.splitlines()[0]
 
 
