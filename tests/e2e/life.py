@@ -108,6 +108,17 @@ def top_shows_peers_and_leaves_the_terminal_as_it_was():
         check(first.listen in text and "lookups" in text, f"no peer on the terminal: {text!r}")
 
 
+def top_lists_an_upload():
+    with Swarm() as swarm:
+        first, second = swarm.start(2)
+        with open(f"{swarm.dir}/film", "wb") as file:
+            file.write(os.urandom(16 << 20))
+        must(first, "limits", "up=100KB")  # The limit keeps the upload running.
+        second.json("POST", "/v1/transfers", {"link": must(first, "share", "-q", file.name).strip()})
+        wait_for("the upload", lambda: any(line.split()[:1] == ["film"] and second.id[:6] in line for line in must(first, "top").splitlines()))
+        check({upload["peer"] for upload in json.loads(must(first, "--json", "top"))["uploads"]} == {second.id}, "the JSON lacks the upload")
+
+
 def restore_slowly(node, file, secret):
     """Through a pipe; meanwhile no node starts there."""
     pipe = file + ".pipe"
@@ -227,4 +238,4 @@ def a_data_folder_of_format_1_is_the_same_node():
 
 if __name__ == "__main__":
     main(a_data_folder_of_format_1_is_the_same_node, a_log_file_that_was_renamed_is_made_anew, reload_applies_what_can_change_and_names_the_rest, logs_end_or_follow, top_shows_peers_and_leaves_the_terminal_as_it_was, a_backup_of_a_running_node_is_the_same_node_elsewhere,
-         a_moved_node_starts_in_one_place_alone)
+         a_moved_node_starts_in_one_place_alone, top_lists_an_upload)

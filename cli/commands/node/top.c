@@ -138,6 +138,28 @@ static void show_transfers(FILE *out, const struct snapshot *now, size_t width)
     gn_listing_fini(&l);
 }
 
+static void show_uploads(FILE *out, const struct snapshot *now, size_t width)
+{
+    static const struct gn_listing_column columns[] = {
+        {.title = "upload"}, {.title = "to peer", .id = true}, {.title = "sent", .right = true}, {0}};
+    struct gn_listing l;
+    const json_t *upload = NULL;
+    size_t i = 0;
+    gn_listing_init(&l, columns);
+    json_array_foreach(json_object_get(now->transfers, "uploads"), i, upload)
+    {
+        char sent[GN_UNITS_TEXT_MAX];
+        const char *name = json_string_value(json_object_get(upload, "name"));
+        gn_units_show_size(sent, (uint64_t)gn_cli_number(upload, "sent"));
+        const char *const cells[] = {name ? name : gn_cli_text(upload, "root"), gn_cli_text(upload, "peer"), sent};
+        gn_listing_add(&l, cells);
+    }
+    if (l.rows > 0)
+        (void)fputc('\n', out);
+    gn_listing_print(&l, out, width);
+    gn_listing_fini(&l);
+}
+
 static int by_round_trip(const void *a, const void *b)
 {
     const json_t *const *x = a, *const *y = b;
@@ -192,6 +214,7 @@ static char *draw(const struct snapshot *before, const struct snapshot *now, siz
     show_node(out, before, now);
     show_lookups(out, now);
     show_transfers(out, now, width);
+    show_uploads(out, now, width);
     show_peers(out, now, width);
     (void)fclose(out);
     return text;
@@ -312,8 +335,9 @@ static int cmd_top(struct gn_cli *cli)
     if (frame)
         (void)fputs(frame, stdout);
     if (!code && cli->json) {
-        json_t *all = json_pack("{s:O,s:O,s:O}", "node", now.node, "peers", json_object_get(now.peers, "peers"),
-                                "transfers", json_object_get(now.transfers, "transfers"));
+        json_t *all = json_pack("{s:O,s:O,s:O,s:O*}", "node", now.node, "peers", json_object_get(now.peers, "peers"),
+                                "transfers", json_object_get(now.transfers, "transfers"), "uploads",
+                                json_object_get(now.transfers, "uploads"));
         gn_cli_print_json(all);
         json_decref(all);
     }
