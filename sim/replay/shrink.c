@@ -94,8 +94,10 @@ static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_p
     for (size_t i = 0; i < w->plan->len; i++) {
         const struct gn_plan_entry *e = &w->plan->entries[i];
         const struct gn_action *a = gn_action_of(w->plan, e->act);
+        /* Without the final reads, a value that was unreadable only temporarily could count as lost. */
+        const bool is_needed = a == &gn_actions[GN_ACTION_READ_ALL];
         bool in_pass = (pass == PASS_FAULTS && a->kind == GN_ACTION_FAULT) ||
-                       (pass == PASS_WORK && a->kind == GN_ACTION_WORK) ||
+                       (pass == PASS_WORK && a->kind == GN_ACTION_WORK && !is_needed) ||
                        (pass == PASS_STARTS && a->kind == GN_ACTION_NODE);
         if (pass == PASS_NODES && !a->worldwide) {
             uint32_t *unit = &unit_of_place[e->place];

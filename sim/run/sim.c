@@ -275,6 +275,9 @@ enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
     if (err == GN_OK) {
         err = gn_testbed_run(s->testbed, s->origin + until);
     }
+    if (err == GN_OK && until == s->head.end) {
+        gn_sim_judge_suspects(s);
+    }
     return err != GN_OK ? err : s->err;
 }
 

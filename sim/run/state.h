@@ -43,7 +43,7 @@ enum gn_sim_alarm_kind {
     GN_SIM_RECHECK,         /* Reads a value again from a random node. */
     GN_SIM_CHECK_BOOTSTRAP, /* Joins again if the node has few peers and has lost its bootstrap node. */
     GN_SIM_RUN_QUEUE,       /* Starts the next operations in a node's queue. */
-    GN_SIM_PROBE,           /* Reads a value that the final reads have missed from a well-connected node. */
+    GN_SIM_PROBE,           /* Reads a value that other reads have missed from a well-connected node. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
@@ -104,6 +104,8 @@ struct gn_sim_value {
     bool orphaned;
     /* The consecutive reads that did not find the value, and those among them that were probes. */
     uint8_t misses, failed_probes;
+    /* True if a read has made the third consecutive miss of the stored value, or could reach no server with a copy. */
+    bool is_suspect;
     bool is_probed;  /* True while GN_SIM_PROBE alarms read the value. */
     bool had_copies; /* True if the observer's previous count found a copy. */
     gn_wall_s expires_at;
@@ -342,6 +344,8 @@ enum gn_err gn_sim_read_all(struct gn_sim *s);
  * random. */
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number);
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
+/* Counts the values that are still suspect at the end of a run as lost. A plan can end before its final reads. */
+void gn_sim_judge_suspects(struct gn_sim *s);
 /* Handles GN_SIM_PROBE. */
 enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value);
 void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);

@@ -283,6 +283,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 #define RECHECK_AFTER GN_SECONDS(30)
 #define UNSURE_AFTER GN_SECONDS(5)
 #define PROBE_EVERY GN_SECONDS(3)
+#define LAST_PROBES_SPAN GN_SECONDS(20) /* The probes of a suspect value start this long before it may expire. */
 #define RECHECKS 3U
 #define VALUE_DRAWS 64U /* Random attempts to find a readable value, after which all values are scanned. */
 /* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
@@ -335,10 +336,17 @@ gn_wall_s gn_sim_ttl(const struct gn_sim *s, gn_wall_s longest)
     return ttl > 0 && ttl < longest ? ttl : longest;
 }
 
+static gn_time_us time_until_expiry(const struct gn_sim *s, gn_wall_s expires_at)
+{
+    const gn_wall_s latest_clock =
+        gn_testbed_wall(s->testbed) + (s->head.ttl == 0 || s->has_clock_jumps ? EXPIRY_SPARE : EXPIRY_SPARE_SHORT);
+
+    return expires_at > latest_clock ? GN_SECONDS(expires_at - latest_clock) : 0;
+}
+
 bool gn_sim_may_have_expired(const struct gn_sim *s, gn_wall_s expires_at)
 {
-    return gn_testbed_wall(s->testbed) + (s->head.ttl == 0 || s->has_clock_jumps ? EXPIRY_SPARE : EXPIRY_SPARE_SHORT) >=
-           expires_at;
+    return time_until_expiry(s, expires_at) == 0;
 }
 
 enum gn_err gn_sim_add_value(struct gn_sim *s, uint32_t number)
@@ -621,7 +629,8 @@ static bool has_good_link(const struct gn_sim *s, uint32_t place)
 }
 
 /* Returns a random node among those that can best test a value, or NO_PLACE if no node has joined. A node that is not
- * cut off is preferred, then a node with a good link, and then a node that cannot read the value from its own disk. */
+ * cut off is preferred, then a node with a good link, and then a node that cannot read the value from its own disk.
+ * A client with a copy is the last choice, because no other node can read that copy. */
 static uint32_t choose_prober(struct gn_sim *s, const struct gn_sim_value *v)
 {
     const uint32_t first = gn_draw_below(gn_sim_draw(s, v->number % s->head.nodes), s->head.nodes);
@@ -630,8 +639,9 @@ static uint32_t choose_prober(struct gn_sim *s, const struct gn_sim_value *v)
 
     for (uint32_t i = 0; i < s->head.nodes && least > 0; i++) {
         const uint32_t place = (first + i) % s->head.nodes;
-        const unsigned flaws = 4U * gn_population_is_in(&s->head.population, s->isolated, place) +
-                               2U * !has_good_link(s, place) + holds_value(s, place, v);
+        const unsigned copy = !holds_value(s, place, v) ? 0U : s->places[place].listed ? 1U : 8U;
+        const unsigned flaws =
+            copy + 4U * gn_population_is_in(&s->head.population, s->isolated, place) + 2U * !has_good_link(s, place);
         if (s->places[place].joined && flaws < least) {
             least = flaws;
             best = place;
@@ -671,6 +681,7 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
 
     s->has_read_all = true;
     for (uint32_t i = 0; i < s->values_len; i++) {
+        s->values[i].is_suspect = false;
         if (s->values[i].acknowledged && !has_value_expired(s, &s->values[i])) {
             count_replicas(s, &s->values[i]);
         }
@@ -696,7 +707,7 @@ static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
     s->values_lost++;
     (void)gn_sim_holds(s, s->head.once, holders > 0 ? "value.readable" : "value.kept",
                        "value %u was acknowledged, but %u consecutive reads did not find it; %u nodes store it",
-                       v->number, RECHECKS, holders);
+                       v->number, (unsigned)v->misses, holders);
 }
 
 /* Returns true if a read failed because of a disk error and some running node still stores the value. Such a read is
@@ -708,14 +719,14 @@ static bool is_unsure(const struct gn_sim *s, const struct gn_sim_value *v, cons
            find_holder(s, v, NO_PLACE) != NO_PLACE;
 }
 
-/* Returns true if the reader can reach a DHT server that stores the value. */
+/* Returns true if a DHT server stores the value, and the reader can reach that server. NO_PLACE reaches all servers. */
 static bool is_served(const struct gn_sim *s, const struct gn_sim_value *v, uint32_t reader)
 {
     uint32_t places[GN_ORACLE_MOST];
     const size_t len = gn_oracle_nearest(&s->oracle, places, GN_ORACLE_MOST, &v->target);
 
     for (size_t i = 0; i < len; i++) {
-        if (holds_value(s, places[i], v) && gn_testbed_reaches(s->testbed, reader, places[i])) {
+        if (holds_value(s, places[i], v) && (reader == NO_PLACE || gn_testbed_reaches(s->testbed, reader, places[i]))) {
             return true;
         }
     }
@@ -729,9 +740,33 @@ static void schedule_read(struct gn_sim *s, enum gn_sim_alarm_kind what, uint32_
     s->err = s->err != GN_OK ? s->err : err;
 }
 
+/* Returns true if every read is as conclusive as a probe, because all nodes are alike and no link can be overloaded. */
+static bool is_network_plain(const struct gn_sim *s)
+{
+    const struct gn_testbed_net *net = &s->head.net;
+
+    return s->head.population.len == 0 && gn_testbed_net_is_good(net) && net->up_kbit == 0 && net->down_kbit == 0;
+}
+
+/* Marks a value as suspect, unless the reader is worse connected than other nodes may be. A value that expires before
+ * the final reads can judge it is probed at the end of its lifetime. */
+static void suspect_value(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op)
+{
+    const struct gn_population *p = &s->head.population;
+    const gn_time_us after = gn_time_sub(time_until_expiry(s, v->expires_at), LAST_PROBES_SPAN);
+
+    if (v->is_suspect || gn_population_is_in(p, s->isolated, op->place) ||
+        (p->len > 0 && !has_good_link(s, op->place))) {
+        return;
+    }
+    v->is_suspect = true;
+    if (gn_sim_now(s) + after < s->head.work_end + READ_SPAN + RECHECKS * RECHECK_AFTER) {
+        schedule_read(s, GN_SIM_PROBE, op->value, after);
+    }
+}
+
 /* A random node repeats a read that has missed. After RECHECKS misses, the value is lost if no node stores it. A stored
- * value can be missed because of a bad link, an overload or an outage, so only the probes after the final reads can
- * declare such a value lost. */
+ * value can be missed because of a bad link, an overload or an outage, so such a value needs RECHECKS failed probes. */
 static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op,
                        const struct gn_op_event *event)
 {
@@ -743,11 +778,15 @@ static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn
         }
         return;
     }
+    const bool has_server = is_served(s, v, op->place), is_probe = op->is_probe || (has_server && is_network_plain(s));
     v->misses = (uint8_t)(v->misses + (v->misses < RECHECKS));
-    v->failed_probes = (uint8_t)(v->failed_probes + (op->is_probe && v->failed_probes < RECHECKS));
+    v->failed_probes = (uint8_t)(v->failed_probes + (is_probe && v->failed_probes < RECHECKS));
+    if (is_stored && (v->misses == RECHECKS || !has_server)) {
+        suspect_value(s, v, op);
+    }
     if (v->misses < RECHECKS) {
         /* During an outage or a cut, repetitions would only multiply the failed reads. */
-        if (s->has_read_all || !is_stored || is_served(s, v, op->place)) {
+        if (s->has_read_all || !is_stored || has_server) {
             schedule_read(s, GN_SIM_RECHECK, op->value, RECHECK_AFTER);
         }
     } else if (!is_stored || v->failed_probes == RECHECKS) {
@@ -776,7 +815,19 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     if (op->found || v->lost || stays_orphaned || has_value_expired(s, v)) {
         (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
         v->misses = v->failed_probes = 0;
+        v->is_suspect = false;
     } else {
         judge_miss(s, v, op, event);
+    }
+}
+
+void gn_sim_judge_suspects(struct gn_sim *s)
+{
+    for (uint32_t i = 0; i < s->values_len; i++) {
+        struct gn_sim_value *v = &s->values[i];
+        if (v->is_suspect && !v->lost && !v->orphaned && !has_value_expired(s, v) &&
+            (v->misses == RECHECKS || !is_served(s, v, NO_PLACE))) {
+            count_lost(s, v);
+        }
     }
 }

@@ -85,10 +85,11 @@ mutate overlay/kad/op/op_write.c 'op->write.holders = (uint8_t)n;' 'op->write.st
 link put overlay/kad/op/op_write.c
 caught put "a put that acknowledges before it stores" put.counted
 
-# A stored value is judged only by the final reads, which must still notice these two faults.
+# This fault needs a reader besides the publisher and the 16 holders. Without groups, the verdict precedes the final reads.
 mutate overlay/kad/server/server.c 'request.entry.target = query->q.target;' 'request.entry.target = query->self;'
 link unreadable overlay/kad/server/server.c
-expect "a server that does not find its values" value.readable "$("$folder/unreadable" run kv 60 1 120)"
+nodes_max=25 entries_max=30 caught unreadable "a server that does not find its values" value.readable
+! grep read-all "$folder/unreadable.plan" || { echo "the plan needs the final reads"; exit 1; }
 
 mutate sim/testbed/disk.c '&removed, request->wall,' '&removed, request->wall + 200000U,'
 link loss sim/testbed/disk.c

@@ -99,6 +99,35 @@ def values_that_no_node_can_read_fail_the_run():
         assert values["lost"] >= values["acknowledged"] / 4, values
 
 
+def unreadable_values_fail_the_run_although_they_expire():
+    scenario("[users]\nttl = 3m\n[group servers]\nnodes = 2\nchurn.crash = 100%\nchurn.crash_at = 1m\n" + LAPTOPS, "6m")
+    assert run("s.ini", code=1)["invariants"]["failures"][0]["invariant"] == "value.readable"
+    values = run("s.ini", "--set", "users.ttl=6m", "--set", "group.servers.churn.crash=0%", "--set", "group.servers.regions.cut_for=1m")["values"]
+    assert values["reads_found"] < values["reads"] * 0.95, values
+
+
+def the_publisher_does_not_vouch_for_its_own_copy():
+    scenario("[pass]\nvalues_kept = 100%\n[group servers]\nnodes = 1\nchurn.crash = 100%\nchurn.crash_at = 90%\n[group writer]\nnodes = 1\nnat.port_restricted = 100%\n"
+             "users.put_every = 10s\n[group readers]\nnodes = 18\nnat.port_restricted = 100%\nnetwork.loss = 3%\n")
+    for options in [()] + [(*WHOLE, "--set", "group.readers.nodes=3")] * HAS_WHOLE_NODES:
+        values = run("s.ini", *options, code=1)["values"]
+        assert values["lost"] > 0, (options, values)
+
+
+def a_plan_that_ends_before_the_probes_still_fails():
+    """The shrunk plans of 0.6.0 end at the third miss, and most of them have no final reads."""
+    def replay(last, end):
+        entries = ["0 0 start fresh", "0 1 nat port", "0 2 nat port", "1 1 start fresh", "2 2 start fresh", "130 1 put value=0 bytes=1", *last]
+        pathlib.Path("p.plan").write_text(f"ghostnet plan 1\nbuild by-hand\nscenario s\nseed 1\nnodes 3\nbegin 120\nwork-end 900\nend {end}\nrecover never\n"
+                                          "calm no\nkeep-tables yes\nnet disk-spare=1\ngroup a 0\ngroup b 1 nat-timeout=60000000 nat-preserve=1\nentries\n" + "\n".join(entries) + f"\nend {len(entries)}\n")
+        done = subprocess.run([PROGRAM, "sim", "replay", "p.plan", "--force", "--json"], capture_output=True, text=True, timeout=300)
+        assert done.stdout, done
+        return [failure["invariant"] for failure in json.loads(done.stdout)["invariants"]["failures"]]
+    missed = ["140 0 crash", "150 2 get value=0"]
+    assert replay(missed, 230) == ["value.readable"]
+    assert replay(missed + ["170 0 start again"], 230) == []
+
+
 def reads_fail_while_the_servers_are_away_and_then_recover():
     for event in "regions.cut_for = 5m", "regions.gone_for = 5m":
         doc = run(scenario(f"[group servers]\nnodes = 2\n{event}\n{LAPTOPS}churn.restart_within = 1m\nchurn.restart_at = 6m\n", "20m"), "--operations", "o.csv")
@@ -236,7 +265,9 @@ def a_sweep_starts_with_its_answer():
     assert "only the invariants" in sim("sweep", "lookup", "--nodes", 20, "--duration", "1m", "--seeds", 1, "--set", "overlay.alpha=2,4").stdout.splitlines()[0]
 
 
-for test in (groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
+for test in (unreadable_values_fail_the_run_although_they_expire, the_publisher_does_not_vouch_for_its_own_copy,
+             a_plan_that_ends_before_the_probes_still_fails,
+             groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
              values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,
              an_own_rate_inherits_only_stated_churn, hostile_nodes_are_not_behind_nat, events_hit_only_their_group,
              a_place_determines_the_latency_and_the_region, events_are_replayed_printed_and_sharded, the_shrinker_keeps_the_cut_that_causes_a_failure,

@@ -130,33 +130,35 @@ static void on_final_read(void *context, const struct response *r)
 }
 
 /* Advances to the next ready node, and returns false if there is none. If `absent` is not NULL, the node must not store
- * the value with that key. */
-static bool choose_reader(bool needs_good_link, const struct gn_id *absent)
+ * the value with that key. `allows_server` exempts the nodes without NAT from that condition. */
+static bool choose_reader(bool needs_good_link, const struct gn_id *absent, bool allows_server)
 {
     for (unsigned i = 0; i < dht.head->nodes; i++) {
         dht.reader = (dht.reader + 1) % dht.head->nodes;
-        if (nodes_is_ready(dht.reader) && (!needs_good_link || links_are_good(dht.reader)) &&
-            !(absent && nodes_stores_value(dht.reader, absent)))
+        if (!nodes_is_ready(dht.reader) || (needs_good_link && !links_are_good(dht.reader)))
+            continue;
+        if (!absent || !nodes_stores_value(dht.reader, absent) ||
+            (allows_server && network_uplink(dht.reader)->nat == GN_NAT_NONE))
             return true;
     }
     return false;
 }
 
 /* A read from a node's own disk shows nothing about the network, so a well-connected node without a copy is preferred.
- */
+ * A node behind NAT with a copy is the last choice, because no other node can read that copy. */
 static void choose_prober(const char *text)
 {
     struct gn_id key;
     GN_CHECK(gn_id_parse(&key, text, strlen(text)) == GN_OK);
-    if (!choose_reader(true, &key) && !choose_reader(true, NULL) && !choose_reader(false, &key))
-        (void)choose_reader(false, NULL);
+    if (!choose_reader(true, &key, false) && !choose_reader(true, &key, true) && !choose_reader(false, &key, false))
+        (void)choose_reader(false, NULL, false);
 }
 
 static void start_final_read(struct event *e)
 {
     struct operation *o = GN_CONTAINER_OF(e, struct operation, retry);
     if (o->attempts < FINAL_READS)
-        (void)choose_reader(false, NULL);
+        (void)choose_reader(false, NULL, false);
     else
         choose_prober(gn_map_get(&dht.keys, &o->value));
     results_report()->values_lost += o->attempts == 0; /* The value counts as lost until it is found. */
