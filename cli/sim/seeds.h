@@ -21,7 +21,8 @@ struct gn_cli_sim_figure {
     enum gn_cli_sim_better better;
 };
 #define GN_CLI_SIM_FIGURES 23U
-#define GN_CLI_SIM_COMPARED 20U /* `sim compare` does not judge the remaining metrics. */
+#define GN_CLI_SIM_FIRST_COLUMNS 21U /* In a table, the remaining metrics follow the groups' first columns. */
+#define GN_CLI_SIM_COMPARED 20U      /* `sim compare` does not judge the remaining metrics. */
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* The indexes of the metrics that the table of seeds and the answer of a study show. */
 enum {

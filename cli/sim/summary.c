@@ -97,14 +97,17 @@ void gn_summary_print_ranges(const struct gn_study *s, const struct gn_study_poi
     free(values);
 }
 
-/* Writes the indexes of the metrics that any run has measured, and returns their number. */
+/* Writes the indexes of the metrics that any run has measured, and returns their number. The order keeps the
+ * positions of the released CSV columns, on which scripts rely. */
 static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_study *s)
 {
     size_t len = 0;
 
-    for (size_t m = 0; m < gn_study_metrics(s); m++) {
-        if (gn_study_has(s, m)) {
-            out[len++] = m;
+    for (unsigned pass = 0; pass < 2U; pass++) {
+        for (size_t m = 0; m < gn_study_metrics(s); m++) {
+            if ((m % GN_CLI_SIM_FIGURES < GN_CLI_SIM_FIRST_COLUMNS) == (pass == 0) && gn_study_has(s, m)) {
+                out[len++] = m;
+            }
         }
     }
     return len;

@@ -3,10 +3,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os_clock.h"
 #include "cli/sim/answer.h"
 #include "cli/sim/runner.h"
 #include "cli/sim/study_folder.h"
 #include "cli/sim/summary.h"
+
+#define LOG_EVERY GN_SECONDS(10) /* The least time between two progress lines if stderr is not a terminal. */
 
 struct sweep {
     const struct gn_cli *cli;
@@ -14,13 +17,31 @@ struct sweep {
     struct gn_study study;
     struct gn_runner_options runner;
     struct gn_summary_files files;
-    size_t reused, finished;
+    size_t reused, finished, failed;
+    gn_time_us next_log_at;
     bool stdout_closed; /* True if the sweep was stopped because its only output cannot be written. */
 };
 
 static bool shows_progress_line(const struct sweep *w)
 {
     return w->study.len > 1U && !w->cli->quiet && !w->cli->json && isatty(STDERR_FILENO);
+}
+
+/* Counts the runs on stderr. A terminal shows the counts in one line, and a log gets a new line from time to time. */
+static void print_counts(struct sweep *w, const struct gn_cli_sim_result *r)
+{
+    const size_t runs = (size_t)w->grid.runs;
+    const char *scope = w->runner.shards > 1U ? " in this shard" : "";
+
+    w->finished++;
+    w->failed += gn_cli_sim_has_failed(r);
+    if (shows_progress_line(w)) {
+        (void)fprintf(stderr, "\033[K%zu of %zu runs have finished%s, %zu failed\r", w->finished, runs, scope,
+                      w->failed);
+    } else if (gn_os_clock_now() >= w->next_log_at) {
+        w->next_log_at = gn_os_clock_now() + LOG_EVERY;
+        gn_cli_say(w->cli, "%zu of %zu runs have finished%s, %zu failed", w->finished, runs, scope, w->failed);
+    }
 }
 
 /* Prints a row for each run. A sweep with several points starts its output with the answer, so it only shows a count.
@@ -36,8 +57,8 @@ static void print_progress(struct sweep *w, const struct gn_study_point *p)
     if (has_rows && (!quiet || gn_cli_sim_has_failed(r) || r->lost > 0)) {
         gn_summary_print_row(r);
     }
-    if (shows_progress_line(w)) {
-        (void)fprintf(stderr, "\033[K%zu of %zu runs have finished\r", ++w->finished, (size_t)w->grid.runs);
+    if (!has_rows) {
+        print_counts(w, r);
     }
 }
 
@@ -129,13 +150,13 @@ static int run_and_report(struct sweep *w)
     const bool interrupted = code == GN_EXIT_INTERRUPTED;
 
     (void)fputs(shows_progress_line(w) ? "\033[K" : "", stderr);
-    if (code >= 0 && !interrupted) {
-        return code;
-    }
     struct gn_study_counts counts = gn_study_count(w->study.points, w->study.len);
     if (counts.runs > 0 && !w->cli->json && !w->cli->quiet && !w->stdout_closed) {
         print_summary(w);
         (void)flush_output();
+    }
+    if (code >= 0 && !interrupted) {
+        return code;
     }
     code = counts.runs > 0 ? gn_summary_write(&w->files, &w->study) : -1;
     if (w->runner.shards > 1U && gn_summary_is_requested(w->cli)) {

@@ -265,8 +265,16 @@ def a_sweep_starts_with_its_answer():
     assert "only the invariants" in sim("sweep", "lookup", "--nodes", 20, "--duration", "1m", "--seeds", 1, "--set", "overlay.alpha=2,4").stdout.splitlines()[0]
 
 
+def a_sweep_logs_its_progress_and_appends_new_columns():
+    scenario("[group servers]\nnodes = 2\n" + LAPTOPS, "1m")
+    sweep = ("sweep", "s.ini", "--seeds", 1, "--set", "overlay.alpha=2,4", "--csv", "runs.csv")
+    assert sim(*sweep).stderr.startswith("1 of 2 runs have finished, 0 failed\n") and "runs have finished" not in sim(*sweep, "-q").stderr
+    is_new = ["read latency p95" in name or "put latency p95" in name for name in read("runs.csv").splitlines()[0].split(",")]
+    assert is_new == sorted(is_new) and sum(is_new) >= 4
+
+
 for test in (unreadable_values_fail_the_run_although_they_expire, the_publisher_does_not_vouch_for_its_own_copy,
-             a_plan_that_ends_before_the_probes_still_fails,
+             a_plan_that_ends_before_the_probes_still_fails, a_sweep_logs_its_progress_and_appends_new_columns,
              groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
              values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,
              an_own_rate_inherits_only_stated_churn, hostile_nodes_are_not_behind_nat, events_hit_only_their_group,
