@@ -227,6 +227,7 @@ void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version)
 {
     l->version = version;
     l->origin->negotiated = version;
+    l->origin->may_be_paused = false;
     l->state = GN_HTTP_LINK_READY;
     l->client->counters.connects++;
     gn_http_turns_later(&l->client->turns, &l->turn);

@@ -377,17 +377,35 @@ static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *w
         refuse_waiter(o, w, err, why);
 }
 
+/* Returns true if the connection attempt `l` has probably timed out because the server pauses. The kernel of such a
+ * server keeps the silent connection open, and accepts new connections until its backlog is full. */
+static bool has_met_pause(const struct gn_http_link *l, enum gn_err err)
+{
+    if (err != GN_E_TIMEOUT || !l->origin->may_be_paused || l->is_quic)
+        return false;
+    GN_LIST_FOR (node, &l->origin->detached)
+        if (GN_CONTAINER_OF(node, struct gn_http_link, node)->dropped)
+            return true;
+    return l->tls != NULL;
+}
+
 static void on_link(struct gn_http_link *l, enum gn_http_link_event event, enum gn_err err, const char *why)
 {
     struct gn_http_origin *o = l->origin;
     bool failed = event == GN_HTTP_LINK_FAILED;
     o->client->counters.failures += failed;
+    o->may_be_paused = o->may_be_paused || (l->ping_due_at <= gn_http_turns_now(&o->client->turns) &&
+                                            (event == GN_HTTP_LINK_DETACHED || event == GN_HTTP_LINK_LOST));
     if (failed && l->is_quic)
         gn_http_quic_failed(o);
-    if (failed && (!l->is_quic || o->version == GN_HTTP_3))
-        fail_origin(o, err, why);
-    else if (event == GN_HTTP_LINK_DETACHED)
-        gn_http_origin_wake(o->client);
-    else
+    if (failed && has_met_pause(l, err)) { /* The other requests wait until their own deadlines. */
+        fail_single_try_waiters(o, err, why);
         gn_http_origin_pump(o);
+    } else if (failed && (!l->is_quic || o->version == GN_HTTP_3)) {
+        fail_origin(o, err, why);
+    } else if (event == GN_HTTP_LINK_DETACHED) {
+        gn_http_origin_wake(o->client);
+    } else {
+        gn_http_origin_pump(o);
+    }
 }

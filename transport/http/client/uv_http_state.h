@@ -111,6 +111,7 @@ struct gn_http_origin {
     char last[160]; /* Error message of the most recent failure. */
     /* After a failed connection attempt, only existing connections are used until this time. */
     gn_time_us no_dial_until;
+    bool may_be_paused;              /* A PING was overdue, and no connection has been established since then. */
     struct gn_http_timer again;      /* Fires at no_dial_until to allow dialing again. */
     enum gn_http_version negotiated; /* HTTP version of the last connection, or GN_HTTP_ANY before the first. */
     struct gn_addr good;             /* The address of the last successful connection. */

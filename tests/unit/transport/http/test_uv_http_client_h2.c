@@ -105,6 +105,88 @@ static void a_server_with_tls_offers_http2_without_being_told(void **state)
     gn_tls_cert_fini(&cert);
 }
 
+/* Runs the server, which has its own loop and pauses between these calls. */
+static bool is_served(void *data)
+{
+    (void)uv_run(&app.loop, UV_RUN_NOWAIT);
+    return ((const struct gn_client_got *)data)->done;
+}
+
+static void expect_served(struct gn_client_got *got)
+{
+    assert_true(gn_http_peer_run(&rig.loop, is_served, got));
+    assert_int_equal(got->err, GN_OK);
+}
+
+static bool has_empty_pool(void *origin)
+{
+    return ((const struct gn_http_origin *)origin)->links_len == 0;
+}
+
+static bool has_failed_often(void *failures)
+{
+    return rig.client->counters.failures >= *(const uint64_t *)failures;
+}
+
+/* Ends the pool's only connection, or lets its PING be overdue now instead of in ten seconds. */
+static void lose_connection(bool is_silent)
+{
+    struct gn_http_origin *o = GN_CONTAINER_OF(rig.client->origins.ends.next, struct gn_http_origin, node);
+    struct gn_http_link *l = GN_CONTAINER_OF(o->links.ends.next, struct gn_http_link, node);
+    gn_http_turns_ref(&rig.client->turns, true); /* An idle client does not keep its loop running. */
+    gn_http_peer_settle(&rig.loop);
+    assert_int_equal(o->links_len, 1);
+    l->ping_due_at = is_silent ? gn_http_turns_now(&rig.client->turns) : GN_TIME_NEVER;
+    l->dropped = !is_silent;
+    gn_http_link_kick(l);
+    assert_true(gn_http_peer_run(&rig.loop, has_empty_pool, o));
+}
+
+static void requests_outlast_the_handshake_timeout_only_after_an_overdue_ping(void **state)
+{
+    static const char *const names[] = {"127.0.0.1"};
+    const struct gn_addr any = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}};
+    struct gn_client_got running = {0}, waiting = {0}, single = {0};
+    struct gn_tls_cert cert;
+    struct gn_tls_cred *cred;
+    char url[64];
+    const struct gn_http_request post = {.url = url, .method = "POST", .timeout_us = GN_SECONDS(60)};
+    (void)state;
+    assert_int_equal(gn_tls_cert_make(&cert, gn_alloc_default(), names, 1, gn_os_clock_wall(), 30), GN_OK);
+    const struct gn_tls_cred_config tls = {.alloc = gn_alloc_default(), .server = true, .certs = &cert, .certs_len = 1};
+    gn_client_rig_begin(&rig, &(struct gn_http_client_config){.trust = cert.chain});
+    gn_http_app_begin(&app);
+    gn_http_app_listen(&app);
+    assert_int_equal(gn_tls_cred_new(&cred, &tls), GN_OK);
+    gn_uv_http_server_set_tls(app.server, cred);
+    gn_tls_cred_free(cred);
+    assert_int_equal(gn_uv_http_server_listen_tls(app.server, &rig.addr, &any), GN_OK);
+    (void)snprintf(url, sizeof url, "https://127.0.0.1:%u/echo", rig.addr.port);
+    assert_int_equal(gn_client_rig_ask(&rig, &running, &post), GN_OK);
+    expect_served(&running);
+    for (int is_busy = 1; is_busy >= 0; is_busy--) { /* An idle connection closes when its PING is overdue. */
+        uint64_t failures = rig.client->counters.failures + 2U;
+        rig.client->config.connect_timeout_us = GN_MS(100);
+        assert_int_equal(is_busy ? gn_client_rig_ask(&rig, &running, &post) : GN_OK, GN_OK);
+        lose_connection(true);
+        assert_int_equal(gn_client_rig_ask(&rig, &waiting, &post), GN_OK);
+        assert_int_equal(gn_client_rig_ask(&rig, &single, &(struct gn_http_request){.url = url, .tries_max = 1}),
+                         GN_OK);
+        assert_true(gn_http_peer_run(&rig.loop, has_failed_often, &failures));
+        assert_int_equal(gn_client_rig_wait(&rig, &single), GN_E_TIMEOUT);
+        rig.client->config.connect_timeout_us = GN_SECONDS(10);
+        expect_served(&waiting);
+        expect_served(&running);
+    }
+    rig.client->config.connect_timeout_us = GN_MS(100);
+    lose_connection(false);
+    assert_int_equal(gn_client_rig_ask(&rig, &waiting, &post), GN_OK);
+    assert_int_equal(gn_client_rig_wait(&rig, &waiting), GN_E_TIMEOUT);
+    gn_client_rig_finish(&rig);
+    gn_http_app_finish(&app);
+    gn_tls_cert_fini(&cert);
+}
+
 /* RFC 9113 section 6.8: up to the stream that GOAWAY names, requests may have been done. */
 static void a_server_that_wants_http1_may_have_done_what_came_before(void **state)
 {
@@ -370,6 +452,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_requests_share_a_connection),
         cmocka_unit_test(a_server_with_tls_offers_http2_without_being_told),
+        cmocka_unit_test(requests_outlast_the_handshake_timeout_only_after_an_overdue_ping),
         cmocka_unit_test(a_server_that_wants_http1_may_have_done_what_came_before),
         cmocka_unit_test(more_requests_than_streams_wait_for_their_turn),
         cmocka_unit_test(bodies_go_both_ways),
