@@ -22,18 +22,46 @@ static const struct gn_token *valid_token(const struct gn_rpc_task *t)
     return has_token_expired(t) ? NULL : gn_tokens_by_hash(&t->server->tokens, &t->token_hash);
 }
 
+/* Records `token` in the task if the request's credential belongs to that token. */
+static enum gn_auth_verdict check_limited_token(struct gn_rpc_task *t, const struct gn_token *token)
+{
+    struct gn_auth_secret secret;
+    gn_tokens_secret(&secret, token, &t->server->secret);
+    const enum gn_auth_verdict verdict = gn_auth_check_right(&t->x->request, &secret, gn_os_clock_wall());
+    t->limited = verdict != GN_AUTH_NO_TOKEN;
+    t->token_hash = token->hash;
+    t->token_expires = t->limited ? token->expires : 0;
+    return verdict;
+}
+
+/* A pass does not name its token, so the first request with a pass tries all tokens. */
+static enum gn_auth_verdict check_limited_pass(struct gn_rpc_task *t, const struct gn_id *hash)
+{
+    struct gn_rpc_server *s = t->server;
+    uint16_t *signer = &s->pass_signers[gn_load_u32(hash->b) % GN_ARRAY_LEN(s->pass_signers)];
+    for (size_t tried = 0; tried < s->tokens.len; tried++) {
+        const struct gn_token *token = &s->tokens.items[(*signer + tried) % s->tokens.len];
+        const enum gn_auth_verdict verdict = check_limited_token(t, token);
+        if (verdict == GN_AUTH_NO_TOKEN)
+            continue;
+        token = gn_tokens_by_hash(&s->tokens, &token->hash); /* If a hash occurs twice, its first token is in force. */
+        t->token_expires = token->expires;
+        *signer = (uint16_t)(token - s->tokens.items);
+        return verdict;
+    }
+    return GN_AUTH_NO_TOKEN;
+}
+
 enum gn_auth_verdict gn_rpc_access_authenticate(struct gn_rpc_task *t)
 {
     const struct gn_rpc_server *s = t->server;
-    const gn_wall_s now = gn_os_clock_wall();
-    enum gn_auth_verdict verdict = gn_auth_check_right(&t->x->request, &s->secret, now);
-    for (size_t i = 0; verdict == GN_AUTH_NO_TOKEN && i < s->tokens.len; i++) {
-        struct gn_auth_secret secret;
-        gn_tokens_secret(&secret, &s->tokens.items[i], &s->secret);
-        verdict = gn_auth_check_right(&t->x->request, &secret, now);
-        t->limited = verdict != GN_AUTH_NO_TOKEN;
-        t->token_hash = secret.token_hash;
-        t->token_expires = t->limited ? s->tokens.items[i].expires : 0;
+    struct gn_id hash;
+    enum gn_auth_verdict verdict = gn_auth_check_right(&t->x->request, &s->secret, gn_os_clock_wall());
+    if (verdict == GN_AUTH_NO_TOKEN && s->tokens.len > 0) {
+        const bool is_pass = gn_auth_hash_credential(&hash, &t->x->request);
+        const struct gn_token *token = gn_tokens_by_hash(&s->tokens, &hash);
+        if (token || is_pass)
+            verdict = token ? check_limited_token(t, token) : check_limited_pass(t, &hash);
     }
     return has_token_expired(t) ? GN_AUTH_NO_TOKEN : verdict;
 }

@@ -94,13 +94,29 @@ static struct gn_slice presented_token(const struct gn_exchange_request *req)
     return gn_slice_of(NULL, 0);
 }
 
+/* Returns the query parameter `pass`, which is stored in `buffer`, or an empty slice. */
+static struct gn_slice path_pass(const struct gn_exchange_request *req, uint8_t buffer[GN_SESSION_MAX])
+{
+    size_t len = 0;
+    const bool found = (req->method == GN_HTTP_GET || req->method == GN_HTTP_HEAD) &&
+                       gn_router_query(buffer, &len, GN_SESSION_MAX, req->query, "pass") == GN_OK;
+    return gn_slice_of(buffer, found ? len : 0);
+}
+
 static bool has_path_pass(const struct gn_exchange_request *req, const struct gn_id *key, gn_wall_s now)
 {
-    uint8_t pass[GN_SESSION_MAX];
-    size_t len = 0;
-    return (req->method == GN_HTTP_GET || req->method == GN_HTTP_HEAD) &&
-           gn_router_query(pass, &len, sizeof pass, req->query, "pass") == GN_OK &&
-           gn_session_check(key, GN_SESSION_PATH, req->path, gn_slice_of(pass, len), now) == GN_OK;
+    uint8_t buffer[GN_SESSION_MAX];
+    return gn_session_check(key, GN_SESSION_PATH, req->path, path_pass(req, buffer), now) == GN_OK;
+}
+
+bool gn_auth_hash_credential(struct gn_id *hash, const struct gn_exchange_request *req)
+{
+    uint8_t buffer[GN_SESSION_MAX];
+    struct gn_slice text = presented_token(req);
+    if (text.len == 0)
+        text = path_pass(req, buffer);
+    gn_hash_256(hash, text);
+    return memchr(text.data, '.', text.len) != NULL;
 }
 
 enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, const struct gn_auth_secret *secret,

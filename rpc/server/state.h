@@ -25,6 +25,8 @@ struct gn_rpc_server {
     struct gn_rpc_budget budget;
     struct gn_auth_secret secret;
     struct gn_tokens tokens;
+    /* For the hash of a recent pass, the index of the token that has signed the pass. An entry may be wrong. */
+    uint16_t pass_signers[4096];
     char *tokens_path; /* NULL if the server has no file for limited tokens. */
     const struct gn_rpc_route **routes;
     struct gn_route *patterns; /* The method and pattern of each route, in the format that the router needs. */

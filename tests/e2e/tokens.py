@@ -323,8 +323,23 @@ def a_refused_secrets_command_changes_no_file():
             check(before == {file: file.read_bytes() for file in keys.iterdir()}, f"'{arguments}' has changed a file")
 
 
+def each_token_and_pass_keeps_its_permissions_when_the_list_changes():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        tokens = {name: node.json("POST", "/v1/tokens", {"name": name, "topics": [name]})["token"] for name in "abcd"}
+        passes = {name: new_pass(node, token, "session") for name, token in tokens.items()}
+        for revoked in "", "b":  # The revocation moves the later tokens, whose positions the node has remembered.
+            if revoked:
+                node.json("DELETE", f"/v1/tokens/{revoked}", expect=(204,))
+            for name, secret in [*tokens.items(), *passes.items(), *passes.items()]:
+                got = [request(node, secret, "POST", f"/v1/topics/{topic}", None, {"Content-Type": "text/plain"}).status for topic in (name, "z")]
+                check(got == [401, 401] if name == revoked else got[0] not in (401, 403) and got[1] == 403, f"{name}: {got}")
+        check(request(node, None, "GET", f"/v1/spaces?pass={tokens['a']}").status == 401, "a token was accepted in a URL")
+
+
 if __name__ == "__main__":
-    main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
+    main(each_token_and_pass_keeps_its_permissions_when_the_list_changes,
+         every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
          revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
          only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_fetch,
          a_token_for_files_cannot_use_restricted_shares, a_node_follows_its_token_list, a_refused_secrets_command_changes_no_file)
