@@ -13,6 +13,7 @@ struct gn_redis_backend {
     char default_space[65];
     bool is_primary; /* The user has accepted that conditions are atomic on this member only. */
     int64_t last_session_id;
+    size_t subscriptions;           /* The number of channels and patterns of all sessions. */
     gn_time_us warn_after;          /* The earliest time for the next warning about lost messages. */
     struct gn_resp_request request; /* The command that is running. Only one session runs at a time. */
 };

@@ -655,6 +655,7 @@ struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, 
     s->context.batch = (struct gn_redis_batch){.backend = backend, .space = &s->context.login.space};
     s->subscriber =
         (struct gn_redis_subscriber){.context = &s->context, .output = &s->output, .wake = wake, .owner = owner};
+    gn_redis_subscriber_init(&s->subscriber);
     s->wake = wake;
     s->owner = owner;
     return s;

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/array.h"
+#include "base/hash.h"
 #include "base/minmax.h"
 #include "base/os_clock.h"
 #include "rpc/api/kv_conflicts.h"
@@ -19,15 +19,45 @@
 #define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
 
 struct gn_redis_channel {
+    struct gn_list_node node;
     struct gn_api_call topic; /* The subscription to the topics of the space. It is running if `cancel` is set. */
+    struct gn_id hash;
     bool is_pattern;
     size_t len;
-    uint8_t name[GN_REDIS_PATTERN_MAX];
+    uint8_t name[];
 };
+
+void gn_redis_subscriber_init(struct gn_redis_subscriber *s)
+{
+    gn_list_init(&s->names);
+    gn_list_init(&s->patterns);
+    gn_map_init(&s->by_hash, NULL, GN_ID_BYTES, sizeof(void *), GN_REDIS_CHANNELS_MAX);
+}
 
 static struct gn_slice channel_name(const struct gn_redis_channel *channel)
 {
     return gn_slice_of(channel->name, channel->len);
+}
+
+static struct gn_redis_channel *channel_at(struct gn_list_node *node)
+{
+    return GN_CONTAINER_OF(node, struct gn_redis_channel, node);
+}
+
+static struct gn_id hash_channel(struct gn_slice name, bool is_pattern)
+{
+    struct gn_id hash;
+    gn_hash_256(&hash, name);
+    hash.b[0] = is_pattern;
+    return hash;
+}
+
+/* Returns NULL if the session has no such subscription. */
+static struct gn_redis_channel *find_channel(const struct gn_redis_subscriber *s, struct gn_slice name, bool is_pattern)
+{
+    const struct gn_id hash = hash_channel(name, is_pattern);
+    struct gn_redis_channel *const *found = gn_map_get(&s->by_hash, &hash);
+    return found ? *found : NULL;
 }
 
 /* ---- The output ---- */
@@ -142,8 +172,13 @@ static void on_topic_ended(struct gn_api_call *call, enum gn_err err, const char
         end_connection(call->asker, err, detail);
 }
 
-static void free_channel(struct gn_redis_channel *channel)
+static void free_channel(struct gn_redis_subscriber *s, struct gn_redis_channel *channel)
 {
+    (void)gn_map_remove(&s->by_hash, &channel->hash);
+    gn_list_remove(&channel->node);
+    s->len--;
+    s->patterns_len -= channel->is_pattern;
+    s->context->backend->subscriptions--;
     channel->topic.gone = true;
     if (channel->topic.cancel)
         channel->topic.cancel(&channel->topic);
@@ -158,10 +193,14 @@ static void notify_channel(struct gn_redis_subscriber *s, const char *prefix, st
     char text[sizeof KEYSPACE + GN_API_KV_KEY_MAX];
     (void)snprintf(text, sizeof text, "%s%.*s", prefix, (int)suffix.len, (const char *)suffix.data);
     const struct gn_slice name = gn_slice_str(text);
-    for (size_t i = 0; i < s->len; i++) {
-        const struct gn_redis_channel *channel = s->channels[i];
-        if ((channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name)) {
-            start_message(s, channel, name);
+    const struct gn_redis_channel *named = gn_list_is_empty(&s->names) ? NULL : find_channel(s, name, false);
+    if (named) {
+        start_message(s, named, name);
+        gn_resp_string(s->output, message);
+    }
+    GN_LIST_FOR (n, &s->patterns) {
+        if (gn_redis_pattern_matches(channel_name(channel_at(n)), name)) {
+            start_message(s, channel_at(n), name);
             gn_resp_string(s->output, message);
         }
     }
@@ -212,11 +251,11 @@ void gn_redis_subscriber_clear(struct gn_redis_subscriber *s)
     if (s->is_watching)
         s->watch.cancel(&s->watch);
     GN_CHECK(!s->is_watching);
-    for (size_t i = 0; i < s->len; i++)
-        free_channel(s->channels[i]);
-    gn_alloc_free(NULL, s->channels);
-    s->channels = NULL;
-    s->len = s->cap = 0;
+    GN_LIST_FOR_SAFE (n, after, &s->names)
+        free_channel(s, channel_at(n));
+    GN_LIST_FOR_SAFE (n, after, &s->patterns)
+        free_channel(s, channel_at(n));
+    gn_map_fini(&s->by_hash);
 }
 
 /* ---- The commands ---- */
@@ -224,16 +263,6 @@ void gn_redis_subscriber_clear(struct gn_redis_subscriber *s)
 static bool uses_patterns(const struct gn_redis_subscriber *s)
 {
     return (s->context->command->flags & GN_REDIS_PATTERNS) != 0;
-}
-
-/* Returns the index of the channel, or s->len. If `name` is NULL, any channel of the command's kind matches. */
-static size_t find_channel(const struct gn_redis_subscriber *s, const struct gn_slice *name)
-{
-    for (size_t i = 0; i < s->len; i++)
-        if (s->channels[i]->is_pattern == uses_patterns(s) &&
-            (!name || gn_slice_eq(channel_name(s->channels[i]), *name)))
-            return i;
-    return s->len;
 }
 
 static void confirm_channel(struct gn_redis_context *c, const struct gn_slice *name, size_t remaining)
@@ -263,12 +292,15 @@ static void add_channel(struct gn_redis_subscriber *s, struct gn_slice name)
 {
     const struct gn_redis_context *c = s->context;
     const struct gn_api_space_subscribe req = {.space = c->login.space, .topic = name, .is_literal = !uses_patterns(s)};
-    struct gn_redis_channel *channel = gn_alloc_zeroed(NULL, 1, sizeof *channel);
-    if (!channel) {
+    const struct gn_id hash = hash_channel(name, uses_patterns(s));
+    struct gn_redis_channel *channel = gn_alloc_zeroed(NULL, 1, sizeof *channel + name.len);
+    if (!channel || gn_map_set(&s->by_hash, &hash, &channel)) {
+        gn_alloc_free(NULL, channel);
         end_connection(s, GN_E_NO_MEMORY, NULL);
         return;
     }
     channel->topic = (struct gn_api_call){.finish = on_topic_ended, .part = on_topic_event, .asker = s};
+    channel->hash = hash;
     channel->is_pattern = uses_patterns(s);
     channel->len = name.len;
     memcpy(channel->name, name.data, name.len);
@@ -276,7 +308,26 @@ static void add_channel(struct gn_redis_subscriber *s, struct gn_slice name)
         start_watching(s);
     if (!s->has_ended && can_be_topic(name))
         c->backend->ops.space_subscribe(c->backend->node, &channel->topic, &req);
-    s->channels[s->len++] = channel;
+    gn_list_push_back(channel->is_pattern ? &s->patterns : &s->names, &channel->node);
+    s->len++;
+    s->patterns_len += channel->is_pattern;
+    c->backend->subscriptions++;
+}
+
+/* Returns the limit that the command's new channels would exceed, or NULL. */
+static const char *exceeded_limit(const struct gn_redis_subscriber *s)
+{
+    const struct gn_redis_context *c = s->context;
+    size_t added = 0;
+    for (size_t i = 1; i < c->len; i++)
+        added += !find_channel(s, c->args[i], uses_patterns(s));
+    if (uses_patterns(s) && s->patterns_len + added > GN_REDIS_PATTERNS_MAX)
+        return "a connection can subscribe to at most 256 patterns";
+    if (s->len + added > GN_REDIS_CHANNELS_MAX)
+        return "a connection can subscribe to at most 16384 channels and patterns";
+    if (c->backend->subscriptions + added > GN_REDIS_SUBSCRIPTIONS_MAX)
+        return "all connections together can subscribe to at most 262144 channels and patterns";
+    return NULL;
 }
 
 void gn_redis_subscriber_add(struct gn_redis_subscriber *s)
@@ -292,15 +343,13 @@ void gn_redis_subscriber_add(struct gn_redis_subscriber *s)
                       GN_RESP_QUOTE(c->args[i]));
         return;
     }
-    const enum gn_err err =
-        GN_ARRAY_RESERVE(NULL, &s->channels, &s->cap, s->len + c->len - 1U, 2, GN_REDIS_CHANNELS_MAX);
-    if (err) {
-        gn_resp_error(&c->reply, "NOPERM %s",
-                      err == GN_E_FULL ? "a connection can subscribe to at most 256 channels" : gn_err_text(err));
+    const char *limit = exceeded_limit(s);
+    if (limit) {
+        gn_resp_error(&c->reply, "NOPERM %s", limit);
         return;
     }
     for (size_t i = 1; i < c->len; i++) {
-        if (find_channel(s, &c->args[i]) == s->len)
+        if (!find_channel(s, c->args[i], uses_patterns(s)))
             add_channel(s, c->args[i]);
         if (s->has_ended)
             return;
@@ -308,26 +357,30 @@ void gn_redis_subscriber_add(struct gn_redis_subscriber *s)
     }
 }
 
-static void remove_channel(struct gn_redis_subscriber *s, const struct gn_slice *name)
+static void remove_channel(struct gn_redis_subscriber *s, struct gn_slice name)
 {
-    const size_t at = find_channel(s, name);
-    if (at == s->len) {
-        confirm_channel(s->context, name, s->len);
-        return;
-    }
-    const struct gn_slice found = channel_name(s->channels[at]);
-    confirm_channel(s->context, &found, --s->len);
-    free_channel(s->channels[at]);
-    memmove(&s->channels[at], &s->channels[at + 1U], (s->len - at) * sizeof(void *));
+    struct gn_redis_channel *channel = find_channel(s, name, uses_patterns(s));
+    confirm_channel(s->context, &name, s->len - (channel != NULL));
+    if (channel)
+        free_channel(s, channel);
+}
+
+static void remove_all_channels(struct gn_redis_subscriber *s)
+{
+    const struct gn_list *list = uses_patterns(s) ? &s->patterns : &s->names;
+    if (gn_list_is_empty(list))
+        confirm_channel(s->context, NULL, s->len);
+    GN_LIST_FOR_SAFE (n, after, list)
+        remove_channel(s, channel_name(channel_at(n)));
 }
 
 void gn_redis_subscriber_remove(struct gn_redis_subscriber *s)
 {
     const struct gn_redis_context *c = s->context;
     for (size_t i = 1; i < c->len; i++)
-        remove_channel(s, &c->args[i]);
-    for (bool more = c->len == 1U; more; more = find_channel(s, NULL) < s->len)
-        remove_channel(s, NULL);
+        remove_channel(s, c->args[i]);
+    if (c->len == 1U)
+        remove_all_channels(s);
     if (s->len == 0)
         gn_redis_subscriber_clear(s);
 }

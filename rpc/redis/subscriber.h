@@ -3,18 +3,23 @@
 #ifndef GN_RPC_REDIS_SUBSCRIBER_H
 #define GN_RPC_REDIS_SUBSCRIBER_H
 
+#include "base/map.h"
 #include "rpc/redis/command.h"
 
-#define GN_REDIS_CHANNELS_MAX 256U
+/* A command that would exceed one of these limits is refused. */
+#define GN_REDIS_CHANNELS_MAX 16384U       /* The subscriptions of one session, including its patterns. */
+#define GN_REDIS_PATTERNS_MAX 256U         /* The patterns of one session. */
+#define GN_REDIS_SUBSCRIPTIONS_MAX 262144U /* The subscriptions of all sessions. */
 
-/* The owner sets the first four fields, and zeroes the others. */
+/* The owner sets the first four fields, zeroes the others, and then calls gn_redis_subscriber_init. */
 struct gn_redis_subscriber {
     struct gn_redis_context *context;
     struct gn_resp_writer *output;
     void (*wake)(void *owner); /* Called when `output` has grown or `has_ended` is set. */
     void *owner;
-    struct gn_redis_channel **channels;
-    size_t len, cap;
+    struct gn_list names, patterns; /* The channels of each kind, in the order of their subscription. */
+    struct gn_map by_hash;          /* Maps the hash of a channel's kind and name to the channel. */
+    size_t len, patterns_len;       /* `len` counts both kinds. */
     /* The client receives `wire`, then `unread`, and then `output`. Each head in `unread` is the preceding output. */
     struct gn_buffer wire;
     struct gn_unread unread;
@@ -23,6 +28,7 @@ struct gn_redis_subscriber {
     bool has_ended; /* The node has ended a subscription, or the client is too slow. The connection must be closed. */
 };
 
+void gn_redis_subscriber_init(struct gn_redis_subscriber *s);
 /* These two functions run the context's (P)SUBSCRIBE and (P)UNSUBSCRIBE commands. */
 void gn_redis_subscriber_add(struct gn_redis_subscriber *s);
 void gn_redis_subscriber_remove(struct gn_redis_subscriber *s);

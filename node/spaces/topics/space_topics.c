@@ -527,8 +527,7 @@ struct gn_space_topics *gn_space_topics_new(const struct gn_spaces_env *env, str
     t->env = env;
     t->replica = replica;
     t->members = members;
-    t->subscribers = (struct gn_subscribers){.env = env, .changed = &t->subscribers_changed};
-    gn_list_init(&t->subscribers.list);
+    gn_subscribers_init(&t->subscribers, env, &t->subscribers_changed);
     gn_list_init(&t->waiting);
     gn_map_init(&t->publishers, env->alloc, GN_ID_BYTES, sizeof(struct publisher), PUBLISHERS_MAX);
     gn_alarm_init(&t->subscribers_changed, env->group, on_subscribers_changed, t);

@@ -3,18 +3,29 @@
 
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/topics/envelope.h"
 #include "rpc/redis/pattern.h"
 
-#define SUBSCRIBERS_MAX 16384U
+#define SUBSCRIBERS_MAX 65536U
+
+/* A topic's name, with its subscriptions. */
+struct name {
+    struct gn_list_node node;
+    struct gn_list subscribers;
+    struct gn_id hash;
+    uint64_t interest; /* The cached result of gn_envelope_interest, or 0. */
+    uint64_t key_mark; /* The first bytes of the key of that result. */
+};
 
 struct subscriber {
-    struct gn_list_node node;
+    struct gn_list_node node, ended;
+    struct gn_list_node match; /* The subscription's node in name->subscribers, or in all->patterns. */
     struct gn_subscribers *all;
+    struct name *name;        /* NULL for a pattern. */
     struct gn_api_call *call; /* NULL once the subscription has ended. */
     uint64_t missed;          /* The value of all->missed at this subscriber's last message. */
-    bool is_pattern;
     struct gn_slice topic;
     uint8_t bytes[];
 };
@@ -24,11 +35,64 @@ static struct subscriber *subscriber_at(struct gn_list_node *node)
     return GN_CONTAINER_OF(node, struct subscriber, node);
 }
 
+static struct subscriber *match_at(struct gn_list_node *node)
+{
+    return GN_CONTAINER_OF(node, struct subscriber, match);
+}
+
+void gn_subscribers_init(struct gn_subscribers *all, const struct gn_spaces_env *env, struct gn_alarm *changed)
+{
+    *all = (struct gn_subscribers){.env = env, .changed = changed};
+    gn_list_init(&all->list);
+    gn_list_init(&all->ended);
+    gn_list_init(&all->patterns);
+    gn_list_init(&all->names);
+    gn_map_init(&all->by_hash, env->alloc, GN_ID_BYTES, sizeof(void *), 0);
+}
+
+/* ---- The names ---- */
+
+/* Fills `hash`. Returns NULL if the topic has no subscription by name. */
+static struct name *find_name(const struct gn_subscribers *all, struct gn_id *hash, struct gn_slice topic)
+{
+    gn_hash_256(hash, topic);
+    struct name *const *found = gn_map_get(&all->by_hash, hash);
+    return found ? *found : NULL;
+}
+
+/* Returns NULL if there is no memory. */
+static struct name *find_or_add_name(struct gn_subscribers *all, struct gn_slice topic)
+{
+    struct gn_id hash;
+    struct name *name = find_name(all, &hash, topic);
+    if (name)
+        return name;
+    name = gn_alloc_zeroed(all->env->alloc, 1, sizeof *name);
+    if (!name || gn_map_set(&all->by_hash, &hash, &name)) {
+        gn_alloc_free(all->env->alloc, name);
+        return NULL;
+    }
+    name->hash = hash;
+    gn_list_init(&name->subscribers);
+    gn_list_push_back(&all->names, &name->node);
+    return name;
+}
+
+static void free_name(struct gn_subscribers *all, struct name *name)
+{
+    (void)gn_map_remove(&all->by_hash, &name->hash);
+    gn_list_remove(&name->node);
+    gn_alloc_free(all->env->alloc, name);
+}
+
+/* ---- The subscriptions ---- */
+
 static void end_subscriber(struct subscriber *s, enum gn_err err, const char *detail)
 {
     struct gn_api_call *call = s->call;
     s->call = NULL;
     s->all->len--;
+    gn_list_push_back(&s->all->ended, &s->ended);
     gn_alarm_soon(s->all->changed);
     call->cancel = NULL;
     gn_api_fail(call, err, detail);
@@ -46,18 +110,21 @@ bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, co
         return false;
     }
     if (all->len == SUBSCRIBERS_MAX) {
-        gn_api_fail(call, GN_E_FULL, "this node already has 16384 subscriptions in the space, which is the limit");
+        gn_api_fail(call, GN_E_FULL, "this node already has 65536 subscriptions in the space, which is the limit");
         return false;
     }
+    const bool is_pattern = !req->is_literal && gn_redis_pattern_prefix(req->topic).len < req->topic.len;
     struct subscriber *s = gn_alloc_zeroed(all->env->alloc, 1, sizeof *s + req->topic.len);
-    if (!s) {
+    struct name *name = s && !is_pattern ? find_or_add_name(all, req->topic) : NULL;
+    if (!s || (!is_pattern && !name)) {
+        gn_alloc_free(all->env->alloc, s);
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return false;
     }
-    *s = (struct subscriber){.all = all, .call = call, .missed = all->missed};
-    s->is_pattern = !req->is_literal && gn_redis_pattern_prefix(req->topic).len < req->topic.len;
+    *s = (struct subscriber){.all = all, .name = name, .call = call, .missed = all->missed};
     s->topic = gn_slice_of(memcpy(s->bytes, req->topic.data, req->topic.len), req->topic.len);
     gn_list_push_back(&all->list, &s->node);
+    gn_list_push_back(name ? &name->subscribers : &all->patterns, &s->match);
     all->len++;
     gn_alarm_soon(all->changed);
     call->work = s;
@@ -74,32 +141,48 @@ void gn_subscribers_fail(struct gn_subscribers *all, enum gn_err err, const char
 
 void gn_subscribers_sweep(struct gn_subscribers *all)
 {
-    GN_LIST_FOR_SAFE (n, after, &all->list) {
-        if (subscriber_at(n)->call)
-            continue;
-        gn_list_remove(n);
-        gn_alloc_free(all->env->alloc, subscriber_at(n));
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&all->ended));) {
+        struct subscriber *s = GN_CONTAINER_OF(n, struct subscriber, ended);
+        gn_list_remove(&s->node);
+        gn_list_remove(&s->match);
+        if (s->name && gn_list_is_empty(&s->name->subscribers))
+            free_name(all, s->name);
+        gn_alloc_free(all->env->alloc, s);
     }
+    if (gn_list_is_empty(&all->names))
+        gn_map_fini(&all->by_hash);
 }
 
+/* ---- The messages ---- */
+
+/* `s` must be a pattern, or a subscription to the name `topic`. */
 static bool wants_topic(const struct subscriber *s, struct gn_slice topic)
 {
-    return s->call && (gn_slice_eq(s->topic, topic) || (s->is_pattern && gn_redis_pattern_matches(s->topic, topic)));
+    return s->call && (s->name || gn_slice_eq(s->topic, topic) || gn_redis_pattern_matches(s->topic, topic));
+}
+
+static void deliver_to_matches(const struct gn_list *matches, const struct gn_api_message *message)
+{
+    struct gn_api_message copy = *message;
+    const struct gn_api_topic_event event = {.at_ms = gn_os_clock_wall_ms(), .message = &copy};
+    GN_LIST_FOR (n, matches) {
+        struct subscriber *s = match_at(n);
+        if (!wants_topic(s, message->topic))
+            continue;
+        copy.missed = s->all->missed - s->missed;
+        s->missed = s->all->missed;
+        gn_api_part(s->call, &event);
+    }
 }
 
 void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message)
 {
-    struct gn_api_message copy = *message;
-    const struct gn_api_topic_event event = {.at_ms = gn_os_clock_wall_ms(), .message = &copy};
+    struct gn_id hash;
+    const struct name *name = find_name(all, &hash, message->topic);
     all->missed += message->missed; /* The topic of a lost message is unknown, so it counts for every subscriber. */
-    GN_LIST_FOR (n, &all->list) {
-        struct subscriber *s = subscriber_at(n);
-        if (!wants_topic(s, message->topic))
-            continue;
-        copy.missed = all->missed - s->missed;
-        s->missed = all->missed;
-        gn_api_part(s->call, &event);
-    }
+    if (name)
+        deliver_to_matches(&name->subscribers, message);
+    deliver_to_matches(&all->patterns, message);
 }
 
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event)
@@ -109,21 +192,33 @@ void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic
             gn_api_part(subscriber_at(n)->call, event);
 }
 
-size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic)
+static size_t count_matches(const struct gn_list *matches, struct gn_slice topic)
 {
     size_t count = 0;
-    GN_LIST_FOR (n, &all->list)
-        count += wants_topic(subscriber_at(n), topic);
+    GN_LIST_FOR (n, matches)
+        count += wants_topic(match_at(n), topic);
     return count;
 }
 
-uint64_t gn_subscribers_interest(const struct gn_subscribers *all, const struct gn_id *key)
+size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic)
 {
-    uint64_t interest = 0;
-    GN_LIST_FOR (n, &all->list) {
-        const struct subscriber *s = subscriber_at(n);
-        if (s->call && interest != GN_GOSSIP_INTEREST_ALL)
-            interest |= s->is_pattern ? GN_GOSSIP_INTEREST_ALL : gn_envelope_interest(key, s->topic);
+    struct gn_id hash;
+    const struct name *name = find_name(all, &hash, topic);
+    return (name ? count_matches(&name->subscribers, topic) : 0) + count_matches(&all->patterns, topic);
+}
+
+uint64_t gn_subscribers_interest(struct gn_subscribers *all, const struct gn_id *key)
+{
+    const uint64_t key_mark = gn_load_u64(key->b);
+    uint64_t interest = gn_list_is_empty(&all->patterns) ? 0 : GN_GOSSIP_INTEREST_ALL;
+    GN_LIST_FOR (n, &all->names) {
+        struct name *name = GN_CONTAINER_OF(n, struct name, node);
+        if (interest == GN_GOSSIP_INTEREST_ALL) /* About a hundred names set all bits. */
+            break;
+        if (name->interest == 0 || name->key_mark != key_mark)
+            name->interest = gn_envelope_interest(key, match_at(name->subscribers.ends.next)->topic);
+        name->key_mark = key_mark;
+        interest |= name->interest;
     }
     return interest;
 }

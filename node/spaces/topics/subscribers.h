@@ -5,19 +5,26 @@
 #ifndef GN_NODE_SPACES_TOPICS_SUBSCRIBERS_H
 #define GN_NODE_SPACES_TOPICS_SUBSCRIBERS_H
 
+#include "base/map.h"
 #include "node/spaces/env.h"
 #include "rpc/api/call.h"
 #include "rpc/api/space_topics.h"
 
-/* The owner initializes `env`, `changed` and `list`. */
 struct gn_subscribers {
     const struct gn_spaces_env *env;
-    struct gn_alarm *changed; /* The owner must call gn_subscribers_sweep when this alarm fires. */
-    struct gn_list list;
+    struct gn_alarm *changed;
+    struct gn_list list;     /* The subscriptions, including those that have ended since the last sweep. */
+    struct gn_list ended;    /* The subscriptions that the next sweep frees. */
+    struct gn_list patterns; /* The subscriptions to patterns. */
+    struct gn_list names;    /* The names that have subscriptions. */
+    struct gn_map by_hash;   /* Maps the hash of a name to its element of `names`. */
     size_t len;
     uint64_t missed; /* The number of lost messages so far. */
 };
 
+/* Borrows `env` and `changed`. The owner must call gn_subscribers_sweep when that alarm fires, and after the last
+ * subscription has ended. */
+void gn_subscribers_init(struct gn_subscribers *all, const struct gn_spaces_env *env, struct gn_alarm *changed);
 /* Takes `call`. Returns false if the call has failed, because the topic is invalid or a limit is reached. */
 bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, const struct gn_api_space_subscribe *req);
 void gn_subscribers_fail(struct gn_subscribers *all, enum gn_err err, const char *detail);
@@ -28,6 +35,6 @@ void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic
 
 size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic);
 /* Returns the argument for gn_gossip_set_interest. `key` is the result of gn_envelope_key. */
-uint64_t gn_subscribers_interest(const struct gn_subscribers *all, const struct gn_id *key);
+uint64_t gn_subscribers_interest(struct gn_subscribers *all, const struct gn_id *key);
 
 #endif
