@@ -43,18 +43,26 @@ static bool wait_for_close(pid_t parent)
     return false;
 }
 
-int gn_cli_child_peer_run(const char *data_dir)
+struct gn_peer *gn_cli_child_peer_open(const char *data_dir)
 {
     /* A service manager signals all processes of a service, but the parent may need the peer for its own shutdown. */
     static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
-    const pid_t parent = getppid();
     struct gn_peer *peer = NULL;
     char why[GN_PEER_WHY_MAX] = "";
     for (size_t i = 0; i < GN_ARRAY_LEN(ignored); i++)
         (void)signal(ignored[i], SIG_IGN);
     const enum gn_err err = open_peer(&peer, why, data_dir);
-    if (dprintf(STDIN_FILENO, "%s %s", gn_err_name(err), why) < 0 || shutdown(STDIN_FILENO, SHUT_WR) != 0 || err ||
-        !wait_for_close(parent))
+    /* These calls fail only if the parent has ended. */
+    (void)dprintf(STDIN_FILENO, "%s %s", gn_err_name(err), why);
+    (void)shutdown(STDIN_FILENO, SHUT_WR);
+    return peer;
+}
+
+int gn_cli_child_peer_run(const char *data_dir)
+{
+    const pid_t parent = getppid();
+    struct gn_peer *peer = gn_cli_child_peer_open(data_dir);
+    if (!peer || !wait_for_close(parent))
         _exit(EXIT_FAILURE);
     return gn_peer_close(peer) ? EXIT_FAILURE : EXIT_SUCCESS;
 }

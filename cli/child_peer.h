@@ -13,6 +13,11 @@
 #ifndef GN_CLI_CHILD_PEER_H
 #define GN_CLI_CHILD_PEER_H
 
+struct gn_peer;
+
+/* Ignores the signals that would end the process, opens the peer, and performs steps 1 and 2. Returns NULL if the peer
+ * has not started. */
+struct gn_peer *gn_cli_child_peer_open(const char *data_dir);
 /* Runs the peer until the parent closes it, and returns the exit code. */
 int gn_cli_child_peer_run(const char *data_dir);
 

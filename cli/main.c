@@ -7,6 +7,7 @@
 #include "cli/child_peer.h"
 #include "cli/commands/table.h"
 #include "cli/crash.h"
+#include "cli/shared_peer.h"
 #include "cli/sim/cli_sim.h"
 #include "node/loop/loop.h"
 
@@ -24,6 +25,8 @@ int main(int argc, char **argv)
     (void)setenv("UV_THREADPOOL_SIZE", GN_JOB_POOL_SIZE, 0);
     if (argc == 3 && strcmp(argv[1], "--child-peer") == 0)
         return gn_cli_child_peer_run(argv[2]);
+    if (argc == 4 && strcmp(argv[1], "--shared-peer") == 0)
+        return gn_cli_shared_peer_run(argv[2], argv[3]);
     gn_cli_table_init(&table, gn_cli_sim_commands);
     if (!implies_run(argc, argv))
         return gn_cli_main(argc, argv, table.commands, GN_COMMIT);

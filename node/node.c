@@ -53,6 +53,20 @@
 
 /* ---- Creating the services from the settings ---- */
 
+static enum gn_err read_key_fingerprint(struct gn_node *n, char why[GN_WHY_MAX], const char *file)
+{
+    uint8_t *secret = NULL;
+    size_t len = 0;
+    const enum gn_err err = gn_settings_read_secret(&secret, &len, why, file);
+    if (err)
+        return err;
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 key fingerprint"), gn_slice_of(secret, len)};
+    gn_hash_pieces(n->key_fingerprint.b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+    sodium_memzero(secret, len);
+    gn_alloc_free(gn_alloc_default(), secret);
+    return GN_OK;
+}
+
 /* Derives the network id from the network name and the optional key file. */
 static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
 {
@@ -63,6 +77,8 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     uint8_t *secret = NULL;
     size_t len = 0;
     enum gn_err err = *configured ? gn_key_history_resolve(file, why, n->dir.path, configured) : GN_OK;
+    if (!err && *file)
+        err = read_key_fingerprint(n, why, configured);
     if (!err && *file)
         err = gn_settings_read_secret(&secret, &len, why, file);
     if (err)
@@ -709,7 +725,7 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     const char *data_dir = config->data_dir;
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
     enum gn_err err = gn_datadir_open_with(&n->dir, why, data_dir, gn_config_text(n->config, GN_CONF_IDENTITY),
-                                           gn_config_text(n->config, GN_CONF_API_TOKEN));
+                                           gn_config_text(n->config, GN_CONF_API_TOKEN), !n->hooks.stop);
     n->peer_history = calloc(1, sizeof *n->peer_history);
     n->health = calloc(1, sizeof *n->health);
     if (!err && (!n->peer_history || !n->health))

@@ -89,9 +89,10 @@ struct gn_node {
     size_t declared_len;
     uint8_t net_id[16];
     bool is_hidden;
-    uint32_t pinned_generation; /* Not 0 if the node ignores its configured network. See gn_last_network_pin. */
-    struct gn_id key_digest;    /* Identifies the network key in use. */
-    struct gn_crypto crypto;    /* Signs records with the node's identity key. */
+    uint32_t pinned_generation;   /* Not 0 if the node ignores its configured network. See gn_last_network_pin. */
+    struct gn_id key_digest;      /* Identifies the network key in use. */
+    struct gn_id key_fingerprint; /* Identifies the configured key in the API. A rotation does not change it. */
+    struct gn_crypto crypto;      /* Signs records with the node's identity key. */
     struct gn_sodium_identity identity;
     gn_time_us started;
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */

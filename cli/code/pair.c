@@ -291,16 +291,18 @@ static void print_paired(const struct pairing *p)
     if (!p->has_switched)
         return;
     gn_cli_sanitize(network, sizeof network, gn_config_text(&p->received.config, GN_CONF_NETWORK));
+    const char *stop =
+        gn_datadir_is_embedded(cli->data_dir) ? "end the program that embeds the node" : "run 'ghostnet stop'";
     if (p->leaves_private)
         gn_cli_say(cli,
                    "the network '%s' is saved in the settings, but it has no key. To leave the private network and "
-                   "delete its DHT records, %s'ghostnet run --no-network-key' once",
-                   network, p->needs_restart ? "run 'ghostnet stop', and then " : "run ");
+                   "delete its DHT records, %s%s'ghostnet run --no-network-key' once",
+                   network, p->needs_restart ? stop : "", p->needs_restart ? ", and then run " : "run ");
     else if (p->needs_restart)
         gn_cli_say(cli,
-                   "the network '%s' is saved in the settings, but the running node is still in its old network. Run "
-                   "'ghostnet stop', then 'ghostnet run' without network or bootstrap options",
-                   network);
+                   "the network '%s' is saved in the settings, but the running node is still in its old network. To "
+                   "change the network, %s, and then run 'ghostnet run' without network or bootstrap options",
+                   network, stop);
     else if (p->defers_restart)
         gn_cli_say(cli, "the network '%s' is saved in the settings, and the node joins it when it restarts", network);
     else if (p->temp.user.is_running)

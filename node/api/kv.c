@@ -60,11 +60,13 @@ static void read_own_key(struct gn_node *n, struct gn_api_call *call, const stru
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *r = (struct own_read){
-        .disk.done = report_own_key,
-        .call = call,
-        .result = {.value = gn_slice_of(r->bytes, own->value.len), .version = own->seq, .expires = own->expiry},
-        .is_deleted = (own->flags & GN_RECORD_TOMBSTONE) != 0};
+    *r = (struct own_read){.disk.done = report_own_key,
+                           .call = call,
+                           .result = {.value = gn_slice_of(r->bytes, own->value.len),
+                                      .version = own->seq,
+                                      .expires = own->expiry,
+                                      .writer = own->owner},
+                           .is_deleted = (own->flags & GN_RECORD_TOMBSTONE) != 0};
     if (own->value.len > 0)
         memcpy(r->bytes, own->value.data, own->value.len);
     if (!gn_host_store_await_own(gn_host_store_of(n->host), &r->disk, &own->target))
@@ -247,10 +249,11 @@ static void report_listing(struct gn_host_store_waiter *disk)
     struct listing *l = GN_CONTAINER_OF(disk, struct listing, disk);
     const size_t len = l->page_len;
     struct gn_api_kv_entry *entries = l->no_memory ? NULL : calloc(len ? len : 1, sizeof *entries);
+    struct gn_id *writers = calloc(len ? len : 1, sizeof *writers);
     if (l->node->closing) { /* The callers add the state of the spaces, which may be closed by now. */
         gn_api_fail(l->call, GN_E_CLOSED, NULL);
-    } else if (disk->err || !entries) {
-        gn_api_fail(l->call, entries ? disk->err : GN_E_NO_MEMORY, gn_store_error_text(l->node->store));
+    } else if (disk->err || !entries || !writers) {
+        gn_api_fail(l->call, entries && writers ? disk->err : GN_E_NO_MEMORY, gn_store_error_text(l->node->store));
     } else {
         if (l->len > 0)
             qsort(l->items, l->len, sizeof *l->items, compare_listed);
@@ -259,8 +262,12 @@ static void report_listing(struct gn_host_store_waiter *disk)
                                                   .version = l->items[i].version,
                                                   .size = l->items[i].size,
                                                   .expires = l->items[i].expires};
-        gn_api_done(l->call, &(struct gn_api_kv_entries){.items = entries, .len = len, .more = len < l->len});
+        for (size_t i = 0; i < len; i++)
+            writers[i] = *gn_host_id(l->node->host);
+        gn_api_done(l->call, &(struct gn_api_kv_entries){
+                                 .items = entries, .len = len, .more = len < l->len, .writers = writers});
     }
+    free(writers);
     free(entries);
     free(l->items);
     free(l);

@@ -241,6 +241,14 @@ static enum gn_err writer_find(void *node, struct gn_id *out, const struct gn_id
                : GN_E_NOT_FOUND;
 }
 
+static bool writer_name(void *node, struct gn_slice *name, const struct gn_id *space, const struct gn_id *writer)
+{
+    struct gn_spaces_parts parts;
+    const bool has_replica = gn_spaces_parts(((struct gn_node *)node)->spaces, space, &parts);
+    *name = has_replica ? gn_tickets_writer_name(parts.replica, parts.members, writer) : gn_slice_of(NULL, 0);
+    return has_replica;
+}
+
 const struct gn_api_ops gn_api_names_ops = {
     .names = list_names,
     .name_set = name_set,
@@ -250,4 +258,5 @@ const struct gn_api_ops gn_api_names_ops = {
     .space_join = space_join,
     .space_create = space_create,
     .writer_find = writer_find,
+    .writer_name = writer_name,
 };

@@ -115,6 +115,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .version = GN_VERSION,
         .network = gn_config_text(n->config, GN_CONF_NETWORK),
         .network_key = *gn_config_text(n->config, GN_CONF_NETWORK_KEY) != '\0',
+        .network_key_fingerprint = n->key_fingerprint,
         .mode = gn_overlay_is_server(gn_host_overlay(n->host)) ? "server" : "client",
         .data_dir = n->dir.path,
         .api_url = n->api_url,

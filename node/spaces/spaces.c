@@ -291,8 +291,11 @@ static void read_key(const struct space *sp, struct gn_api_call *call, const str
     else if (err)
         gn_api_fail(call, GN_E_CORRUPT, "cannot decrypt the value: its writer did not use this space's encryption key");
     else
-        gn_api_done(call, &(struct gn_api_kv_value){
-                              .value = e.value, .version = e.version, .expires = e.expires, .is_removed = is_removed});
+        gn_api_done(call, &(struct gn_api_kv_value){.value = e.value,
+                                                    .version = e.version,
+                                                    .expires = e.expires,
+                                                    .is_removed = is_removed,
+                                                    .writer = e.writer});
 }
 
 bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_get_request *req)

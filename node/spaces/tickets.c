@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/os_random.h"
 #include "node/names/names.h"
+#include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
@@ -175,4 +176,30 @@ enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica
                 matches++;
             }
     return matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
+}
+
+static struct gn_slice local_name_of_writer(struct gn_replica *replica, const struct gn_members *members,
+                                            const struct gn_id *writer)
+{
+    const struct gn_names *names = gn_replica_env(replica)->names;
+    const struct gn_member *holder = NULL;
+    size_t holders = gn_id_eq(writer, gn_replica_writer(replica));
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        if (gn_id_eq(&gn_members_at(members, i)->writer, writer)) {
+            holder = gn_members_at(members, i);
+            holders++;
+        }
+    }
+    return names && holder && holders == 1 ? gn_names_of(names, &holder->id) : gn_slice_of(NULL, 0);
+}
+
+struct gn_slice gn_tickets_writer_name(struct gn_replica *replica, const struct gn_members *members,
+                                       const struct gn_id *writer)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(replica);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, writer);
+    if (grant && grant->name_len > 0)
+        return gn_slice_of(grant->name, grant->name_len);
+    const struct gn_slice local = local_name_of_writer(replica, members, writer);
+    return local.len == 0 && gn_id_eq(writer, &writers->space) ? gn_slice_str("owner") : local;
 }

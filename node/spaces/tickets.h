@@ -6,6 +6,7 @@
 #include "rpc/api/call.h"
 #include "rpc/api/spaces.h"
 
+struct gn_members;
 struct gn_rekeying;
 
 /* Returns true if the secret keys and the grant in the ticket belong to the ticket's space. */
@@ -26,5 +27,9 @@ void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *
  * several writers match. */
 GN_MUST_CHECK enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica,
                                                  const struct gn_rekeying *rekeying, struct gn_slice name);
+/* Returns the name of the writer's ticket, or else the local name of the only active member that has the writer's key.
+ * An owner without such a name is called "owner". The result is empty or valid until the event loop continues. */
+struct gn_slice gn_tickets_writer_name(struct gn_replica *replica, const struct gn_members *members,
+                                       const struct gn_id *writer);
 
 #endif

@@ -28,6 +28,9 @@
 #define EPOCH_AHEAD_S 60U
 #define SETTINGS_NOTE "config.path"
 #define UNSENT_NOTE "topics.unsent"
+#define EMBEDDED_MARK "embedded\n" /* An embedded node adds this line to its pid in the lock file. */
+
+enum lock_holder { HOLDER_COMMAND, HOLDER_NODE, HOLDER_EMBEDDED_NODE };
 
 enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *name)
 {
@@ -107,10 +110,11 @@ static enum gn_err explain_lock_holder(const struct gn_datadir *d, char why[GN_D
     text[len > 0 ? len : 0] = '\0';
     if (strtol(text, NULL, 10) > 0)
         (void)snprintf(pid, sizeof pid, "pid %ld", strtol(text, NULL, 10));
-    (void)snprintf(why, GN_DATADIR_WHY_MAX,
-                   "a node is running on %.300s already (%s). Stop it with 'ghostnet stop', or use a different "
-                   "--data-dir for a second node",
-                   d->path, pid);
+    (void)snprintf(
+        why, GN_DATADIR_WHY_MAX, "a node is running on %.300s already (%s). %s", d->path, pid,
+        strstr(text, EMBEDDED_MARK)
+            ? "That node belongs to a program, and stops with it. A second node needs a different data folder"
+            : "Stop it with 'ghostnet stop', or use a different --data-dir for a second node");
     return GN_E_LOCKED;
 }
 
@@ -125,7 +129,7 @@ static gn_wall_s next_epoch(const struct stat *lock)
 }
 
 /* A node follows all links, because the folder's owner controls the node through its settings and its token anyway. */
-static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], bool is_node)
+static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], enum lock_holder holder)
 {
     char path[PATH_MAX], pid[32];
     enum gn_err err = gn_datadir_join(path, d->path, "lock");
@@ -146,13 +150,13 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX],
     struct stat st = {.st_size = 0};
     (void)fstat(d->lock_fd, &st);
     d->epoch = next_epoch(&st);
-    int n = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
+    int n = snprintf(pid, sizeof pid, "%ld\n%s", (long)getpid(), holder == HOLDER_EMBEDDED_NODE ? EMBEDDED_MARK : "");
     if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "check whether the disk is full");
     (void)fstat(d->lock_fd, &st);
     d->has_lock = true;
     d->locked_at = st.st_mtime; /* The file system's clock also dates the other files. */
-    const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at) || is_node;
+    const bool is_safe = gn_os_owner_hand_over(d->path, d->locked_at) || holder != HOLDER_COMMAND;
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
     (void)futimens(d->lock_fd, times);
     if (gn_datadir_join(path, d->path, UNSENT_NOTE) == GN_OK)
@@ -194,6 +198,17 @@ bool gn_datadir_is_locked(const char *path)
     bool locked = fcntl(fd, F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK;
     (void)close(fd);
     return locked;
+}
+
+bool gn_datadir_is_embedded(const char *path)
+{
+    char name[PATH_MAX], text[32] = "";
+    const int fd = gn_datadir_join(name, path, "lock") ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0)
+        return false;
+    (void)!read(fd, text, sizeof text - 1U);
+    (void)close(fd);
+    return strstr(text, EMBEDDED_MARK) != NULL;
 }
 
 void gn_datadir_note_unsent(const struct gn_datadir *d, struct gn_datadir_unsent unsent)
@@ -299,14 +314,14 @@ enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
 {
     enum gn_err err = make_folder(d, why, path);
     if (!err)
-        err = take_lock(d, why, false);
+        err = take_lock(d, why, HOLDER_COMMAND);
     if (err)
         gn_datadir_close(d);
     return err;
 }
 
 static enum gn_err open_data_folder(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
-                                    const char *identity_file, const char *token_file, bool is_node)
+                                    const char *identity_file, const char *token_file, enum lock_holder holder)
 {
     uint8_t token[32];
     enum gn_err err = make_folder(d, why, path);
@@ -320,7 +335,7 @@ static enum gn_err open_data_folder(struct gn_datadir *d, char why[GN_DATADIR_WH
         return fail_datadir(why, err, "cannot use the folder", d->path,
                             "it contains other files and no ghostnet data. Choose an empty folder with --data-dir");
     restrict_permissions(d);
-    err = take_lock(d, why, is_node);
+    err = take_lock(d, why, holder);
     if (!err)
         err = check_not_moved(d, why);
     if (!err)
@@ -339,13 +354,13 @@ static enum gn_err open_data_folder(struct gn_datadir *d, char why[GN_DATADIR_WH
 
 enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
 {
-    return open_data_folder(d, why, path, "", "", false);
+    return open_data_folder(d, why, path, "", "", HOLDER_COMMAND);
 }
 
 enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
-                                 const char *identity_file, const char *token_file)
+                                 const char *identity_file, const char *token_file, bool is_embedded)
 {
-    return open_data_folder(d, why, path, identity_file, token_file, true);
+    return open_data_folder(d, why, path, identity_file, token_file, is_embedded ? HOLDER_EMBEDDED_NODE : HOLDER_NODE);
 }
 
 enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_MAX], const char *path)

@@ -52,9 +52,10 @@ GN_MUST_CHECK enum gn_err gn_datadir_replace_identity(const char *path);
  */
 GN_MUST_CHECK enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path);
 /* Works like gn_datadir_open, but copies the identity and reads the API token from the files that are not "".
- * Returns GN_E_REFUSED if the folder already has a different identity. */
+ * `is_embedded` is true for a node that refuses `ghostnet stop`. Returns GN_E_REFUSED if the folder already has a
+ * different identity. */
 GN_MUST_CHECK enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
-                                               const char *identity_file, const char *token_file);
+                                               const char *identity_file, const char *token_file, bool is_embedded);
 /* Creates the folder if it is missing and locks it until gn_datadir_close, so that no node can start there. Does not
  * read the secrets. Errors are reported as by gn_datadir_open. */
 GN_MUST_CHECK enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path);
@@ -70,6 +71,8 @@ GN_MUST_CHECK enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d);
 const char *gn_datadir_system(void);
 /* Returns true if a process holds the lock of the data folder `path`. */
 bool gn_datadir_is_locked(const char *path);
+/* Returns true if the lock of the data folder `path` was last acquired by an embedded node. */
+bool gn_datadir_is_embedded(const char *path);
 /* The numbers of topic messages that a shutdown has not sent, because neighbours were slow or unreachable. */
 struct gn_datadir_unsent {
     uint64_t slow, unreachable;

@@ -46,6 +46,7 @@ struct gn_api_kv_value {
     uint32_t replicas;       /* Number of nodes that stored a put or delete. */
     bool is_removed;         /* True if the value was read from a replica that a rekey has left out. */
     const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
+    struct gn_id writer;     /* The writer of a value that was read. It is zero if the writer is unknown. */
 };
 struct gn_api_kv_list_request {
     struct gn_id space;
@@ -62,7 +63,8 @@ struct gn_api_kv_entry {
 struct gn_api_kv_entries { /* The entries are sorted bytewise by key. */
     const struct gn_api_kv_entry *items;
     size_t len;
-    bool more; /* More keys follow the last listed entry. */
+    bool more;                   /* More keys follow the last listed entry. */
+    const struct gn_id *writers; /* The writer of each entry, or NULL if the writers are unknown. */
 };
 
 #endif

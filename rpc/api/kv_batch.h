@@ -52,7 +52,8 @@ struct gn_api_kv_pair {
 struct gn_api_kv_page { /* One page of a key listing with values, sorted bytewise by key. */
     const struct gn_api_kv_pair *items;
     size_t len;
-    bool more; /* True if more keys follow after this page. */
+    bool more;                   /* True if more keys follow after this page. */
+    const struct gn_id *writers; /* The writer of each entry, or NULL if the writers are unknown. */
 };
 
 #endif

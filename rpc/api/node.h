@@ -58,8 +58,9 @@ struct gn_api_node {
     size_t relays_len;
     bool network_key; /* True if the node runs with a network key, so that only holders of the key can connect. */
     struct gn_api_health health;
-    const char *host;      /* The machine's host name. */
-    const char *not_ready; /* The reason why /readyz fails, or NULL. */
+    const char *host;                     /* The machine's host name. */
+    const char *not_ready;                /* The reason why /readyz fails, or NULL. */
+    struct gn_id network_key_fingerprint; /* Identifies the key with which the node was started. Zero without a key. */
 };
 
 struct gn_api_setting {

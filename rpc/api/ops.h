@@ -117,6 +117,9 @@
     DIRECT(name_of, struct gn_slice, (void *self, const struct gn_id *id)) \
     /* Finds a writer by name. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several writers have the name. */ \
     DIRECT(writer_find, enum gn_err, (void *self, struct gn_id *out, const struct gn_id *space, struct gn_slice name)) \
+    /* Sets `*name` to the name of a space's writer, or to an empty slice. Returns false if `space` has no replica. */ \
+    DIRECT(writer_name, bool, \
+           (void *self, struct gn_slice *name, const struct gn_id *space, const struct gn_id *writer)) \
     REQUEST(kv_page, struct gn_api_kv_list_request, struct gn_api_kv_page) \
     PLAIN(network_scenario, struct gn_api_scenario) \
     PLAIN(streams, struct gn_api_streams) \

@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { batch } from "./batch.js";
 import { h, text, attribute, act, field, toast, confirm } from "./dom.js";
-import { bytes, count, until } from "./format.js";
+import { bytes, count, date, short, until } from "./format.js";
 import { Table } from "./table.js";
 
 export const encode = (words) => new TextEncoder().encode(words);
@@ -92,6 +92,12 @@ class Editor {
   }
 }
 
+const writerOf = (entry) => entry.writer_name ?? short(entry.writer);
+const WRITER_COLUMNS = [
+  { name: "Writer", kind: "extra", sort: writerOf, stamp: (e) => `${e.writer} ${e.writer_name}`, cell: (e) => h("span", { title: e.writer }, writerOf(e)) },
+  { name: "Written", kind: "number extra", sort: (e) => e.written_ms, cell: (e) => date(e.written_ms / 1000) },
+];
+
 // Creates the key browser for `space`, which is "own" or a space id, and returns {element, end}.
 // `empty` is the text for a space without keys. The optional `changes` list receives every change.
 export function keys(space, empty, writable = true, changes = null) {
@@ -101,6 +107,7 @@ export function keys(space, empty, writable = true, changes = null) {
     { name: "Key", kind: "most", sort: (e) => e.key, stamp: previewOf, cell: (e) => h("span", {}, e.key, h("code", { class: "label preview" }, previewOf(e))) },
     { name: "Size", kind: "number", sort: (e) => e.size, cell: (e) => bytes(e.size) },
     { name: "Version", kind: "number extra", sort: (e) => e.version, cell: (e) => e.version },
+    ...(space === "own" ? [] : WRITER_COLUMNS),
     { name: "Expires", kind: "number extra", sort: (e) => e.expires, cell: (e) => (e.expires ? until(e.expires) : "never") },
     { name: "", stamp: (e) => e.version, cell: (entry) => {
       const word = writable ? "Edit" : "Show";

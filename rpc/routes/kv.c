@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
-#include "rpc/routes/common.h"
+#include "rpc/routes/kv_entries.h"
 #include "rpc/server/lasting.h"
 #include "rpc/server/precondition.h"
 #include <ghostnet/http_server.h>
@@ -64,7 +64,7 @@ static GN_JSON_TABLE(list_json, struct gn_api_kv_list_request, NULL, SPACE_FIELD
                      GN_FIELD(limit, GN_AS_QUERY, .default_number = LIST_MAX, .check = check_limit));
 
 static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN_FIELD(version), GN_FIELD(size),
-                     GN_FIELD(expires));
+                     GN_FIELD(expires), GN_RPC_WRITER_FIELDS);
 
 struct listing {
     struct gn_slice space;
@@ -76,18 +76,11 @@ static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD(space),
                      GN_FIELD_LIST("entries", entries.items, entries.len, entry_json),
                      GN_FIELD_AS("more", entries.more), GN_RPC_REPLICA_FIELDS(state));
 
-static void on_listed(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_kv_entries *entries = result;
-    gn_rpc_respond(
-        t, &(struct listing){.space = t->match.params[0], .entries = *entries, .state = gn_rpc_replica_state(t)});
-}
-
 /* The response headers of a value, with storage for their text. */
 struct value_headers {
     char etag[24];
     char expires[24];
-    struct gn_http_header items[3];
+    struct gn_http_header items[3U + GN_RPC_WRITER_HEADERS_MAX];
 };
 
 static void format_headers(struct value_headers *h, const struct gn_api_kv_value *v)
@@ -103,13 +96,15 @@ static void on_value(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_kv_value *v = result;
     struct value_headers h;
+    struct gn_rpc_writer_text writer;
     if (!t->x)
         return;
     format_headers(&h, v);
+    size_t len = v->is_removed ? 3 : 2;
+    len += gn_rpc_kv_entries_writer_headers(t, h.items + len, &writer, v);
     struct gn_slice tag = gn_slice_of(h.etag + 1, strlen(h.etag) - 2);
     bool unchanged = gn_conditional_names_tag(t->x->request.headers, "if-none-match", tag, true);
-    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items,
-                      v->is_removed ? 3 : 2);
+    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items, len);
 }
 
 /* Users often expect a key without a space to be shared between nodes, so the error explains that it is not. */
@@ -204,7 +199,7 @@ static void begin_write(struct gn_rpc_task *t, void *request)
 const struct gn_rpc_route gn_rpc_kv_routes[] = {
     {GN_HTTP_GET, "/v1/kv/{space}", "listKeys", "List the keys of a space in sorted order",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json,
-     .on_result = on_listed},
+     .on_result = gn_rpc_kv_entries_respond_keys},
     {GN_HTTP_GET, "/v1/kv/{space}/{key}", "getKey",
      "Get the value of a key. The key name \"watch\" is reserved: that path streams the space's changes over a "
      "WebSocket or as JSON lines",

@@ -10,6 +10,7 @@
 #include "rpc/json/kv_file.h"
 #include "rpc/routes/common.h"
 #include "rpc/routes/kv_batch.h"
+#include "rpc/routes/kv_entries.h"
 
 #define PAGE_MAX 1000U
 #define NO_VERSION UINT64_MAX /* Marks an absent version field. No JSON integer can have this value. */
@@ -130,7 +131,7 @@ static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list_request, NULL, GN_
 
 static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(version),
-                     GN_FIELD(expires));
+                     GN_FIELD(expires), GN_RPC_WRITER_FIELDS);
 
 struct listing {
     struct gn_api_kv_page page;
@@ -139,12 +140,6 @@ struct listing {
 
 static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD_LIST("entries", page.items, page.len, pair_json),
                      GN_FIELD_AS("more", page.more), GN_RPC_REPLICA_FIELDS(state));
-
-static void on_page(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_kv_page *page = result;
-    gn_rpc_respond(t, &(struct listing){.page = *page, .state = gn_rpc_replica_state(t)});
-}
 
 static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space, GN_AS_PATH, .zero_word = "own"),
                      GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), GN_FIELD(wait, GN_AS_QUERY),
@@ -163,7 +158,7 @@ const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
      .json_max = GN_API_KV_BATCH_BYTES, .response = parsed_json, .begin = begin_parsing},
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "listEntries", "List the keys of a replicated space with their values",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
-     .on_result = on_page},
+     .on_result = gn_rpc_kv_entries_respond_values},
     {GN_HTTP_DELETE, "/v1/kv/{space}", "deletePrefix", "Delete all keys that start with a prefix",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(kv_del_prefix, prefix_json, deleted_json)},
     {.pattern = NULL},

@@ -23,7 +23,8 @@ static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIE
                      GN_FIELD_OBJECT("clock", clock, clock_json), GN_FIELD_OBJECT("health", health, health_json),
                      GN_FIELD(reachability, GN_RPC_REACHABILITY),
                      GN_FIELD_LIST("relays", relays, relays_len, gn_rpc_contact_json), GN_FIELD(tunnel, GN_NULLABLE),
-                     GN_FIELD(host, GN_NULLABLE), GN_FIELD(not_ready, GN_NULLABLE));
+                     GN_FIELD(host, GN_NULLABLE), GN_FIELD(not_ready, GN_NULLABLE),
+                     GN_FIELD(network_key_fingerprint, GN_NULL_IF_ZERO));
 
 static GN_JSON_TABLE(setting_json, struct gn_api_setting, NULL, GN_FIELD(section), GN_FIELD(name), GN_FIELD(value),
                      GN_FIELD(source));

@@ -296,6 +296,12 @@ void gn_rpc_task_json(struct gn_rpc_task *t, unsigned status, json_t *doc, const
     json_decref(doc);
 }
 
+void gn_rpc_task_json_text(struct gn_rpc_task *t, struct gn_slice text)
+{
+    if (admit_response(t, text.len))
+        respond_once(t, 200, "application/json", text, (struct gn_http_headers){NULL, 0});
+}
+
 void gn_rpc_task_empty(struct gn_rpc_task *t, unsigned status)
 {
     respond_once(t, status, NULL, gn_slice_of(NULL, 0), (struct gn_http_headers){NULL, 0});

@@ -123,6 +123,8 @@ GN_MUST_CHECK enum gn_err gn_rpc_task_start_lines(struct gn_rpc_task *t);
 /* Ends a stream with the line {"result": doc}, or responds with `doc` and `status` if the client did not request a
  * stream. Takes ownership of `doc`. */
 void gn_rpc_task_result(struct gn_rpc_task *t, unsigned status, json_t *doc);
+/* Responds with status 200 and a JSON document that the caller has printed. */
+void gn_rpc_task_json_text(struct gn_rpc_task *t, struct gn_slice text);
 
 /* ---- Reading the request ---- */
 

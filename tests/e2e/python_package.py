@@ -404,7 +404,8 @@ def open_close_and_fork():
         raises(ghostnet.Invalid, ghostnet.Peer, folder, listen="127.0.0.1:0", options={"colour": "red"})
         with ghostnet.Peer(folder, listen="127.0.0.1:0", options={"network": "team", "nat.mdns": False}) as peer:
             check(peer.status().network == "team", "the options")
-            raises(ghostnet.Exists, ghostnet.Peer, folder, listen="127.0.0.1:0")
+            error = str(raises(ghostnet.Exists, ghostnet.Peer, folder, listen="127.0.0.1:0"))
+            check("shared=True" in error and "Client" in error and "ghostnet stop" not in error, error)
             other, = swarm.start(1, ["--network", "team"])
             with peer.start_server(lambda channel: channel.sendall(b"hi"), "app", allow=[other.id]):
                 peer.join(other.address)

@@ -53,7 +53,7 @@ static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv
 {
     const struct gn_api_kv_entry entry = {.key = gn_slice_str("abc")};
     if (!fails(self, call))
-        gn_api_done(call, &(struct gn_api_kv_entries){&entry, 1, req->after.len == 0});
+        gn_api_done(call, &(struct gn_api_kv_entries){.items = &entry, .len = 1, .more = req->after.len == 0});
 }
 
 static bool kv_peek(void *self, struct gn_api_call *call, const struct gn_api_kv_get_request *req)

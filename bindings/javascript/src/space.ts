@@ -75,10 +75,12 @@ export class Space {
     this.#api = api;
   }
 
-  /** Returns a key's value and version, or throws NotFound. */
+  /** Returns a key's value, version and writer, or throws NotFound. */
   async entry(key: string): Promise<Entry> {
     const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key } });
-    return { key, value: body, version: Number(header("etag")?.split('"')[1]), expires: Number(header("x-ghost-expires")) };
+    const name = header("x-ghost-writer-name"), written = header("x-ghost-written-ms");
+    return { key, value: body, version: Number(header("etag")?.split('"')[1]), expires: Number(header("x-ghost-expires")),
+      writer: header("x-ghost-writer") ?? null, writer_name: name ? decodeURIComponent(name) : null, written_ms: written ? Number(written) : null };
   }
 
   /** Returns a key's value, or undefined if the key does not exist. */

@@ -334,14 +334,18 @@ class Peer(Client):
 
     `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
     settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}. Raises Exists if the folder or port is in use.
+
+    With `shared`, any number of one user's processes can open the same folder. The first starts the node as a separate
+    process, which stops a few seconds after the last of them has closed its peer or ended. If `ghostnet run` has started a
+    node in the folder, the peer uses that node. Raises Exists if the node is in use with different options.
     """
 
     def __init__(self, data_dir: aio.Path, *, listen: str | None = None, options: Options | None = None,
-                 timeout: float | None = 60) -> None:
-        self._peer = aio.Peer(data_dir, listen=listen, options=options, timeout=timeout)
+                 timeout: float | None = 60, shared: bool = False) -> None:
+        self._peer = aio.Peer(data_dir, listen=listen, options=options, timeout=timeout, shared=shared)
         self._adopt(self._peer)
         self._peer._start()
 
     def close(self) -> None:
-        """Stops the node."""
+        """Stops the node, or ends this peer's use of a shared node."""
         self._peer._stop()

@@ -20,6 +20,26 @@ def reserve_standard_streams() -> None:
     os.close(placeholder)
 
 
+def encode_all_options(listen: str | None, options: Options) -> list[bytes]:
+    return encode_options({"listen": listen} if listen else {}) + encode_options(options)
+
+
+def environment_with(options: list[bytes]) -> dict[bytes, bytes]:
+    env = {name: value for name, value in os.environb.items() if not name.startswith(OPTION_PREFIX)}
+    return {**env, **{b"%s%d" % (OPTION_PREFIX, i): option for i, option in enumerate(options)}}
+
+
+def wait_for_start(process: "subprocess.Popen[bytes]", control: socket.socket, program: str) -> None:
+    control.settimeout(TIMEOUT)
+    with control.makefile("rb") as response:
+        code, _, why = response.read().decode(errors="replace").partition(" ")
+    if not code:
+        status = process.wait()
+        raise errors.Error(f"cannot start the node: {program} ended " + (f"with status {status}" if status else "without a response"))
+    if code != "OK":
+        raise errors.from_code(code, why)
+
+
 def stop(process: "subprocess.Popen[bytes]", control: socket.socket) -> None:
     try:
         with contextlib.suppress(ConnectionError):  # The process may have ended already.
@@ -36,9 +56,7 @@ class ChildPeer:
     """A running peer. `close` stops it, and also runs when the object is collected or the interpreter exits."""
 
     def __init__(self, data_dir: str, listen: str | None, options: Options) -> None:
-        encoded = encode_options({"listen": listen} if listen else {}) + encode_options(options)
-        env = {name: value for name, value in os.environb.items() if not name.startswith(OPTION_PREFIX)}
-        env.update({b"%s%d" % (OPTION_PREFIX, i): option for i, option in enumerate(encoded)})
+        env = environment_with(encode_all_options(listen, options))
         try:
             reserve_standard_streams()
             with contextlib.ExitStack() as on_failure:
@@ -49,21 +67,12 @@ class ChildPeer:
                                                      stdout=subprocess.DEVNULL, env=env, start_new_session=True)
                 on_failure.callback(self._process.wait)
                 on_failure.callback(self._process.kill)
-                self._wait_for_start()
+                wait_for_start(self._process, self._control, PROGRAM)
                 on_failure.pop_all()
         except OSError as error:
             raise errors.Error(f"cannot start the node with {PROGRAM}: {error}") from error
         self.close = weakref.finalize(self, stop, self._process, self._control)
         _peers.add(self)
-
-    def _wait_for_start(self) -> None:
-        self._control.settimeout(TIMEOUT)
-        with self._control.makefile("rb") as response:
-            code, _, why = response.read().decode(errors="replace").partition(" ")
-        if not code:
-            raise errors.Error(f"cannot start the node: {PROGRAM} ended with status {self._process.wait()}")
-        if code != "OK":
-            raise errors.from_code(code, why)
 
     def disown(self) -> None:
         """Leaves the node to the process that has created it."""
@@ -83,6 +92,12 @@ os.register_at_fork(after_in_child=_disown_inherited_peers)
 
 def start_peer(data_dir: str, listen: str | None, options: Options) -> NativePeer | ChildPeer:
     """Uses libghostnet if GHOSTNET_LIB is set, or if the package has no program."""
-    if os.environ.get("GHOSTNET_LIB") or not os.path.exists(PROGRAM):
-        return NativePeer(data_dir, listen, options)
-    return ChildPeer(data_dir, listen, options)
+    try:
+        if os.environ.get("GHOSTNET_LIB") or not os.path.exists(PROGRAM):
+            return NativePeer(data_dir, listen, options)
+        return ChildPeer(data_dir, listen, options)
+    except errors.Exists as error:
+        if error.code != "LOCKED":
+            raise
+        raise errors.Exists(f"{error}. To use one node from several places, pass shared=True to every Peer, or connect with Client(folder)",
+                            error.code) from None

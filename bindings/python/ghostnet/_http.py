@@ -61,6 +61,9 @@ class Waiter(Protocol):
     async def sleep(self, seconds: float) -> None:
         """Returns after that time."""
 
+    async def run(self, function: Callable[[], None]) -> None:
+        """Calls a function that blocks."""
+
 
 def _set_all(events: set[asyncio.Event]) -> None:
     for event in events:
@@ -78,6 +81,9 @@ class AsyncioWaiter:
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
+
+    async def run(self, function: Callable[[], None]) -> None:
+        await asyncio.to_thread(function)
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         loop = asyncio.get_running_loop()
@@ -104,6 +110,9 @@ class BlockingWaiter:
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
+
+    async def run(self, function: Callable[[], None]) -> None:
+        function()
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         poller = select.poll()
@@ -340,6 +349,7 @@ class Transport:
         self.waiter: Waiter = AsyncioWaiter()
         self.timeout = timeout
         self.is_remote = bool(url)
+        self.start_node: Callable[[], None] | None = None  # Called if no node listens on the socket.
         self._idle: list[Connection] = []
         self._running: set[Request] = set()
         self._headers = {"Host": "localhost"}
@@ -408,11 +418,20 @@ class Transport:
                 return connection
         raise errors.Unavailable(f"cannot connect to the node at {self._name}: {cause}", "UNREACHABLE") from cause
 
+    async def _connect_or_start(self, patience: float | None) -> Connection:
+        try:
+            return await self._connect(deadline_after(patience))
+        except errors.Unavailable as error:
+            if not (start_node := self.start_node) or not isinstance(error.__cause__, (ConnectionError, FileNotFoundError)):
+                raise
+        await self.waiter.run(start_node)
+        return await self._connect(deadline_after(patience))
+
     async def _send(self, request: Request, accept: str) -> Connection:
         """Sends a request and returns the connection of a successful response, whose body has not been read."""
         encoded = request.encode({**self._headers, "Accept": accept})
         patience = self._patience_for(request)
-        connection = await self._connect(deadline_after(patience))
+        connection = await self._connect_or_start(patience)
         try:
             await connection.exchange(encoded, patience)
             if connection.status < 300:

@@ -15,6 +15,7 @@ from ._holds import DEFAULT_TTL, Announcement, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, whole_seconds, without_none
 from ._mirror import Mirror
 from ._native import NativePeer, Options
+from ._shared import SharedPeer
 from ._streams import Server
 from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
                      Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo,
@@ -70,6 +71,16 @@ def _peer_list(peers: Iterable[str]) -> list[str]:
 
 def _content_id(link: str) -> str:
     return link.strip().removeprefix("ghost:").partition("?")[0].partition("/")[0]
+
+
+# These two functions avoid `decode`, which would take twice as long for a large listing. Older nodes send no writers.
+def _key_info(item: dict[str, Any]) -> KeyInfo:
+    return KeyInfo(item["key"], item["version"], item["size"], item["expires"], item.get("writer"), item.get("writer_name"), item.get("written_ms"))
+
+
+def _entry(item: dict[str, Any]) -> Entry:
+    return Entry(item["key"], base64.b64decode(item["value_base64"]), item["version"], item["expires"],
+                 item.get("writer"), item.get("writer_name"), item.get("written_ms"))
 
 
 async def _rekey(http: Transport, request: Request) -> Rekey:
@@ -240,10 +251,12 @@ class Space:
         return f"Space({self.id!r})"
 
     async def entry(self, key: str, *, ticket: str | None = None) -> Entry:
-        """Returns a key's value and version, or raises NotFound. `ticket` reads a public, sealed space as a non-member."""
+        """Returns a key's value, version and writer, or raises NotFound. `ticket` reads a public, sealed space as a non-member."""
         value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key,
                                                         headers={"X-Ghost-Ticket": ticket}))
-        return Entry(key, value, int(headers["etag"].strip('"')), int(headers["x-ghost-expires"]))
+        name, written_ms = headers.get("x-ghost-writer-name"), headers.get("x-ghost-written-ms")
+        return Entry(key, value, int(headers["etag"].strip('"')), int(headers["x-ghost-expires"]), headers.get("x-ghost-writer"),
+                     name and urllib.parse.unquote(name), int(written_ms) if written_ms else None)
 
     async def get(self, key: str) -> bytes | None:
         """Returns a key's value, or None if the key does not exist."""
@@ -332,12 +345,11 @@ class Space:
 
     async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> Listing[KeyInfo]:
         """Returns up to `limit` keys that start with `prefix` and sort after the key `after`, in sorted order."""
-        return await self._list("/v1/kv/{space}", prefix, after, limit, lambda item: decode(KeyInfo, item))
+        return await self._list("/v1/kv/{space}", prefix, after, limit, _key_info)
 
     async def entries(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> Listing[Entry]:
         """Works like `keys`, but also returns the values. Requires a replicated space."""
-        return await self._list("/v1/spaces/{space}/entries", prefix, after, limit,
-                                lambda item: decode(Entry, item, value=base64.b64decode(item["value_base64"])))
+        return await self._list("/v1/spaces/{space}/entries", prefix, after, limit, _entry)
 
     async def watch(self, prefix: str = "", *, after: int | None = None, mark: bool = False, renewals: bool = True) -> Stream[Change]:
         """Starts to report changes to the keys that start with `prefix`.
@@ -1017,19 +1029,27 @@ class Peer(Client):
 
     `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
     settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}.
+
+    With `shared`, any number of one user's processes can open the same folder. The first starts the node as a separate
+    process, which stops a few seconds after the last of them has closed its peer or ended. If `ghostnet run` has started a
+    node in the folder, the peer uses that node. Raises Exists if the node is in use with different options.
     """
 
     def __init__(self, data_dir: Path, *, listen: str | None = None, options: Options | None = None,
-                 timeout: float | None = 60) -> None:
+                 timeout: float | None = 60, shared: bool = False) -> None:
         super().__init__(data_dir, timeout=timeout)
         self._arguments = (os.path.abspath(os.path.expanduser(data_dir)), listen, options or {})
-        self._native: NativePeer | ChildPeer | None = None
+        self._is_shared = shared
+        self._native: NativePeer | ChildPeer | SharedPeer | None = None
 
     def _start(self) -> None:
+        if self._is_shared and not self._native:
+            self._native = SharedPeer(*self._arguments, self._http.timeout)
+            self._http.start_node = self._native.ensure_node
         self._native = self._native or start_peer(*self._arguments)
 
     def _stop(self) -> None:
-        native, self._native = self._native, None
+        native, self._native, self._http.start_node = self._native, None, None
         self._http.close()
         if native:
             native.close()
@@ -1039,7 +1059,7 @@ class Peer(Client):
         await asyncio.to_thread(self._start)
 
     async def close(self) -> None:
-        """Stops the node."""
+        """Stops the node, or ends this peer's use of a shared node."""
         await asyncio.to_thread(self._stop)
 
     async def __aenter__(self: PeerT) -> PeerT:

@@ -137,20 +137,30 @@ class Rekey:
 
 @dataclass(frozen=True)
 class Entry:
-    """A key with its value."""
+    """A key with its value.
+
+    `writer` is the public id of the key's writer, and `written_ms` is the time of the write in milliseconds since 1970.
+    These fields and `writer_name` are None if they are unknown, and do not affect equality.
+    """
     key: str
     value: bytes
     version: int
     expires: int
+    writer: str | None = field(default=None, compare=False)
+    writer_name: str | None = field(default=None, compare=False)
+    written_ms: int | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)
 class KeyInfo:
-    """A key in a listing. `size` is the length of its value in bytes."""
+    """A key in a listing. `size` is the length of its value in bytes. Entry describes the last three fields."""
     key: str
     version: int
     size: int
     expires: int
+    writer: str | None = field(default=None, compare=False)
+    writer_name: str | None = field(default=None, compare=False)
+    written_ms: int | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)

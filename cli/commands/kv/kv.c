@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/id.h"
 #include "base/units.h"
@@ -18,12 +19,15 @@
 #include "node/names/names.h"
 #include "overlay/spaces/entry.h"
 #include "rpc/api/kv_watch.h"
+#include "rpc/json/json.h"
 #include "rpc/json/kv_file.h"
+#include "transport/http/uri.h"
 
 #define TICKET "ghostspace:"
 /* Maximum length in bytes of a key in a response. Each invalid UTF-8 byte of the original key expands to three
  * bytes. */
 #define KEY_SHOWN 768U
+#define WRITER_SHOWN 128U /* The size of a buffer for a writer's id or name. */
 
 /* Returns the value of --space if it is a ticket, and NULL otherwise. */
 static const char *ticket_of(struct gn_cli *cli)
@@ -312,12 +316,28 @@ static json_t *header_number(const struct gn_rpc_response *response, const char 
     return gn_http_number(&number, text) ? json_null() : json_integer((json_int_t)number);
 }
 
-/* Prints a value in the form that `kv export` uses, together with its version. */
+/* Returns the percent-decoded text of a response header. */
+static json_t *header_text(const struct gn_rpc_response *response, const char *name)
+{
+    struct gn_slice encoded;
+    uint8_t text[WRITER_SHOWN];
+    size_t len = 0;
+    if (gn_http_headers_one(&encoded, response->headers, name) ||
+        gn_uri_decode(text, &len, sizeof text, encoded, false))
+        return json_null();
+    return gn_json_bytes(gn_slice_of(text, len));
+}
+
+/* Prints a value in the form that `kv export` uses, together with its version and its writer. */
 static int print_value_as_json(const char *key, const struct gn_rpc_response *response)
 {
     json_t *entry = gn_kv_file_json(gn_slice_str(key), response->body);
-    const bool complete = entry && json_object_set_new(entry, "version", header_number(response, "etag")) == 0 &&
-                          json_object_set_new(entry, "expires", header_number(response, "x-ghost-expires")) == 0;
+    const bool complete =
+        entry && json_object_set_new(entry, "version", header_number(response, "etag")) == 0 &&
+        json_object_set_new(entry, "expires", header_number(response, "x-ghost-expires")) == 0 &&
+        json_object_set_new(entry, "writer", header_text(response, "x-ghost-writer")) == 0 &&
+        json_object_set_new(entry, "writer_name", header_text(response, "x-ghost-writer-name")) == 0 &&
+        json_object_set_new(entry, "written_ms", header_number(response, "x-ghost-written-ms")) == 0;
     if (complete)
         gn_cli_print_json(entry);
     json_decref(entry);
@@ -374,8 +394,9 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .args = "KEY",
     .summary = "print the value of a key",
     .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n\n"
-            "With --json, prints an object with key, value, version and expires instead. A value that is not\n"
-            "text is in the field value_base64. --output always writes the unchanged value.\n\n"
+            "With --json, prints an object with key, value, version, expires, writer, writer_name and written_ms\n"
+            "instead. A value that is not text is in the field value_base64. --output always writes the unchanged\n"
+            "value.\n\n"
             "You can write SPACE/KEY instead of KEY --space SPACE, where SPACE is an id or a local name.",
     .options = kv_get_options,
     .args_min = 1,
@@ -464,10 +485,29 @@ const struct gn_cli_command gn_cli_cmd_kv_del = {
     .run = cmd_kv_del,
 };
 
+/* The columns of `kv list --long`. An unknown fact is shown as "-". */
+struct writer_cells {
+    char written[32], id[WRITER_SHOWN], name[WRITER_SHOWN];
+};
+
+static void format_writer(struct writer_cells *out, const json_t *entry)
+{
+    const time_t seconds = (time_t)(json_integer_value(json_object_get(entry, "written_ms")) / 1000);
+    const char *id = gn_cli_text(entry, "writer"), *name = gn_cli_text(entry, "writer_name");
+    struct tm local;
+    if (seconds == 0 || !localtime_r(&seconds, &local) ||
+        strftime(out->written, sizeof out->written, "%Y-%m-%d %H:%M:%S", &local) == 0)
+        (void)snprintf(out->written, sizeof out->written, "-");
+    gn_cli_sanitize(out->id, sizeof out->id, *id ? id : "-");
+    gn_cli_sanitize(out->name, sizeof out->name, *name ? name : "-");
+}
+
 /* Adds an entry to `list`. If `list` is NULL, prints the entry in the stable format that scripts read. */
 static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
 {
     char key[KEY_SHOWN], left[GN_CLI_EXPIRY_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
+    const bool is_long = gn_cli_value(cli, "long") != NULL;
+    struct writer_cells writer = {.id = ""};
     if (cli->json) {
         gn_cli_print_json(entry);
         return;
@@ -475,16 +515,24 @@ static void print_key(const struct gn_cli *cli, struct gn_listing *list, const j
     /* Keys can come from other members of the space, so control characters are replaced before printing. */
     gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key"));
     gn_cli_format_expiry(left, json_integer_value(json_object_get(entry, "expires")));
+    if (is_long)
+        format_writer(&writer, entry);
     if (list) {
         (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
         gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));
-        const char *const cells[] = {key, version, bytes, gn_cli_number(entry, "expires") == 0 ? "never" : left};
+        const char *const cells[] = {
+            key,       version,    bytes, gn_cli_number(entry, "expires") == 0 ? "never" : left, writer.written,
+            writer.id, writer.name};
         gn_listing_add(list, cells);
         return;
     }
     double size = gn_cli_number(entry, "size");
-    (void)printf("%-40s  version %-6.0f %8.0f byte%-2s %s\n", key, gn_cli_number(entry, "version"), size,
-                 gn_cli_plural(size), left);
+    (void)printf("%-40s  version %-6.0f %8.0f byte%-2s ", key, gn_cli_number(entry, "version"), size,
+                 gn_cli_plural(size));
+    if (is_long)
+        (void)printf("%-14s  %-19s  %s  %s\n", left, writer.written, writer.id, writer.name);
+    else
+        (void)printf("%s\n", left);
 }
 
 static int list_keys(struct gn_cli *cli, struct gn_listing *list)
@@ -539,9 +587,17 @@ static int cmd_kv_list(struct gn_cli *cli)
                                                        {.title = "size", .right = true, .drop = 1},
                                                        {.title = "expires", .right = true, .drop = 2},
                                                        {0}};
+    static const struct gn_listing_column long_columns[] = {{.title = "key"},
+                                                            {.title = "version", .right = true, .drop = 3},
+                                                            {.title = "size", .right = true, .drop = 1},
+                                                            {.title = "expires", .right = true, .drop = 2},
+                                                            {.title = "written"},
+                                                            {.title = "writer", .id = true, .drop = 4},
+                                                            {.title = "name"},
+                                                            {0}};
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing list;
-    gn_listing_init(&list, columns);
+    gn_listing_init(&list, gn_cli_value(cli, "long") ? long_columns : columns);
     int code = split_prefix_argument(cli);
     if (!code)
         code = list_keys(cli, width ? &list : NULL);
@@ -552,6 +608,7 @@ static int cmd_kv_list(struct gn_cli *cli)
 
 static const struct gn_cli_option kv_list_options[] = {
     {"space", 0, "SPACE", "list this replicated space instead of this node's own keys"},
+    {"long", 'l', NULL, "also show when each key was written, and the id and the name of its writer"},
     {0},
 };
 

@@ -36,8 +36,9 @@ struct listing {
     bool is_counting; /* True after a listing without a prefix has passed the last key. */
     struct gn_name_count names;
     enum gn_err err;
-    struct gn_writer copies; /* Writes the keys and values to the memory after the items. */
+    struct gn_writer copies; /* Writes the keys and values to the memory after the writers. */
     void *items;
+    struct gn_id *writers;
 };
 
 static void copy_name(struct name_copy *out, struct gn_slice name)
@@ -77,6 +78,7 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
     if (l->more)
         return false;
     const struct gn_slice key = copy_to_listing(l, row->key);
+    l->writers[l->len] = e.writer;
     if (l->has_values)
         ((struct gn_api_kv_pair *)l->items)[l->len++] = (struct gn_api_kv_pair){
             .key = key, .value = copy_to_listing(l, e.value), .version = e.version, .expires = e.expires};
@@ -95,9 +97,11 @@ static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err er
     if (err)
         gn_api_fail(l->call, err, *why ? why : NULL);
     else if (l->has_values)
-        gn_api_done(l->call, &(struct gn_api_kv_page){.items = l->items, .len = l->len, .more = l->more});
+        gn_api_done(l->call,
+                    &(struct gn_api_kv_page){.items = l->items, .len = l->len, .more = l->more, .writers = l->writers});
     else
-        gn_api_done(l->call, &(struct gn_api_kv_entries){.items = l->items, .len = l->len, .more = l->more});
+        gn_api_done(l->call, &(struct gn_api_kv_entries){
+                                 .items = l->items, .len = l->len, .more = l->more, .writers = l->writers});
     p->cursor = outer;
     gn_alloc_free(p->alloc, l);
 }
@@ -189,7 +193,7 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
                              : (size_t)gn_min(req->limit, gn_replica_count(replica, &mark) + 1U);
     const size_t items = limit * (has_values ? sizeof(struct gn_api_kv_pair) : sizeof(struct gn_api_kv_entry));
     const size_t bytes = limit * GN_KV_ENTRY_KEY_MAX + (has_values ? VALUES_MAX : 0);
-    struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + bytes);
+    struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + limit * sizeof(struct gn_id) + bytes);
     if (!l) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
@@ -201,7 +205,8 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
                           .limit = limit,
                           .has_values = has_values,
                           .items = l + 1};
-    gn_writer_init(&l->copies, (uint8_t *)l->items + items, bytes);
+    l->writers = (void *)((uint8_t *)l->items + items);
+    gn_writer_init(&l->copies, (uint8_t *)(l->writers + limit), bytes);
     copy_name(&l->prefix, req->prefix);
     copy_name(&l->after, req->after);
     l->start = l->after;

@@ -12,7 +12,9 @@ const BINARY = Uint8Array.from({ length: 5000 }, (_, i) => i);
 async function keysAndBatchesWork({ node, text }) {
   const space = node.space("notes"), key = "a/../b c+%?#é";
   const { version, expires } = await space.put(key, BINARY, { ifVersion: 0, ttl: 999.5, wait: 2, timeout: 60 });
-  equal(await space.entry(key), { key, value: BINARY, version, expires });
+  const [{ writer, writer_name }] = await space.keys(key);
+  equal([writer.length, typeof writer_name], [52, "string"]);
+  equal(await space.entry(key), { key, value: BINARY, version, expires, writer, writer_name, written_ms: Math.floor(version / 2048) });
   equal((await space.keys("a/../b c+")).map((entry) => entry.key), [key]);
   await fails(space.put(key, "", { ifVersion: 0 }), "Conflict");
   await fails(space.batch([{ key: "half", value: "" }, { key, delete: true, ifVersion: 1 }]), "Conflict");

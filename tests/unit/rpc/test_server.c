@@ -11,8 +11,9 @@ static void routes_answer_what_the_node_says(void **state)
     struct gn_api_rig r;
     (void)state;
     gn_api_rig_begin(&r, &gn_fake_api_ops);
-    gn_api_rig_ask(&r, "GET /v1/node HTTP/1.1", "",
-                   "\"relays\":[],\"tunnel\":null,\"host\":null,\"not_ready\":null}\n");
+    gn_api_rig_ask(
+        &r, "GET /v1/node HTTP/1.1", "",
+        "\"relays\":[],\"tunnel\":null,\"host\":null,\"not_ready\":null,\"network_key_fingerprint\":null}\n");
     gn_api_rig_must_hold(&r, "HTTP/1.1 200 OK\r\n");
     gn_api_rig_must_hold(&r, "Content-Type: application/json\r\n");
     gn_api_rig_must_hold(&r, "\"data_dir\":\"/tmp/odd \\\"name\\\" \xef\xbf\xbd\"");
@@ -149,7 +150,8 @@ static void keys_have_versions_and_compare_and_set(void **state)
     gn_api_rig_ask(&r, "GET /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-None-Match: \"12\"", "", "HTTP/1.1 304 Not Modified");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/empty HTTP/1.1", "", "\"version\":13");
     gn_api_rig_ask(&r, "GET /v1/kv/own?prefix=a%2F HTTP/1.1", "",
-                   "{\"key\":\"a/b\",\"version\":12,\"size\":3,\"expires\":77}");
+                   "{\"key\":\"a/b\",\"version\":12,\"size\":3,\"expires\":77,"
+                   "\"writer\":null,\"writer_name\":null,\"written_ms\":null}");
     assert_null(strstr(r.unix_peer.got, "empty"));
     gn_api_rig_must_hold(&r, "\"space\":\"own\"");
     gn_api_rig_must_hold(&r, "\"more\":false");

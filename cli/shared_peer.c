@@ -1,0 +1,104 @@
+/* cli/shared_peer.c - detaches from the first user, and stops the peer after the last user has left. */
+#include "cli/shared_peer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ghostnet/peer.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/os_compat_file.h"
+#include "cli/child_peer.h"
+#include "node/system/os_datadir.h"
+
+#define CHECK_EVERY_US 200000U
+#define LINGER GN_SECONDS(3) /* A server's reload replaces its workers within this time. */
+
+struct shared_files {
+    int gate, users, node;
+    char users_path[PATH_MAX];
+    struct stat users_seen; /* The state of the users' file at the last check. */
+};
+
+static int open_shared_file(char path[PATH_MAX], const char *data_dir, const char *name)
+{
+    errno = ENAMETOOLONG;
+    return gn_datadir_join(path, data_dir, name) ? -1 : open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+}
+
+/* Returns false and sets errno on failure. */
+static bool open_shared_files(struct shared_files *f, const char *data_dir)
+{
+    char path[PATH_MAX];
+    return (f->gate = open_shared_file(path, data_dir, ".shared-gate")) >= 0 &&
+           (f->node = open_shared_file(path, data_dir, ".shared-node")) >= 0 &&
+           (f->users = open_shared_file(f->users_path, data_dir, ".shared-users")) >= 0 &&
+           fstat(f->users, &f->users_seen) == 0 && flock(f->node, LOCK_EX | LOCK_NB) == 0;
+}
+
+/* Returns true if the data folder has been deleted or moved. Another node may then use its path. */
+static bool has_lost_folder(const struct shared_files *f)
+{
+    struct stat st;
+    if (stat(f->users_path, &st) != 0)
+        return errno == ENOENT;
+    return st.st_ino != f->users_seen.st_ino || st.st_dev != f->users_seen.st_dev;
+}
+
+/* Returns true if the peer has a user, or if a user has come and gone since the last check. Requires the gate. */
+static bool was_used(struct shared_files *f)
+{
+    const struct timespec before = f->users_seen.st_mtim;
+    if (flock(f->users, LOCK_EX | LOCK_NB) != 0)
+        return true;
+    (void)flock(f->users, LOCK_UN);
+    return fstat(f->users, &f->users_seen) == 0 &&
+           (f->users_seen.st_mtim.tv_sec != before.tv_sec || f->users_seen.st_mtim.tv_nsec != before.tv_nsec);
+}
+
+static bool is_stopping(const struct shared_files *f)
+{
+    struct stat st;
+    return fstat(f->node, &st) == 0 && st.st_size == 0;
+}
+
+/* Returns false if the node has lost its folder. */
+static bool wait_for_last_user(struct shared_files *f)
+{
+    for (gn_time_us used_at = gn_os_clock_now(); !is_stopping(f) && !has_lost_folder(f);) {
+        (void)usleep(CHECK_EVERY_US);
+        if (flock(f->gate, LOCK_EX | LOCK_NB) != 0)
+            continue;
+        if (was_used(f))
+            used_at = gn_os_clock_now();
+        else if (gn_os_clock_now() - used_at >= LINGER)
+            (void)!ftruncate(f->node, 0);
+        (void)flock(f->gate, LOCK_UN);
+    }
+    return !has_lost_folder(f);
+}
+
+int gn_cli_shared_peer_run(const char *data_dir, const char *gate_number)
+{
+    struct shared_files files;
+    /* The node must not be a child of its first user, which may wait for all of its children. */
+    const pid_t node = open_shared_files(&files, data_dir) ? fork() : -1;
+    if (node < 0)
+        (void)dprintf(STDIN_FILENO, "SYSTEM cannot start the shared node in %s: %s", data_dir, strerror(errno));
+    if (node != 0)
+        return node < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+    struct gn_peer *peer = gn_cli_child_peer_open(data_dir);
+    if (!peer) {
+        (void)!ftruncate(files.node, 0);
+        return EXIT_FAILURE;
+    }
+    (void)close((int)strtol(gate_number, NULL, 10));
+    if (!wait_for_last_user(&files))
+        _exit(EXIT_FAILURE); /* A clean stop would delete the socket of the path's new node. */
+    return gn_peer_close(peer) ? EXIT_FAILURE : EXIT_SUCCESS;
+}

@@ -1,0 +1,177 @@
+/* rpc/routes/kv_entries.c - prints listings without building a JSON tree, because a page can have 1,000 entries. The
+ * field tables of the routes describe the same fields. */
+#include "rpc/routes/kv_entries.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/base64.h"
+#include "base/utf8.h"
+#include "rpc/json/printer.h"
+#include "transport/http/uri.h"
+
+/* ---- Writers ---- */
+
+/* A version in a space is a time in milliseconds, followed by a counter of 11 bits. */
+static uint64_t ms_of_version(uint64_t version)
+{
+    return version >> 11U;
+}
+
+/* Looks up the writers of the space in a request's path. */
+struct writer_lookup {
+    const struct gn_api_ops *ops; /* NULL if no lookup is possible. */
+    void *self;
+    struct gn_id space;
+    struct gn_id id; /* The writer of the last lookup, which the next two fields describe. */
+    struct gn_slice name;
+    bool has_clock; /* True if versions are timestamps. The versions of a node's own keys are counters. */
+};
+
+static void start_lookup(struct writer_lookup *w, const struct gn_rpc_task *t)
+{
+    *w = (struct writer_lookup){.ops = NULL};
+    if (gn_rpc_request_space(t, &w->space, gn_rpc_request_segment(t, "space")))
+        w->ops = gn_rpc_task_service(t, &w->self, GN_RPC_OP(writer_name));
+}
+
+static void look_up_writer(struct writer_lookup *w, const struct gn_id *id)
+{
+    if (w->ops && !gn_id_eq(id, &w->id))
+        w->has_clock = w->ops->writer_name(w->self, &w->name, &w->space, id);
+    w->id = *id;
+}
+
+size_t gn_rpc_kv_entries_writer_headers(const struct gn_rpc_task *t,
+                                        struct gn_http_header out[GN_RPC_WRITER_HEADERS_MAX],
+                                        struct gn_rpc_writer_text *text, const struct gn_api_kv_value *value)
+{
+    struct writer_lookup w;
+    struct gn_writer name;
+    size_t len = 0;
+    if (gn_id_is_zero(&value->writer))
+        return 0;
+    start_lookup(&w, t);
+    look_up_writer(&w, &value->writer);
+    gn_id_print(text->id, &w.id);
+    out[len++] = gn_http_header_of("X-Ghost-Writer", text->id);
+    if (w.name.len > 0) {
+        gn_writer_init(&name, (uint8_t *)text->name, sizeof text->name - 1U);
+        gn_uri_encode(&name, w.name);
+        text->name[name.len] = '\0';
+        out[len++] = gn_http_header_of("X-Ghost-Writer-Name", text->name);
+    }
+    if (w.has_clock) {
+        (void)snprintf(text->written_ms, sizeof text->written_ms, "%" PRIu64, ms_of_version(value->version));
+        out[len++] = gn_http_header_of("X-Ghost-Written-Ms", text->written_ms);
+    }
+    return len;
+}
+
+/* ---- Listings ---- */
+
+struct listing_end {
+    bool more;
+    struct gn_api_replica_state state;
+};
+
+static GN_JSON_TABLE(listing_end_json, struct listing_end, NULL, GN_FIELD(more), GN_RPC_REPLICA_FIELDS(state));
+
+static void print_raw(struct gn_json_printer *p, const char *json)
+{
+    gn_json_printer_raw(p, gn_slice_str(json));
+}
+
+static void print_string(struct gn_json_printer *p, const char *prefix, struct gn_slice text)
+{
+    print_raw(p, prefix);
+    if (gn_utf8_is_text(text.data, text.len))
+        gn_json_printer_text(p, "", text);
+    else
+        gn_json_printer_value(p, gn_json_bytes(text));
+}
+
+static void print_base64(struct gn_json_printer *p, struct gn_slice value)
+{
+    print_raw(p, ",\"value_base64\":\"");
+    char *text = (char *)gn_buffer_room(&p->text, NULL, GN_BASE64_SIZE(value.len));
+    p->has_failed |= !text;
+    if (!text)
+        return;
+    gn_base64_encode(text, value);
+    gn_buffer_grow(&p->text, GN_BASE64_SIZE(value.len) - 1U);
+    print_raw(p, "\"");
+}
+
+/* Prints the last fields of an entry. `writer` is NULL if it is unknown. */
+static void end_entry(struct gn_json_printer *p, struct writer_lookup *w, const struct gn_id *writer, uint64_t version)
+{
+    if (writer) {
+        look_up_writer(w, writer);
+        gn_json_printer_id(p, ",\"writer\":", writer);
+    } else {
+        print_raw(p, ",\"writer\":null");
+    }
+    if (w->name.len > 0)
+        print_string(p, ",\"writer_name\":", w->name);
+    else
+        print_raw(p, ",\"writer_name\":null");
+    if (w->has_clock)
+        gn_json_printer_u64(p, ",\"written_ms\":", ms_of_version(version));
+    else
+        print_raw(p, ",\"written_ms\":null");
+    print_raw(p, "}");
+}
+
+/* Ends the array of entries, adds the remaining fields, responds, and frees the text. */
+static void send_listing(struct gn_rpc_task *t, struct gn_json_printer *p, bool more)
+{
+    print_raw(p, "]");
+    const size_t brace = p->text.len;
+    gn_json_printer_value(p, gn_json_write(listing_end_json, &(struct listing_end){more, gn_rpc_replica_state(t)}));
+    print_raw(p, "\n");
+    if (p->has_failed) {
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    } else {
+        p->text.data[p->text.at + brace] = ','; /* The remaining fields continue the outer object. */
+        gn_rpc_task_json_text(t, gn_buffer_slice(&p->text));
+    }
+    gn_buffer_fini(&p->text, NULL);
+}
+
+void gn_rpc_kv_entries_respond_keys(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_kv_entries *keys = result;
+    struct gn_json_printer p = {.has_failed = false};
+    struct writer_lookup w;
+    start_lookup(&w, t);
+    print_string(&p, "{\"space\":", t->match.params[0]);
+    print_raw(&p, ",\"entries\":[");
+    for (size_t i = 0; i < keys->len; i++) {
+        const struct gn_api_kv_entry *e = &keys->items[i];
+        print_string(&p, i > 0 ? ",{\"key\":" : "{\"key\":", e->key);
+        gn_json_printer_u64(&p, ",\"version\":", e->version);
+        gn_json_printer_u64(&p, ",\"size\":", e->size);
+        gn_json_printer_u64(&p, ",\"expires\":", e->expires);
+        end_entry(&p, &w, keys->writers ? &keys->writers[i] : NULL, e->version);
+    }
+    send_listing(t, &p, keys->more);
+}
+
+void gn_rpc_kv_entries_respond_values(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_kv_page *page = result;
+    struct gn_json_printer p = {.has_failed = false};
+    struct writer_lookup w;
+    start_lookup(&w, t);
+    print_raw(&p, "{\"entries\":[");
+    for (size_t i = 0; i < page->len; i++) {
+        const struct gn_api_kv_pair *e = &page->items[i];
+        print_string(&p, i > 0 ? ",{\"key\":" : "{\"key\":", e->key);
+        print_base64(&p, e->value);
+        gn_json_printer_u64(&p, ",\"version\":", e->version);
+        gn_json_printer_u64(&p, ",\"expires\":", e->expires);
+        end_entry(&p, &w, page->writers ? &page->writers[i] : NULL, e->version);
+    }
+    send_listing(t, &p, page->more);
+}

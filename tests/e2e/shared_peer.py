@@ -1,0 +1,269 @@
+"""Several processes share one node through the Python package's Peer(folder, shared=True)."""
+import asyncio
+import contextlib
+import fcntl
+import os
+import pathlib
+import random
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+import unittest.mock
+
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run, wait_for
+
+SITE = str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python")
+sys.path.insert(0, SITE)
+import ghostnet  # noqa: E402
+from ghostnet import _child, aio  # noqa: E402
+
+_child.PROGRAM = os.path.abspath(PROGRAM)
+LOOPBACK = "127.0.0.1:0"
+PRELUDE = f"""
+import os, signal, sys, time
+sys.path.insert(0, {SITE!r})
+import ghostnet
+ghostnet._child.PROGRAM, folder = {_child.PROGRAM!r}, sys.argv[1]
+def open_peer():
+    return ghostnet.Peer(folder, listen={LOOPBACK!r}, shared=True)
+"""
+
+
+def raises(kind, function, *args, **kwargs):
+    try:
+        function(*args, **kwargs)
+    except kind as error:
+        return str(error)
+    return check(False, f"{function.__name__} did not raise {kind.__name__}")
+
+
+def open_peer(folder, **options):
+    return ghostnet.Peer(folder, listen=LOOPBACK, shared=True, options={name.replace("_", "-"): value for name, value in options.items()})
+
+
+def node_pid(folder):
+    return int(pathlib.Path(folder, "lock").read_text().split()[0])
+
+
+def processes_of(folder):
+    """Returns the live processes that have the folder as an argument."""
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            if os.fsencode(folder) in path.read_bytes().split(b"\0"):
+                found.append(int(path.parent.name))
+    return found
+
+
+def kill_node(folder):
+    os.kill(pid := node_pid(folder), signal.SIGKILL)
+    wait_for("the node's death", lambda: pid not in processes_of(folder) and not is_locked(folder, ".shared-node"))
+    return pid
+
+
+def is_locked(folder, name):
+    with open(os.path.join(folder, name)) as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+    return False
+
+
+@contextlib.contextmanager
+def data_folder():
+    """Yields a swarm and a folder. A shared node exits when its folder is deleted."""
+    with Swarm() as swarm:
+        yield swarm, (folder := os.path.join(swarm.dir, "data"))
+    wait_for("the end of the node that has lost its folder", lambda: not processes_of(folder))
+
+
+def the_node_outlives_its_starter_and_stops_after_its_last_user():
+    async def read(folder):
+        async with aio.Peer(folder, listen=LOOPBACK, shared=True) as peer:
+            return await peer.space("app").get("key")
+
+    starter = PRELUDE + "peer = open_peer(); peer.create_space('app').put('key', 'value'); print(flush=True); input()"
+    with data_folder() as (_, folder):
+        with subprocess.Popen([sys.executable, "-c", starter, folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT) as process:
+            check(process.stdout.readline() == b"\n", "the first user has failed")
+            peer, pid = open_peer(folder), node_pid(folder)
+            check(pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text() == "", "the node is a child of its user")
+            process.kill()
+            check(process.stdout.read() == b"", "the node keeps the output of its starter open")
+        os.kill(pid, signal.SIGTERM)
+        check(asyncio.run(read(folder)) == b"value", "the asyncio peer")
+        for words in (["run", "--listen", LOOPBACK], ["stop"]):
+            done = run(*words, "--data-dir", folder)
+            check(done.returncode != 0 and b"ghostnet stop" not in done.stderr, done.stderr)
+
+        read_end, write_end = os.pipe()
+        if (child := os.fork()) == 0:
+            os.close(write_end)
+            os.read(read_end, 1)
+            os._exit(0)
+        peer.close()
+        with open(os.path.join(folder, ".shared-users")) as users:
+            raises(BlockingIOError, fcntl.flock, users, fcntl.LOCK_EX | fcntl.LOCK_NB)  # The forked child is still a user.
+        check(node_pid(folder) == pid, "the node was restarted")
+        os.close(write_end)
+        os.waitpid(child, 0)
+        wait_for("the node's stop", lambda: not processes_of(folder), 20)
+        check(not os.path.exists(os.path.join(folder, "api.sock")), "the node did not stop cleanly")
+        raises(ghostnet.Unavailable, peer.status)  # A closed peer starts no node.
+
+
+def different_options_replace_only_an_unused_node():
+    with data_folder() as (swarm, folder):
+        key, copy = (pathlib.Path(swarm.dir, name) for name in ("key", "copy"))
+        key.write_text("a" * 32 + "\n")
+        copy.write_text("a" * 32)
+        check("colour" in raises(ghostnet.Invalid, open_peer, folder, colour="red"), "an unknown option")
+        with open_peer(folder, network="one", network_key=str(key)) as peer:
+            first = node_pid(folder)
+            open_peer(folder, **{"node.network": "one", "network_key": str(copy)}).close()
+            check(": network. " in raises(ghostnet.Exists, open_peer, folder, network="two", network_key=str(key)), "another network")
+            check(": network-key. " in raises(ghostnet.Exists, open_peer, folder, network="one"), "no key")
+            with unittest.mock.patch.object(ghostnet, "__version__", "9.0.0"):
+                open_peer(folder, network="one", network_key=str(key)).close()
+            check(node_pid(folder) == first, "a node in use was replaced")
+            key.write_text("b" * 32)
+            check(": network-key. " in raises(ghostnet.Exists, open_peer, folder, network="one", network_key=str(key)), "another key")
+            kill_node(folder)
+            raises(ghostnet.Exists, open_peer, folder, network="two", network_key=str(copy))  # The first peer would use that network.
+            check("network-key" in raises(ghostnet.Exists, peer.status), "the node has restarted with another key")
+        pids = []
+        for network, version in ("one", ghostnet.__version__), ("two", ghostnet.__version__), ("two", "9.0.0"):
+            with unittest.mock.patch.object(ghostnet, "__version__", version), open_peer(folder, network=network, network_key=str(key)) as peer:
+                check(peer.status().network == network, "the option was ignored")
+                pids.append(node_pid(folder))
+        check(len(set(pids)) == 3, f"an unused node was not replaced: {pids}")
+
+
+def the_next_call_restarts_a_dead_node():
+    async def read_concurrently(folder):
+        async with aio.Peer(folder, listen=LOOPBACK, shared=True) as peer:
+            kill_node(folder)
+            return await asyncio.gather(*(peer.space("app").get("key") for _ in range(8)))
+
+    with data_folder() as (_, folder), open_peer(folder) as peer:
+        (space := peer.create_space("app")).put("key", "value")
+        with space.watch() as changes:
+            kill_node(folder)
+            raises(ghostnet.Unavailable, changes.next, 20 * PATIENCE)
+        check(space.get("key") == b"value", "the blocking peer")
+        check(asyncio.run(read_concurrently(folder)) == [b"value"] * 8, "the asyncio peer")
+        check(len(processes_of(folder)) == 1, "several nodes are running")
+        shutil.rmtree(folder)
+        check("deleted" in raises(ghostnet.Unavailable, lambda: wait_for("an error", lambda: not space.get("key"))), "a deleted folder")
+
+
+def a_node_of_the_command_is_used_but_never_started():
+    with data_folder() as (swarm, folder):
+        key = pathlib.Path(swarm.dir, "key")
+        key.write_text("a" * 32 + "\r\n")
+        node = Node(swarm, 0, ["--network", "team", "--network-key", key], directory=folder).start().wait_ready()
+        open_peer(folder).close()
+        peer = open_peer(folder, network="team", network_key=str(key))
+        check(peer.status().id == node.id, "the running node was not used")
+        check(raises(ghostnet.Exists, open_peer, folder, network="other").endswith(": network"), "another network")
+        key.write_text("b" * 32)
+        check(raises(ghostnet.Exists, open_peer, folder, network_key=str(key)).endswith(": network-key"), "another key")
+        with unittest.mock.patch.dict(os.environ, GHOSTNET_LIB=""):
+            check("ghostnet stop" in raises(ghostnet.Exists, ghostnet.Peer, folder, listen=LOOPBACK), "the advice for this node")
+            node.stop()
+            raises(ghostnet.Unavailable, peer.status)
+            check(not processes_of(folder), "the peer has started a node")
+            with ghostnet.Peer(other := folder + "2", listen=LOOPBACK):
+                check("without shared=True" in raises(ghostnet.Exists, open_peer, other), "an unshared peer was used")
+
+
+def a_program_in_the_path_must_have_the_packages_version():
+    with data_folder() as (swarm, folder), unittest.mock.patch.object(_child, "PROGRAM", "/nonexistent"):
+        old, new = (pathlib.Path(swarm.dir, name) for name in ("old", "new"))
+        old.mkdir()
+        new.mkdir()
+        (old / "ghostnet").write_text("#!/bin/sh\necho ghostnet 0.1.0\n")
+        (old / "ghostnet").chmod(0o755)
+        (new / "ghostnet").symlink_to(os.path.abspath(PROGRAM))
+        with unittest.mock.patch.dict(os.environ, PATH=str(old)):
+            check(ghostnet.__version__ in raises(ghostnet.Error, open_peer, folder), "the error does not name the version")
+        with unittest.mock.patch.dict(os.environ, PATH=f"{old}:{new}:{os.environ['PATH']}"), open_peer(folder) as peer:
+            check(peer.status().version == ghostnet.__version__, "the version")
+
+
+# Each line of input names one round. The worker reports a write only after the node has acknowledged it.
+WORKER = PRELUDE + """
+import random
+for line in sys.stdin:
+    key, pause = line.split()
+    time.sleep(float(pause))
+    with open_peer() as peer:
+        peer.space("app").put(key, key)
+        os.write(1, key.encode() + b"\\n")
+        time.sleep(random.random() / 50)
+    os.write(1, b"closed\\n")
+"""
+
+
+@extended
+def sixteen_processes_open_and_close_the_peer_while_some_are_killed():
+    def start_worker():
+        return subprocess.Popen([sys.executable, "-c", WORKER, folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+
+    def wait_for_stopping():
+        """Returns true if the node is still stopping. The incomplete request prolongs that state."""
+        until = time.monotonic() + 30 * PATIENCE
+        request = requests.enter_context(socket.socket(socket.AF_UNIX))
+        request.connect(os.path.join(folder, "api.sock"))
+        request.sendall(b"PUT /v1/kv/app/k HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\nContent-Length: 9\r\n\r\n")
+        while os.path.getsize(os.path.join(folder, ".shared-node")) > 0:
+            check(time.monotonic() < until, "the unused node does not stop")
+            time.sleep(0.005)
+        return is_locked(folder, ".shared-node")
+
+    with data_folder() as (_, folder), contextlib.ExitStack() as requests:
+        with open_peer(folder) as peer:
+            peer.create_space("app")
+        workers, acknowledged, nodes, kills, during_stop = [start_worker() for _ in range(16)], set(), set(), 0, 0
+        try:
+            closes = [0] * len(workers)
+            for turn in range(1000):
+                if min(closes) >= 50:
+                    break
+                if turn % 5 == 4:
+                    during_stop += wait_for_stopping()
+                for i, worker in enumerate(workers):
+                    worker.stdin.write(f"{turn}-{i} {random.choice([0, random.random() / 10])}\n".encode())
+                for i in (victims := random.sample(range(len(workers)), 2 if turn % 5 == 4 else random.randrange(2))):
+                    time.sleep(random.random() / 20)
+                    check(workers[i].poll() is None, "an open or a write has failed")
+                    workers[i].kill()
+                for i, worker in enumerate(workers):
+                    key, end = (worker.stdout.readline().decode().strip() for _ in range(2))
+                    check(end or i in victims, "an open or a write has failed")
+                    acknowledged |= {key} - {""}
+                    closes[i] += bool(end)
+                for i in victims:
+                    workers[i].communicate()
+                    workers[i], kills = start_worker(), kills + 1
+                nodes.add(node_pid(folder))
+        finally:
+            for worker in workers:
+                worker.kill()
+                worker.communicate()
+        wait_for("the end of all processes", lambda: not processes_of(folder), 20)
+        with open_peer(folder) as peer:
+            lost = acknowledged - {entry.key for entry in peer.space("app").entries() if entry.value == entry.key.encode()}
+        check(not lost and len(acknowledged) >= 800 and during_stop > 0, f"{len(acknowledged)} writes, {during_stop} stops, lost: {lost}")
+        return f"{len(acknowledged)} writes, {kills} kills, {len(nodes)} nodes, {during_stop} rounds during a stop"
+
+
+if __name__ == "__main__":
+    main(the_node_outlives_its_starter_and_stops_after_its_last_user, different_options_replace_only_an_unused_node,
+         the_next_call_restarts_a_dead_node, a_node_of_the_command_is_used_but_never_started,
+         a_program_in_the_path_must_have_the_packages_version, sixteen_processes_open_and_close_the_peer_while_some_are_killed)
