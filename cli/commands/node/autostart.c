@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -23,6 +24,7 @@ extern const struct gn_rpc_asset gn_cli_user_unit[]; /* packaging/systemd/ghostn
 struct autostart {
     struct gn_cli *cli;
     char data_dir[PATH_MAX], unit_dir[PATH_MAX], unit[PATH_MAX];
+    char program[PATH_MAX]; /* The program in a generated unit, or "". */
     char uid[24];
     bool is_generated; /* This command has written the file `unit`. */
     bool is_custom;    /* The user has written that file. */
@@ -75,6 +77,13 @@ static int find_paths(struct autostart *a)
     return gn_cli_require_data_dir(a->cli) ? GN_EXIT_USAGE : gn_cli_absolute(a->data_dir, a->cli->data_dir);
 }
 
+static void read_unit_program(char program[PATH_MAX], const char *unit)
+{
+    static const char start[] = "\nExecStart=\"";
+    const char *line = strstr(unit, start), *path = line ? line + strlen(start) : "";
+    (void)snprintf(program, PATH_MAX, "%.*s", (int)strcspn(path, "\"\n"), path);
+}
+
 /* A unit that this command has not written is assumed to use the default data folder. */
 static void read_unit(struct autostart *a)
 {
@@ -84,6 +93,7 @@ static void read_unit(struct autostart *a)
     const enum gn_err err = gn_os_file_read(gn_alloc_default(), &text, &len, a->unit, UNIT_MAX);
     a->is_generated = !err && strncmp((const char *)text, MARK, sizeof MARK - 1U) == 0;
     a->is_custom = err != GN_E_NOT_FOUND && !a->is_generated;
+    read_unit_program(a->program, a->is_generated ? (const char *)text : "");
     (void)snprintf(expected, sizeof expected, "\"%s\"", a->data_dir);
     if (a->is_generated)
         a->is_foreign = !strstr((const char *)text, expected);
@@ -97,6 +107,37 @@ static bool is_quotable(const char *path)
     return gn_utf8_is_printable(path) && !strpbrk(path, "\"'\\$%");
 }
 
+static bool is_same_program(const char *a, const char *b)
+{
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* Replaces `program`, the resolved path of this program, with the path by which the user has called it. An upgrade
+ * keeps that path, even if the name of the file contains a version. The wheel's launcher passes its own path. */
+static void prefer_called_path(char program[PATH_MAX], const char *called)
+{
+    char path[PATH_MAX], found[PATH_MAX] = "", cwd[PATH_MAX];
+    if (strchr(called, '/') && access(called, X_OK) == 0)
+        (void)snprintf(found, sizeof found, "%s", called);
+    for (const char *dir = getenv("PATH"); dir && *dir && !*found; dir += strspn(dir, ":")) {
+        const int len = (int)strcspn(dir, ":");
+        if (snprintf(path, sizeof path, "%.*s/%s", len, dir, called) < PATH_MAX && is_same_program(path, program))
+            memcpy(found, path, sizeof found);
+        dir += len;
+    }
+    if (*found && *found != '/') {
+        const char *relative = found + (strncmp(found, "./", 2) == 0 ? 2 : 0);
+        if (!getcwd(cwd, sizeof cwd) || gn_datadir_join(path, cwd, relative))
+            return;
+        memcpy(found, path, sizeof found);
+    }
+    /* systemd refuses a path with "..", and /proc and /dev have paths that are valid only in this process. */
+    if (*found && is_quotable(found) && !strstr(found, "/../") && strncmp(found, "/proc/", 6) != 0 &&
+        strncmp(found, "/dev/", 5) != 0)
+        memcpy(program, found, sizeof found);
+}
+
 /* Writes the packaged unit with the paths of this program and of the data folder. */
 static int write_unit(const struct autostart *a)
 {
@@ -105,6 +146,7 @@ static int write_unit(const struct autostart *a)
     const int failed = uv_exepath(program, &len);
     if (failed)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot find the path of this program: %s", uv_strerror(failed));
+    prefer_called_path(program, a->cli->argv[0]);
     if (!is_quotable(program) || !is_quotable(a->data_dir))
         return gn_cli_fail(GN_EXIT_USAGE,
                            "cannot use the path of the %s in a service: expected text without quotes, \\, $ or %%",
@@ -137,8 +179,10 @@ static int turn_on(const struct autostart *a)
     if (code)
         return code;
     if (!a->is_active && gn_datadir_is_locked(a->data_dir))
-        gn_cli_say(a->cli, "A node is already running. To replace it with the service, which uses only the saved "
-                           "settings, run 'ghostnet stop' and repeat this command");
+        gn_cli_say(a->cli,
+                   "A node is already running. To replace it with the service, which uses only the saved "
+                   "settings, %s and repeat this command",
+                   gn_datadir_is_embedded(a->data_dir) ? "end the program that embeds it" : "run 'ghostnet stop'");
     else if (SYSTEMCTL(out, "start", UNIT))
         return gn_cli_fail(GN_EXIT_FAILED,
                            "autostart is on, but the node has not started. 'ghostnet run' shows the cause");
@@ -159,15 +203,28 @@ static int turn_off(const struct autostart *a)
     return SYSTEMCTL(out, "daemon-reload");
 }
 
+/* The program is run, because the wheel's launcher can exist without its interpreter or its package. */
+static bool is_program_missing(const struct autostart *a)
+{
+    char out[GN_TOOL_OUTPUT_MAX];
+    return *a->program && !gn_os_tool_run(out, (const char *const[]){a->program, "version", NULL});
+}
+
 static void print_state(const struct autostart *a)
 {
     const bool is_on = a->is_enabled && !a->is_foreign, is_running = a->is_active && !a->is_foreign;
+    const bool is_missing = is_on && is_program_missing(a);
     const char *when = a->lingers ? "boot" : "login";
     if (a->cli->json)
-        (void)printf("{\"autostart\":\"%s\",\"running\":%s}\n", is_on ? when : "off", is_running ? "true" : "false");
+        (void)printf("{\"autostart\":\"%s\",\"running\":%s,\"program_missing\":%s}\n", is_on ? when : "off",
+                     is_running ? "true" : "false", is_missing ? "true" : "false");
     else
-        (void)printf("%s%s; the service is %s\n", is_on ? "on, at " : "off", is_on ? when : "",
-                     is_running ? "running" : "not running");
+        (void)printf("%s%s; the service is %s%s\n", is_on ? "on, at " : "off", is_on ? when : "",
+                     is_running ? "running" : "not running", is_missing ? "; its program is missing" : "");
+    if (is_missing)
+        gn_cli_warn("the service cannot start, because its program %s is missing or does not run. Repeat 'ghostnet "
+                    "autostart on'",
+                    a->program);
 }
 
 static int cmd_autostart(struct gn_cli *cli)
@@ -192,6 +249,7 @@ static int cmd_autostart(struct gn_cli *cli)
     if (on || off) {
         code = on ? turn_on(&a) : turn_off(&a);
         code = code ? code : read_state(&a);
+        a.program[0] = '\0'; /* The unit has been replaced or deleted. */
     }
     if (!code)
         print_state(&a);
@@ -207,10 +265,12 @@ const struct gn_cli_command gn_cli_cmd_autostart = {
     .name = "autostart",
     .args = "[on|off|status]",
     .summary = "start the node at login or at boot",
-    .help = "'on' starts the node now and at every login, as the systemd user service 'ghostnet'. The node uses the\n"
-            "settings in config.ini, and 'ghostnet logs' shows its log. Repeat the command if the program moves.\n"
-            "'off' stops and removes the service. To undo only --boot, run 'loginctl disable-linger'.\n"
-            "Each user has one such service. A unit that you have written yourself is enabled, but not changed.",
+    .help =
+        "'on' starts the node now and at every login, as the systemd user service 'ghostnet'. The node uses the\n"
+        "settings in config.ini, and 'ghostnet logs' shows its log. The service runs the program by the path\n"
+        "with which you have called it. Repeat the command if that path changes; 'status' reports a missing program.\n"
+        "'off' stops and removes the service. To undo only --boot, run 'loginctl disable-linger'.\n"
+        "Each user has one such service. A unit that you have written yourself is enabled, but not changed.",
     .options = autostart_options,
     .args_max = 1,
     .run = cmd_autostart,
