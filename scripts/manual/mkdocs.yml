@@ -96,6 +96,7 @@ nav:
           - docs/guides/http-client.md
           - docs/guides/peer-program.md
           - docs/guides/python.md
+          - docs/recipes/web-application.md
           - docs/guides/javascript.md
           - examples/README.md
       - Reference:
