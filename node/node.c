@@ -53,6 +53,12 @@
 
 /* ---- Creating the services from the settings ---- */
 
+static void set_key_fingerprint(struct gn_node *n, struct gn_slice key)
+{
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 key fingerprint"), key};
+    gn_hash_pieces(n->key_fingerprint.b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+}
+
 static enum gn_err read_key_fingerprint(struct gn_node *n, char why[GN_WHY_MAX], const char *file)
 {
     uint8_t *secret = NULL;
@@ -60,8 +66,7 @@ static enum gn_err read_key_fingerprint(struct gn_node *n, char why[GN_WHY_MAX],
     const enum gn_err err = gn_settings_read_secret(&secret, &len, why, file);
     if (err)
         return err;
-    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 key fingerprint"), gn_slice_of(secret, len)};
-    gn_hash_pieces(n->key_fingerprint.b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+    set_key_fingerprint(n, gn_slice_of(secret, len));
     sodium_memzero(secret, len);
     gn_alloc_free(gn_alloc_default(), secret);
     return GN_OK;
@@ -77,13 +82,16 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     uint8_t *secret = NULL;
     size_t len = 0;
     enum gn_err err = *configured ? gn_key_history_resolve(file, why, n->dir.path, configured) : GN_OK;
-    if (!err && *file)
+    const bool is_rotated = strcmp(file, configured) != 0;
+    if (!err && is_rotated)
         err = read_key_fingerprint(n, why, configured);
     if (!err && *file)
         err = gn_settings_read_secret(&secret, &len, why, file);
     if (err)
         return err;
-    if (strcmp(file, configured) != 0)
+    if (*file && !is_rotated)
+        set_key_fingerprint(n, gn_slice_of(secret, len));
+    if (is_rotated)
         GN_LOG(&n->log, GN_LOG_INFO, "network.key.replaced", GN_F_STR("retired", configured), GN_F_STR("file", file));
     gn_hash_256(&n->key_digest, gn_slice_of(secret, len));
     if (*file && gn_secret_file_is_exposed(file))
@@ -94,7 +102,7 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
         sodium_memzero(secret, len);
     gn_alloc_free(gn_alloc_default(), secret);
     n->is_hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN);
-    return gn_last_network_pin(n, why, strcmp(file, configured) != 0);
+    return gn_last_network_pin(n, why, is_rotated);
 }
 
 static enum gn_err check_private_network(struct gn_node *n, char why[GN_WHY_MAX])

@@ -10,19 +10,11 @@
 #include "rpc/server/precondition.h"
 #include <ghostnet/http_server.h>
 
-#define LIST_MAX 1000U
-
 static const char *check_key(const void *member)
 {
     const struct gn_slice *key = member;
     const bool valid = key->len <= GN_API_KV_KEY_MAX && gn_utf8_is_text(key->data, key->len);
     return valid ? NULL : "invalid key: expected UTF-8 text of at most 255 bytes (223 in a sealed space), without NUL";
-}
-
-static const char *check_limit(const void *member)
-{
-    const size_t *limit = member;
-    return *limit >= 1 && *limit <= LIST_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
 #define SPACE_FIELD GN_FIELD(space, GN_AS_PATH, .zero_word = "own")
@@ -58,10 +50,8 @@ static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD(version), GN_FIELD(expires),
                      GN_FIELD(replicas), GN_FIELD(readable_by, GN_NULLABLE));
 
-static GN_JSON_TABLE(list_json, struct gn_api_kv_list_request, NULL, SPACE_FIELD,
-                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(limit, GN_AS_QUERY, .default_number = LIST_MAX, .check = check_limit));
+static GN_JSON_TABLE(list_json, struct gn_rpc_kv_list_request, NULL,
+                     GN_FIELD_AS("space", base.space, GN_AS_PATH, .zero_word = "own"), GN_RPC_KV_LIST_FIELDS);
 
 static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN_FIELD(version), GN_FIELD(size),
                      GN_FIELD(expires), GN_RPC_WRITER_FIELDS);
@@ -199,7 +189,7 @@ static void begin_write(struct gn_rpc_task *t, void *request)
 const struct gn_rpc_route gn_rpc_kv_routes[] = {
     {GN_HTTP_GET, "/v1/kv/{space}", "listKeys", "List the keys of a space in sorted order",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json,
-     .on_result = gn_rpc_kv_entries_respond_keys},
+     .begin = gn_rpc_kv_entries_list_keys},
     {GN_HTTP_GET, "/v1/kv/{space}/{key}", "getKey",
      "Get the value of a key. The key name \"watch\" is reserved: that path streams the space's changes over a "
      "WebSocket or as JSON lines",

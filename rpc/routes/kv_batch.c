@@ -12,7 +12,6 @@
 #include "rpc/routes/kv_batch.h"
 #include "rpc/routes/kv_entries.h"
 
-#define PAGE_MAX 1000U
 #define NO_VERSION UINT64_MAX /* Marks an absent version field. No JSON integer can have this value. */
 
 /* An operation as the client sends it. The slice of an absent field has a NULL pointer. */
@@ -118,16 +117,8 @@ json_t *gn_rpc_write_base64(const void *member)
     return string;
 }
 
-static const char *check_page_limit(const void *member)
-{
-    const size_t *limit = member;
-    return *limit >= 1 && *limit <= PAGE_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
-}
-
-static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list_request, NULL, GN_FIELD(space, GN_AS_PATH),
-                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(limit, GN_AS_QUERY, .default_number = PAGE_MAX, .check = check_page_limit));
+static GN_JSON_TABLE(page_request_json, struct gn_rpc_kv_list_request, NULL,
+                     GN_FIELD_AS("space", base.space, GN_AS_PATH), GN_RPC_KV_LIST_FIELDS);
 
 static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(version),
@@ -158,7 +149,7 @@ const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
      .json_max = GN_API_KV_BATCH_BYTES, .response = parsed_json, .begin = begin_parsing},
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "listEntries", "List the keys of a replicated space with their values",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
-     .on_result = gn_rpc_kv_entries_respond_values},
+     .begin = gn_rpc_kv_entries_list_values},
     {GN_HTTP_DELETE, "/v1/kv/{space}", "deletePrefix", "Delete all keys that start with a prefix",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(kv_del_prefix, prefix_json, deleted_json)},
     {.pattern = NULL},

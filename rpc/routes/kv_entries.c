@@ -70,6 +70,12 @@ size_t gn_rpc_kv_entries_writer_headers(const struct gn_rpc_task *t,
 
 /* ---- Listings ---- */
 
+const char *gn_rpc_kv_entries_check_limit(const void *member)
+{
+    const size_t *limit = member;
+    return *limit >= 1 && *limit <= GN_RPC_KV_LIST_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
+}
+
 struct listing_end {
     bool more;
     struct gn_api_replica_state state;
@@ -103,8 +109,9 @@ static void print_base64(struct gn_json_printer *p, struct gn_slice value)
     print_raw(p, "\"");
 }
 
-/* Prints the last fields of an entry. `writer` is NULL if it is unknown. */
-static void end_entry(struct gn_json_printer *p, struct writer_lookup *w, const struct gn_id *writer, uint64_t version)
+/* `writer` is NULL if it is unknown. */
+static void print_writer(struct gn_json_printer *p, struct writer_lookup *w, const struct gn_id *writer,
+                         uint64_t version)
 {
     if (writer) {
         look_up_writer(w, writer);
@@ -120,7 +127,6 @@ static void end_entry(struct gn_json_printer *p, struct writer_lookup *w, const 
         gn_json_printer_u64(p, ",\"written_ms\":", ms_of_version(version));
     else
         print_raw(p, ",\"written_ms\":null");
-    print_raw(p, "}");
 }
 
 /* Ends the array of entries, adds the remaining fields, responds, and frees the text. */
@@ -139,9 +145,8 @@ static void send_listing(struct gn_rpc_task *t, struct gn_json_printer *p, bool 
     gn_buffer_fini(&p->text, NULL);
 }
 
-void gn_rpc_kv_entries_respond_keys(struct gn_rpc_task *t, const void *result)
+static void send_keys(struct gn_rpc_task *t, const struct gn_api_kv_entries *keys, bool has_writers)
 {
-    const struct gn_api_kv_entries *keys = result;
     struct gn_json_printer p = {.has_failed = false};
     struct writer_lookup w;
     start_lookup(&w, t);
@@ -153,14 +158,15 @@ void gn_rpc_kv_entries_respond_keys(struct gn_rpc_task *t, const void *result)
         gn_json_printer_u64(&p, ",\"version\":", e->version);
         gn_json_printer_u64(&p, ",\"size\":", e->size);
         gn_json_printer_u64(&p, ",\"expires\":", e->expires);
-        end_entry(&p, &w, keys->writers ? &keys->writers[i] : NULL, e->version);
+        if (has_writers)
+            print_writer(&p, &w, keys->writers ? &keys->writers[i] : NULL, e->version);
+        print_raw(&p, "}");
     }
     send_listing(t, &p, keys->more);
 }
 
-void gn_rpc_kv_entries_respond_values(struct gn_rpc_task *t, const void *result)
+static void send_values(struct gn_rpc_task *t, const struct gn_api_kv_page *page, bool has_writers)
 {
-    const struct gn_api_kv_page *page = result;
     struct gn_json_printer p = {.has_failed = false};
     struct writer_lookup w;
     start_lookup(&w, t);
@@ -171,7 +177,41 @@ void gn_rpc_kv_entries_respond_values(struct gn_rpc_task *t, const void *result)
         print_base64(&p, e->value);
         gn_json_printer_u64(&p, ",\"version\":", e->version);
         gn_json_printer_u64(&p, ",\"expires\":", e->expires);
-        end_entry(&p, &w, page->writers ? &page->writers[i] : NULL, e->version);
+        if (has_writers)
+            print_writer(&p, &w, page->writers ? &page->writers[i] : NULL, e->version);
+        print_raw(&p, "}");
     }
     send_listing(t, &p, page->more);
+}
+
+static void on_keys(struct gn_rpc_task *t, const void *result)
+{
+    send_keys(t, result, true);
+}
+
+static void on_keys_without_writers(struct gn_rpc_task *t, const void *result)
+{
+    send_keys(t, result, false);
+}
+
+void gn_rpc_kv_entries_list_keys(struct gn_rpc_task *t, void *request)
+{
+    const struct gn_rpc_kv_list_request *req = request;
+    GN_RPC_CALL(t, kv_list, &req->base, req->writers ? on_keys : on_keys_without_writers, NULL);
+}
+
+static void on_values(struct gn_rpc_task *t, const void *result)
+{
+    send_values(t, result, true);
+}
+
+static void on_values_without_writers(struct gn_rpc_task *t, const void *result)
+{
+    send_values(t, result, false);
+}
+
+void gn_rpc_kv_entries_list_values(struct gn_rpc_task *t, void *request)
+{
+    const struct gn_rpc_kv_list_request *req = request;
+    GN_RPC_CALL(t, kv_page, &req->base, req->writers ? on_values : on_values_without_writers, NULL);
 }

@@ -5,11 +5,26 @@
 #include "rpc/api/kv_batch.h"
 #include "rpc/routes/common.h"
 
+struct gn_rpc_kv_list_request {
+    struct gn_api_kv_list_request base;
+    bool writers; /* A client that needs no writers parses a listing without them in half the time. */
+};
+
+/* The query parameters of a listing. */
+#define GN_RPC_KV_LIST_FIELDS \
+    GN_FIELD_AS("prefix", base.prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), \
+        GN_FIELD_AS("after", base.after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), \
+        GN_FIELD_AS("limit", base.limit, GN_AS_QUERY, .default_number = GN_RPC_KV_LIST_MAX, \
+                    .check = gn_rpc_kv_entries_check_limit), \
+        GN_FIELD(writers, GN_AS_QUERY, .default_number = 1)
+#define GN_RPC_KV_LIST_MAX 1000U
+const char *gn_rpc_kv_entries_check_limit(const void *member);
+
 /* Documents the fields that each entry of a listing has for its writer. */
 #define GN_RPC_WRITER_FIELDS \
-    GN_FIELD_COMPUTED("writer", GN_TYPE_ID, GN_NULLABLE), \
-        GN_FIELD_COMPUTED("writer_name", GN_TYPE_STRING, GN_NULLABLE), \
-        GN_FIELD_COMPUTED("written_ms", GN_TYPE_UINT, GN_NULLABLE)
+    GN_FIELD_COMPUTED("writer", GN_TYPE_ID, GN_NULLABLE, GN_OPTIONAL), \
+        GN_FIELD_COMPUTED("writer_name", GN_TYPE_STRING, GN_NULLABLE, GN_OPTIONAL), \
+        GN_FIELD_COMPUTED("written_ms", GN_TYPE_UINT, GN_NULLABLE, GN_OPTIONAL)
 
 #define GN_RPC_WRITER_HEADERS_MAX 3U
 
@@ -24,8 +39,8 @@ size_t gn_rpc_kv_entries_writer_headers(const struct gn_rpc_task *t,
                                         struct gn_http_header out[GN_RPC_WRITER_HEADERS_MAX],
                                         struct gn_rpc_writer_text *text, const struct gn_api_kv_value *value);
 
-/* These two functions respond with a struct gn_api_kv_entries and with a struct gn_api_kv_page. */
-void gn_rpc_kv_entries_respond_keys(struct gn_rpc_task *t, const void *result);
-void gn_rpc_kv_entries_respond_values(struct gn_rpc_task *t, const void *result);
+/* These two functions serve a struct gn_rpc_kv_list_request, without values and with values. */
+void gn_rpc_kv_entries_list_keys(struct gn_rpc_task *t, void *request);
+void gn_rpc_kv_entries_list_values(struct gn_rpc_task *t, void *request);
 
 #endif

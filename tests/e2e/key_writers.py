@@ -41,6 +41,8 @@ def every_interface_names_the_writer_also_after_a_revocation():
         owner.set_name("laptop", "peer", nodes[2].id)
         wait_for("the member's local name", lambda: space.entry("by-unnamed").writer_name == "laptop")
         check([key.writer_name for key in space.keys()] == [NAME, "owner", "laptop"], "a listing with several writers")
+        for route in ("/v1/kv/team", "/v1/spaces/team/entries"):
+            check(all("writer" not in item for item in nodes[0].json("GET", route + "?writers=0")["entries"]), "writers=0")
 
         short, long = (nodes[0].cli("kv", "list", "team/by-named", *option).stdout.decode() for option in ([], ["--long"]))
         when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime((version >> 11) // 1000))

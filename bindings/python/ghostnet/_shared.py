@@ -227,7 +227,7 @@ class SharedPeer:
             replace_content(users, json.dumps(self._described).encode())
         elif names:
             raise errors.Exists(f"the shared node in {self._data_dir} is in use, and differs in these options: {', '.join(names)}. "
-                                "To change them, first end all processes that use the node", "IN_USE")
+                                "To change them, first close all peers of this folder, or end their processes", "IN_USE")
         fcntl.flock(users, fcntl.LOCK_SH)
         os.utime(users)
         self._users = users
@@ -237,7 +237,7 @@ class SharedPeer:
         working_dir = self._working_dir if os.access(self._working_dir, os.X_OK) else None
         if names := differences(self._described, describe_options(self._options, self._working_dir)):
             raise errors.Exists(f"cannot restart the shared node, because the files of these options have changed: {', '.join(names)}. "
-                                "First end all processes that use the node", "IN_USE")
+                                "First close all peers of this folder, or end their processes", "IN_USE")
         replace_content(node, package_version().encode())
         control, child_end = socket.socketpair()
         with control:

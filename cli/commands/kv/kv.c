@@ -549,6 +549,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
             return code;
         if (cli->args_len)
             gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+        if (!cli->json && !gn_cli_value(cli, "long"))
+            gn_rpc_target_query(&target, "writers", gn_slice_str("0"));
         if (*after)
             gn_rpc_target_query(&target, "after", gn_slice_str(after));
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
