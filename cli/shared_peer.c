@@ -50,7 +50,7 @@ static bool has_lost_folder(const struct shared_files *f)
     return st.st_ino != f->users_seen.st_ino || st.st_dev != f->users_seen.st_dev;
 }
 
-/* Returns true if the peer has a user, or if a user has come and gone since the last check. Requires the gate. */
+/* Returns true if the peer has a user, or has been opened since the last check. Requires the gate. */
 static bool was_used(struct shared_files *f)
 {
     const struct timespec before = f->users_seen.st_mtim;

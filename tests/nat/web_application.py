@@ -87,7 +87,7 @@ def follow_recipe(machines):
             node, workers = web1.node_pid(), web1.workers()
             web1.run(command)
             wait_for("new workers", lambda: web1.visit("nobody") and len(web1.workers()) == 2 and not web1.workers() & workers, 60)
-            check(web1.visit("nobody") == '"Welcome, stranger"' and web1.node_pid() == node, "the reload has restarted the node")
+            check(web1.visit("nobody") == '"Welcome, guest"' and web1.node_pid() == node, "the reload has restarted the node")
         elif prompt:
             machines[name].run(command)
 
@@ -111,7 +111,7 @@ def the_flask_recipe_survives_a_reload_and_the_loss_of_each_machine():
                 on.visit(early, "logout", "-X POST")
                 on.run(f"ghostnet kv put shop/settings/greeting {greeting} --data-dir data")
                 off.switch_on()
-                wait_for("the missed changes", lambda: (off.visit(late), off.visit(early)) == (f'"{greeting}, {late}"', f'"{greeting}, stranger"'), 60)
+                wait_for("the missed changes", lambda: (off.visit(late), off.visit(early)) == (f'"{greeting}, {late}"', f'"{greeting}, guest"'), 60)
         finally:
             for machine in machines.values():
                 if machine.server:

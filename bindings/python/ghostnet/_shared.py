@@ -104,7 +104,6 @@ def read_all(fd: int) -> bytes:
 
 
 def replace_content(fd: int, content: bytes) -> None:
-    """Keeps the file's disk block, so that this also works on a full disk."""
     os.pwrite(fd, content, 0)
     os.ftruncate(fd, len(content))
 
@@ -179,7 +178,7 @@ class SharedPeer:
     def _attach(self, status: dict[str, Any]) -> None:
         key = status.get("network_key_fingerprint") if status.get("network_key", True) else fingerprint(b"")
         running = {NETWORK: fingerprint(status["network"].encode()), NETWORK_KEY: key}
-        if names := [name for name, value in running.items() if self._described.get(name, [value])[-1] != value]:
+        if names := [name for name, value in running.items() if name in self._described and self._described[name][-1] != value]:
             raise errors.Exists(f"the node that 'ghostnet run' has started in {self._data_dir} differs in these options: {', '.join(names)}"
                                 + ("" if key else ". The node is too old to compare a key, so upgrade it or omit the option"), "IN_USE")
         self._is_attached = True
