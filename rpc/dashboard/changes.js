@@ -27,11 +27,12 @@ export class Changes {
 
   add(change) {
     const name = `${change.version} ${change.key}`;
-    if (!this.items.has(name) || change.writer) this.items.set(name, { name, ...change });
+    // Unlike a live change, an entry of the listing has no value.
+    if (!this.items.has(name) || "value" in change) this.items.set(name, { name, ...change });
     const newest = [...this.items.values()].sort((a, b) => b.version - a.version).slice(0, SHOWN);
     this.items = new Map(newest.map((c) => [c.name, c]));
-    keyed(this.list, newest, (c) => `${c.name} ${c.writer ?? ""}`, (c) => h("li", {}, h("time", {}, time(c.version)),
-      h("code", { title: c.writer }, c.writer ? this.writers.get(c.writer) ?? short(c.writer) : ""),
-      h("span", {}, c.deleted ? `deleted ${c.key}` : c.writer ? `${c.key} = ${c.value ?? `${c.size} bytes`}` : `${c.key} set`)));
+    keyed(this.list, newest, (c) => `${c.name} ${"value" in c}`, (c) => h("li", {}, h("time", {}, time(c.version)),
+      h("code", { title: c.writer }, this.writers.get(c.writer) ?? c.writer_name ?? short(c.writer)),
+      h("span", {}, c.deleted ? `deleted ${c.key}` : "value" in c ? `${c.key} = ${c.value ?? `${c.size} bytes`}` : `${c.key} set`)));
   }
 }

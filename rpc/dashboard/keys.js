@@ -93,9 +93,12 @@ class Editor {
 }
 
 const writerOf = (entry) => entry.writer_name ?? short(entry.writer);
+const VERSION_COLUMN = { name: "Version", kind: "number extra", sort: (e) => e.version, cell: (e) => e.version };
+// The version in a space is a time, so both share a column.
 const WRITER_COLUMNS = [
   { name: "Writer", kind: "extra", sort: writerOf, stamp: (e) => `${e.writer} ${e.writer_name}`, cell: (e) => h("span", { title: e.writer }, writerOf(e)) },
-  { name: "Written", kind: "number extra", sort: (e) => e.written_ms, cell: (e) => date(e.written_ms / 1000) },
+  { ...VERSION_COLUMN, name: "Written", stamp: (e) => e.version,
+    cell: (e) => h("span", {}, date(e.written_ms / 1000), h("code", { class: "label preview", title: "Version" }, String(e.version))) },
 ];
 
 // Creates the key browser for `space`, which is "own" or a space id, and returns {element, end}.
@@ -106,8 +109,7 @@ export function keys(space, empty, writable = true, changes = null) {
   const table = new Table("Keys", [
     { name: "Key", kind: "most", sort: (e) => e.key, stamp: previewOf, cell: (e) => h("span", {}, e.key, h("code", { class: "label preview" }, previewOf(e))) },
     { name: "Size", kind: "number", sort: (e) => e.size, cell: (e) => bytes(e.size) },
-    { name: "Version", kind: "number extra", sort: (e) => e.version, cell: (e) => e.version },
-    ...(space === "own" ? [] : WRITER_COLUMNS),
+    ...(space === "own" ? [VERSION_COLUMN] : WRITER_COLUMNS),
     { name: "Expires", kind: "number extra", sort: (e) => e.expires, cell: (e) => (e.expires ? until(e.expires) : "never") },
     { name: "", stamp: (e) => e.version, cell: (entry) => {
       const word = writable ? "Edit" : "Show";
@@ -152,7 +154,7 @@ export function keys(space, empty, writable = true, changes = null) {
     text(note, `Showing the first ${count(shown, "key")}. `);
     attribute(all, "hidden", most === 1000);
     if (space === "own") return; // Own keys have no listing with values.
-    const { entries } = await api.get(`/v1/spaces/${space}/entries${query}`);
+    const { entries } = await api.get(`/v1/spaces/${space}/entries${query}&writers=0`);
     if (turn !== asked) return;
     previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(Uint8Array.from(atob(e.value_base64), (c) => c.charCodeAt(0)))?.slice(0, 200) ?? "binary data"]));
     table.show(answer.entries);
