@@ -69,16 +69,16 @@ static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD(space),
 /* The response headers of a value, with storage for their text. */
 struct value_headers {
     char etag[24];
-    char expires[24];
+    char expires[GN_HTTP_DIGITS];
     struct gn_http_header items[3U + GN_RPC_WRITER_HEADERS_MAX];
 };
 
 static void format_headers(struct value_headers *h, const struct gn_api_kv_value *v)
 {
     (void)snprintf(h->etag, sizeof h->etag, "\"%" PRIu64 "\"", v->version);
-    (void)snprintf(h->expires, sizeof h->expires, "%" PRIu64, v->expires);
     h->items[0] = gn_http_header_of("ETag", h->etag);
-    h->items[1] = gn_http_header_of("X-Ghost-Expires", h->expires);
+    h->items[1] = (struct gn_http_header){.name = gn_slice_str("X-Ghost-Expires"),
+                                          .value = gn_http_write_number(h->expires, v->expires)};
     h->items[2] = gn_http_header_of("X-Ghost-Removed", "1");
 }
 

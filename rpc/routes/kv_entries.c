@@ -2,9 +2,6 @@
  * field tables of the routes describe the same fields. */
 #include "rpc/routes/kv_entries.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/base64.h"
 #include "base/utf8.h"
 #include "rpc/json/printer.h"
@@ -61,10 +58,10 @@ size_t gn_rpc_kv_entries_writer_headers(const struct gn_rpc_task *t,
         text->name[name.len] = '\0';
         out[len++] = gn_http_header_of("X-Ghost-Writer-Name", text->name);
     }
-    if (w.has_clock) {
-        (void)snprintf(text->written_ms, sizeof text->written_ms, "%" PRIu64, ms_of_version(value->version));
-        out[len++] = gn_http_header_of("X-Ghost-Written-Ms", text->written_ms);
-    }
+    if (w.has_clock)
+        out[len++] =
+            (struct gn_http_header){.name = gn_slice_str("X-Ghost-Written-Ms"),
+                                    .value = gn_http_write_number(text->written_ms, ms_of_version(value->version))};
     return len;
 }
 

@@ -4,6 +4,7 @@
 
 #include "rpc/api/kv_batch.h"
 #include "rpc/routes/common.h"
+#include "transport/http/http.h"
 
 struct gn_rpc_kv_list_request {
     struct gn_api_kv_list_request base;
@@ -30,7 +31,7 @@ const char *gn_rpc_kv_entries_check_limit(const void *member);
 
 /* The text of the headers that describe a value's writer. */
 struct gn_rpc_writer_text {
-    char id[GN_ID_TEXT_LEN + 1U], name[3U * GN_API_NAME_MAX + 1U], written_ms[24];
+    char id[GN_ID_TEXT_LEN + 1U], name[3U * GN_API_NAME_MAX + 1U], written_ms[GN_HTTP_DIGITS];
 };
 
 /* Fills `out` with the headers for the known facts about the writer of `value`, and returns their number. The headers

@@ -241,8 +241,8 @@ const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct 
 
 const struct gn_token *gn_tokens_by_hash(const struct gn_tokens *tokens, const struct gn_id *hash)
 {
-    for (size_t i = 0; i < tokens->len; i++)
-        if (gn_id_eq(&tokens->items[i].hash, hash))
+    for (size_t i = 0; i < tokens->len; i++) /* A request makes several lookups, so the first byte saves the call. */
+        if (tokens->items[i].hash.b[0] == hash->b[0] && gn_id_eq(&tokens->items[i].hash, hash))
             return &tokens->items[i];
     return NULL;
 }
