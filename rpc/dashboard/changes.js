@@ -19,7 +19,7 @@ export class Changes {
   }
 
   async load() {
-    const [{ writers }, { entries }] = await Promise.all([api.get(`/v1/spaces/${this.space}/writers`), api.get(`/v1/kv/${this.space}`)]);
+    const [{ writers }, { entries }] = await Promise.all([api.get(`/v1/spaces/${this.space}/writers`), api.get(`/v1/kv/${this.space}?writers=1`)]);
     for (const { id, name } of writers) this.writers.set(id, name || short(id));
     entries.sort((a, b) => b.version - a.version);
     for (const entry of entries.slice(0, BEFORE)) this.add(entry);

@@ -140,7 +140,7 @@ export function keys(space, empty, writable = true, changes = null) {
   }));
   const incomplete = h("p", { class: "note", hidden: true }, "This replica has never synced or was damaged, so keys may be missing.");
   async function load() {
-    const turn = ++asked, query = `?limit=${most}&prefix=${encodeURIComponent(begin.value)}`, answer = await api.get(`/v1/kv/${space}${query}`);
+    const turn = ++asked, query = `?limit=${most}&prefix=${encodeURIComponent(begin.value)}`, answer = await api.get(`/v1/kv/${space}${query}&writers=1`);
     if (turn !== asked) return; // A newer request has replaced this one.
     const shown = answer.entries.length;
     table.show(answer.entries);
@@ -154,7 +154,7 @@ export function keys(space, empty, writable = true, changes = null) {
     text(note, `Showing the first ${count(shown, "key")}. `);
     attribute(all, "hidden", most === 1000);
     if (space === "own") return; // Own keys have no listing with values.
-    const { entries } = await api.get(`/v1/spaces/${space}/entries${query}&writers=0`);
+    const { entries } = await api.get(`/v1/spaces/${space}/entries${query}`);
     if (turn !== asked) return;
     previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(Uint8Array.from(atob(e.value_base64), (c) => c.charCodeAt(0)))?.slice(0, 200) ?? "binary data"]));
     table.show(answer.entries);

@@ -17,13 +17,16 @@ static const char *check_key(const void *member)
     return valid ? NULL : "invalid key: expected UTF-8 text of at most 255 bytes (223 in a sealed space), without NUL";
 }
 
-#define SPACE_FIELD GN_FIELD(space, GN_AS_PATH, .zero_word = "own")
-#define KEY_FIELDS SPACE_FIELD, GN_FIELD(key, GN_AS_PATH, .check = check_key)
 #define WRITE_FIELDS \
     GN_FIELD_AS("space", write.space, GN_AS_PATH, .zero_word = "own"), \
         GN_FIELD_AS("key", write.key, GN_AS_PATH, .check = check_key), GN_FIELD_AS("ttl", write.ttl_s, GN_AS_QUERY), \
         GN_FIELD_AS("wait", write.wait, GN_AS_QUERY), GN_FIELD_AS("timeout", write.timeout_s, GN_AS_QUERY), \
         GN_RPC_HEADER("If-Match")
+
+struct get_request {
+    struct gn_api_kv_get_request get;
+    bool writers;
+};
 
 struct write_request {
     struct gn_api_kv_write_request write;
@@ -31,10 +34,12 @@ struct write_request {
     uint64_t holder;
 };
 
-/* The query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
+/* The computed query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
  * reads them. */
-static GN_JSON_TABLE(get_json, struct gn_api_kv_get_request, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_AS_HEADER),
+static GN_JSON_TABLE(get_json, struct get_request, NULL,
+                     GN_FIELD_AS("space", get.space, GN_AS_PATH, .zero_word = "own"),
+                     GN_FIELD_AS("key", get.key, GN_AS_PATH, .check = check_key), GN_RPC_HEADER("If-None-Match"),
+                     GN_FIELD_AS("X-Ghost-Ticket", get.ticket, GN_AS_HEADER), GN_FIELD(writers, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_AS_QUERY),
@@ -82,19 +87,29 @@ static void format_headers(struct value_headers *h, const struct gn_api_kv_value
     h->items[2] = gn_http_header_of("X-Ghost-Removed", "1");
 }
 
-static void on_value(struct gn_rpc_task *t, const void *result)
+static void send_value(struct gn_rpc_task *t, const struct gn_api_kv_value *v, bool has_writer)
 {
-    const struct gn_api_kv_value *v = result;
     struct value_headers h;
     struct gn_rpc_writer_text writer;
     if (!t->x)
         return;
     format_headers(&h, v);
     size_t len = v->is_removed ? 3 : 2;
-    len += gn_rpc_kv_entries_writer_headers(t, h.items + len, &writer, v);
+    if (has_writer)
+        len += gn_rpc_kv_entries_writer_headers(t, h.items + len, &writer, v);
     struct gn_slice tag = gn_slice_of(h.etag + 1, strlen(h.etag) - 2);
     bool unchanged = gn_conditional_names_tag(t->x->request.headers, "if-none-match", tag, true);
     gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items, len);
+}
+
+static void on_value(struct gn_rpc_task *t, const void *result)
+{
+    send_value(t, result, false);
+}
+
+static void on_value_with_writer(struct gn_rpc_task *t, const void *result)
+{
+    send_value(t, result, true);
 }
 
 /* Users often expect a key without a space to be shared between nodes, so the error explains that it is not. */
@@ -110,14 +125,15 @@ static void on_own_key_failed(struct gn_rpc_task *t, enum gn_err err, const char
 
 static void begin_get(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_kv_get_request *req = request;
+    const struct get_request *parsed = request;
+    const struct gn_api_kv_get_request *req = &parsed->get;
     if (gn_id_is_zero(&req->space))
         t->on_fail = on_own_key_failed;
     /* "watch" is also a valid key, so the request is a watch only if the client requests a stream. */
     if (gn_http_slice_is(req->key, "watch") && (t->lines || t->x->request.tunnel.len > 0))
         gn_rpc_watch_begin(t);
     else
-        GN_RPC_CALL(t, kv_get, req, on_value, NULL);
+        GN_RPC_CALL(t, kv_get, req, parsed->writers ? on_value_with_writer : on_value, NULL);
 }
 
 static void on_written(struct gn_rpc_task *t, const void *result)

@@ -8,7 +8,7 @@
 
 struct gn_rpc_kv_list_request {
     struct gn_api_kv_list_request base;
-    bool writers; /* A client that needs no writers parses a listing without them in half the time. */
+    bool writers; /* The writers double the size of a listing, so a client must request them. */
 };
 
 /* The query parameters of a listing. */
@@ -17,7 +17,7 @@ struct gn_rpc_kv_list_request {
         GN_FIELD_AS("after", base.after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), \
         GN_FIELD_AS("limit", base.limit, GN_AS_QUERY, .default_number = GN_RPC_KV_LIST_MAX, \
                     .check = gn_rpc_kv_entries_check_limit), \
-        GN_FIELD(writers, GN_AS_QUERY, .default_number = 1)
+        GN_FIELD(writers, GN_AS_QUERY)
 #define GN_RPC_KV_LIST_MAX 1000U
 const char *gn_rpc_kv_entries_check_limit(const void *member);
 

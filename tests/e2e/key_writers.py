@@ -42,7 +42,10 @@ def every_interface_names_the_writer_also_after_a_revocation():
         wait_for("the member's local name", lambda: space.entry("by-unnamed").writer_name == "laptop")
         check([key.writer_name for key in space.keys()] == [NAME, "owner", "laptop"], "a listing with several writers")
         for route in ("/v1/kv/team", "/v1/spaces/team/entries"):
-            check(all("writer" not in item for item in nodes[0].json("GET", route + "?writers=0")["entries"]), "writers=0")
+            check(all("writer" not in item for item in nodes[0].json("GET", route)["entries"]), "a listing has unrequested writers")
+        for query, count in ("", 0), ("?writers=1", 3):
+            headers = nodes[0].ask("GET", "/v1/kv/team/by-named" + query)[1]
+            check(sum(name.lower().startswith("x-ghost-writ") for name in headers) == count, f"{query}: {headers}")
 
         short, long = (nodes[0].cli("kv", "list", "team/by-named", *option).stdout.decode() for option in ([], ["--long"]))
         when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime((version >> 11) // 1000))

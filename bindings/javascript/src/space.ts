@@ -77,7 +77,7 @@ export class Space {
 
   /** Returns a key's value, version and writer, or throws NotFound. */
   async entry(key: string): Promise<Entry> {
-    const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key } });
+    const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key }, query: { writers: 1 } });
     const name = header("x-ghost-writer-name"), written = header("x-ghost-written-ms");
     return { key, value: body, version: Number(header("etag")?.split('"')[1]), expires: Number(header("x-ghost-expires")),
       writer: header("x-ghost-writer") ?? null, writer_name: name ? decodeURIComponent(name) : null, written_ms: written ? Number(written) : null };
@@ -85,7 +85,7 @@ export class Space {
 
   /** Returns a key's value, or undefined if the key does not exist. */
   async get(key: string): Promise<Bytes | undefined> {
-    return (await this.entry(key).catch(ignoreNotFound))?.value;
+    return (await this.#api.read("getKey", { path: { space: this.id, key } }).catch(ignoreNotFound))?.body;
   }
 
   /** Sets a key, and returns when the write is on disk. */
@@ -117,13 +117,13 @@ export class Space {
 
   /** Returns the keys that start with `prefix`, in sorted order. */
   async keys(prefix = "", options: ListOptions = {}): Promise<Listing<KeyInfo>> {
-    return readPages(options, (range) => this.#api.call("listKeys", { path: { space: this.id }, query: { prefix, ...range } }));
+    return readPages(options, (range) => this.#api.call("listKeys", { path: { space: this.id }, query: { prefix, writers: 1, ...range } }));
   }
 
   /** Works like `keys`, but also returns the values. Requires a replicated space. */
   async entries(prefix = "", options: ListOptions = {}): Promise<Listing<Entry>> {
     return readPages(options, async (range) => {
-      const page = await this.#api.call("listEntries", { path: { space: this.id }, query: { prefix, ...range } });
+      const page = await this.#api.call("listEntries", { path: { space: this.id }, query: { prefix, writers: 1, ...range } });
       return { ...page, entries: page.entries.map(({ value_base64, ...entry }) => ({ ...entry, value: fromBase64(value_base64) })) };
     });
   }

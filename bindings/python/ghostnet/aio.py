@@ -252,7 +252,7 @@ class Space:
 
     async def entry(self, key: str, *, ticket: str | None = None) -> Entry:
         """Returns a key's value, version and writer, or raises NotFound. `ticket` reads a public, sealed space as a non-member."""
-        value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key,
+        value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key, query={"writers": 1},
                                                         headers={"X-Ghost-Ticket": ticket}))
         name, written_ms = headers.get("x-ghost-writer-name"), headers.get("x-ghost-written-ms")
         return Entry(key, value, int(headers["etag"].strip('"')), int(headers["x-ghost-expires"]), headers.get("x-ghost-writer"),
@@ -261,7 +261,7 @@ class Space:
     async def get(self, key: str) -> bytes | None:
         """Returns a key's value, or None if the key does not exist."""
         try:
-            return (await self.entry(key)).value
+            return (await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key)))[0]
         except errors.NotFound:
             return None
 
@@ -325,13 +325,13 @@ class Space:
             raise
 
     async def _list(self, route: str, prefix: str, after: str, limit: int | None,
-                    convert: Callable[[dict[str, Any]], KeyT]) -> Listing[KeyT]:
+                    convert: Callable[[dict[str, Any]], KeyT], writers: bool = True) -> Listing[KeyT]:
         """Requests pages until the listing is complete or has `limit` entries."""
         found: Listing[KeyT] = Listing()
         more = True
         while more and (limit is None or len(found) < limit):
             query = {"prefix": prefix or None, "after": found[-1].key if found else after or None,
-                     "limit": None if limit is None else min(limit - len(found), 1000)}
+                     "limit": None if limit is None else min(limit - len(found), 1000), "writers": 1 if writers else None}
             page = await self._http.call(Request("GET", route, self.id, query=query))
             if page.get("damaged"):
                 raise errors.Incomplete(f"{errors.INCOMPLETE}, because it was damaged. See 'ghostnet doctor'", "UNREACHABLE")
@@ -403,7 +403,10 @@ class Space:
 
     async def mirror(self, prefix: str = "") -> Mirror:
         """Returns a copy of the keys that start with `prefix`, which stays up to date until it is closed."""
-        return Mirror(await self.entries(prefix), lambda: self.entries(prefix), lambda after: self.watch(prefix, after=after, mark=True))
+        async def load() -> Listing[Entry]:
+            return await self._list("/v1/spaces/{space}/entries", prefix, "", None, _entry, writers=False)
+
+        return Mirror(await load(), load, lambda after: self.watch(prefix, after=after, mark=True))
 
     async def wait_synced(self, timeout: float = 60) -> None:
         """Waits until a joined space has completed its first sync. Raises Timeout after `timeout` seconds."""

@@ -351,6 +351,8 @@ static int get_value(struct gn_cli *cli)
     const char *ticket = ticket_of(cli);
     const struct gn_http_header header = gn_http_header_of("x-ghost-ticket", ticket ? ticket : "");
     int code = kv_target(cli, &target, cli->args[0]);
+    if (!code && cli->json)
+        gn_rpc_target_query(&target, "writers", gn_slice_str("1"));
     struct gn_rpc_request request = {
         .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
     if (!code)
@@ -549,8 +551,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
             return code;
         if (cli->args_len)
             gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
-        if (!cli->json && !gn_cli_value(cli, "long"))
-            gn_rpc_target_query(&target, "writers", gn_slice_str("0"));
+        if (cli->json || gn_cli_value(cli, "long"))
+            gn_rpc_target_query(&target, "writers", gn_slice_str("1"));
         if (*after)
             gn_rpc_target_query(&target, "after", gn_slice_str(after));
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},

@@ -92,7 +92,6 @@ static int next_page(const struct export *ex, json_t **page, const char *prefix)
     struct gn_rpc_target target = ex->listing;
     const json_t *entries = json_object_get(*page, "entries");
     gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
-    gn_rpc_target_query(&target, "writers", gn_slice_str("0"));
     gn_rpc_target_query(&target, "after",
                         gn_slice_str(gn_cli_text(json_array_get(entries, json_array_size(entries) - 1U), "key")));
     json_decref(*page);

@@ -150,8 +150,7 @@ static void keys_have_versions_and_compare_and_set(void **state)
     gn_api_rig_ask(&r, "GET /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-None-Match: \"12\"", "", "HTTP/1.1 304 Not Modified");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/empty HTTP/1.1", "", "\"version\":13");
     gn_api_rig_ask(&r, "GET /v1/kv/own?prefix=a%2F HTTP/1.1", "",
-                   "{\"key\":\"a/b\",\"version\":12,\"size\":3,\"expires\":77,"
-                   "\"writer\":null,\"writer_name\":null,\"written_ms\":null}");
+                   "{\"key\":\"a/b\",\"version\":12,\"size\":3,\"expires\":77}");
     assert_null(strstr(r.unix_peer.got, "empty"));
     gn_api_rig_must_hold(&r, "\"space\":\"own\"");
     gn_api_rig_must_hold(&r, "\"more\":false");
