@@ -26,6 +26,15 @@ static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIE
                      GN_FIELD(host, GN_NULLABLE), GN_FIELD(not_ready, GN_NULLABLE),
                      GN_FIELD(network_key_fingerprint, GN_NULL_IF_ZERO));
 
+/* The fingerprint would let the holder of a limited token test guesses of the network key offline. */
+static void on_node(struct gn_rpc_task *t, const void *result)
+{
+    struct gn_api_node node = *(const struct gn_api_node *)result;
+    if (t->limited)
+        node.network_key_fingerprint = (struct gn_id){{0}};
+    gn_rpc_respond(t, &node);
+}
+
 static GN_JSON_TABLE(setting_json, struct gn_api_setting, NULL, GN_FIELD(section), GN_FIELD(name), GN_FIELD(value),
                      GN_FIELD(source));
 static GN_JSON_TABLE(settings_json, struct gn_api_settings, NULL, GN_FIELD_LIST("settings", items, len, setting_json));
@@ -78,7 +87,7 @@ static void on_backup(struct gn_rpc_task *t, const void *result)
 
 const struct gn_rpc_route gn_rpc_node_routes[] = {
     {GN_HTTP_GET, "/v1/node", "getNode", "Get the node's id, addresses, uptime and totals", .right = GN_RPC_RIGHT_READ,
-     GN_RPC_PLAIN(node_info, gn_json_none, node_json)},
+     GN_RPC_PLAIN(node_info, gn_json_none, node_json), .on_result = on_node},
     {GN_HTTP_POST, "/v1/node/stop", "stopNode", "Stop the node after the requests in flight have finished",
      .op = GN_RPC_OP(stop), .response = stopping_json, .status = 202, .on_result = on_stop},
     {GN_HTTP_POST, "/v1/node/restart", "restartNode",

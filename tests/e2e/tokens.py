@@ -337,8 +337,19 @@ def each_token_and_pass_keeps_its_permissions_when_the_list_changes():
         check(request(node, None, "GET", f"/v1/spaces?pass={tokens['a']}").status == 401, "a token was accepted in a URL")
 
 
+def a_limited_token_does_not_see_the_fingerprint_of_the_network_key():
+    with Swarm() as swarm:
+        (key := pathlib.Path(swarm.dir, "key")).write_text("a" * 32)
+        node = swarm.start(1, ["--network-key", str(key)])[0]
+        token = node.json("POST", "/v1/tokens", {"name": "reader", "read_only": True})["token"]
+        check(len(node.json("GET", "/v1/node")["network_key_fingerprint"]) == 52, "the owner sees no fingerprint")
+        for secret in token, new_pass(node, token, "session"):
+            status = json.load(request(node, secret, "GET", "/v1/node"))
+            check(status["network_key"] and status["network_key_fingerprint"] is None, status)
+
+
 if __name__ == "__main__":
-    main(each_token_and_pass_keeps_its_permissions_when_the_list_changes,
+    main(each_token_and_pass_keeps_its_permissions_when_the_list_changes, a_limited_token_does_not_see_the_fingerprint_of_the_network_key,
          every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
          revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
          only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_fetch,
