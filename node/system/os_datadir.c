@@ -28,7 +28,8 @@
 #define EPOCH_AHEAD_S 60U
 #define SETTINGS_NOTE "config.path"
 #define UNSENT_NOTE "topics.unsent"
-#define EMBEDDED_MARK "embedded\n" /* An embedded node adds this line to its pid in the lock file. */
+/* An embedded node ends its pid in the lock file with an empty line, which scripts that read the pid ignore. */
+#define EMBEDDED_MARK "\n\n"
 
 enum lock_holder { HOLDER_COMMAND, HOLDER_NODE, HOLDER_EMBEDDED_NODE };
 
@@ -150,7 +151,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX],
     struct stat st = {.st_size = 0};
     (void)fstat(d->lock_fd, &st);
     d->epoch = next_epoch(&st);
-    int n = snprintf(pid, sizeof pid, "%ld\n%s", (long)getpid(), holder == HOLDER_EMBEDDED_NODE ? EMBEDDED_MARK : "");
+    int n = snprintf(pid, sizeof pid, "%ld%s", (long)getpid(), holder == HOLDER_EMBEDDED_NODE ? EMBEDDED_MARK : "\n");
     if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "check whether the disk is full");
     (void)fstat(d->lock_fd, &st);

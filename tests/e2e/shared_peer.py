@@ -45,7 +45,7 @@ def open_peer(folder, **options):
 
 
 def node_pid(folder):
-    return int(pathlib.Path(folder, "lock").read_text().split()[0])
+    return int(pathlib.Path(folder, "lock").read_text())
 
 
 def processes_of(folder):

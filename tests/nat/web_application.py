@@ -54,7 +54,7 @@ class Machine:
         self.server = None
 
     def node_pid(self):
-        return int((self.home / "data/lock").read_text().split()[0])
+        return int((self.home / "data/lock").read_text())
 
     def workers(self):
         return set(pathlib.Path(f"/proc/{self.server.pid}/task/{self.server.pid}/children").read_text().split())
