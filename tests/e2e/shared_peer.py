@@ -196,6 +196,19 @@ def a_program_in_the_path_must_have_the_packages_version():
             check(peer.status().version == ghostnet.__version__, "the version")
 
 
+def a_peer_of_root_leaves_the_folder_usable_for_its_owner():
+    if os.geteuid() != 0:
+        return "SKIPPED: changing an owner needs root"
+    with data_folder() as (_, folder):
+        os.mkdir(folder, 0o700)
+        os.chown(folder, 4747, 4747)
+        open_peer(folder).close()
+        wait_for("the node's stop", lambda: not processes_of(folder), 20)
+        of_root = [path.name for path in pathlib.Path(folder).rglob("*") if path.lstat().st_uid == 0]
+        check(not of_root, f"these files belong to root: {of_root}")
+    return None
+
+
 # Each line of input names one round. The worker reports a write only after the node has acknowledged it.
 WORKER = PRELUDE + """
 import random
@@ -266,4 +279,5 @@ def sixteen_processes_open_and_close_the_peer_while_some_are_killed():
 if __name__ == "__main__":
     main(the_node_outlives_its_starter_and_stops_after_its_last_user, different_options_replace_only_an_unused_node,
          the_next_call_restarts_a_dead_node, a_node_of_the_command_is_used_but_never_started,
-         a_program_in_the_path_must_have_the_packages_version, sixteen_processes_open_and_close_the_peer_while_some_are_killed)
+         a_program_in_the_path_must_have_the_packages_version, a_peer_of_root_leaves_the_folder_usable_for_its_owner,
+         sixteen_processes_open_and_close_the_peer_while_some_are_killed)

@@ -184,7 +184,12 @@ class SharedPeer:
         self._is_attached = True
 
     def _open(self, name: str) -> int:
-        return os.open(os.path.join(self._data_dir, name), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+        fd = os.open(os.path.join(self._data_dir, name), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+        with contextlib.suppress(OSError):  # A file that belongs to root would lock the folder's owner out.
+            file, folder = os.fstat(fd), os.stat(self._data_dir)
+            if file.st_uid == 0 and file.st_nlink == 1 and folder.st_uid != 0:
+                os.fchown(fd, folder.st_uid, folder.st_gid)
+        return fd
 
     @contextlib.contextmanager
     def _opened(self, name: str) -> Iterator[int]:
