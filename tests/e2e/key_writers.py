@@ -58,7 +58,9 @@ def every_interface_names_the_writer_also_after_a_revocation():
         space.revoke(ids[NAME])
         writer, name, written_ms = facts_of(nodes[0], "team", "by-named")
         check(writer not in (*ids.values(), space.id) and (name, written_ms) == (NAME, version >> 11), "the revoked writer")
-        check(space.entry("by-named") == ghostnet.Entry("by-named", b"1", version, 0), "the new fields affect equality")
+        expected = ghostnet.Entry("by-named", b"1", version, 0)
+        check(space.entry("by-named") == expected and {*space.entries("by-named")} == {expected}, "the new fields affect equality")
+        check(space.keys("by-named") == [ghostnet.KeyInfo("by-named", version, 1, 0)], "the new fields affect the equality of keys")
 
 
 if __name__ == "__main__":

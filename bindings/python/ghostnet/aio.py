@@ -73,14 +73,17 @@ def _content_id(link: str) -> str:
     return link.strip().removeprefix("ghost:").partition("?")[0].partition("/")[0]
 
 
-# These two functions avoid `decode`, which would take twice as long for a large listing. Older nodes send no writers.
+# These two functions avoid the constructors of the frozen classes, which would take most of the time of a large listing.
+# A field that the node omits keeps the default of its class.
 def _key_info(item: dict[str, Any]) -> KeyInfo:
-    return KeyInfo(item["key"], item["version"], item["size"], item["expires"], item.get("writer"), item.get("writer_name"), item.get("written_ms"))
+    vars(info := object.__new__(KeyInfo)).update(item)
+    return info
 
 
 def _entry(item: dict[str, Any]) -> Entry:
-    return Entry(item["key"], base64.b64decode(item["value_base64"]), item["version"], item["expires"],
-                 item.get("writer"), item.get("writer_name"), item.get("written_ms"))
+    item["value"] = base64.b64decode(item.pop("value_base64"))
+    vars(entry := object.__new__(Entry)).update(item)
+    return entry
 
 
 async def _rekey(http: Transport, request: Request) -> Rekey:
