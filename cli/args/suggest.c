@@ -139,7 +139,9 @@ static const struct alias aliases[] = {
     {"leave", NULL,
      "Use 'ghostnet folder leave {FOLDER}', 'ghostnet kv space leave {ID}' or 'ghostnet service leave {SERVICE}'"},
     {"check", NULL, "Use 'ghostnet doctor' to check the node, or 'ghostnet config check {FILE}' to check its settings"},
-    {"restart", NULL, "Run 'ghostnet stop', then 'ghostnet run' with the same options as before"},
+    {"restart", NULL,
+     "If a program embeds the node, restart that program. Otherwise run 'ghostnet stop', then 'ghostnet run' with the "
+     "same options as before"},
     {"init", NULL, "No setup is needed: 'ghostnet run' creates the identity and the data folder on its first start"},
     {"keygen", NULL,
      "'ghostnet run' creates the node's key on its first start. For a private network, use 'ghostnet network new-key'"},

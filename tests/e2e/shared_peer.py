@@ -100,6 +100,7 @@ def the_node_outlives_its_starter_and_stops_after_its_last_user():
         for words in (["run", "--listen", LOOPBACK], ["stop"]):
             done = run(*words, "--data-dir", folder)
             check(done.returncode != 0 and b"ghostnet stop" not in done.stderr, done.stderr)
+        check(b"restart that program" in run("restart", "--data-dir", folder).stderr, "the advice for a restart")
 
         read_end, write_end = os.pipe()
         if (child := os.fork()) == 0:
