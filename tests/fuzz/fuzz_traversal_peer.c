@@ -12,6 +12,7 @@
 #include "transport/nat/relay/relay_wire.h"
 
 #define HEAP_MAX ((size_t)24 << 20U) /* The heap includes the data that the honest nodes fetch. */
+#define FETCH_MAX 32768U             /* The model's file service has no budget of its own, unlike that of a node. */
 
 enum node { RELAY, PEER, VICTIM, HONEST, NODES };
 enum work { VICTIM_FETCHES, PEER_FETCHES, HONEST_FETCHES, ROAM, WORKS };
@@ -77,7 +78,7 @@ static void check_honest_fetch(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct gn_lab_config config = {
-        .alloc = gn_alloc_default(), .seed = 7, .nodes = NODES, .line_most = GN_MS(10)};
+        .alloc = gn_alloc_default(), .seed = 7, .nodes = NODES, .fetch_max = FETCH_MAX, .line_most = GN_MS(10)};
 
     if (size == 0)
         return 0;

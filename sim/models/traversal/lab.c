@@ -388,7 +388,9 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 
     gn_link_consume(f->stream, data.len);
     if (!f->fetch) { /* At the sending end, the request contains the number of bytes to send. */
-        f->left = data.len == 8 ? gn_load_u64(data.data) : 0;
+        const uint64_t wanted = data.len == 8 ? gn_load_u64(data.data) : 0, max = f->node->lab->config.fetch_max;
+
+        f->left = max > 0 && wanted > max ? max : wanted;
         write_fetch_pieces(f);
         return;
     }

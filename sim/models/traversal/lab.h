@@ -22,6 +22,7 @@ struct gn_lab_config {
     uint64_t seed;
     uint32_t nodes;       /* Maximum number of nodes, up to 65,536. */
     uint64_t relay_rate;  /* Bandwidth limit of each relay in bytes per second, or 0 for no limit. */
+    uint64_t fetch_max;   /* A node sends at most this many bytes for one fetch. 0 means no limit. */
     gn_time_us line_most; /* Each node's one-way access delay is 1 ms plus a random time below this value. */
     /* Receives a recording of the NAT traversal of the node with number `recorded`. Nothing is recorded if sink.put
      * is NULL. */
