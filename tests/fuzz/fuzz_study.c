@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "cli/sim/grid.h"
-#include "cli/sim/plot.h"
+#include "cli/sim/study_page.h"
 #include "tests/support/fuzz.h"
 
 static void parse_manifest(const uint8_t *data, size_t size)
@@ -23,13 +23,14 @@ static void parse_manifest(const uint8_t *data, size_t size)
 
 static void plot_results(const struct gn_study *study)
 {
-    const struct gn_plot plots[] = {{GN_CLI_SIM_P95, GN_PLOT_SETTING}, {GN_CLI_SIM_CORRECT, GN_CLI_SIM_P95}};
+    const struct gn_plot plots[] = {{GN_CLI_SIM_P95, GN_PLOT_SETTING, false},
+                                    {GN_CLI_SIM_CORRECT, GN_CLI_SIM_P95, false}};
     char *page = NULL;
     size_t len = 0;
     FILE *file = open_memstream(&page, &len);
 
     GN_CHECK(file);
-    gn_plot_write_page(file, study, plots, GN_ARRAY_LEN(plots));
+    gn_study_page_write(file, study, plots, GN_ARRAY_LEN(plots));
     GN_CHECK(fclose(file) == 0 && !strstr(page, "<script"));
     free(page);
 }
