@@ -44,9 +44,9 @@ struct attempt {
     struct gn_addr own;  /* This node's address as its newest relay saw it before the latest attempt. */
     enum state state;
     bool initiator;
-    bool was_direct;      /* True if the connection has been direct since the last attempt. */
-    bool may_be_blocked;  /* True if the direct path or the previous exchange has failed; see open_early. */
-    bool search;          /* True if this side offers a port search. */
+    bool was_direct;     /* True if the connection has been direct since the last attempt. */
+    bool may_be_blocked; /* True if the direct path or the previous exchange has failed; see open_early. */
+    bool search;         /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
     unsigned tries, searches;
     /* The timeout while EXCHANGING, the next migration while PROBING, and the next attempt while RESTING. */

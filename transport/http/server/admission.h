@@ -6,7 +6,7 @@
 
 /* When connections_max is reached, closes the connection that has been idle longest in favour of a new one. */
 void gn_uv_http_server_evict_idle(struct gn_uv_http_server *s);
-/* Prepares a server for strangers. When connections_max is reached, a client (gn_addr_client) with more than a
+/* Prepares a server for untrusted clients. When connections_max is reached, a client (gn_addr_client) with more than a
  * sixteenth of the connections cannot evict the connections of other clients. If no connection is idle, that client
  * loses a busy one to a smaller client. Otherwise, gn_uv_http_server_evict_idle applies. An HTTP/2 connection also gets
  * fewer streams. */
