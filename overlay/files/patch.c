@@ -135,5 +135,6 @@ size_t gn_patch_piece_head_size(size_t uncles)
 void gn_patch_piece_head_write(uint8_t *out, uint64_t base_offset, struct gn_slice uncles)
 {
     gn_store_u64(out, base_offset);
-    memcpy(out + sizeof base_offset, uncles.data, uncles.len);
+    if (uncles.len > 0)
+        memcpy(out + sizeof base_offset, uncles.data, uncles.len);
 }

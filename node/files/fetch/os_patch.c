@@ -37,7 +37,8 @@ static enum gn_err store_group(const struct patching *p, struct gn_merkle_range 
                                struct gn_slice proof)
 {
     struct gn_merkle_hash leaves[GN_MERKLE_GROUP_LEAVES], uncles[GN_MERKLE_UNCLES_MAX];
-    memcpy(uncles, proof.data, proof.len);
+    if (proof.len > 0)
+        memcpy(uncles, proof.data, proof.len);
     gn_merkle_leaf_hashes(leaves, content, p->dir->sha256);
     const enum gn_err err =
         gn_blob_part_accept(p->part, group.first, group.count, leaves, uncles, proof.len / sizeof *uncles);

@@ -366,8 +366,8 @@ static void a_probe_does_not_download_a_full_last_leaf(void **state)
 {
     static const unsigned provider[] = {2};
     (void)state;
-    world_file(src, 16U * GN_MERKLE_LEAF, 1);
-    world_file(dst, 16U * GN_MERKLE_LEAF, 1);
+    world_file(src, UINT64_C(16) * GN_MERKLE_LEAF, 1);
+    world_file(dst, UINT64_C(16) * GN_MERKLE_LEAF, 1);
     const int fd = open(dst, O_WRONLY | O_CLOEXEC);
     assert_int_equal(pwrite(fd, "edited", 6, 0), 6);
     assert_int_equal(close(fd), 0);
