@@ -17,7 +17,9 @@ def facts_of(node, space, key):
     with ghostnet.Client(node.dir) as client:
         keys = client.space(space)
         found = [vars(item) for item in (keys.entry(key), *keys.keys(key), *(keys.entries(key) if space != "own" else ()))]
-    found += [json.loads(node.cli("kv", action, key, "--space", space, "--json").stdout) for action in ("get", "list")]
+    found += [json.loads(node.cli("kv", action, key, "--space", space, "--json").stdout) for action in ("list", "get")]
+    if space == "own":
+        check(sorted(found.pop()) == ["expires", "key", "value", "version"], "`kv get --json` has new fields for an own key")
     facts = {(item["writer"], item["writer_name"], item["written_ms"]) for item in found}
     check(len(facts) == 1, f"the interfaces disagree: {found}")
     return facts.pop()

@@ -328,16 +328,18 @@ static json_t *header_text(const struct gn_rpc_response *response, const char *n
     return gn_json_bytes(gn_slice_of(text, len));
 }
 
-/* Prints a value in the form that `kv export` uses, together with its version and its writer. */
+/* Prints a value in the form that `kv export` uses, together with its version. A key of a space also has its writer. */
 static int print_value_as_json(const char *key, const struct gn_rpc_response *response)
 {
     json_t *entry = gn_kv_file_json(gn_slice_str(key), response->body);
+    struct gn_slice written;
+    const bool is_dated = gn_http_headers_one(&written, response->headers, "x-ghost-written-ms") == GN_OK;
     const bool complete =
         entry && json_object_set_new(entry, "version", header_number(response, "etag")) == 0 &&
         json_object_set_new(entry, "expires", header_number(response, "x-ghost-expires")) == 0 &&
-        json_object_set_new(entry, "writer", header_text(response, "x-ghost-writer")) == 0 &&
-        json_object_set_new(entry, "writer_name", header_text(response, "x-ghost-writer-name")) == 0 &&
-        json_object_set_new(entry, "written_ms", header_number(response, "x-ghost-written-ms")) == 0;
+        (!is_dated || (json_object_set_new(entry, "writer", header_text(response, "x-ghost-writer")) == 0 &&
+                       json_object_set_new(entry, "writer_name", header_text(response, "x-ghost-writer-name")) == 0 &&
+                       json_object_set_new(entry, "written_ms", header_number(response, "x-ghost-written-ms")) == 0));
     if (complete)
         gn_cli_print_json(entry);
     json_decref(entry);
@@ -396,9 +398,9 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .args = "KEY",
     .summary = "print the value of a key",
     .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n\n"
-            "With --json, prints an object with key, value, version, expires, writer, writer_name and written_ms\n"
-            "instead. A value that is not text is in the field value_base64. --output always writes the unchanged\n"
-            "value.\n\n"
+            "With --json, prints an object with key, value, version and expires instead. A key of a replicated\n"
+            "space also has writer, writer_name and written_ms. A value that is not text is in the field\n"
+            "value_base64. --output always writes the unchanged value.\n\n"
             "You can write SPACE/KEY instead of KEY --space SPACE, where SPACE is an id or a local name.",
     .options = kv_get_options,
     .args_min = 1,
