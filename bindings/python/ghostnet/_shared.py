@@ -187,7 +187,8 @@ class SharedPeer:
         fd = os.open(os.path.join(self._data_dir, name), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
         with contextlib.suppress(OSError):  # A file that belongs to root would lock the folder's owner out.
             file, folder = os.fstat(fd), os.stat(self._data_dir)
-            if file.st_uid == 0 and file.st_nlink == 1 and folder.st_uid != 0:
+            # A file with content is not new. The owner may have moved one of root's private files here.
+            if file.st_uid == 0 and file.st_nlink == 1 and file.st_size == 0 and folder.st_uid != 0:
                 os.fchown(fd, folder.st_uid, folder.st_gid)
         return fd
 
