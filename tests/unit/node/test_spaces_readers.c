@@ -271,8 +271,7 @@ static bool measure_until_closed(void *data)
     return is_closed(&readers[0]);
 }
 
-/* Checks that the session completes, and that no iteration of the event loop does a large part of its work. */
-static void expect_many_iterations(const uint8_t *record, size_t len, size_t count)
+static struct iterations measure_session(const uint8_t *record, size_t len, size_t count)
 {
     open_stream(&readers[0], false);
     send_frame(&readers[0], RANGES, repeat(record, len, count));
@@ -280,6 +279,13 @@ static void expect_many_iterations(const uint8_t *record, size_t len, size_t cou
     struct iterations it = {.last_ns = thread_cpu_ns()};
     assert_true(world_run_until(&sw.w, measure_until_closed, &it));
     assert_int_equal(readers[0].err, GN_OK);
+    return it;
+}
+
+/* Checks that the session completes, and that no iteration of the event loop does a large part of its work. */
+static void expect_many_iterations(const uint8_t *record, size_t len, size_t count)
+{
+    const struct iterations it = measure_session(record, len, count);
     assert_in_range(it.longest_ns, 0, it.total_ns / 3U);
 }
 
@@ -291,6 +297,8 @@ static void costly_ranges_are_spread_over_many_iterations_of_the_loop(void **sta
     (void)state;
     memset(split + 2, 1, sizeof split - 2U);
     put_large_values(300);
+    /* The first reading of the new rows costs as much as 15 later readings, which would distort the shares. */
+    (void)measure_session(list, sizeof list, 10);
     expect_many_iterations(list, sizeof list, 30);
     expect_many_iterations(split, sizeof split, 20);
     expect_many_iterations(want, sizeof want, 5000);
