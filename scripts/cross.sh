@@ -37,6 +37,7 @@ for option in "${@:2}"; do
 done
 
 write_runner "$arch" "$folder/run"
+make_sysroot "$arch"
 configure_cross "$arch" "$folder" --preset dev -DGN_PRESET="cross-$arch" -DGN_SHARED=OFF -DGN_INSTALL=OFF \
     -DGN_TEST_WRAPPER="$folder/run"
 say "building build/cross-$arch"

@@ -5,6 +5,8 @@
 unpack_qrencode() {
     local state=$1.source
     [ ! -d "$1/qrencode" ] || return 0
+    ! grep -q '^libqrencode-dev_.*deb12u' "$1/packages" ||
+        die "Debian has updated libqrencode, but unpack_qrencode in scripts/static.sh does not apply Debian's patches"
     rm -rf "$state"
     mkdir -p "$state"/{lists/partial,qrencode}
     echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(mirror) bookworm main" >"$state/sources.list"
@@ -12,7 +14,7 @@ unpack_qrencode() {
         -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
     (cd "$state" && "${apt[@]}" update && "${apt[@]}" source --download-only --tar-only qrencode) >"$(log_of qrencode)" 2>&1 ||
         die "cannot download the source of libqrencode: see build/log/qrencode.log"
-    tar -x -f "$state"/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner
+    tar -x -f "$state"/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner --touch
     mv "$state/qrencode" "$1/"
     rm -rf "$state"
 }
@@ -39,6 +41,8 @@ build_static() {
     need build
     install_missing bzip2
     make_sysroot "$1"
+    grep -q -- '-security$' "$(sysroot_of "$1")/suites" ||
+        die "apt has no list of Debian's security updates. Add the suite bookworm-security to apt's sources, or see build/log/sysroot-$1.log"
     unpack_qrencode "$(sysroot_of "$1")"
     configure_cross "$1" "$folder" --preset release -DGN_PRESET=static -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF \
         -DCMAKE_C_FLAGS_RELWITHDEBINFO='-O2 -DGN_STATIC' -DGN_STATIC_SYSROOT="$(sysroot_of "$1")"
@@ -81,6 +85,9 @@ test_static() {
         build_static "$arch"
         pack_wheel "$arch"
     done
+    # The audit also covers libgcc, which comes from this machine.
+    apt-get update >"$(log_of apt-update)" 2>&1 || die "apt-get update failed: see build/log/apt-update.log"
+    python3 packaging/audit.py "build/static/$(package_name amd64).spdx.json" || die "the static program lacks updates of its libraries"
     build release ghostnet
     GN_PROGRAM=$root/build/release/ghostnet python3 tests/package/static.py
     check_reproducible amd64

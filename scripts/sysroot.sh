@@ -14,25 +14,42 @@ triplet_of() {
 
 sysroot_of() { echo "$root/build/sysroot/$1"; }
 
-# make_sysroot ARCH: downloads the development packages of ARCH and unpacks them. Nothing is installed on this machine.
+# make_sysroot ARCH: downloads the current development packages of ARCH and unpacks them. Nothing is installed on this machine.
 # Each package has a file in the folder "index", with its control fields, an empty line and its paths.
+# The file "packages" lists the unpacked versions, and the file "suites" lists Debian's suites from which apt has chosen them.
 make_sysroot() {
-    local sysroot state package link libraries=()
+    local sysroot state log package versions libraries=()
     sysroot=$(sysroot_of "$1")
     state=$sysroot.apt
+    log=$(log_of "sysroot-$1")
     for package in $(packages_for build) libunistring-dev; do # Only a static link needs the last package.
         [[ $package != *-dev ]] || libraries+=("$package")
     done
-    [ "$(cat "$sysroot/packages" 2>/dev/null)" != "${libraries[*]}" ] || return 0
-    say "unpacking the libraries of $1 into ${sysroot#"$root"/}"
-    rm -rf "$sysroot" "$state"
-    mkdir -p "$sysroot/index" "$state"/{lists,archives}/partial
+    rm -rf "$state"
+    mkdir -p "$state"/{lists,archives}/partial
     : >"$state/status"
     local apt=(apt-get -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
         -o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
-    { "${apt[@]}" update && "${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}"; } \
-        >"$(log_of "sysroot-$1")" 2>&1 || die "cannot download the libraries of $1: see build/log/sysroot-$1.log"
-    for package in "$state"/archives/lib*.deb "$state"/archives/*-dev_*.deb "$state"/archives/zlib*.deb; do
+    local download=("${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}")
+    { "${apt[@]}" update && versions=$("${download[@]}" -qq --print-uris | cut -d ' ' -f 2 | LC_ALL=C sort); } >"$log" 2>&1 ||
+        die "cannot list the libraries of $1: see build/log/sysroot-$1.log"
+    if [ "$(cat "$sysroot/packages" 2>/dev/null)" != "$versions" ]; then
+        say "unpacking the libraries of $1 into ${sysroot#"$root"/}"
+        "${download[@]}" >>"$log" 2>&1 || die "cannot download the libraries of $1: see build/log/sysroot-$1.log"
+        unpack_sysroot "$sysroot" "$state/archives"
+        echo "$versions" >"$sysroot/packages"
+    fi
+    # shellcheck disable=SC2016 # expanded by apt-get
+    "${apt[@]}" indextargets --format '$(RELEASE)' 'Created-By: Packages' 'Origin: Debian' | sort -u >"$sysroot/suites"
+    rm -rf "$state"
+}
+
+# unpack_sysroot SYSROOT FOLDER: replaces the sysroot with the contents of the packages in FOLDER.
+unpack_sysroot() {
+    local sysroot=$1 package link
+    rm -rf "$sysroot"
+    mkdir -p "$sysroot/index"
+    for package in "$2"/lib*.deb "$2"/*-dev_*.deb "$2"/zlib*.deb; do
         { dpkg-deb -f "$package" && echo && dpkg-deb -X "$package" "$sysroot"; } >"$sysroot/index/$(basename "$package" .deb)"
     done
     [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"
@@ -40,11 +57,11 @@ make_sysroot() {
     find "$sysroot" -type l -lname '/*' | while read -r link; do
         ln -sfnr "$sysroot$(readlink "$link")" "$link"
     done
-    rm -rf "$state"
-    echo "${libraries[*]}" >"$sysroot/packages"
+    # The files have the dates of their packages. New dates make every build that uses them compile and link again.
+    find "$sysroot" -type f -exec touch {} +
 }
 
-# configure_cross ARCH FOLDER OPTION...: installs the cross compiler, and runs cmake with the options.
+# configure_cross ARCH FOLDER OPTION...: installs the cross compiler, and runs cmake with the options. Call make_sysroot first.
 configure_cross() {
     local arch=$1 folder=$2 triplet sysroot libraries
     shift 2
@@ -53,7 +70,6 @@ configure_cross() {
     libraries=$sysroot/usr/lib/${triplet/i686/i386}
     need build
     command -v "$triplet-gcc" >/dev/null || install_missing "gcc-${triplet//_/-}"
-    make_sysroot "$arch"
     export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$libraries/pkgconfig:$sysroot/usr/share/pkgconfig
     cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER="$triplet-gcc" -DCMAKE_SYSROOT="$sysroot" \
         -DCMAKE_LIBRARY_ARCHITECTURE="${triplet/i686/i386}" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER \
