@@ -43,6 +43,7 @@ static struct {
     bool has_default_server, use_mainline, are_pods;
     enum server server;
     void (*configure)(unsigned node, struct gn_config *settings);
+    void (*observe)(unsigned node, const char *event, const struct gn_field *fields, size_t len);
     struct instance instances[MACHINES_MAX];
 } nodes;
 
@@ -169,10 +170,20 @@ static void configure(struct instance *n, unsigned node)
 
 /* ---- Life cycle ---- */
 
+void nodes_set_log_observer(void (*observe)(unsigned node, const char *event, const struct gn_field *fields,
+                                            size_t len))
+{
+    nodes.observe = observe;
+}
+
 static void on_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields, size_t len)
 {
     char line[GN_LOG_LINE_MAX];
     (void)data;
+    if (nodes.observe)
+        nodes.observe(machine_caller()->index, event, fields, len);
+    if (!world_is_verbose())
+        return;
     gn_log_format_text(line, "", level, event, fields, len);
     world_trace("  node %u: %.*s", machine_caller()->index, (int)strcspn(line, "\n"), line);
 }
@@ -222,11 +233,11 @@ bool nodes_start(unsigned node)
         nodes.configure(node, &n->settings);
     n->is_ready = false;
     nodes_path(folder, node, "data");
-    const struct gn_node_config config = {
-        .settings = &n->settings,
-        .data_dir = folder,
-        .hooks = {.ready = on_ready, .restart = on_restart, .owner = n},
-        .log = {.level = nodes.debug_log ? GN_LOG_DEBUG : GN_LOG_INFO, .sink = world_is_verbose() ? on_log : NULL}};
+    const struct gn_node_config config = {.settings = &n->settings,
+                                          .data_dir = folder,
+                                          .hooks = {.ready = on_ready, .restart = on_restart, .owner = n},
+                                          .log = {.level = nodes.debug_log ? GN_LOG_DEBUG : GN_LOG_INFO,
+                                                  .sink = world_is_verbose() || nodes.observe ? on_log : NULL}};
     machine_enter(machine_at(node));
     if (gn_node_new(&n->node, why, &config) || gn_api_server_open(&n->api, why, n->node) || gn_node_start(n->node, why))
         world_fail("start", "node %u did not start: %s", node, why);

@@ -12,6 +12,7 @@
 /* clang-format on */
 
 struct gn_config;
+struct gn_field;
 
 enum bootstrap { BOOTSTRAP_NAME, BOOTSTRAP_ADDRESS, BOOTSTRAP_NONE };
 enum network_kind { NETWORK_OPEN, NETWORK_KEY };
@@ -31,6 +32,9 @@ void nodes_use_pod_settings(void);
 void nodes_make_ephemeral(unsigned node); /* Applies to the next stop of a running node. */
 /* `configure` can change the settings of each node that starts. */
 void nodes_set_configurator(void (*configure)(unsigned node, struct gn_config *settings));
+/* `observe` receives the log events of each node that starts afterwards. */
+void nodes_set_log_observer(void (*observe)(unsigned node, const char *event, const struct gn_field *fields,
+                                            size_t len));
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */

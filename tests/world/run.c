@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "sim/world/faults.h"
 #include "tests/world/mainline_dht.h"
+#include "tests/world/users/spaces.h"
 #include "tests/world/users/trees.h"
 
 #define RECOVERY_TIME GN_MINUTES(5) /* All promises must be fulfilled this long after the faults have ended. */
@@ -87,6 +88,7 @@ static void run_child(void *context)
     char line[GN_PLAN_TEXT_LINE_MAX];
     setrlimit(RLIMIT_CPU, &(struct rlimit){.rlim_cur = CPU_SECONDS_MAX, .rlim_max = CPU_SECONDS_MAX + 1});
     mainline_dht_init(plan->seed);
+    spaces_observe_purges();
     faults_init(users);
     for (struct action *a = plan->actions; a < plan->actions + plan->len; a++) {
         advance_to(GN_MS(a->at_ms));

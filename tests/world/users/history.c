@@ -1,6 +1,8 @@
 /* tests/world/users/history.c - decides which acknowledged writes docs/guides/spaces.md promises to keep. */
 #include "tests/world/users/history.h"
 
+#include "overlay/spaces/version.h"
+
 void history_add_sighting(struct history *h, unsigned node, unsigned key, uint64_t version)
 {
     if (h->sightings_len < SIGHTINGS_MAX)
@@ -61,6 +63,29 @@ static bool may_replace(const struct write *w, const struct write *kept)
     return w->state == WRITE_UNCERTAIN || (w->state == WRITE_ACKNOWLEDGED && w->version >= kept->version);
 }
 
+static bool has_seen_before(const struct history *h, const struct write *deletion, const struct write *value)
+{
+    for (const struct sighting *s = h->sightings; s < h->sightings + h->sightings_len; s++)
+        if (s->node == deletion->node && s->key == deletion->key &&
+            (s->version == value->version || s->version == deletion->version))
+            return s->version == value->version;
+    return true;
+}
+
+/* A purged deletion does not override a value that a new member wrote before its first sync. See "Long absences" in
+ * docs/reference/spaces.md. That member has missed the purge, and the deleter has never seen the member's last value.
+ */
+static bool survives_purge(const struct history *h, const struct write *value, const struct write *deletion)
+{
+    if (!deletion->is_delete || value->state != WRITE_ACKNOWLEDGED || value->node == deletion->node ||
+        h->missed_purge_ms[value->node] < gn_kv_version_ms(deletion->version))
+        return false;
+    for (const struct write *w = h->writes; w < h->writes + h->writes_len; w++)
+        if (w->key == value->key && w->node == value->node && w->version > value->version && duty_for(h, w) == KEEP)
+            return false;
+    return !has_seen_before(h, deletion, value);
+}
+
 bool history_permits(const struct history *h, struct problem *out, unsigned key, const struct write *found)
 {
     const struct write *kept = NULL, *end = h->writes + h->writes_len;
@@ -73,7 +98,7 @@ bool history_permits(const struct history *h, struct problem *out, unsigned key,
         if (w->key == key && duty_for(h, w) > (w->is_listed ? KEEP_OR_LIST : MAY_VANISH) &&
             (!kept || w->version > kept->version))
             kept = w;
-    if (!kept || (found && may_replace(found, kept)))
+    if (!kept || (found && (may_replace(found, kept) || survives_purge(h, found, kept))))
         return true;
     for (const struct write *w = h->writes; w < end; w++) {
         /* A later write may have overwritten the value and then have expired or been removed by a revocation. */

@@ -40,6 +40,7 @@ struct history {
     struct sighting sightings[SIGHTINGS_MAX];
     size_t writes_len, sightings_len;
     struct revocation revocations[MACHINES_MAX]; /* Each node has a writer key of its own. */
+    uint64_t missed_purge_ms[MACHINES_MAX];      /* The date of the last purge that each node had not confirmed. */
 };
 
 void history_add_sighting(struct history *h, unsigned node, unsigned key, uint64_t version);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "overlay/spaces/version.h"
 
 #define VALUE_MAX 60000U
@@ -88,6 +89,24 @@ static unsigned key_of(const json_t *object)
 {
     const char *name = text_field(object, "key");
     return name[0] == 'k' && name[1] >= '0' && name[1] < (char)('0' + KEYS_MAX) ? (unsigned)(name[1] - '0') : KEYS_MAX;
+}
+
+/* The fields of the event "spaces.purged" are `space`, `date_ms`, `signer` and `missed`. */
+static void on_log(unsigned node, const char *event, const struct gn_field *fields, size_t len)
+{
+    char id[GN_ID_TEXT_LEN + 1];
+    if (strcmp(event, "spaces.purged") != 0)
+        return;
+    GN_CHECK(len == 4 && strcmp(fields[1].name, "date_ms") == 0 && strcmp(fields[3].name, "missed") == 0);
+    gn_id_print(id, fields[0].v.id);
+    for (unsigned i = 0; i < SPACES_MAX; i++)
+        if (fields[3].v.b && strcmp(spaces[i].id, id) == 0)
+            spaces[i].history.missed_purge_ms[node] = fields[1].v.u64;
+}
+
+void spaces_observe_purges(void)
+{
+    nodes_set_log_observer(on_log);
 }
 
 /* ---- Watching ---- */

@@ -8,6 +8,8 @@
 #define SPACE_PARAMETER {"space", SPACES_MAX - 1, NULL}
 /* clang-format on */
 
+/* Lets the histories record the purges. Call this function before the first node starts. */
+void spaces_observe_purges(void);
 /* Returns the id of the space, which is empty until the space has been created. */
 const char *spaces_id(unsigned space);
 /* Returns the number of nodes that have created the space or have requested a ticket. */
