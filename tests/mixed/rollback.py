@@ -1,0 +1,142 @@
+"""The previous release opens the data folders that this release has used, and the nodes are then upgraded again.
+
+usage: rollback.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
+"""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+import folders  # noqa: E402 - the path comes first
+import libswarm  # noqa: E402
+from folders import say, settle, tree  # noqa: E402
+from libswarm import Swarm, check, main, wait_for  # noqa: E402
+from releases import differences, make  # noqa: E402
+from updates import changed, noise, outcome, speed_up, start, start_slowly, transfer  # noqa: E402
+
+OLD = os.path.abspath(sys.argv.pop(1))
+NEW = os.path.abspath(libswarm.PROGRAM)
+OLDEST = (0, 6)  # Earlier releases do not read the current formats.
+LARGE = 12 << 20
+
+
+class Site:
+    """Two nodes, and everything that their users have stored."""
+
+    def __init__(self, swarm):
+        self.top = pathlib.Path(swarm.dir)
+        self.members = folders.start(swarm, "write")
+        self.publisher, self.downloader = self.nodes = [member.node for member in self.members]
+        for node in self.nodes:
+            node.options += ["--listen", node.listen]  # The nodes must find each other after a restart.
+        self.ids = [node.id for node in self.nodes]
+        self.spaces = [self.publisher.json("POST", "/v1/spaces", {"sealed": sealed})["id"] for sealed in (False, True)]
+        for space in self.spaces:
+            ticket = self.publisher.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]
+            self.downloader.json("POST", "/v1/spaces", {"ticket": ticket})
+        self.keys, self.values, self.files, self.links = {}, {}, {}, {}
+
+    def restart_with(self, program):
+        for node in self.nodes:
+            node.stop()
+            if program == OLD:  # "Returning to 0.6.0" in docs/operate/upgrading.md has this step.
+                os.remove(f"{node.dir}/spaces.used")
+        libswarm.PROGRAM = program
+        for node in self.nodes:
+            node.start().wait_ready()
+        check([node.id for node in self.nodes] == self.ids, "a node has another id")
+
+    def write(self, phase):
+        """Each node writes keys, a value and a file. The keys and the file named `deleted` are deleted again."""
+        for member in self.members:
+            node, name = member.node, f"{phase}-{member.node.index}"
+            for space in self.spaces:
+                for key in name, "deleted":
+                    self.ask(node, "PUT", f"/v1/kv/{space}/{key}?wait=2", name.encode())
+                self.ask(node, "DELETE", f"/v1/kv/{space}/deleted?wait=2")
+            self.keys[name] = name.encode()
+            self.values[node.put(name.encode())["key"]] = name.encode()
+            self.files[name] = noise(100_000, len(self.files))
+            for file in name, "deleted":
+                (member.root / file).write_bytes(self.files[name])
+            self.wait_for_files([*self.files, "deleted"])
+            (member.root / "deleted").unlink()
+            self.wait_for_files(self.files)
+
+    def ask(self, node, method, target, body=None):
+        status, _, response = node.ask(method, target, body, {"Content-Type": "application/octet-stream"})
+        check(status == 200, f"{method} {target} on node {node.index}: {status} {response!r}")
+        return response
+
+    def wait_for_files(self, names):
+        wait_for(f"the files {names}", lambda: all(sorted(tree(member.root)) == sorted(names) for member in self.members), 60)
+
+    def share(self, name, entries, since=None):
+        path = make(self.top / name, entries)
+        self.links[name] = self.publisher.json("POST", "/v1/files", {"path": str(path)} | ({"since": self.links[since]} if since else {}))["link"]
+        check(("&patch=" in self.links[name]) == bool(since), self.links[name])
+        return self.links[name]
+
+    def finish(self, number, name, target):
+        check(outcome(self.downloader, number) == "done", str(transfer(self.downloader, number)))
+        check(not differences(self.top / name, target), f"the copy of {name} differs")
+
+    def fetch(self, name, target):
+        self.finish(start(self.downloader, self.links[name], target, overwrite=True), name, target)
+
+    def verify(self):
+        for node in self.nodes:
+            for space in self.spaces:
+                keys = [entry["key"] for entry in node.json("GET", f"/v1/kv/{space}")["entries"]]
+                check({key: self.ask(node, "GET", f"/v1/kv/{space}/{key}") for key in keys} == self.keys, f"node {node.index} has {keys}")
+            check(all(node.get(key) == value for key, value in self.values.items()), f"node {node.index} has lost a value")
+        check({name: content for name, (content, _) in settle(*self.members).items()} == self.files, "the synced folder has changed")
+        listed = {file["name"]: file["state"] for file in self.publisher.json("GET", "/v1/files")["files"]}
+        check(listed == dict.fromkeys(self.links, "shared"), f"the publisher lists {listed}")
+
+
+def release_of(program):
+    return tuple(map(int, re.search(rb"(\d+)\.(\d+)\.", subprocess.check_output([program, "--version"])).groups()))
+
+
+def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
+    if release_of(OLD) < OLDEST:
+        return "SKIPPED: a user can go back only by one release"
+    with Swarm() as swarm:
+        site = Site(swarm)
+        publisher, downloader, copy = site.publisher, site.downloader, site.top / "copy"
+        site.write("new")
+        program = noise(1 << 20, 100)
+        site.share("v1", {"program": program})
+        site.fetch("v1", copy)
+        site.share("v2", {"program": changed(program, 500_000)}, since="v1")
+        site.fetch("v2", copy)
+        # The patch of this update is as large as the new data, so the rollback interrupts the patch itself.
+        link = site.share("v3", {"program": program + noise(LARGE, 101)}, since="v2")
+        update = start_slowly(publisher, downloader, link, copy, 1 << 20, overwrite=True)
+        check(transfer(downloader, update)["state"] != "done", "the update has finished before the rollback")
+
+        site.restart_with(OLD)
+        speed_up(publisher)
+        site.finish(update, "v3", copy)
+        site.verify()
+        site.write("old")
+        site.fetch("v2", site.top / "second")
+        say(publisher, "backup", site.top / "backup", "--passphrase-file", make(site.top / "secret", {"text": b"a long passphrase"}) / "text")
+        download = start_slowly(publisher, downloader, site.share("other", {"data": noise(LARGE, 102)}), site.top / "third", 1 << 20)
+        check(transfer(downloader, download)["state"] != "done", "the download has finished before the upgrade")
+
+        site.restart_with(NEW)
+        speed_up(publisher)
+        site.finish(download, "other", site.top / "third")
+        site.write("again")
+        site.verify()
+        site.fetch("v1", site.top / "fourth")
+        site.fetch("v3", site.top / "second")
+    return None
+
+
+if __name__ == "__main__":
+    main(nothing_is_lost_in_a_rollback_and_a_second_upgrade)
