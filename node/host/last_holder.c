@@ -9,6 +9,7 @@
 #include "overlay/kad/table/table.h"
 
 #define CHECK_INTERVAL GN_MS(400)
+/* A server may be the last holder if at least this many of its peers, and half of all its peers, have stopped. */
 #define STOPPED_MIN (GN_KAD_K / 2U)
 
 static uint64_t count_failures(const struct gn_last_holder *h)

@@ -20,6 +20,7 @@
 #define DELEGATE_ANNOUNCE_EVERY GN_MINUTES(50)
 #define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate carries out the engine's next search. */
 #define DEFER_FIRST GN_SECONDS(45)        /* Longest time for which the first announcement waits for a search. */
+/* In a large topic, only one member in this many announces itself, because all announcements reach the same nodes. */
 #define LISTED_ONE_IN 8U
 #define FOUND_KEPT 4U
 #define RETRY_FIRST GN_SECONDS(2)

@@ -8,6 +8,8 @@
 #include "base/map.h"
 #include "overlay/gossip/outbox.h"
 
+/* The delay before an announced frame is requested adapts to the observed lag. Trees are up to 40 hops deep, so a fixed
+ * delay would request frames that are still in flight. */
 #define GRAFT_DELAY_MIN GN_MS(80)
 #define GRAFT_DELAY_MAX GN_MS(400)
 #define GRAFT_RETRY_MIN GN_MS(300)

@@ -21,9 +21,9 @@
  * most this many seconds old. */
 #define UNSENT_S 10U
 #define AWAIT_S 30U /* The last neighbour receives all of them if it returns within this many seconds. */
-#define DUPLICATES_MAX \
-    3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
-        */
+/* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. Plumtree prunes after one,
+ * but a link that is a detour for one publisher can be the shortest path for another publisher. */
+#define DUPLICATES_MAX 3U
 /* For payloads of more than LARGE bytes, a link is switched to lazy push after this many duplicate messages. */
 #define DUPLICATES_LARGE 1U
 #define LARGE 1200U

@@ -25,8 +25,9 @@
 #define SCORE_FORGED (-50)
 #define SHUFFLE_EVERY GN_SECONDS(30)
 #define SLOW_SHUFFLE_EVERY GN_MINUTES(3)
-/* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find. After
- * SMALL_AFTER such rounds, the next shuffle is sent in round SMALL_RESUME, and then whenever the count has doubled. */
+/* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find, but would
+ * be most of the idle traffic. After SMALL_AFTER such rounds, the next shuffle is sent in round SMALL_RESUME, and then
+ * whenever the count has doubled. */
 #define SMALL_AFTER 3U
 #define SMALL_RESUME 32U
 #define SHUFFLE_ACTIVE 3U

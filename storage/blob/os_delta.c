@@ -19,9 +19,13 @@
 #define FAR_BYTES (UINT64_C(256) * 1024U * 1024U)
 #define FAR_RUN_LEAVES 64U /* The distance between far samples, and the shortest run that justifies them. */
 #define FAR_HITS_MAX 4U
+/* The longest gap of the dense search, which then tests about a sixteenth of the offsets in unrelated data. The dense
+ * search can therefore miss an isolated run of less than 300 KiB, and the far search a run of about 1 MiB. */
 #define GAP_MAX (UINT64_C(256) * 1024U)
 #define GAP_DIVISOR 8U   /* A gap is this fraction of the distance from the last match. */
 #define MOVED_RUN_MIN 3U /* An edit in place that is smaller than a leaf changes at most two leaves. */
+/* Searching unrelated data delays a download, so after this many leaves without a match, only one group in RETRY_EVERY
+ * is searched. One insertion of that size can therefore end most of the reuse. */
 #define FRUITLESS_MAX (UINT64_C(2) * GN_MERKLE_GROUP_LEAVES)
 #define RETRY_EVERY 16U
 
@@ -179,6 +183,7 @@ size_t gn_os_delta_copy(const struct gn_delta *d, const uint8_t *sums)
     return copied;
 }
 
+/* The extent is twice the old length, but is between NEAR_BYTES and FAR_BYTES after the old end. */
 uint64_t gn_os_delta_extent(uint64_t old_length)
 {
     return old_length + gn_min(gn_max(old_length, NEAR_BYTES), FAR_BYTES);

@@ -33,6 +33,8 @@
 #define DIRTY_MAX (UINT64_C(256) << 20U)
 #define SCATTERED_MAX (UINT64_C(16) << 20U)
 #define ROWS_PER_PAGE 16U /* The number of small entries in a page. */
+/* The log may be this many times as large as the index that a checkpoint may have to rewrite. os_space_log.h has the
+ * bounds of that size. */
 #define LOG_PER_INDEX 6U
 #define LARGE_CHECKPOINT (UINT64_C(4) << 20U)
 /* The log is used only while the file can grow by this much more than the estimate, which leaves space for the next

@@ -60,7 +60,9 @@ struct gn_space_topics {
 
     struct gn_envelope_permit permit;
     uint64_t published;
-    uint64_t sent_topics[256]; /* The hashes of the topics of recent messages. */
+    /* The hashes of the topics of recent messages. Two topics that share a slot replace each other, so their messages
+     * keep being sent to the neighbours like first messages. */
+    uint64_t sent_topics[256];
     struct gn_list waiting;
     size_t waiting_len, waiting_bytes;
     struct gn_alarm send;

@@ -6,6 +6,8 @@
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
 
+/* A download is related to a removal that was published within this many seconds. The rule for directories alone would
+ * delete a project before its archive arrives. */
 #define CLOSE_S 12U
 /* A complete pass reads every entry, and a check reads every download for which a removal waits. A pause in proportion
  * to the number of those entries limits their share of the CPU time. */
@@ -13,7 +15,7 @@
 
 /* A key has the table, the writer, the time of arrival, a byte that is 1 for a removal, and a serial number. The value
  * has the path, the time of publication and a tag. The tag is the start of a download's root, or a removal's time of
- * arrival. Version 0.6.0 neither writes nor reads the time of publication. */
+ * arrival. Version 0.6.0 neither writes nor reads the time of publication, and waits for all earlier downloads. */
 enum { WRITER_AT = 1, ARRIVAL_AT = 9, KIND_AT = 17, KEY_LEN = 26, TIME_LEN = 8, TAG_LEN = 8 };
 
 /* A second or a directory. Two changes of one writer are related if they have a common scope. */

@@ -116,7 +116,8 @@ void gn_folder_changes_remove(const struct gn_folder_local *local, struct gn_fol
     update_companions(local, row);
 }
 
-/* The start of a log is useful, whereas the start of a download or a recording looks like a damaged file. */
+/* A file counts as text if its last 4 KiB have no byte below 7. The start of a log is useful, whereas the start of a
+ * download or a recording looks like a damaged file. */
 static bool ends_with_text(const struct gn_folder_disk *disk, const char *path, uint64_t size)
 {
     uint8_t end[4096];

@@ -913,7 +913,8 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     }
 }
 
-/* In a slower network, a silent node is often only distant, and its reply may reveal a Sybil cluster. */
+/* A write passes over a silent node early only if every reply has taken at most this time. In a slower network, a
+ * silent node is often only distant, and its reply may reveal a Sybil cluster. */
 #define HURRY_REPLY_MAX_US GN_MS(100)
 
 /* Counts the replies of the k closest nodes that are neither late nor dead. */

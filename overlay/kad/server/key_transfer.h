@@ -18,7 +18,8 @@
 #include "overlay/msg/msg.h"
 
 /* With 16 replicas, a node fetches the keys within this distance of its id. The unit is a tenth of the mean distance
- * between adjacent nodes. */
+ * between adjacent nodes. The distance exceeds the key's region, because the 17th closest node becomes a holder when
+ * another node leaves. */
 #define GN_KEY_TRANSFER_TENTHS 260U
 /* Maximum number of records that are fetched in one key transfer. It equals the default storage quota of one subnet. */
 #define GN_KEY_TRANSFER_RECORDS 1000U
