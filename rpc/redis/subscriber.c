@@ -16,6 +16,7 @@
 #define KEYSPACE "__keyspace@0__:"
 #define KEYEVENT "__keyevent@0__:"
 #define SHARED_MIN 64U    /* A copy of a shorter payload needs less memory than a reference to it. */
+#define BULK_FROM 256U    /* A session's further subscriptions cannot use the reserve of the space. */
 #define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
 
 struct gn_redis_channel {
@@ -291,7 +292,8 @@ static bool can_be_topic(struct gn_slice name)
 static void add_channel(struct gn_redis_subscriber *s, struct gn_slice name)
 {
     const struct gn_redis_context *c = s->context;
-    const struct gn_api_space_subscribe req = {.space = c->login.space, .topic = name, .is_literal = !uses_patterns(s)};
+    const struct gn_api_space_subscribe req = {
+        .space = c->login.space, .topic = name, .is_literal = !uses_patterns(s), .is_bulk = s->len >= BULK_FROM};
     const struct gn_id hash = hash_channel(name, uses_patterns(s));
     struct gn_redis_channel *channel = gn_alloc_zeroed(NULL, 1, sizeof *channel + name.len);
     if (!channel || gn_map_set(&s->by_hash, &hash, &channel)) {

@@ -36,6 +36,29 @@ def a_connection_has_16384_subscriptions_with_256_patterns():
         swarm.drain()
 
 
+def four_full_connections_leave_16384_subscriptions_to_small_clients():
+    with Swarm() as swarm:
+        node = serve(swarm)
+        clients, names = [], [f"user-{i}" for i in range(16384)]
+
+        def connect(count):
+            clients.append(client := Client(node.redis, token_of(node)))
+            check(count == 0 or subscribe(client, "SUBSCRIBE", names[:count]) == count, f"{count} subscriptions")
+            return client
+
+        for _ in range(4):
+            connect(16384)
+        greedy = connect(256)
+        greedy.socket.sendall(encode("SUBSCRIBE more"))
+        check(greedy.input.read() == b"", "a connection with 257 subscriptions has used the reserve")
+        for _ in range(64):
+            small = connect(256)
+        connect(0).refuses("SUBSCRIBE more", "81920 subscriptions")
+        connect(0).expect("PUBLISH user-255 a", 68)
+        check(small.read() == [b"message", b"user-255", b"a"], "the message")
+        swarm.drain()
+
+
 CHAT = """
 import asyncio, sys, django
 from django.conf import settings
@@ -81,4 +104,5 @@ def django_channels_delivers_to_1000_users_with_a_group_each():
 
 
 if __name__ == "__main__":
-    main(a_connection_has_16384_subscriptions_with_256_patterns, django_channels_delivers_to_1000_users_with_a_group_each)
+    main(a_connection_has_16384_subscriptions_with_256_patterns, four_full_connections_leave_16384_subscriptions_to_small_clients,
+         django_channels_delivers_to_1000_users_with_a_group_each)

@@ -8,7 +8,8 @@
 #include "node/spaces/topics/envelope.h"
 #include "rpc/redis/pattern.h"
 
-#define SUBSCRIBERS_MAX 65536U
+#define SUBSCRIBERS_MAX 81920U
+#define SUBSCRIBERS_RESERVE 16384U /* A few clients with many subscriptions must not lock out the other clients. */
 
 /* A topic's name, with its subscriptions. */
 struct name {
@@ -109,8 +110,10 @@ bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, co
         gn_api_fail(call, GN_E_INVALID, GN_API_TOPIC_INVALID);
         return false;
     }
-    if (all->len == SUBSCRIBERS_MAX) {
-        gn_api_fail(call, GN_E_FULL, "this node already has 65536 subscriptions in the space, which is the limit");
+    if (all->len >= SUBSCRIBERS_MAX - (req->is_bulk ? SUBSCRIBERS_RESERVE : 0)) {
+        gn_api_fail(call, GN_E_FULL,
+                    req->is_bulk ? "the remaining subscriptions in the space are reserved for smaller clients"
+                                 : "this node already has 81920 subscriptions in the space, which is the limit");
         return false;
     }
     const bool is_pattern = !req->is_literal && gn_redis_pattern_prefix(req->topic).len < req->topic.len;
