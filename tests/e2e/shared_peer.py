@@ -210,6 +210,23 @@ def a_peer_of_root_leaves_the_folder_usable_for_its_owner():
     return None
 
 
+def a_peer_of_root_gives_away_no_existing_file_of_root():
+    """The folder's owner can move a private file of root to the name of a lock file, or link an empty one there."""
+    if os.geteuid() != 0:
+        return "SKIPPED: changing an owner needs root"
+    with data_folder() as (swarm, folder):
+        os.mkdir(folder, 0o700)
+        os.chown(folder, 4747, 4747)
+        moved, linked, new = (pathlib.Path(folder, name) for name in (".shared-gate", ".shared-users", ".shared-node"))
+        moved.write_text("secret")
+        linked.touch()
+        os.link(linked, os.path.join(swarm.dir, "original"))
+        with open_peer(folder):
+            owners = [path.stat().st_uid for path in (moved, linked, new)]
+        check(owners == [0, 0, 4747], f"the owners: {owners}")
+    return None
+
+
 # Each line of input names one round. The worker reports a write only after the node has acknowledged it.
 WORKER = PRELUDE + """
 import random
@@ -281,4 +298,4 @@ if __name__ == "__main__":
     main(the_node_outlives_its_starter_and_stops_after_its_last_user, different_options_replace_only_an_unused_node,
          the_next_call_restarts_a_dead_node, a_node_of_the_command_is_used_but_never_started,
          a_program_in_the_path_must_have_the_packages_version, a_peer_of_root_leaves_the_folder_usable_for_its_owner,
-         sixteen_processes_open_and_close_the_peer_while_some_are_killed)
+         a_peer_of_root_gives_away_no_existing_file_of_root, sixteen_processes_open_and_close_the_peer_while_some_are_killed)
