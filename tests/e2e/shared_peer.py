@@ -5,7 +5,6 @@ import fcntl
 import os
 import pathlib
 import random
-import shutil
 import signal
 import socket
 import subprocess
@@ -111,9 +110,12 @@ def the_node_outlives_its_starter_and_stops_after_its_last_user():
         with open(os.path.join(folder, ".shared-users")) as users:
             raises(BlockingIOError, fcntl.flock, users, fcntl.LOCK_EX | fcntl.LOCK_NB)  # The forked child is still a user.
         check(node_pid(folder) == pid, "the node was restarted")
+        began = time.monotonic()
+        open_peer(folder).close()
         os.close(write_end)
         os.waitpid(child, 0)
         wait_for("the node's stop", lambda: not processes_of(folder), 20)
+        check(time.monotonic() - began >= 3, "the node did not wait three seconds for a new user")
         check(not os.path.exists(os.path.join(folder, "api.sock")), "the node did not stop cleanly")
         raises(ghostnet.Unavailable, peer.status)  # A closed peer starts no node.
 
@@ -159,8 +161,10 @@ def the_next_call_restarts_a_dead_node():
         check(space.get("key") == b"value", "the blocking peer")
         check(asyncio.run(read_concurrently(folder)) == [b"value"] * 8, "the asyncio peer")
         check(len(processes_of(folder)) == 1, "several nodes are running")
-        shutil.rmtree(folder)
-        check("deleted" in raises(ghostnet.Unavailable, lambda: wait_for("an error", lambda: not space.get("key"))), "a deleted folder")
+        os.rename(folder, folder + ".old")  # The node could create a file during a recursive deletion.
+        wait_for("the node's end", lambda: not processes_of(folder))
+        # A call that reaches the exiting node reports only a closed connection.
+        wait_for("the error for a deleted folder", lambda: "deleted" in raises(ghostnet.Unavailable, space.get, "key"))
 
 
 def a_node_of_the_command_is_used_but_never_started():
@@ -250,8 +254,9 @@ def sixteen_processes_open_and_close_the_peer_while_some_are_killed():
         """Returns true if the node is still stopping. The incomplete request prolongs that state."""
         until = time.monotonic() + 30 * PATIENCE
         request = requests.enter_context(socket.socket(socket.AF_UNIX))
-        request.connect(os.path.join(folder, "api.sock"))
-        request.sendall(b"PUT /v1/kv/app/k HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\nContent-Length: 9\r\n\r\n")
+        with contextlib.suppress(FileNotFoundError, ConnectionError):  # On a loaded machine, the node may have stopped already.
+            request.connect(os.path.join(folder, "api.sock"))
+            request.sendall(b"PUT /v1/kv/app/k HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\nContent-Length: 9\r\n\r\n")
         while os.path.getsize(os.path.join(folder, ".shared-node")) > 0:
             check(time.monotonic() < until, "the unused node does not stop")
             time.sleep(0.005)

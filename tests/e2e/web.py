@@ -201,9 +201,10 @@ def idle_connections_yield_before_the_busy_ones_of_a_large_address():
     with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
         url = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1]).url
         busy = [hold_connection(stack, url, "127.0.0.2")[0] for _ in range(20)]
-        for number in range(236):
+        for number in range(235):
             stack.enter_context(socket.create_connection((url.hostname, url.port), WAIT, (f"127.0.1.{1 + number}", 0)))
-        time.sleep(1)  # A connection counts as idle after 100 ms.
+        check(hold_connection(stack, url, "127.0.0.4")[1] == b"404", "the last connection was refused")  # The others have been accepted.
+        time.sleep(0.2)  # A connection counts as idle after 100 ms.
         check(hold_connection(stack, url, "127.0.0.3")[1] == b"404", "a new visitor was refused")
         check(all(is_still_served(conn, url) for conn in busy), "a busy connection was closed")
 
@@ -497,7 +498,7 @@ def a_removed_device_cannot_use_a_gateway_whose_options_list_it():
         check(b"the device is refused" in removal.stdout + removal.stderr, f"remove: {removal}")
         gateway.stop()
         gateway.start().wait_ready()
-        alice.run("send", "--web", "a", "--via", gateway.address, "--timeout", "5s", code=6)
+        alice.run("send", "--web", "a", "--via", gateway.address, "--timeout", f"{WAIT // 2}s", code=6)
 
 
 @extended

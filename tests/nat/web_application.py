@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 
 from libnat import Lab, enter
 from libswarm import PATIENCE, PROGRAM, check, main, wait_for
@@ -84,10 +85,12 @@ def follow_recipe(machines):
         elif "$ " not in following:  # The other machine may receive the write a moment later.
             wait_for(f"the output {following}", lambda: machines[name].run(command) == following)
         elif "-HUP" in command:
-            node, workers = web1.node_pid(), web1.workers()
+            node, workers, began = web1.node_pid(), web1.workers(), time.monotonic()
             web1.run(command)
             wait_for("new workers", lambda: web1.visit("nobody") and len(web1.workers()) == 2 and not web1.workers() & workers, 60)
-            check(web1.visit("nobody") == '"Welcome, guest"' and web1.node_pid() == node, "the reload has restarted the node")
+            check(web1.visit("nobody") == '"Welcome, guest"', "the response of a new worker")
+            # The node waits three seconds for a new user, and workers can start more slowly on a loaded machine.
+            check(web1.node_pid() == node or time.monotonic() - began >= 3, "the reload has restarted the node")
         elif prompt:
             machines[name].run(command)
 

@@ -128,11 +128,36 @@ static bool has_failed_often(void *failures)
     return rig.client->counters.failures >= *(const uint64_t *)failures;
 }
 
+static struct gn_http_origin *only_origin(void)
+{
+    return GN_CONTAINER_OF(rig.client->origins.ends.next, struct gn_http_origin, node);
+}
+
+static struct gn_http_link *first_link(void)
+{
+    return GN_CONTAINER_OF(only_origin()->links.ends.next, struct gn_http_link, node);
+}
+
+static bool is_handshaking(void *data)
+{
+    (void)data;
+    return only_origin()->links_len > 0 && first_link()->state == GN_HTTP_LINK_HANDSHAKING;
+}
+
+/* Lets the next TLS handshake time out. On a loaded machine, a short timeout could expire before that handshake. */
+static void expire_handshake(void)
+{
+    uint64_t failures = rig.client->counters.failures + 1U;
+    assert_true(gn_http_peer_run(&rig.loop, is_handshaking, NULL));
+    gn_http_turns_set(&rig.client->turns, &first_link()->timer, gn_http_turns_now(&rig.client->turns));
+    assert_true(gn_http_peer_run(&rig.loop, has_failed_often, &failures));
+}
+
 /* Ends the pool's only connection, or lets its PING be overdue now instead of in ten seconds. */
 static void lose_connection(bool is_silent)
 {
-    struct gn_http_origin *o = GN_CONTAINER_OF(rig.client->origins.ends.next, struct gn_http_origin, node);
-    struct gn_http_link *l = GN_CONTAINER_OF(o->links.ends.next, struct gn_http_link, node);
+    struct gn_http_origin *o = only_origin();
+    struct gn_http_link *l = first_link();
     gn_http_turns_ref(&rig.client->turns, true); /* An idle client does not keep its loop running. */
     gn_http_peer_settle(&rig.loop);
     assert_int_equal(o->links_len, 1);
@@ -165,16 +190,14 @@ static void requests_outlast_the_handshake_timeout_only_after_an_overdue_ping(vo
     assert_int_equal(gn_client_rig_ask(&rig, &running, &post), GN_OK);
     expect_served(&running);
     for (int is_busy = 1; is_busy >= 0; is_busy--) { /* An idle connection closes when its PING is overdue. */
-        uint64_t failures = rig.client->counters.failures + 2U;
-        rig.client->config.connect_timeout_us = GN_MS(100);
         assert_int_equal(is_busy ? gn_client_rig_ask(&rig, &running, &post) : GN_OK, GN_OK);
         lose_connection(true);
         assert_int_equal(gn_client_rig_ask(&rig, &waiting, &post), GN_OK);
         assert_int_equal(gn_client_rig_ask(&rig, &single, &(struct gn_http_request){.url = url, .tries_max = 1}),
                          GN_OK);
-        assert_true(gn_http_peer_run(&rig.loop, has_failed_often, &failures));
+        expire_handshake();
+        expire_handshake();
         assert_int_equal(gn_client_rig_wait(&rig, &single), GN_E_TIMEOUT);
-        rig.client->config.connect_timeout_us = GN_SECONDS(10);
         expect_served(&waiting);
         expect_served(&running);
     }
