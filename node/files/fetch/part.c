@@ -187,6 +187,11 @@ bool gn_files_part_is_finishing(const struct gn_files_part *g)
     return g->want_finish || g->state == GN_FILES_PART_FINISHING;
 }
 
+bool gn_files_part_is_working(const struct gn_files_part *g)
+{
+    return g->busy || g->works > 0;
+}
+
 bool gn_files_part_is_other_kind(const struct gn_files_part *g)
 {
     return g->disk.other_kind;

@@ -88,6 +88,8 @@ void gn_files_part_end(struct gn_files_part *g, bool discard);
 enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
 /* Returns true if the file is being moved to its target, or will be moved after its last worker job. */
 bool gn_files_part_is_finishing(const struct gn_files_part *g);
+/* Returns true while a worker job for the file is queued or running. */
+bool gn_files_part_is_working(const struct gn_files_part *g);
 /* Returns true if `finished` reported GN_E_UNSUPPORTED because a supposed file is a manifest, or the reverse. */
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
 /* Returns true if GN_E_REFUSED was reported to protect the files in the data folder. */

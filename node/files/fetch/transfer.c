@@ -448,6 +448,8 @@ static void skip_missing_bitmap(struct gn_files_transfer *t, gn_time_us now)
     if (!t->fetch || t->phase != PHASE_BITMAP || t->status.wait != GN_FILES_WAIT_PROVIDERS ||
         !gn_files_providers_are_exhausted(t->providers))
         return;
+    if (gn_files_part_is_working(t->active.files[0].part))
+        return; /* A provider may have just delivered the bitmap, and then no longer counts as slow. */
     if (gn_files_providers_have_slow(t->providers) && gn_time_sub(now, t->status.progress_at) < BITMAP_TIMEOUT)
         return;
     gn_fetch_file_remove(t->fetch, t->active.files[0].number);

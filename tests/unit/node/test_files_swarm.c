@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/files/state.h"
@@ -35,16 +36,21 @@ static int end(void **state)
     return 0;
 }
 
-/* A link to the file with these nodes as peers, in this order. */
+/* Writes the link to `uri`, with these nodes as peers in this order. */
+static void print_link(struct gn_file_link *link, const unsigned *nodes, size_t len)
+{
+    for (link->peers_len = 0; link->peers_len < len; link->peers_len++) {
+        struct gn_host *host = w.nodes[nodes[link->peers_len]].host;
+        struct gn_addr listen[2];
+        (void)gn_host_listen(host, listen);
+        link->peers[link->peers_len] = (struct gn_contact){.id = *gn_host_id(host), .addr = listen[0]};
+    }
+    gn_file_link_print(uri, link);
+}
+
 static void link_to(const struct gn_id *root, const unsigned *nodes, size_t len)
 {
-    struct gn_file_link link = {.root = *root, .peers_len = len};
-    for (size_t i = 0; i < len; i++) {
-        struct gn_addr listen[2];
-        (void)gn_host_listen(w.nodes[nodes[i]].host, listen);
-        link.peers[i] = (struct gn_contact){.id = *gn_host_id(w.nodes[nodes[i]].host), .addr = listen[0]};
-    }
-    gn_file_link_print(uri, &link);
+    print_link(&(struct gn_file_link){.root = *root}, nodes, len);
 }
 
 static void start_villain(enum villainy how)
@@ -196,6 +202,54 @@ static void a_provider_is_not_blamed_for_our_own_slow_threads(void **state)
     assert_int_equal(a.dropped, 0);
     assert_int_equal(villain.requests, BLOCKS); /* each block once */
     uv_sem_destroy(&gate);
+}
+
+#define BITMAP_SEARCH_MS 6000U /* A download searches for a missing bitmap for less than this time. */
+
+/* Node 0 shares a folder in which every second file is private, but only the villain has the folder's bitmap. */
+static void share_without_bitmap(struct gn_file_link *out)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    assert_int_equal(mkdir(world_path(&w, "sites"), 0755), 0);
+    for (unsigned i = 0; i < 120U; i++) {
+        (void)snprintf(path, sizeof path, "sites/%03u", i);
+        world_text(world_path(&w, path), path);
+        assert_int_equal(chmod(world_path(&w, path), i % 2U ? 0644 : 0600), 0);
+    }
+    assert_int_equal(world_share(&w, 0, &a, world_path(&w, "sites")), GN_OK);
+    assert_int_equal(gn_file_link_parse(out, a.link, strlen(a.link)), GN_OK);
+    const struct gn_id bitmap = gn_files_bitmap_id(&out->bitmap);
+    assert_int_equal(gn_files_own_path(&w.nodes[0].files->env, path, &bitmap), GN_OK);
+    assert_int_equal(rename(path, src), 0);
+    gn_files_item_remove(w.nodes[0].files->catalog, &bitmap);
+    start_villain(VILLAIN_HONEST);
+}
+
+static void a_bitmap_is_not_skipped_while_it_is_being_written(void **state)
+{
+    static const unsigned peers[] = {0, 2};
+    struct gn_file_link link;
+    struct stat st;
+    uv_work_t blockers[POOL_THREADS];
+    (void)state;
+    (void)umask(022);
+    share_without_bitmap(&link);
+    link_to(&link.root, peers, 1); /* The villain cannot serve the manifest, so node 1 fetches it in advance. */
+    assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
+    print_link(&link, peers, 2);
+    assert_int_equal(uv_sem_init(&gate, 0), 0);
+    assert_int_equal(world_fetch(&w, 1, &a, uri, world_path(&w, "copy")), GN_OK);
+    const uint64_t transfer = a.id;
+    assert_true(world_run_until(&w, is_asked, NULL));
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        assert_int_equal(uv_queue_work(&w.loop, &blockers[i], stand_still, NULL), 0);
+    world_run_for(&w, BITMAP_SEARCH_MS);
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        uv_sem_post(&gate);
+    assert_int_equal(world_wait(&w, 1, &a, transfer), GN_OK);
+    uv_sem_destroy(&gate);
+    assert_int_equal(stat(world_path(&w, "copy/119"), &st), 0);
+    assert_int_equal(st.st_mode & 0777, 0644);
 }
 
 static bool has_large_window(void *data)
@@ -536,6 +590,7 @@ int main(void)
         T(a_wrong_size_hint_does_not_affect_the_download),
         T(a_prefetched_block_is_verified_before_it_is_written),
         T(a_provider_is_not_blamed_for_our_own_slow_threads),
+        T(a_bitmap_is_not_skipped_while_it_is_being_written),
         T(wrong_bytes_are_noticed_and_the_malicious_node_is_dropped),
         T(wrong_proofs_are_noticed),
         T(a_wrong_root_is_noticed),
