@@ -11,7 +11,7 @@ import time
 
 from libswarm import SANITIZED, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, post
-from updates import KIB, MIB, changed, noise, outcome, served, start, transfer
+from updates import KIB, MIB, changed, noise, outcome, served, speed_up, start, transfer
 
 FORCE = "--force", "--delete"
 
@@ -357,6 +357,21 @@ def a_download_shows_progress_while_its_patch_arrives():
         check(values == sorted(values) and len({have for have in values if 0 < have < MIB}) >= 3, f"unexpected progress: {values}")
 
 
+@extended
+def a_slow_patch_is_not_reported_as_a_search():
+    """A block takes longer than a download waits before it reports a stall."""
+    old = {"a": noise(MIB)}
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, old, {"a": old["a"] + noise(MIB, 1)})
+        expect(node.cli("ls", link))  # As in a repeated update, the transfer then needs providers only for the patch.
+        expect(publisher.cli("limits", "up=30kB"))
+        number = start(node, link, top / "copy", reuse=str(top / "v1"))
+        wait_for("a provider", lambda: transfer(node, number)["providers"] == 1)
+        wait_for("most of a block", lambda: transfer(node, number)["transferred"] > 300 * KIB, 60)
+        speed_up(publisher)
+        check(outcome(node, number) == "done" and "files.transfer.waits" not in log_of(node), node.tail())
+
+
 def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
     old = {"a": noise(MIB), "b": noise(MIB, 1)}
     with nodes(2) as (top, publisher, node):
@@ -441,4 +456,4 @@ if __name__ == "__main__":
          a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version, a_download_shows_progress_while_its_patch_arrives,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch, regular_updates_of_a_file_leave_only_eight_patches,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
-         a_patch_for_a_large_file_needs_less_than_100_mb)
+         a_slow_patch_is_not_reported_as_a_search, a_patch_for_a_large_file_needs_less_than_100_mb)

@@ -49,7 +49,7 @@ static void show_transfer(struct progress_stream *s, const char *name, const jso
     const double have = gn_cli_number(p, "have"), size = gn_cli_number(p, "size");
     if (strcmp(gn_cli_text(p, "state"), "searching") == 0)
         show_search(s, name, p);
-    else if (gn_cli_number(p, "providers") < 1 && have < size)
+    else if (gn_cli_number(p, "providers") < 1 && have < size && strcmp(gn_cli_text(p, "state"), "verifying") != 0)
         show_search(s, name, p);
     else
         gn_progress_update(&s->bar, name, (uint64_t)have, (uint64_t)size, (uint64_t)gn_cli_number(p, "rate"));

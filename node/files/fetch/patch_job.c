@@ -574,6 +574,14 @@ bool gn_files_patch_job_is_working(const struct gn_files_patch_job *job)
     return job && job->is_working;
 }
 
+uint32_t gn_files_patch_job_connected(const struct gn_files_patch_job *job)
+{
+    struct gn_fetch_stats stats = {0};
+    if (job && job->fetch)
+        gn_fetch_stats(job->fetch, &stats);
+    return stats.connected;
+}
+
 static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
 {
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);

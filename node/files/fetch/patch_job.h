@@ -40,6 +40,8 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
 struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *job, uint32_t entry);
 /* Returns true while a worker thread reads the index or hashes the old files. */
 bool gn_files_patch_job_is_working(const struct gn_files_patch_job *job);
+/* Returns the number of providers to which the job is connected. */
+uint32_t gn_files_patch_job_connected(const struct gn_files_patch_job *job);
 /* Handles the timeouts, and limits the requests in flight to `window` bytes. */
 void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn_time_us now);
 /* Adds a complete patch to the catalog, if the catalog has its version and that version has no other patch. */

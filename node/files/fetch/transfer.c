@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/name.h"
 #include "base/os_clock.h"
 #include "node/files/catalog/eviction.h"
@@ -882,11 +883,10 @@ static void on_patch_received(void *owner, uint64_t wire_bytes, uint64_t written
 {
     struct gn_files_transfer *t = owner;
     t->transferred += wire_bytes;
-    if (written == 0)
-        return;
     t->patch_bytes += written;
-    t->status.progress_at = gn_os_clock_now();
-    note_written(t, UINT32_MAX, written);
+    t->status.progress_at = gn_os_clock_now(); /* The job detects a stalled patch by itself. */
+    if (written > 0)
+        note_written(t, UINT32_MAX, written);
 }
 
 /* Returns true if the files must wait for on_patch_planned. */
@@ -1624,6 +1624,7 @@ void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api
     struct gn_fetch_stats stats = {0};
     if (t->fetch)
         gn_fetch_stats(t->fetch, &stats);
+    const uint32_t patch_providers = gn_files_patch_job_connected(t->patch);
     *out = (struct gn_api_transfer){.id = t->id,
                                     .root = t->link.root,
                                     .name = t->link.name,
@@ -1632,7 +1633,7 @@ void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api
                                     .size = t->total,
                                     .have = count_have(t),
                                     .rate = t->status.rate,
-                                    .providers = stats.connected,
+                                    .providers = (uint32_t)gn_max(stats.connected, patch_providers),
                                     .dropped = t->dropped,
                                     .err = t->err,
                                     .detail = t->status.detail[0] ? t->status.detail : NULL,
