@@ -173,11 +173,11 @@ static enum gn_err build_piece(struct gn_diff *d, size_t *len, struct gn_blob *f
 static enum gn_err append_piece(struct gn_diff *d, size_t len)
 {
     if (d->fd < 0) {
-        if ((size_t)snprintf(d->path, sizeof d->path, "%s" TEMPORARY, d->env->path) < sizeof d->path)
-            d->fd = mkostemps(d->path, (int)strlen(".tmp"), O_CLOEXEC);
+        const bool fits = (size_t)snprintf(d->path, sizeof d->path, "%s" TEMPORARY, d->env->path) < sizeof d->path;
+        d->fd = fits ? mkostemps(d->path, (int)strlen(".tmp"), O_CLOEXEC) : -1;
         if (d->fd < 0) {
             d->path[0] = '\0';
-            return errno ? gn_err_from_errno(errno) : GN_E_LIMIT;
+            return fits ? gn_err_from_errno(errno) : GN_E_LIMIT;
         }
     }
     gn_patch_record_set_piece(d->index + d->record_at, d->group, len);
