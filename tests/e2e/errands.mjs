@@ -216,7 +216,9 @@ async function aNewVersionIsSharedWithAPatch() {
   await desk.inspect("patch");
   await desk.click("Share table-2");
   await desk.row("table-2").waitFor();
-  assert.match(desk.run("files", "--json"), /name=table-2[^"]*&patch=/);
+  // The file is listed before its patch is complete.
+  for (const end = Date.now() + 60000; !/name=table-2[^"]*&patch=/.test(desk.run("files", "--json")); await desk.page.waitForTimeout(100))
+    assert.ok(Date.now() < end, "the link has no patch");
 }
 
 async function filesAreSentWithACode() {

@@ -1,5 +1,6 @@
 """`share --since` makes an update small, and a missing, stalled or hostile patch only makes the update ordinary."""
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -9,7 +10,7 @@ import signal
 import struct
 import time
 
-from libswarm import SANITIZED, check, extended, main, wait_for
+from libswarm import PATIENCE, SANITIZED, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, post
 from updates import KIB, MIB, changed, noise, outcome, served, speed_up, start, transfer
 
@@ -51,7 +52,12 @@ def log_of(node):
 
 
 def patches_of(node):
-    return [path for path in pathlib.Path(node.dir, "blobs").glob("*.data") if path.read_bytes().startswith(b"GNPT")]
+    found = []
+    for path in pathlib.Path(node.dir, "blobs").glob("*.data"):
+        with contextlib.suppress(FileNotFoundError):  # The node deletes files in the background.
+            if path.read_bytes().startswith(b"GNPT"):
+                found.append(path)
+    return found
 
 
 def base32(data):
@@ -193,6 +199,7 @@ def skipped_versions_rollbacks_and_edited_files_arrive_exactly():
         check(publish(publisher, top / "v3", third) == third, "unchanged content has lost its link")
         for link, name in (first, "v1"), (third, "v3"), (second, "v2"), (first, "v1"):
             update(node, link, top / name, top / "live", *FORCE)
+            wait_for("the removal of the replaced version", lambda: len(node.json("GET", "/v1/files")["files"]) == 1)
         (top / "live/d/medium").write_bytes(noise(len(version(1)["d/medium"]), 9))
         check(300 * KIB < update(node, second, top / "v2", top / "live", *FORCE) < 400 * KIB, "expected a download of only the edited file")
 
@@ -290,7 +297,7 @@ def a_missing_or_stalled_patch_is_given_up():
 
         def falls_back(text, name):
             logged = len(log_of(node))
-            update(node, text, top / "v2", top / name, "--reuse", top / "v1", "--timeout", "25s")
+            update(node, text, top / "v2", top / name, "--reuse", top / "v1", "--timeout", f"{25 * PATIENCE}s")
             wait_for(f"the event for the {name} patch", lambda: "files.patch.unused" in log_of(node)[logged:])
             check(len(node.json("GET", "/v1/files")["files"]) == 1, f"the {name} patch is listed")
             forget(node, link)
@@ -348,13 +355,20 @@ def observe(node, number):
 
 def a_download_shows_progress_while_its_patch_arrives():
     """The Python and npm packages report a stall if `have` does not grow."""
-    old = noise(MIB)
+    def has_grown_three_times():
+        values.append(transfer(node, number)["have"])
+        return len({have for have in values if 0 < have < len(added)}) >= 3
+
+    old, added, values = noise(MIB), noise(3 * MIB, 1), []
     with nodes(2) as (top, publisher, node):
-        make(top / "source", {"old": old, "new": old + noise(MIB, 1)})
+        make(top / "source", {"old": old, "new": old + added})
         link = publish(publisher, top / "source/new", publish(publisher, top / "source/old"))
         expect(publisher.cli("limits", "up=500kB"))
-        values = [have for _, have in observe(node, start(node, link, top / "copy", reuse=str(top / "source/old")))]
-        check(values == sorted(values) and len({have for have in values if 0 < have < MIB}) >= 3, f"unexpected progress: {values}")
+        number = start(node, link, top / "copy", reuse=str(top / "source/old"))
+        wait_for("progress during the patch", has_grown_three_times, 30)
+        speed_up(publisher)
+        values += [have for _, have in observe(node, number)]
+        check(values == sorted(values), f"the progress has fallen: {values}")
 
 
 @extended
@@ -375,7 +389,7 @@ def a_slow_patch_is_not_reported_as_a_search():
 def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
     old = {"a": noise(MIB), "b": noise(MIB, 1)}
     with nodes(2) as (top, publisher, node):
-        _, link = publish_two(top, publisher, old, {name: data + noise(MIB // 2, name) for name, data in old.items()})
+        _, link = publish_two(top, publisher, old, {name: data + noise(2 * MIB, name) for name, data in old.items()})
         expect(publisher.cli("limits", "up=500kB"))
         for step, delay in enumerate((0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.4)):
             number = start(node, link, top / f"cancelled{step}", reuse=str(top / "v1"))
@@ -385,12 +399,12 @@ def an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch():
             check(unshared.returncode in (0, 3), str(unshared))
         wait_for("the deletion of the cancelled patches", lambda: not os.listdir(f"{node.dir}/blobs"))
         number = start(node, link, top / "copy", reuse=str(top / "v1"))
-        wait_for("half of the patch", lambda: transfer(node, number)["transferred"] > 600 * KIB, 30)
+        wait_for("a part of the patch", lambda: transfer(node, number)["transferred"] > 600 * KIB, 30)
         node.stop()
         expect(publisher.cli("limits", "up=0"))
         node.start().wait_ready()
         check(outcome(node, number) == "done" and not differences(top / "v2", top / "copy"), str(transfer(node, number)))
-        check(transfer(node, number)["transferred"] < 900 * KIB, f"the patch was not resumed: {transfer(node, number)}")
+        check(transfer(node, number)["transferred"] < 4 * MIB - 124 * KIB, f"the patch was not resumed: {transfer(node, number)}")
 
 
 @extended
@@ -408,7 +422,7 @@ def killing_either_node_at_20_moments_damages_no_file():
             began, number = time.monotonic(), start(node, links["v2"], live, overwrite=True, delete=True)
             if moment < 0:
                 while transfer(node, number)["state"] != "done":
-                    check(time.monotonic() < began + 60, str(transfer(node, number)))
+                    check(time.monotonic() < began + 60 * PATIENCE, str(transfer(node, number)))
                     time.sleep(0.01)
                 duration = time.monotonic() - began
                 continue

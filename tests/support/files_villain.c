@@ -172,7 +172,7 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
         send_bad_frame(s, v->how == VILLAIN_HUGE_FRAME ? UINT32_MAX : 1000U);
     else if (v->how == VILLAIN_WRONG_LENGTH)
         refuse_range(s, GN_FILE_WIRE_NOT_HERE);
-    else if (v->requests <= 32U && (v->refused >> (v->requests - 1U) & 1U))
+    else if (v->refused >> (v->requests < 32U ? v->requests - 1U : 31U) & 1U)
         refuse_range(s, GN_FILE_WIRE_BUSY);
     else if (v->how != VILLAIN_SILENT)
         say_range(s, r);

@@ -41,7 +41,7 @@ struct villain {
     unsigned sums_requests;
     unsigned proof_requests, swarm_requests; /* The requests for ranges with the flag WANT_PROOF or IN_BLOCKS. */
     unsigned held_until;      /* After the first range, no reply is sent until this many ranges have been requested. */
-    uint32_t refused;         /* The requests for ranges that get BUSY. Bit 0 refuses the first request. */
+    uint32_t refused;         /* Bit N refuses request N + 1 with BUSY, and the last bit also all later requests. */
     unsigned honest_requests; /* VILLAIN_WRONG_BYTE starts to lie after this many ranges. */
 };
 

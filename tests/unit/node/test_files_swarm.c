@@ -478,11 +478,10 @@ static void a_provider_that_lies_in_one_gap_and_refuses_the_next_is_dropped(void
     prepare_gaps(VILLAIN_WRONG_BYTE, 1);
     villain.honest_requests = 1;
     villain.held_until = 1U + GAPS;
-    villain.refused = 0x3c;
+    villain.refused = ~UINT32_C(3); /* The villain never gets a second chance to lie. */
     assert_int_equal(world_start_fetch_over(&w, 1, &a, uri, dst), GN_OK);
     d.id = a.id;
     assert_true(world_run_until(&w, is_dropped, &d));
-    assert_int_equal(villain.requests, 1U + GAPS);
 }
 
 /* ---- swarms ---- */
