@@ -12,7 +12,7 @@
 #define PINGS_MAX 128U /* Maximum number of pings in flight, and the burst of the rate limit. */
 #define PINGS_PER_S 32U
 #define AFTER_FAILURE 16U /* Number of further providers that are pinged after a failed ping. */
-/* The same number if the provider has renewed its record since its last failed ping. Such a provider is probably
+/* Replaces AFTER_FAILURE if the provider has renewed its record since its last failed ping. Such a provider is probably
  * running behind a NAT, so its failure does not suggest that other providers have departed. */
 #define AFTER_EXPECTED_FAILURE 2U
 #define RESULTS_MAX 16384U /* A table with this many results is emptied. */

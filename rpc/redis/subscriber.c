@@ -16,7 +16,7 @@
 #define KEYSPACE "__keyspace@0__:"
 #define KEYEVENT "__keyevent@0__:"
 #define SHARED_MIN 64U    /* A copy of a shorter payload needs less memory than a reference to it. */
-#define BULK_FROM 256U    /* A session's further subscriptions cannot use the reserve of the space. */
+#define BULK_FROM 256U    /* A session with this many subscriptions cannot use the reserve of the space. */
 #define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
 
 struct gn_redis_channel {
