@@ -40,9 +40,7 @@ build_static() {
     [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, whose static libraries it uses"
     need build
     install_missing bzip2
-    make_sysroot "$1"
-    grep -q -- '-security$' "$(sysroot_of "$1")/suites" ||
-        die "apt has no list of Debian's security updates. Add the suite bookworm-security to apt's sources, or see build/log/sysroot-$1.log"
+    make_patched_sysroot "$1"
     unpack_qrencode "$(sysroot_of "$1")"
     configure_cross "$1" "$folder" --preset release -DGN_PRESET=static -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF \
         -DCMAKE_C_FLAGS_RELWITHDEBINFO='-O2 -DGN_STATIC' -DGN_STATIC_SYSROOT="$(sysroot_of "$1")"

@@ -17,6 +17,7 @@ sysroot_of() { echo "$root/build/sysroot/$1"; }
 # make_sysroot ARCH: downloads the current development packages of ARCH and unpacks them. Nothing is installed on this machine.
 # Each package has a file in the folder "index", with its control fields, an empty line and its paths.
 # The file "packages" lists the unpacked versions, and the file "suites" lists Debian's suites from which apt has chosen them.
+# If apt cannot list the packages, an existing sysroot is kept, and the list of suites is empty.
 make_sysroot() {
     local sysroot state log package versions libraries=()
     sysroot=$(sysroot_of "$1")
@@ -31,8 +32,12 @@ make_sysroot() {
     local apt=(apt-get -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
         -o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
     local download=("${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}")
-    { "${apt[@]}" update && versions=$("${download[@]}" -qq --print-uris | cut -d ' ' -f 2 | LC_ALL=C sort); } >"$log" 2>&1 ||
-        die "cannot list the libraries of $1: see build/log/sysroot-$1.log"
+    if ! { "${apt[@]}" update && versions=$("${download[@]}" -qq --print-uris | cut -d ' ' -f 2 | LC_ALL=C sort); } >"$log" 2>&1; then
+        [ -e "$sysroot/packages" ] || die "cannot list the libraries of $1: see build/log/sysroot-$1.log"
+        say "the libraries of $1 cannot be updated: see build/log/sysroot-$1.log"
+        : >"$sysroot/suites"
+        return
+    fi
     if [ "$(cat "$sysroot/packages" 2>/dev/null)" != "$versions" ]; then
         say "unpacking the libraries of $1 into ${sysroot#"$root"/}"
         "${download[@]}" >>"$log" 2>&1 || die "cannot download the libraries of $1: see build/log/sysroot-$1.log"
@@ -42,6 +47,13 @@ make_sysroot() {
     # shellcheck disable=SC2016 # expanded by apt-get
     "${apt[@]}" indextargets --format '$(RELEASE)' 'Created-By: Packages' 'Origin: Debian' | sort -u >"$sysroot/suites"
     rm -rf "$state"
+}
+
+# make_patched_sysroot ARCH: also requires Debian's security updates. Use this function for every file that contains the libraries.
+make_patched_sysroot() {
+    make_sysroot "$1"
+    grep -q -- '-security$' "$(sysroot_of "$1")/suites" ||
+        die "apt has no list of Debian's security updates. Add that suite to apt's sources, or see build/log/sysroot-$1.log"
 }
 
 # unpack_sysroot SYSROOT FOLDER: replaces the sysroot with the contents of the packages in FOLDER.

@@ -95,7 +95,7 @@ build_tarball() {
         build release ghostnet ghostnet-world
     else
         folder=$root/build/release-$1 sysroot=$(sysroot_of "$1")
-        make_sysroot "$1"
+        make_patched_sysroot "$1"
         configure_cross "$1" "$folder" --preset release -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF
         say "building build/release-$1"
         ninja -C "$folder" -j "$jobs" ghostnet ghostnet-world >&2
