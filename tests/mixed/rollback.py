@@ -102,8 +102,6 @@ def release_of(program):
 
 
 def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
-    if release_of(OLD) < OLDEST:
-        return "SKIPPED: a user can go back only by one release"
     with Swarm() as swarm:
         site = Site(swarm)
         publisher, downloader, copy = site.publisher, site.downloader, site.top / "copy"
@@ -135,8 +133,10 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         site.verify()
         site.fetch("v1", site.top / "fourth")
         site.fetch("v3", site.top / "second")
-    return None
 
 
 if __name__ == "__main__":
-    main(nothing_is_lost_in_a_rollback_and_a_second_upgrade)
+    if release_of(OLD) < OLDEST:  # main() would report a failure, because no case would pass.
+        print("The rollback is not tested, because a user can go back only by one release.")
+    else:
+        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade)
