@@ -72,9 +72,8 @@ static bool has_seen_before(const struct history *h, const struct write *deletio
     return true;
 }
 
-/* A purged deletion does not override a value that a new member wrote before its first sync. See "Long absences" in
- * docs/reference/spaces.md. That member has missed the purge, and the deleter has never seen the member's last value.
- */
+/* A purged deletion does not override a member's last value if that member has missed the purge, and the deleter has
+ * never seen the value. See "Long absences" in docs/reference/spaces.md. */
 static bool survives_purge(const struct history *h, const struct write *value, const struct write *deletion)
 {
     if (!deletion->is_delete || value->state != WRITE_ACKNOWLEDGED || value->node == deletion->node ||
