@@ -562,8 +562,10 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
     if (!err && gn_spaces_marker_check(why, path))
         return GN_E_IO;
-    if (!err)
+    if (!err) {
+        gn_spaces_marker_warn(&n->log, path);
         err = gn_spaces_new(&n->spaces, detail, &config);
+    }
     if (!err) {
         gn_spaces_keep_marker(n->spaces);
         gn_spaces_set_names(n->spaces, n->names);

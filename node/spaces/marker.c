@@ -31,12 +31,21 @@ enum gn_err gn_spaces_marker_check(char why[GN_WHY_MAX], const char *folder)
     (void)snprintf(marker, sizeof marker, "%s" SUFFIX, folder);
     if (access(marker, F_OK) != 0 || lstat(folder, &st) != 0 || may_have_file(folder, "data.mdb"))
         return GN_OK;
-    (void)snprintf(
-        why, GN_WHY_MAX,
-        "the database %.160s/data.mdb is missing, although this node has used it. Mount its disk, or restore "
-        "a backup. To continue without this node's spaces and synced folders, delete %.165s",
-        folder, marker);
+    (void)snprintf(why, GN_WHY_MAX,
+                   "the database %.150s/data.mdb is missing, although this node has used it. Mount its disk, or "
+                   "restore a backup into an empty folder. To continue without this node's spaces and synced folders, "
+                   "delete %.155s",
+                   folder, marker);
     return GN_E_IO;
+}
+
+void gn_spaces_marker_warn(const struct gn_log *log, const char *folder)
+{
+    char file[PATH_MAX];
+    struct stat st;
+    (void)snprintf(file, sizeof file, "%s/data.mdb", folder);
+    if (lstat(folder, &st) == 0 && !may_have_file(folder, "data.mdb"))
+        GN_LOG(log, GN_LOG_WARN, "spaces.store.missing", GN_F_STR("path", file));
 }
 
 void gn_spaces_marker_set(const char *folder, bool is_used)

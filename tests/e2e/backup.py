@@ -273,6 +273,11 @@ def a_vanished_database_of_spaces_prevents_the_start_and_the_backup():
             node.stop()
             return count
 
+        def reports_the_loss():
+            report = node.start().wait_ready().cli("doctor", "--json").stdout.decode()
+            node.stop()
+            return "spaces.store.missing" in report
+
         create_space()
         disk.rename(unmounted)
         expect_refusals()
@@ -283,10 +288,13 @@ def a_vanished_database_of_spaces_prevents_the_start_and_the_backup():
         disk.rename(unmounted)
         disk.mkdir()
         marker.unlink()
+        check(reports_the_loss(), "a node without the marker does not report the missing database")
         check(count_spaces() == 0, "the node has a space without its disk")
         create_space()
+        check(not reports_the_loss(), "the node reports an existing database as missing")
         link.unlink()
         check(count_spaces() == 0 and not marker.exists(), "the marker has outlasted the name 'spaces'")
+        check(not reports_the_loss(), "a node without the folder 'spaces' reports a missing database")
 
 
 def a_backup_of_a_stopped_node_waits_for_another_backup():
