@@ -111,6 +111,21 @@ static enum gn_err settle_entry(struct settling *s, struct gn_blob_entry *e)
     return is_own ? gn_blob_entry_put(s->env.store, e) : GN_OK;
 }
 
+/* A backup without content has no patches. The version `e` is complete without its patch, so the loss is not named. */
+static enum gn_err drop_missing_patch(struct settling *s, struct gn_blob_entry *e)
+{
+    struct gn_blob_entry patch;
+    if (e->flags & GN_BLOB_MEMBER)
+        return GN_OK;
+    const struct gn_patch_ref ref = gn_files_listing_read_patch(s->env.store, e);
+    const struct gn_id id = gn_files_patch_id(&ref);
+    if (ref.length == 0 || gn_blob_entry_get(s->env.store, &patch, &id) || !(patch.flags & GN_BLOB_MEMBER) ||
+        !(patch.flags & GN_BLOB_OWN_FILE))
+        return GN_OK;
+    const enum gn_err err = gn_files_own_path(&s->env, patch.path, &id);
+    return err || access(patch.path, F_OK) == 0 ? err : gn_store_file_del(s->env.store, &id);
+}
+
 static bool collect_restored_entry(void *data, const struct gn_blob_entry *e)
 {
     struct settling *s = data;
@@ -118,7 +133,7 @@ static bool collect_restored_entry(void *data, const struct gn_blob_entry *e)
     return true;
 }
 
-static enum gn_err settle_entries(struct settling *s)
+static enum gn_err visit_entries(struct settling *s, enum gn_err (*visit)(struct settling *s, struct gn_blob_entry *e))
 {
     struct gn_id after;
     for (const struct gn_id *from = NULL;; from = &after) {
@@ -129,7 +144,7 @@ static enum gn_err settle_entries(struct settling *s)
         if (err || s->len == 0)
             return err;
         for (size_t i = 0; !err && i < s->len; i++)
-            err = settle_entry(s, &s->entries[i]);
+            err = visit(s, &s->entries[i]);
         if (err)
             gn_store_rollback(s->env.store);
         else
@@ -225,7 +240,9 @@ static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_M
     if (!err)
         err = gn_backup_raise_lowest_version(s->env.store);
     if (!err)
-        err = settle_entries(s);
+        err = visit_entries(s, drop_missing_patch);
+    if (!err)
+        err = visit_entries(s, settle_entry);
     if (!err)
         gn_files_resume_load(&s->env, report_transfer, s);
     if (s->env.store)

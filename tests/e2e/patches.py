@@ -10,7 +10,7 @@ import signal
 import struct
 import time
 
-from libswarm import PATIENCE, SANITIZED, check, extended, main, wait_for
+from libswarm import PATIENCE, SANITIZED, Node, Swarm, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, post
 from updates import KIB, MIB, changed, noise, outcome, served, speed_up, start, transfer
 
@@ -148,6 +148,30 @@ def a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch(
         patches_of(node)[0].unlink()
         wait_for("a link without the patch", lambda: references() == ["bitmap"], 30)
         check("&patch=" in publish(node, top / "v2", first), "the patch was not created again")
+
+
+def a_restore_keeps_a_patch_or_drops_it_without_a_warning():
+    def restore(name, *options):
+        words = top / f"{name}.backup", "--passphrase-file", make(top / "secret", {"text": b"a long passphrase"}) / "text"
+        expect(node.cli("backup", *words, *options))
+        restored = Node(swarm, name, [])
+        done = restored.cli("restore", *words)
+        expect(done)
+        swarm.nodes.append(restored.start())
+        link = next(f["link"] for f in restored.wait_ready().json("GET", "/v1/files")["files"] if f["name"] == "v2")
+        check("&patch=" in publish(restored, top / "v2", first), "the patch was not created again")
+        restored.stop()
+        return "&patch=" in link, b"files of folders" in done.stderr
+
+    with Swarm() as swarm:
+        top, (node,) = pathlib.Path(swarm.dir), swarm.start(1)
+        first, _ = publish_two(top, node, {"a": noise(KIB)}, {"a": noise(KIB) + b"!"})
+        node.stop()
+        check(restore("whole") == (True, False), "a complete backup has lost the patch")
+        check(restore("bare", "--no-content") == (False, False), "the missing patch is in the link, or is reported as a file")
+        publish(node.start().wait_ready(), make(top / "other", {"b": b"other"}), "", "--copy")
+        node.stop()
+        check(restore("copy", "--no-content") == (False, True), "the missing file of a folder is not reported")
 
 
 def copies_single_files_and_reuse_have_patches_too():
@@ -461,7 +485,7 @@ def a_patch_for_a_large_file_needs_less_than_100_mb():
 
 
 if __name__ == "__main__":
-    main(a_repeated_download_does_not_request_the_patch,
+    main(a_repeated_download_does_not_request_the_patch, a_restore_keeps_a_patch_or_drops_it_without_a_warning,
          a_patch_updates_a_folder_and_outlives_restarts_until_its_version_is_unshared, copies_single_files_and_reuse_have_patches_too,
          share_explains_why_a_link_has_no_patch, skipped_versions_rollbacks_and_edited_files_arrive_exactly,
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,

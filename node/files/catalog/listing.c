@@ -154,3 +154,15 @@ void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_M
     gn_reader_init(&r, bytes);
     (void)read_meta_head(&r, &total, name, path);
 }
+
+struct gn_patch_ref gn_files_listing_read_patch(struct gn_store *store, const struct gn_blob_entry *entry)
+{
+    char key[GN_FILES_LISTING_KEY_MAX];
+    struct gn_files_listing_buffer buffer;
+    struct gn_files_listing listing;
+    struct gn_slice bytes;
+    gn_files_listing_key(key, &entry->id);
+    if (gn_store_meta_get(store, &bytes, key) || gn_files_listing_decode(&listing, &buffer, bytes, true))
+        return (struct gn_patch_ref){.length = 0};
+    return listing.patch;
+}

@@ -1,6 +1,6 @@
 /* node/files/catalog/listing.h - the format of the metadata that is stored in addition to an item's index entry.
  *
- * The module has no state. Only gn_files_listing_read does I/O.
+ * The module has no state. Only the functions that take a store do I/O.
  */
 #ifndef GN_NODE_FILES_CATALOG_LISTING_H
 #define GN_NODE_FILES_CATALOG_LISTING_H
@@ -49,5 +49,7 @@ GN_MUST_CHECK enum gn_err gn_files_listing_decode(struct gn_files_listing *out, 
 /* Reads the name and the path of a listed entry from a store that no catalog is using. Either may be empty. */
 void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
                            char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry);
+/* Reads the patch of a listed entry from such a store. The length is 0 if the entry has no patch. */
+struct gn_patch_ref gn_files_listing_read_patch(struct gn_store *store, const struct gn_blob_entry *entry);
 
 #endif
