@@ -42,7 +42,9 @@ static void stop_node(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
     if (!n->hooks.stop) {
-        gn_api_fail(call, GN_E_UNSUPPORTED, "only the program that embeds this node can stop it");
+        gn_api_fail(call, GN_E_UNSUPPORTED,
+                    "only the program that embeds this node can stop it. A shared node stops by itself a few seconds "
+                    "after its last peer has closed");
         return;
     }
     gn_api_done(call, NULL);
