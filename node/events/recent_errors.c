@@ -11,7 +11,7 @@ static const struct {
 } advice_table[] = {
     {"store.write.failed", "free some space or check the disk. Values cannot be stored until writes succeed again"},
     {"spaces.store.failed", "see the 'store' line of 'ghostnet doctor', which shows whether writes still fail"},
-    {"spaces.store.missing", "if this node had spaces or synced folders, mount their disk or restore a backup"},
+    {"spaces.store.missing", "if this node had spaces or synced folders, mount their disk or join them again"},
     {"spaces.store.repaired", "check the disk that holds the data folder"},
     {"spaces.damaged", "check the disk. Delete spaces/damaged.* in the data folder when no keys are missing"},
     {"spaces.locked", "join the missing space or folder with a new ticket, or restore a backup"},
