@@ -44,6 +44,7 @@ static void each_form_is_the_same_link(void **state)
         "@1.2.3.4:4747",
         "ghost:" ID "?name=3Da%20b.txt&size=3D1=\r\n2&peer=3D" ID "@1.2.3.4:4747",
         "ghost%3A" ID "%3Fname%3Da%2520b.txt%26size%3D12%26peer%3D" ID "%401.2.3.4%3A4747",
+        "ghost%3A" ID "%3Fname%3Da%2520b.txt%0D%0A%26size%3D12%26peer%3D" ID "%401.2.3.4%3A4747%0D%0A",
         "ghost%253A" ID "%253Fname%253Da%252520b.txt%2526size%253D12%2526peer%253D" ID "%25401.2.3.4%253A4747",
         "ghost:" ID "?name=a%20b.txt\xe2\x80\x8b&size=12&peer=" ID "@1.2.3.4:4747\xc2\xa0",
     };
