@@ -24,14 +24,27 @@ static void check_status(struct gn_slice input)
     GN_CHECK(again.len == status.len && memcmp(again.ids, status.ids, sizeof again.ids) == 0);
 }
 
+static bool has_digest(struct gn_slice list, const uint8_t digest[GN_KV_EPOCH_DIGEST])
+{
+    for (size_t at = 0; at < list.len; at += GN_KV_EPOCH_DIGEST)
+        if (memcmp(list.data + at, digest, GN_KV_EPOCH_DIGEST) == 0)
+            return true;
+    return false;
+}
+
 static void use_record(const struct gn_kv_epoch *e, const struct gn_id *id)
 {
     const struct gn_kv_epochs one = {.items = {*e}, .len = 1};
     struct gn_kv_entry entry = {.version = 1, .key = gn_slice_str("k")};
     struct gn_kv_epochs merged;
+    uint8_t digest[GN_KV_EPOCH_DIGEST];
     if (e->lists[GN_KV_EPOCH_RETIRED].len > 0)
         memcpy(entry.writer.b, e->lists[GN_KV_EPOCH_RETIRED].data, GN_ID_BYTES);
-    GN_CHECK(gn_kv_epochs_refuse(&one, &entry) == (e->lists[GN_KV_EPOCH_RETIRED].len > 0));
+    gn_kv_epoch_digest(digest, &e->secret_hash, &entry);
+    if (!has_digest(e->lists[GN_KV_EPOCH_DIGESTS], digest))
+        GN_CHECK(gn_kv_epochs_refuse(&one, &entry) == (e->lists[GN_KV_EPOCH_RETIRED].len > 0));
+    else if (e->lists[GN_KV_EPOCH_DIGESTS].len == sizeof digest) /* A longer list may be unsorted. */
+        GN_CHECK(!gn_kv_epochs_refuse(&one, &entry));
     GN_CHECK(gn_kv_epochs_merge(&merged, &one, &one) == GN_OK && merged.len <= 1);
     (void)gn_kv_epoch_find(e, GN_KV_EPOCH_SUCCESSORS, id->b);
 }
@@ -57,10 +70,7 @@ static bool has_tag_of(const struct gn_kv_epoch *e, const struct gn_id *node)
 {
     uint8_t tag[GN_KV_EPOCH_DIGEST];
     gn_kv_epoch_tag(tag, &e->secret_hash, node);
-    for (size_t at = 0; at < e->lists[GN_KV_EPOCH_TAGS].len; at += sizeof tag)
-        if (memcmp(e->lists[GN_KV_EPOCH_TAGS].data + at, tag, sizeof tag) == 0)
-            return true;
-    return false;
+    return has_digest(e->lists[GN_KV_EPOCH_TAGS], tag);
 }
 
 /* Builds a valid record from the input, and then requires that no changed bit is accepted. */

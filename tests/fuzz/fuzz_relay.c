@@ -64,8 +64,11 @@ static void check_tunnel(struct gn_slice data)
         GN_CHECK(gn_tunnel_proof_verify(data.data, net_id, gn_slice_of(proof, sizeof proof)));
     if (gn_tunnel_read(&addr, &datagram, data))
         return;
-    const size_t len = gn_tunnel_header(header, &addr);
+    const size_t len = 1U + data.data[0];
     GN_CHECK(len + datagram.len == data.len && datagram.data == data.data + len);
+    /* An IPv4-mapped address is read as IPv4, and is therefore written in fewer bytes. */
+    const bool is_mapped = addr.family == GN_ADDR_V4 && len == GN_TUNNEL_HEADER_MAX;
+    GN_CHECK(gn_tunnel_header(header, &addr) == (is_mapped ? len - 12U : len));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
