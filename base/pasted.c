@@ -42,7 +42,7 @@ static bool begins_with(const char *text, const char *word)
 
 /* ---- Finding the scheme ---- */
 
-/* Removes one level of percent-encoding from `text`, in place. A line break then has no carriage return. */
+/* Removes one level of percent-encoding from `text`, in place. Encoded carriage returns are dropped. */
 static void decode_all(char *text)
 {
     char *to = text;
@@ -52,8 +52,9 @@ static void decode_all(char *text)
         size_t len = 0;
         if (*at == '%' && at[1] != '\0' && at[2] != '\0' && gn_hex_decode(&byte, 1, &len, at + 1, 2) == GN_OK &&
             byte != 0) {
-            *to = (char)byte;
-            to += byte != '\r';
+            if (byte != '\r') {
+                *to++ = (char)byte;
+            }
             at += 2;
         } else {
             *to++ = *at;

@@ -111,7 +111,7 @@ static enum gn_err settle_entry(struct settling *s, struct gn_blob_entry *e)
     return is_own ? gn_blob_entry_put(s->env.store, e) : GN_OK;
 }
 
-/* A backup without content has no patches. The version `e` is complete without its patch, so the loss is not named. */
+/* Deletes the entry of e's patch if the backup has omitted its file. Downloads work without the patch. */
 static enum gn_err drop_missing_patch(struct settling *s, struct gn_blob_entry *e)
 {
     struct gn_blob_entry patch;
