@@ -23,6 +23,7 @@ export async function axeProblems(page, rules) {
 // Returns a description of each element that is too narrow, too wide, cut off or covered by a toast.
 export const layoutProblems = (page) => page.evaluate(async () => {
   const { toast, clearToasts } = await import("/ui/dom.js");
+  await new Promise(requestAnimationFrame); // The listeners of media queries learn of a new window size only before the next frame.
   const all = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.getBoundingClientRect().width > 1);
   const describe = (problem) => (e) => `${problem}: ${e.getAttribute("aria-label") ?? e.outerHTML.slice(0, 100)}`;
   const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
