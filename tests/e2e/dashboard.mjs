@@ -468,7 +468,6 @@ for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aNamedPeerAppearsInTh
   aSpaceIsRenamed, aSyncedFolderIsControlled, logsAreFiltered, everyPageFitsAndIsAccessible, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
   try {
     await test();
-    console.log(`ok   ${test.name}`);
   } catch (error) {
     failed++;
     console.log(`FAIL ${test.name}: ${error.message}\n${problems.join("\n")}`);

@@ -72,6 +72,7 @@ def people_click_through_the_dashboard():
         run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard.mjs"), link, token, theirs["link"], folder["link"], gallery_link],
                              env=env, stderr=subprocess.PIPE, timeout=200 * PATIENCE)
         check(run.returncode == 0, run.stderr.decode()[-2000:] + node.tail())
+        node.wait_end()  # The last step has stopped this node, and a signal during its exit would change the exit code.
         swarm.drain()
 
 
