@@ -42,7 +42,15 @@ static bool begins_with(const char *text, const char *word)
 
 /* ---- Finding the scheme ---- */
 
-/* Removes one level of percent-encoding from `text`, in place. Encoded carriage returns are dropped. */
+/* Returns true if `text` starts with a percent-encoded character other than a line feed, or with a character that
+ * needs no encoding. */
+static bool continues_encoded_line(const char *text)
+{
+    return *text != '\0' && (is_word_char(*text) || strchr("%-._~", *text)) && !begins_with(text, "%0a");
+}
+
+/* Removes one level of percent-encoding from `text`, in place. An encoded carriage return is dropped at the end of a
+ * line. Elsewhere it stays encoded, because it can belong to a file name. */
 static void decode_all(char *text)
 {
     char *to = text;
@@ -51,7 +59,7 @@ static void decode_all(char *text)
         uint8_t byte = 0;
         size_t len = 0;
         if (*at == '%' && at[1] != '\0' && at[2] != '\0' && gn_hex_decode(&byte, 1, &len, at + 1, 2) == GN_OK &&
-            byte != 0) {
+            byte != 0 && !(byte == '\r' && continues_encoded_line(at + 3))) {
             if (byte != '\r') {
                 *to++ = (char)byte;
             }

@@ -73,6 +73,8 @@ static void names_keep_what_may_be_theirs(void **state)
             "e"},
         {"ghost:" ID "?name=3Dmodel", ID "?name=3Dmodel"},
         {"ghost:" ID "?name=amp;x", ID "?name=amp;x"},
+        {"ghost%3A" ID "%3Fname%3DIcon%0D%26size%3D1%0D", ID "?name=Icon%0D&size=1"},
+        {"\"ghost%3A" ID "%3Fname%3Da%0D.txt%0D\"", ID "?name=a%0D.txt"},
     };
     char out[512];
 
