@@ -32,6 +32,14 @@ static bool has_digest(struct gn_slice list, const uint8_t digest[GN_KV_EPOCH_DI
     return false;
 }
 
+static bool is_sorted(struct gn_slice list)
+{
+    for (size_t at = GN_KV_EPOCH_DIGEST; at < list.len; at += GN_KV_EPOCH_DIGEST)
+        if (memcmp(list.data + at - GN_KV_EPOCH_DIGEST, list.data + at, GN_KV_EPOCH_DIGEST) > 0)
+            return false;
+    return true;
+}
+
 static void use_record(const struct gn_kv_epoch *e, const struct gn_id *id)
 {
     const struct gn_kv_epochs one = {.items = {*e}, .len = 1};
@@ -43,7 +51,7 @@ static void use_record(const struct gn_kv_epoch *e, const struct gn_id *id)
     gn_kv_epoch_digest(digest, &e->secret_hash, &entry);
     if (!has_digest(e->lists[GN_KV_EPOCH_DIGESTS], digest))
         GN_CHECK(gn_kv_epochs_refuse(&one, &entry) == (e->lists[GN_KV_EPOCH_RETIRED].len > 0));
-    else if (e->lists[GN_KV_EPOCH_DIGESTS].len == sizeof digest) /* A longer list may be unsorted. */
+    else if (is_sorted(e->lists[GN_KV_EPOCH_DIGESTS])) /* The search can miss a digest in an unsorted list. */
         GN_CHECK(!gn_kv_epochs_refuse(&one, &entry));
     GN_CHECK(gn_kv_epochs_merge(&merged, &one, &one) == GN_OK && merged.len <= 1);
     (void)gn_kv_epoch_find(e, GN_KV_EPOCH_SUCCESSORS, id->b);
