@@ -21,7 +21,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         bool any = false;
         for (unsigned minute = 0; minute < 7U * 1440U; minute++)
             any = any || gn_schedule_holds(&slot, minute / 1440U, minute % 1440U);
-        GN_CHECK(any && slot.from <= 1440U && slot.to <= 1440U);
+        /* "24:00-00:00" is the only empty period that the parser accepts. Released versions start with that line. */
+        const bool is_empty = slot.from == 1440U && slot.to == 0;
+        GN_CHECK(any != is_empty && slot.from <= 1440U && slot.to <= 1440U);
     }
     gn_usage_decode(&usage, gn_slice_of(data, size));
     gn_usage_add(&usage, 1, 1000000000);
