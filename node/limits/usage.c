@@ -89,8 +89,10 @@ void gn_usage_add_idle(struct gn_usage *u, uint64_t bytes, gn_time_us us)
 
 uint64_t gn_usage_idle_month(const struct gn_usage *u)
 {
-    return u->idle_us < KNOWN_AFTER ? 0
-                                    : (uint64_t)((double)u->idle_bytes * (double)GN_USAGE_MONTH / (double)u->idle_us);
+    if (u->idle_us < KNOWN_AFTER)
+        return 0;
+    const double bytes = (double)u->idle_bytes * (double)GN_USAGE_MONTH / (double)u->idle_us;
+    return bytes < (double)UINT64_MAX ? (uint64_t)bytes : UINT64_MAX; /* A damaged record can hold any number. */
 }
 
 bool gn_usage_was_idle(const struct gn_usage_work *before, const struct gn_usage_work *after, gn_time_us interval)

@@ -137,6 +137,8 @@ static void idling_is_reckoned_for_a_month(void **state)
     for (int i = 0; i < 10000; i++)
         gn_usage_add_idle(&u, 6000, GN_SECONDS(30));
     assert_in_range(gn_usage_idle_month(&u), 200 * 30 * DAY - 1000, 200 * 30 * DAY + 1000);
+    u.idle_bytes = UINT64_MAX;
+    assert_int_equal(gn_usage_idle_month(&u), UINT64_MAX);
 }
 
 static void what_was_used_is_read_as_it_was_written(void **state)
