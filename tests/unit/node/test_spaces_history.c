@@ -72,6 +72,19 @@ static uint64_t version_at(unsigned member, unsigned key)
     return spaces_get(&sw, member, &a, &h.space, key_name(key)) == GN_OK ? a.version : 0;
 }
 
+/* Each write has its own value, because two members that write in the same millisecond can choose the same version. */
+static const char *value_of(size_t write)
+{
+    static char value[24];
+    (void)snprintf(value, sizeof value, "%zu", write);
+    return value;
+}
+
+static bool holds_write(unsigned member, size_t write)
+{
+    return version_at(member, h.writes[write].key) != 0 && strcmp(a.value, value_of(write)) == 0;
+}
+
 /* ---- watchers resume from their cursors after every restart ---- */
 
 static void on_change(struct gn_api_call *call, const void *part)
@@ -106,7 +119,7 @@ static void note_accepted(void)
 {
     for (size_t i = 0; i < h.writes_len; i++)
         for (unsigned m = 0; m < MEMBERS; m++)
-            if (m != REVOKED && runs(m) && version_at(m, h.writes[i].key) == h.writes[i].version)
+            if (m != REVOKED && runs(m) && holds_write(m, i))
                 h.writes[i].must_stay = true;
 }
 
@@ -131,7 +144,7 @@ static void write_key(void)
     const unsigned member = writers[draw(GN_ARRAY_LEN(writers))], key = draw(KEYS);
     if (!runs(member))
         return;
-    const enum gn_err err = spaces_put(&sw, member, &a, &h.space, key_name(key), "value");
+    const enum gn_err err = spaces_put(&sw, member, &a, &h.space, key_name(key), value_of(h.writes_len));
     if (err == GN_E_REFUSED && member == REVOKED && h.revoked)
         return;
     assert_int_equal(err, GN_OK);
@@ -208,10 +221,10 @@ static void check_writes(void)
         const struct write *w = &h.writes[i];
         const uint64_t version = version_at(OWNER, w->key);
         if (h.erased && w->member == REVOKED)
-            assert_int_not_equal(version, w->version);
+            assert_false(holds_write(OWNER, i));
         else if (w->is_late)
-            assert_true(version > w->version ||
-                        (version < w->version && gn_conflict_store_exist(losers, gn_slice_str(key_name(w->key)))));
+            assert_true(!holds_write(OWNER, i) &&
+                        (version >= w->version || gn_conflict_store_exist(losers, gn_slice_str(key_name(w->key)))));
         else if (w->must_stay && version < w->version && !(h.erased && is_overwritten_by_revoked(w)))
             fail_msg("write %zu of member %u to key %s is lost", i, w->member, key_name(w->key));
     }
