@@ -52,6 +52,9 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     add_seeds(HANDSHAKE, "\30\0\0\1\1", 5);                                /* KeyUpdate */
     add_seeds(APPLICATION_DATA, "", 0);
     add_seeds(HEARTBEAT, "\1\0\1x", 4);
+    /* An empty record follows an unfinished message. */
+    fuzz_seed_put((const uint8_t[]){1, HANDSHAKE, 0, 0, 5, 4, 0, 1, 0, 1, HANDSHAKE, 0, 0, 0}, 14);
+    fuzz_seed_end();
     return 0;
 }
 

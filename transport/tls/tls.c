@@ -1,6 +1,7 @@
 #include "transport/tls/tls.h"
 
 #include <errno.h>
+#include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +16,71 @@
 #define MESSAGE_MAX ((size_t)64 * 1024)
 #define RECORD_MAX 16384U
 #define RECORD_OVERHEAD 32U
+#define RECORD_HEADER 5U
+#define NONCE_BYTES 12U
+#define CONTENT_HANDSHAKE 22U
+
+/* ---- Empty handshake records ---- */
+
+static uint64_t read_number(const struct gn_tls *t)
+{
+    uint8_t number[8];
+    return gnutls_record_get_state(t->session, 1, NULL, NULL, NULL, number) == 0 ? gn_load_u64(number) : 0;
+}
+
+/* Decrypts the next record into `plain`, which must have the record's size (RFC 8446 sections 5.2 and 5.3). Returns
+ * false for an invalid record, which GnuTLS refuses by itself. */
+static bool is_empty_handshake(const struct gn_tls *t, struct gn_slice record, uint8_t *plain)
+{
+    const gnutls_cipher_algorithm_t algorithm = gnutls_cipher_get(t->session);
+    uint8_t nonce[NONCE_BYTES] = {0};
+    gnutls_aead_cipher_hd_t cipher;
+    gnutls_datum_t iv, key;
+    size_t len = record.len;
+    if (gnutls_record_get_state(t->session, 1, NULL, &iv, &key, nonce + NONCE_BYTES - sizeof(uint64_t)) < 0 ||
+        iv.size != NONCE_BYTES || gnutls_aead_cipher_init(&cipher, algorithm, &key) < 0)
+        return false;
+    for (size_t i = 0; i < NONCE_BYTES; i++)
+        nonce[i] ^= iv.data[i];
+    const int rc = gnutls_aead_cipher_decrypt(cipher, nonce, NONCE_BYTES, record.data, RECORD_HEADER,
+                                              gnutls_cipher_get_tag_size(algorithm), record.data + RECORD_HEADER,
+                                              record.len - RECORD_HEADER, plain, &len);
+    gnutls_aead_cipher_deinit(cipher);
+    while (rc == 0 && len > 0 && plain[len - 1] == 0)
+        len--;
+    return rc == 0 && len == 1 && plain[0] == CONTENT_HANDSHAKE;
+}
+
+/* After the handshake of TLS 1.3, GnuTLS 3.7 loops forever if an empty handshake record follows an unfinished message.
+ * RFC 8446 section 5.1 forbids such a record, but padding hides its length, so this function decrypts a copy. GnuTLS
+ * refuses application data within a message, so a record that follows application data needs no check.
+ *
+ * Returns false if GnuTLS must not receive `bytes`. GnuTLS never reads beyond the end of a record. */
+static bool check_input(struct gn_tls *t, struct gn_slice bytes)
+{
+    const struct gn_alloc *alloc = t->cred->alloc;
+    if (t->phase != GN_TLS_ESTABLISHED || gnutls_protocol_get_version(t->session) != GNUTLS_TLS1_3)
+        return true;
+    t->checks_records |= read_number(t) != t->data_number;
+    if (!t->checks_records)
+        return true;
+    uint8_t *plain = gn_buffer_append(&t->record, alloc, bytes.data, bytes.len)
+                         ? gn_buffer_room(&t->record, alloc, t->record.len)
+                         : NULL;
+    if (!plain) {
+        t->no_memory = true;
+        return false;
+    }
+    const struct gn_slice record = gn_buffer_slice(&t->record);
+    if (record.len < RECORD_HEADER || record.len < RECORD_HEADER + gn_load_u16(record.data + 3))
+        return true;
+    const bool is_empty = is_empty_handshake(t, record, plain);
+    gn_buffer_fini(&t->record, alloc);
+    if (is_empty)
+        (void)snprintf(t->reason, sizeof t->reason, "the %s sent an empty TLS handshake record",
+                       t->cred->server ? "client" : "server");
+    return !is_empty;
+}
 
 /* ---- GnuTLS transport callbacks, which use memory buffers ---- */
 
@@ -26,6 +92,10 @@ static ssize_t pull_tls_input(gnutls_transport_ptr_t ptr, void *data, size_t cap
         return -1;
     }
     size_t n = t->in->len < cap ? t->in->len : cap;
+    if (!check_input(t, gn_slice_of(t->in->data, n))) {
+        gnutls_transport_set_errno(t->session, EPROTO);
+        return -1;
+    }
     memcpy(data, t->in->data, n);
     *t->in = gn_slice_of(t->in->data + n, t->in->len - n);
     return (ssize_t)n;
@@ -133,6 +203,7 @@ void gn_tls_free(struct gn_tls *t)
     if (t->session)
         gnutls_deinit(t->session);
     gn_buffer_fini(&t->out, alloc);
+    gn_buffer_fini(&t->record, alloc);
     gn_alloc_free(alloc, t);
     gn_tls_cred_free(cred);
 }
@@ -170,6 +241,7 @@ static bool step_handshake(struct gn_tls *t)
     t->handshake_bytes += before - t->in->len;
     if (rc == 0) {
         t->phase = GN_TLS_ESTABLISHED;
+        t->checks_records = true;
         t->handshake_bytes = 0;
         return true;
     }
@@ -184,9 +256,7 @@ static bool step_handshake(struct gn_tls *t)
 static bool has_read_record(struct gn_tls *t)
 {
     const uint64_t before = t->record_number;
-    uint8_t number[8];
-    if (gnutls_record_get_state(t->session, 1, NULL, NULL, NULL, number) == 0)
-        t->record_number = gn_load_u64(number);
+    t->record_number = read_number(t);
     return t->record_number != before;
 }
 
@@ -200,6 +270,8 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
         gnutls_packet_get(t->packet, &plain, NULL);
         *data = gn_slice_of(plain.data, plain.size);
         t->handshake_bytes = 0;
+        t->data_number = read_number(t);
+        t->checks_records = false;
         return true;
     }
     if (rc == 0) {

@@ -33,11 +33,14 @@ struct gn_tls {
     struct gn_tls_cred *cred;
     gnutls_session_t session;
     enum gn_tls_phase phase;
-    struct gn_slice *in;    /* The peer's ciphertext, set only during gn_tls_read. */
-    gnutls_packet_t packet; /* Owns the plaintext of the last event. */
-    struct gn_buffer out;   /* Ciphertext that is waiting to be sent. */
-    size_t handshake_bytes; /* Bytes consumed by the handshake, or since the latest application data. */
-    uint64_t record_number; /* The sequence number for reading, when a read last returned no application data. */
+    struct gn_slice *in;     /* The peer's ciphertext, set only during gn_tls_read. */
+    gnutls_packet_t packet;  /* Owns the plaintext of the last event. */
+    struct gn_buffer out;    /* Ciphertext that is waiting to be sent. */
+    size_t handshake_bytes;  /* Bytes consumed by the handshake, or since the latest application data. */
+    uint64_t record_number;  /* The sequence number for reading, when a read last returned no application data. */
+    uint64_t data_number;    /* The sequence number for reading, after the latest application data. */
+    struct gn_buffer record; /* A copy of the incomplete record, while `checks_records` is true. */
+    bool checks_records;     /* True if a handshake message may be unfinished (see check_input in tls.c). */
     bool close_sent;
     bool no_memory;
     bool is_rejected;           /* See struct gn_tls_event. */

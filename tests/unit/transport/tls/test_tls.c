@@ -8,6 +8,7 @@
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/tls_pair.h"
+#include "transport/tls/tls_state.h"
 
 static struct gn_tls_cert local;   /* localhost, ::1 */
 static struct gn_tls_cert other;   /* other.test */
@@ -375,6 +376,65 @@ static void many_empty_handshake_records_end_the_session(void **state)
     }
 }
 
+enum before_message { NOTHING, DATA, KEY_UPDATE, DATA_AND_KEY_UPDATE, BEFORE_MESSAGE_COUNT };
+
+static void send_before_message(struct gn_tls_pair *p, struct gn_tls_side *sender, enum before_message before)
+{
+    if (before == DATA || before == DATA_AND_KEY_UPDATE)
+        assert_int_equal(gn_tls_write(sender->tls, gn_slice_str("x")), GN_OK);
+    if (before == KEY_UPDATE || before == DATA_AND_KEY_UPDATE)
+        assert_int_equal(gnutls_session_key_update(sender->tls->session, 0), 0);
+    gn_tls_pair_run(p);
+}
+
+static void an_empty_record_within_a_message_ends_the_session(void **state)
+{
+    static const uint8_t start[] = {4, 0, 1, 0, 1}, padded[100] = {22};
+    (void)state;
+    for (unsigned i = 0; i < 16U * BEFORE_MESSAGE_COUNT; i++) {
+        const bool is_client = i & 1U, is_padded = i & 2U, has_data = i & 4U, is_in_bytes = i & 8U;
+        struct gn_tls_pair p;
+        struct gn_tls_side *attacker = is_client ? &p.client : &p.server, *victim = is_client ? &p.server : &p.client;
+        connect_pair(&p, plain_server(), plain_client(), "localhost");
+        p.piece = is_in_bytes ? 1U : 0U;
+        send_before_message(&p, attacker, (enum before_message)(i / 16U));
+        gn_tls_pair_forge(attacker, 22, gn_slice_of(start, sizeof start));
+        gn_tls_pair_run(&p);
+        assert_int_equal(victim->end, GN_TLS_MORE);
+        if (has_data) {
+            gn_tls_pair_forge(attacker, 23, gn_slice_str("x"));
+            gn_tls_pair_run(&p);
+        }
+        /* With the type 0, the first byte of the content becomes the type, and the other bytes become padding. */
+        gn_tls_pair_forge(attacker, is_padded ? 0 : 22, gn_slice_of(padded, is_padded ? sizeof padded : 0));
+        gn_tls_pair_run(&p);
+        assert_int_equal(victim->end, GN_TLS_FAILED);
+        assert_true(has_data || strstr(victim->reason, "empty TLS handshake record"));
+        gn_tls_pair_end(&p);
+    }
+}
+
+static void a_ticket_in_several_records_keeps_the_session(void **state)
+{
+    static const uint8_t ticket[4U + 13U + 200U] = {4, 0, 0, 213, [7] = 60, [14] = 200, [100] = 22};
+    static const size_t cuts[] = {0, 10, 100, 101, sizeof ticket};
+    (void)state;
+    for (unsigned before = 0; before < BEFORE_MESSAGE_COUNT; before++) {
+        struct gn_tls_pair p;
+        connect_pair(&p, plain_server(), plain_client(), "localhost");
+        send_before_message(&p, &p.server, (enum before_message)before);
+        const size_t got_before = p.client.got_len;
+        for (size_t i = 1; i < GN_ARRAY_LEN(cuts); i++) {
+            gn_tls_pair_forge(&p.server, 22, gn_slice_of(ticket + cuts[i - 1], cuts[i] - cuts[i - 1]));
+            gn_tls_pair_run(&p);
+        }
+        assert_int_equal(gn_tls_write(p.server.tls, gn_slice_str("\26")), GN_OK);
+        gn_tls_pair_run(&p);
+        assert_int_equal(p.client.got_len, got_before + 1U);
+        gn_tls_pair_end(&p);
+    }
+}
+
 static void twenty_tickets_and_a_record_in_single_bytes_keep_the_session(void **state)
 {
     static const uint8_t ticket[4U + 13U + 200U] = {4, 0, 0, 213, [7] = 60, [14] = 200}, data[1000];
@@ -465,6 +525,8 @@ int main(void)
         cmocka_unit_test(a_changed_byte_ends_the_session),
         cmocka_unit_test(an_unfinished_message_after_the_handshake_ends_the_session),
         cmocka_unit_test(many_empty_handshake_records_end_the_session),
+        cmocka_unit_test(an_empty_record_within_a_message_ends_the_session),
+        cmocka_unit_test(a_ticket_in_several_records_keeps_the_session),
         cmocka_unit_test(twenty_tickets_and_a_record_in_single_bytes_keep_the_session),
         cmocka_unit_test(tickets_between_application_data_never_end_the_session),
         cmocka_unit_test(what_is_no_tls_is_refused_with_an_alert),
