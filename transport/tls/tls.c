@@ -19,6 +19,7 @@
 #define RECORD_HEADER 5U
 #define NONCE_BYTES 12U
 #define CONTENT_HANDSHAKE 22U
+#define CONTENT_DATA 23U
 
 /* ---- Empty handshake records ---- */
 
@@ -28,58 +29,63 @@ static uint64_t read_number(const struct gn_tls *t)
     return gnutls_record_get_state(t->session, 1, NULL, NULL, NULL, number) == 0 ? gn_load_u64(number) : 0;
 }
 
-/* Decrypts the next record into `plain`, which must have the record's size (RFC 8446 sections 5.2 and 5.3). Returns
- * false for an invalid record, which GnuTLS refuses by itself. */
-static bool is_empty_handshake(const struct gn_tls *t, struct gn_slice record, uint8_t *plain)
+/* Decrypts the next record into `plain`, which must have the record's size (RFC 8446 sections 5.2 and 5.3). Returns an
+ * error of GnuTLS if the record is invalid, or is an empty handshake record. */
+static int check_record(struct gn_tls *t, struct gn_slice record, uint8_t *plain)
 {
     const gnutls_cipher_algorithm_t algorithm = gnutls_cipher_get(t->session);
+    /* GnuTLS authenticates this header, whatever type and version the record states. */
+    const uint8_t header[RECORD_HEADER] = {CONTENT_DATA, 3, 3, record.data[3], record.data[4]};
     uint8_t nonce[NONCE_BYTES] = {0};
     gnutls_aead_cipher_hd_t cipher;
     gnutls_datum_t iv, key;
     size_t len = record.len;
     if (gnutls_record_get_state(t->session, 1, NULL, &iv, &key, nonce + NONCE_BYTES - sizeof(uint64_t)) < 0 ||
         iv.size != NONCE_BYTES || gnutls_aead_cipher_init(&cipher, algorithm, &key) < 0)
-        return false;
+        return GNUTLS_E_INTERNAL_ERROR;
     for (size_t i = 0; i < NONCE_BYTES; i++)
         nonce[i] ^= iv.data[i];
-    const int rc = gnutls_aead_cipher_decrypt(cipher, nonce, NONCE_BYTES, record.data, RECORD_HEADER,
+    const int rc = gnutls_aead_cipher_decrypt(cipher, nonce, NONCE_BYTES, header, RECORD_HEADER,
                                               gnutls_cipher_get_tag_size(algorithm), record.data + RECORD_HEADER,
                                               record.len - RECORD_HEADER, plain, &len);
     gnutls_aead_cipher_deinit(cipher);
-    while (rc == 0 && len > 0 && plain[len - 1] == 0)
+    if (rc < 0)
+        return GNUTLS_E_DECRYPTION_FAILED;
+    while (len > 0 && plain[len - 1] == 0)
         len--;
-    return rc == 0 && len == 1 && plain[0] == CONTENT_HANDSHAKE;
+    if (len != 1 || plain[0] != CONTENT_HANDSHAKE)
+        return 0;
+    (void)snprintf(t->reason, sizeof t->reason, "the %s sent an empty TLS handshake record",
+                   t->cred->server ? "client" : "server");
+    return GNUTLS_E_UNEXPECTED_PACKET;
 }
 
-/* After the handshake of TLS 1.3, GnuTLS 3.7 loops forever if an empty handshake record follows an unfinished message.
- * RFC 8446 section 5.1 forbids such a record, but padding hides its length, so this function decrypts a copy. GnuTLS
- * refuses application data within a message, so a record that follows application data needs no check.
+/* After the handshake of TLS 1.3, GnuTLS 3.7 and 3.8 loop forever if an empty handshake record follows an unfinished
+ * message. RFC 8446 section 5.1 forbids such a record, but padding hides its length, so this function decrypts a copy.
+ * GnuTLS refuses application data within a message, so a record that follows application data needs no check.
  *
- * Returns false if GnuTLS must not receive `bytes`. GnuTLS never reads beyond the end of a record. */
-static bool check_input(struct gn_tls *t, struct gn_slice bytes)
+ * Returns an error if GnuTLS must not receive `bytes`. GnuTLS never reads beyond the end of a record. */
+static int check_input(struct gn_tls *t, struct gn_slice bytes)
 {
     const struct gn_alloc *alloc = t->cred->alloc;
     if (t->phase != GN_TLS_ESTABLISHED || gnutls_protocol_get_version(t->session) != GNUTLS_TLS1_3)
-        return true;
+        return 0;
     t->checks_records |= read_number(t) != t->data_number;
     if (!t->checks_records)
-        return true;
+        return 0;
     uint8_t *plain = gn_buffer_append(&t->record, alloc, bytes.data, bytes.len)
                          ? gn_buffer_room(&t->record, alloc, t->record.len)
                          : NULL;
     if (!plain) {
         t->no_memory = true;
-        return false;
+        return GNUTLS_E_MEMORY_ERROR;
     }
     const struct gn_slice record = gn_buffer_slice(&t->record);
     if (record.len < RECORD_HEADER || record.len < RECORD_HEADER + gn_load_u16(record.data + 3))
-        return true;
-    const bool is_empty = is_empty_handshake(t, record, plain);
+        return 0;
+    const int rc = check_record(t, record, plain);
     gn_buffer_fini(&t->record, alloc);
-    if (is_empty)
-        (void)snprintf(t->reason, sizeof t->reason, "the %s sent an empty TLS handshake record",
-                       t->cred->server ? "client" : "server");
-    return !is_empty;
+    return rc;
 }
 
 /* ---- GnuTLS transport callbacks, which use memory buffers ---- */
@@ -92,7 +98,8 @@ static ssize_t pull_tls_input(gnutls_transport_ptr_t ptr, void *data, size_t cap
         return -1;
     }
     size_t n = t->in->len < cap ? t->in->len : cap;
-    if (!check_input(t, gn_slice_of(t->in->data, n))) {
+    t->input_error = check_input(t, gn_slice_of(t->in->data, n));
+    if (t->input_error) {
         gnutls_transport_set_errno(t->session, EPROTO);
         return -1;
     }
@@ -280,7 +287,7 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
     }
     /* TLS 1.2 renegotiation is refused because it is expensive and not needed. */
     if (gnutls_error_is_fatal((int)rc) || rc == GNUTLS_E_REHANDSHAKE) {
-        fail_tls(t, (int)rc);
+        fail_tls(t, t->input_error ? t->input_error : (int)rc);
         return true;
     }
     /* GnuTLS buffers an unfinished handshake message of up to 16 MiB, whatever MESSAGE_MAX says. */

@@ -40,6 +40,7 @@ struct gn_tls {
     uint64_t record_number;  /* The sequence number for reading, when a read last returned no application data. */
     uint64_t data_number;    /* The sequence number for reading, after the latest application data. */
     struct gn_buffer record; /* A copy of the incomplete record, while `checks_records` is true. */
+    int input_error;         /* The reason why GnuTLS has not received the latest input, or 0. */
     bool checks_records;     /* True if a handshake message may be unfinished (see check_input in tls.c). */
     bool close_sent;
     bool no_memory;

@@ -360,16 +360,18 @@ static void an_unfinished_message_after_the_handshake_ends_the_session(void **st
     }
 }
 
-static void many_empty_handshake_records_end_the_session(void **state)
+static void many_tiny_handshake_records_end_the_session(void **state)
 {
+    static const uint8_t start[] = {4, 0, 1, 0};
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct gn_tls_pair p;
         struct gn_tls_side *attacker = i ? &p.client : &p.server, *victim = i ? &p.server : &p.client;
         connect_pair(&p, plain_server(), plain_client(), "localhost");
         for (unsigned sent = 0; victim->end == GN_TLS_MORE && sent < 40; sent++) {
-            gn_tls_pair_forge(attacker, 22, gn_slice_of(NULL, 0));
+            gn_tls_pair_forge(attacker, 22, gn_slice_of(start, sent == 0 ? sizeof start : 1U));
             gn_tls_pair_run(&p);
+            assert_true(sent >= 30 || victim->end == GN_TLS_MORE);
         }
         assert_int_equal(victim->end, GN_TLS_FAILED);
         gn_tls_pair_end(&p);
@@ -391,13 +393,13 @@ static void an_empty_record_within_a_message_ends_the_session(void **state)
 {
     static const uint8_t start[] = {4, 0, 1, 0, 1}, padded[100] = {22};
     (void)state;
-    for (unsigned i = 0; i < 16U * BEFORE_MESSAGE_COUNT; i++) {
+    for (unsigned i = 0; i < 32U * BEFORE_MESSAGE_COUNT; i++) {
         const bool is_client = i & 1U, is_padded = i & 2U, has_data = i & 4U, is_in_bytes = i & 8U;
         struct gn_tls_pair p;
         struct gn_tls_side *attacker = is_client ? &p.client : &p.server, *victim = is_client ? &p.server : &p.client;
         connect_pair(&p, plain_server(), plain_client(), "localhost");
         p.piece = is_in_bytes ? 1U : 0U;
-        send_before_message(&p, attacker, (enum before_message)(i / 16U));
+        send_before_message(&p, attacker, (enum before_message)(i / 32U));
         gn_tls_pair_forge(attacker, 22, gn_slice_of(start, sizeof start));
         gn_tls_pair_run(&p);
         assert_int_equal(victim->end, GN_TLS_MORE);
@@ -407,6 +409,8 @@ static void an_empty_record_within_a_message_ends_the_session(void **state)
         }
         /* With the type 0, the first byte of the content becomes the type, and the other bytes become padding. */
         gn_tls_pair_forge(attacker, is_padded ? 0 : 22, gn_slice_of(padded, is_padded ? sizeof padded : 0));
+        if (i & 16U) /* GnuTLS does not authenticate the outer type. */
+            gn_tls_datum(gn_tls_out(attacker->tls)).data[0] = 22;
         gn_tls_pair_run(&p);
         assert_int_equal(victim->end, GN_TLS_FAILED);
         assert_true(has_data || strstr(victim->reason, "empty TLS handshake record"));
@@ -524,7 +528,7 @@ int main(void)
         cmocka_unit_test(a_staple_must_be_good_and_belong_to_its_certificate),
         cmocka_unit_test(a_changed_byte_ends_the_session),
         cmocka_unit_test(an_unfinished_message_after_the_handshake_ends_the_session),
-        cmocka_unit_test(many_empty_handshake_records_end_the_session),
+        cmocka_unit_test(many_tiny_handshake_records_end_the_session),
         cmocka_unit_test(an_empty_record_within_a_message_ends_the_session),
         cmocka_unit_test(a_ticket_in_several_records_keeps_the_session),
         cmocka_unit_test(twenty_tickets_and_a_record_in_single_bytes_keep_the_session),
