@@ -29,7 +29,7 @@ struct gn_folders_driver {
     const struct gn_alloc *alloc;
     struct gn_folder_engine *engine;
     struct gn_lmdb_folder *db;
-    bool expects_loss, is_paused;
+    bool is_new, is_paused;
     struct gn_list *out;
     bool lost_message;
     struct gn_list backlog; /* Changes of the index that the engine has not accepted yet. */
@@ -540,7 +540,7 @@ gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
 void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folder_status *out)
 {
     gn_folder_engine_status(d->engine, out);
-    out->was_repaired = !d->expects_loss && gn_lmdb_folder_was_repaired(d->db);
+    out->was_repaired = !d->is_new && gn_lmdb_folder_was_repaired(d->db);
     if (d->backlog_err) {
         out->state = GN_FOLDER_BLOCKED;
         out->reason = "cannot store the changes of other members in the data folder";
@@ -551,6 +551,11 @@ void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folde
         out->state = GN_FOLDER_BLOCKED;
         out->reason = "a member has sent changes in a newer format. Upgrade ghostnet on this machine";
     }
+}
+
+bool gn_folders_driver_is_loaded(const struct gn_folders_driver *d)
+{
+    return d->loaded;
 }
 
 size_t gn_folders_driver_backlog(const struct gn_folders_driver *d)
@@ -580,7 +585,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                                 .sha256 = gn_os_sha256_choose(),
                                                 .has_second_core = uv_available_parallelism() > 1};
     d->is_paused = config->is_paused;
-    d->expects_loss = config->expects_loss;
+    d->is_new = config->is_new;
     gn_list_init(&d->backlog);
     struct gn_folder_config engine = {.alloc = config->alloc,
                                       .disk = gn_folders_disk_init(&d->disk, config->root, watch, cancel),

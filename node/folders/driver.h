@@ -66,7 +66,7 @@ struct gn_folders_driver_config {
     bool is_successor;     /* See struct gn_folder_config. */
     uint64_t removed_ms;   /* See struct gn_folder_config. */
     bool is_paused;        /* The worker discards the index, and only runs surveys. */
-    bool expects_loss;     /* A join explains the missing database, so its repair is not reported. */
+    bool is_new;           /* The folder was just added or joined, so the repair of its database is not reported. */
     uint64_t trash_age_s, trash_size;
     struct gn_slice only;
 };
@@ -88,6 +88,8 @@ GN_MUST_CHECK enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, str
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d);
 
 void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folder_status *out);
+/* Returns true once GN_FOLDERS_LOADED has been handled. The engine takes no step before that message. */
+bool gn_folders_driver_is_loaded(const struct gn_folders_driver *d);
 /* Returns the number of changes of the index that the engine has not accepted yet. */
 size_t gn_folders_driver_backlog(const struct gn_folders_driver *d);
 /* Lists the paths that have problems. The caller frees the list. Returns NULL if there is no memory. */

@@ -837,7 +837,7 @@ static void start_worker(struct gn_synced_folder *f)
         .removed_ms = view.removed_ms,
         .is_successor = f->is_new ? f->is_successor : gn_folders_lineage_explains_losses(f->env->spaces, &f->id),
         .is_paused = f->settings.paused,
-        .expects_loss = f->is_new,
+        .is_new = f->is_new,
         .trash_age_s = f->settings.trash_age_s,
         .trash_size = f->settings.trash_size,
         .only = gn_slice_of(f->worker_settings.only, f->worker_settings.only_len),

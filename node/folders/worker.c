@@ -33,7 +33,7 @@ struct gn_folders_worker {
     struct gn_list inbox, outbox;
     size_t inbox_batches, backlog;
     bool has_input; /* True while the thread handles messages or events that it has taken. */
-    bool has_reported;
+    bool has_started;
     struct gn_folder_status status;
     struct gn_folders_problem_list *problems; /* A list that is newer than `shown`, or NULL. */
     struct gn_lmdb_folder *db;                /* The open database, or NULL. */
@@ -96,7 +96,9 @@ static void report_progress(struct gn_folders_worker *w, struct gn_folders_drive
     w->backlog = gn_folders_driver_backlog(d);
     w->status = status;
     w->has_input = false;
-    w->has_reported = true;
+    /* The thread can run before the event loop has sent GN_FOLDERS_LOADED. Only a folder that this node has just
+     * created waits for that message, because the index of any other folder can take long to load. */
+    w->has_started = gn_folders_driver_is_loaded(d) || !w->config.is_new || w->config.joined;
     if (problems) {
         gn_alloc_free(w->config.alloc, w->problems);
         w->problems = problems;
@@ -284,7 +286,7 @@ void gn_folders_worker_view(struct gn_folders_worker *w, struct gn_folders_worke
                                            .is_stale = w->has_input || !gn_list_is_empty(&w->inbox) ||
                                                        !gn_list_is_empty(&w->outbox) ||
                                                        gn_folders_watch_has_events(w->watch),
-                                           .is_starting = !w->has_reported,
+                                           .is_starting = !w->has_started,
                                            .problems = w->status.problems > 0 ? w->shown : NULL};
     unlock_worker(w);
 }

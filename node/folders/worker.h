@@ -43,7 +43,9 @@ struct gn_folders_worker_view {
     struct gn_folder_status status;
     /* True if `status` does not reflect all messages and file system events yet. */
     bool is_stale;
-    bool is_starting; /* True until the thread's first step, which creates the marker of a new folder, has ended. */
+    /* True until the thread's first report. For a folder that this node has just created, the flag stays true until the
+     * engine's first step, which writes the marker and queues the history of a takeover, has ended. */
+    bool is_starting;
     /* The paths that have problems, or NULL. The list is valid until the next call of gn_folders_worker_view. */
     const struct gn_folders_problem_list *problems;
 };
