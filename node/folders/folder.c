@@ -888,8 +888,10 @@ static void manage_worker(struct gn_synced_folder *f)
         (!wanted || is_overdue || view.can_write != f->worker_writes || view.removed_ms != f->worker_removed_ms ||
          !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
         stop_worker(f);
-    if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
+    if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at) {
         start_worker(f);
+        gn_attachment_view(f->space, &view); /* The new worker has not read any batch of the space yet. */
+    }
     if (f->index && !f->settings.paused)
         gn_folders_index_pump(f->index, &view, f->last.lacks_batches);
 }

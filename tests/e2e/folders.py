@@ -223,7 +223,31 @@ def a_full_or_missing_disk_loses_nothing():
             shutil.rmtree(disk, ignore_errors=True)
 
 
+@extended
+def a_reader_with_a_large_index_has_no_local_changes_after_a_resume():
+    with Swarm() as swarm:
+        owner, reader = start(swarm, "read")
+        for _ in range(10_000):  # The long names need more batches than the folder's thread accepts at once.
+            (owner.root / os.urandom(120).hex()).touch()
+        wait_for("the reader's copies", lambda: reader.status()["files"] == 10_000, 120)
+        reader.reach("synced")
+
+        def is_synced():
+            status = reader.status()
+            check(status["problems_total"] == 0, f"{status['problems_total']} problems, such as {status['problems'][:1]}")
+            return status["state"] == "synced"
+
+        reader.folder("pause")
+        for action in ["resume"], ["set", "trash-age=7d"]:
+            reader.folder(*action)
+            wait_for(f"the state after {action}", is_synced, 60)
+        (owner.root / "later").write_text("new")
+        wait_for("the owner's next file", (reader.root / "later").exists, 60)
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     main(changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
-         links_open_files_and_a_lack_of_descriptors_do_no_harm, a_full_or_missing_disk_loses_nothing)
+         links_open_files_and_a_lack_of_descriptors_do_no_harm, a_full_or_missing_disk_loses_nothing,
+         a_reader_with_a_large_index_has_no_local_changes_after_a_resume)
