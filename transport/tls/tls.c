@@ -8,8 +8,8 @@
 
 #include "transport/tls/tls_state.h"
 
-/* GnuTLS keeps 16 KiB for each empty handshake record. A record without application data therefore counts as this many
- * bytes more, which allows about 32 such records in a row. */
+/* A record without application data counts as this many bytes more, which allows about 32 such records in a row. That
+ * limits the number of fragments that GnuTLS buffers for an unfinished message. */
 #define RECORD_COST (GN_TLS_HANDSHAKE_MAX / 33U)
 
 /* Maximum size of one handshake message. A client's certificate chain must fit. */
