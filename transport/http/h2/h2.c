@@ -382,8 +382,8 @@ static bool make_session(struct gn_h2 *h)
     nghttp2_option_set_no_auto_window_update(option, 1);
     nghttp2_option_set_no_closed_streams(option, 1);
     nghttp2_option_set_max_continuations(option, CONTINUATIONS_MAX);
-    /* Parse PRIORITY_UPDATE frames (RFC 9218 section 7.1). */
-    nghttp2_option_set_builtin_recv_extension_type(option, NGHTTP2_PRIORITY_UPDATE);
+    /* Do not enable the parser of PRIORITY_UPDATE, which a server may ignore (RFC 9218 section 10). After such a frame
+     * for a future stream, nghttp2 before 1.61 keeps the freed stream in a list and corrupts the heap. */
     nghttp2_option_set_stream_reset_rate_limit(option, RESETS_BURST, RESETS_RATE);
     if (nghttp2_session_server_new3(&h->session, calls, h, option, &memory) != 0)
         h->session = NULL;

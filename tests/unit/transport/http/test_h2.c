@@ -421,17 +421,80 @@ static void cheap_heads_that_mean_megabytes_end_the_connection(void **state)
     }
 }
 
-/* RFC 9218 section 7.1. */
-static void what_the_client_has_made_urgent_comes_first(void **state)
+/* An allocator for nghttp2, which the sanitizers do not instrument. It never reuses a block, and overwrites freed ones.
+ * The size of each block is stored in the unit before it. */
+static union {
+    size_t size;
+    max_align_t alignment;
+} heap[32768];
+static size_t heap_used;
+
+static size_t block_size(const void *block)
 {
-    static const uint8_t urgent[] = "u=0";
+    return block ? heap[(size_t)((const uint8_t *)block - (const uint8_t *)heap) / sizeof *heap - 1].size : 0;
+}
+
+static void *calloc_fresh(void *ctx, size_t n, size_t size)
+{
+    const size_t at = heap_used;
+    (void)ctx;
+    heap_used += 2 + n * size / sizeof *heap;
+    GN_CHECK(heap_used <= GN_ARRAY_LEN(heap));
+    heap[at].size = n * size;
+    return &heap[at + 1];
+}
+
+static void free_by_overwriting(void *ctx, void *block)
+{
+    (void)ctx;
+    if (block)
+        memset(block, 0xdd, block_size(block));
+}
+
+static void *realloc_fresh(void *ctx, void *block, size_t size)
+{
+    void *moved = calloc_fresh(ctx, 1, size);
+    if (block)
+        memcpy(moved, block, size < block_size(block) ? size : block_size(block));
+    free_by_overwriting(ctx, block);
+    return moved;
+}
+
+/* RFC 9218 section 7.1 allows PRIORITY_UPDATE before its request. nghttp2 1.52 then keeps the freed stream in its list
+ * of idle streams, and frees it again once that list has more than 100 entries. */
+static void priorities_announced_before_cancelled_requests_do_no_harm(void **state)
+{
+    uint8_t update[] = {0, 0, 7, NGHTTP2_PRIORITY_UPDATE, 0, 0, 0, 0, 0, 0, 0, 0, 0, 'u', '=', '1'};
+    uint8_t reset[] = {0, 0, 4, NGHTTP2_RST_STREAM, 0, 0, 0, 0, 0, 0, 0, 0, NGHTTP2_CANCEL};
+    static const uint8_t get[] = {0x82, 0x86, 0x84, 0x01, 0x01, 'a'};
+    static const struct gn_alloc library = {calloc_fresh, realloc_fresh, free_by_overwriting, NULL};
+    (void)state;
+    gn_h2_peer_begin(&p);
+    p.config.library = &library;
+    gn_h2_peer_start(&p);
+    for (uint32_t i = 0; i < 300; i++) {
+        gn_store_u32(update + 9, 2 * i + 1);
+        gn_store_u32(reset + 5, 2 * i + 1);
+        assert_int_equal(gn_h2_read(p.server, gn_slice_of(update, sizeof update), 0), GN_OK);
+        read_head(2 * i + 1, NGHTTP2_FLAG_END_STREAM, get, sizeof get, 0);
+        assert_int_equal(gn_h2_read(p.server, gn_slice_of(reset, sizeof reset), 0), GN_OK);
+        assert_int_equal(p.requests, i + 1);
+    }
+    gn_h2_peer_run(&p);
+    assert_false(p.dead || p.goaway);
+    gn_h2_peer_finish(&p);
+}
+
+/* RFC 9218 section 5. */
+static void the_priority_field_orders_the_responses(void **state)
+{
+    static const char *const urgent[] = {"priority", "u=0", NULL};
     const uint8_t *data;
     ssize_t n;
     (void)state;
     start();
     (void)gn_h2_peer_ask(&p, "GET", "/hello", 0, NULL);
-    (void)gn_h2_peer_ask(&p, "GET", "/hello", 0, NULL);
-    assert_int_equal(nghttp2_submit_priority_update(p.client, NGHTTP2_FLAG_NONE, 3, urgent, sizeof urgent - 1), 0);
+    (void)gn_h2_peer_ask(&p, "GET", "/hello", 0, urgent);
     while ((n = nghttp2_session_mem_send(p.client, &data)) > 0)
         assert_int_equal(gn_h2_read(p.server, gn_slice_of(data, (size_t)n), 0), GN_OK);
     struct gn_buffer out = {0};
@@ -673,7 +736,8 @@ int main(void)
         cmocka_unit_test(a_client_that_waits_for_100_hears_it),
         cmocka_unit_test(early_hints_come_before_the_answer),
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
-        cmocka_unit_test(what_the_client_has_made_urgent_comes_first),
+        cmocka_unit_test(priorities_announced_before_cancelled_requests_do_no_harm),
+        cmocka_unit_test(the_priority_field_orders_the_responses),
         cmocka_unit_test(tunnels_carry_bytes_both_ways),
         cmocka_unit_test(a_drain_lets_answers_finish),
         cmocka_unit_test(a_drain_asks_tunnels_to_end),
