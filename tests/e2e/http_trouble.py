@@ -10,8 +10,8 @@ from libconform import server
 from libswarm import PATIENCE, check, extended, extended_in_both_builds, main
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
-from libh2 import (CANCEL, CONTINUATION, DATA, END_HEADERS, END_STREAM, PING, PREFACE, RST_STREAM, Connection, block, field, frame, headers,  # noqa: E402
-                   settings)
+from libh2 import (CANCEL, CONTINUATION, DATA, END_HEADERS, END_STREAM, PING, PREFACE, REFUSED_STREAM, RST_STREAM, Connection, block, field,  # noqa: E402
+                   frame, headers, settings)
 
 HELLO = b"GET /hello HTTP/1.1\r\nHost: a\r\n\r\n"
 MEMORY = 100 << 20  # sanitizers keep what is freed
@@ -122,6 +122,18 @@ def streams_that_are_reset_at_once_end_the_connection():
         c.close()
 
 
+@extended_in_both_builds
+def resets_that_the_client_does_not_read_are_bounded():
+    """Without an acknowledgement of its SETTINGS, the server refuses each stream above its limit with a reset."""
+    with server() as s:
+        waiting = b"".join(headers(2 * i + 1, block(method="POST", path="/echo"), END_HEADERS) for i in range(128))
+        c = flood(s, waiting + b"".join(headers(2 * i + 1, b"") for i in range(128, 2000000)))
+        is_served(s)
+        bounded(s, "refused streams")
+        check(c.until(lambda f: f.kind == RST_STREAM).code == REFUSED_STREAM, f"expected a refusal, got {c.seen[-1]}")
+        c.close()
+
+
 def pings_settings_and_tiny_windows_are_bounded():
     with server("--write-timeout", "2s") as s:
         ping = frame(PING, 0, 0, b"12345678")
@@ -178,6 +190,7 @@ def a_thousand_requests_in_flight_are_answered_before_the_end():
 
 
 main(five_hundred_clients_that_never_finish_a_head_are_sent_away, ten_thousand_idle_clients_cost_little, answers_that_nobody_reads_wait_in_bounded_queues,
-     streams_that_are_reset_at_once_end_the_connection, pings_settings_and_tiny_windows_are_bounded,
+     streams_that_are_reset_at_once_end_the_connection, resets_that_the_client_does_not_read_are_bounded,
+     pings_settings_and_tiny_windows_are_bounded,
      heads_that_never_end_are_cut_off, a_thousand_requests_in_flight_are_answered_before_the_end,
      a_thousand_streams_in_flight_are_answered_before_the_end)

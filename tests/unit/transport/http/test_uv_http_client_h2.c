@@ -233,6 +233,44 @@ static void a_server_that_wants_http1_may_have_done_what_came_before(void **stat
     gn_client_rig_finish(&rig);
 }
 
+/* The client queues a reset for each promise that arrives before the server has acknowledged its SETTINGS. The test
+ * never takes the session's output, as happens if the server does not read. */
+static void promise_streams(struct gn_session *session, uint32_t first, uint32_t end)
+{
+    uint8_t promise[] = {0, 0, 4, 5, 4, 0, 0, 0, 1, 0, 0, 0, 0}; /* PUSH_PROMISE on stream 1 */
+    for (uint32_t i = first; i < end; i++) {
+        gn_store_u32(promise + 9, 2 * i + 2);
+        session->type->read(session, gn_slice_of(promise, sizeof promise), 0);
+    }
+}
+
+static void a_server_that_provokes_frames_without_reading_loses_its_connection(void **state)
+{
+    static const char settings[] = "\0\0\0\4\0\0\0\0\0";
+    struct gn_client_got got = {0};
+    (void)state;
+    gn_client_rig_begin(&rig, NULL);
+    transfer(&got, "/", GN_HTTP_2);
+    struct gn_http_peer *server = gn_client_rig_accept(&rig);
+    assert_true(gn_http_peer_expect(server, "PRI * HTTP/2.0"));
+    assert_true(gn_http_peer_send(server, settings, sizeof settings - 1));
+    gn_http_peer_settle(&rig.loop);
+    struct gn_session *session = first_link()->session;
+    promise_streams(session, 0, 10000);
+    assert_false(session->type->is_over(session));
+    promise_streams(session, 10000, 11000);
+    assert_true(session->type->is_over(session));
+    promise_streams(session, 11000, 50000);
+    struct gn_buffer queued = {0};
+    assert_int_equal(session->type->take(session, &queued, SIZE_MAX), GN_OK);
+    assert_true(queued.len < (size_t)11000 * 13); /* Later input was ignored. */
+    gn_buffer_fini(&queued, gn_alloc_default());
+    gn_http_link_kick(first_link());
+    assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_MALFORMED);
+    assert_true(gn_http_peer_expect_eof(server));
+    gn_client_rig_finish(&rig);
+}
+
 /* nghttp2 ends the request while it writes its reset. The retry then finds that the connection has been closed. */
 static void a_stream_error_before_a_close_leads_to_a_retry(void **state)
 {
@@ -487,6 +525,7 @@ int main(void)
         cmocka_unit_test(a_server_that_drains_loses_no_request),
         cmocka_unit_test(a_grown_window_still_holds_the_sender_back_and_returns_to_the_budget),
         cmocka_unit_test(only_fast_readers_get_larger_windows_and_they_share_a_budget),
+        cmocka_unit_test(a_server_that_provokes_frames_without_reading_loses_its_connection),
         cmocka_unit_test(a_stream_error_before_a_close_leads_to_a_retry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

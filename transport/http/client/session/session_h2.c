@@ -5,10 +5,15 @@
 #include "base/check.h"
 #include "transport/http/client/session/session_mux.h"
 
+/* Maximum number of unsent frames, in addition to two for each request. nghttp2 limits only its acknowledgements, so a
+ * server that does not read could fill the memory with the resets that it provokes, for example with PUSH_PROMISE. */
+#define QUEUED_FRAMES_MAX 10000U
+
 struct h2_session {
     struct gn_session_mux mux;
     nghttp2_session *session;
     uint64_t now_ms; /* The time of the latest input. */
+    bool is_flooded; /* The session has exceeded QUEUED_FRAMES_MAX, and ignores further input. */
 };
 
 static struct h2_session *h2_session_of(struct gn_session *s)
@@ -193,9 +198,13 @@ static void forget_h2_request(struct gn_session_mux_stream *s)
 static void read_h2_responses(struct gn_session *base, struct gn_slice bytes, uint64_t now_ms)
 {
     struct h2_session *s = h2_session_of(base);
+    if (s->is_flooded)
+        return;
     s->now_ms = now_ms;
     ssize_t n = nghttp2_session_mem_recv(s->session, bytes.data, bytes.len);
-    if (n < 0)
+    s->is_flooded =
+        nghttp2_session_get_outbound_queue_size(s->session) > QUEUED_FRAMES_MAX + 2 * (uint64_t)s->mux.config.streams;
+    if (n < 0 || s->is_flooded)
         gn_session_mux_end_all(&s->mux, n == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_E_MALFORMED);
     else if (nghttp2_session_want_read(s->session) == 0 && nghttp2_session_want_write(s->session) == 0)
         gn_session_mux_end_all(&s->mux, GN_E_CLOSED);
