@@ -11,6 +11,7 @@
 
 #define GZIP_WINDOW (15 + 16) /* zlib's windowBits value for the largest window in gzip format. */
 #define ZSTD_WINDOW_LOG 23    /* RFC 9659 limits the zstd window to 8 MiB. */
+#define ZSTD_HEADER_MAX 18U   /* Maximum size of a frame's magic number and header (RFC 8878 section 3.1.1). */
 
 enum coding { GZIP, DEFLATE, BR, ZSTD };
 
@@ -20,7 +21,8 @@ struct gn_decode {
     bool begun;
     bool complete; /* True if the decoder is at the end of a complete compressed frame or gzip member. */
     bool has_more;
-    bool raw; /* The deflate data has no zlib header. Some servers send it that way. */
+    bool raw;           /* The deflate data has no zlib header. Some servers send it that way. */
+    uint64_t frame_len; /* Number of bytes that zstd has consumed of its current frame. */
     union {
         z_stream zlib;
         BrotliDecoderState *br;
@@ -120,7 +122,12 @@ static enum gn_err zstd_read(struct gn_decode *d, uint8_t *out, size_t *len, siz
     ZSTD_inBuffer from = {.src = in->data, .size = in->len};
     if (d->complete && in->len == 0)
         return GN_OK; /* Return without calling zstd, because it would start a new frame. */
+    /* While zstd reads a header, it looks for the magic number of an obsolete format at the start of each input, and
+     * the decoders of those formats ignore the window limit. A single byte never looks like such a number. */
+    if (d->frame_len < ZSTD_HEADER_MAX && from.size > 1)
+        from.size = 1;
     size_t rc = ZSTD_decompressStream(d->u.zstd, &to, &from);
+    d->frame_len = rc == 0 ? 0 : d->frame_len + from.pos;
     in->data += from.pos;
     in->len -= from.pos;
     *len = to.pos;

@@ -2,6 +2,7 @@
  *
  * The size of the output is not limited, but memory use is. The decoder keeps one window of 32 KiB (gzip and
  * deflate), 16 MiB (br) or 8 MiB (zstd). zstd allocates from the C library instead of the given allocator.
+ * The formats of zstd before version 0.8 are malformed.
  */
 #ifndef GN_TRANSPORT_HTTP_DECODE_H
 #define GN_TRANSPORT_HTTP_DECODE_H

@@ -97,6 +97,43 @@ static void members_of_gzip_follow_each_other(void **state)
     gn_decode_free(d);
 }
 
+/* Decodes `first` and then `second`, each in one piece. */
+static enum gn_err decode_zstd(size_t *len, struct gn_slice first, struct gn_slice second)
+{
+    char out[256];
+    struct gn_decode *d;
+    size_t more = 0;
+    assert_int_equal(gn_decode_new(&d, gn_alloc_default(), gn_slice_str("zstd")), GN_OK);
+    enum gn_err err = decode(d, out, len, first, 100, 100);
+    err = err ? err : decode(d, out, &more, second, 100, 100);
+    *len += more;
+    assert_true(err || gn_decode_is_complete(d));
+    gn_decode_free(d);
+    return err;
+}
+
+static void zstd_accepts_only_the_current_format_with_a_window_of_8_mib(void **state)
+{
+    /* Each of these three frames holds one byte. The format of zstd 0.7 comes first, with a window of 128 MiB. */
+    static const uint8_t obsolete[] = {0x27, 0xb5, 0x2f, 0xfd, 0, 17 << 3, 0x40, 0, 1, 'a', 0xc0, 0, 0};
+    static const uint8_t mib_16[] = {0x28, 0xb5, 0x2f, 0xfd, 0, 14 << 3, 9, 0, 0, 'a'};
+    static const uint8_t mib_8[] = {0x28, 0xb5, 0x2f, 0xfd, 0, 13 << 3, 9, 0, 0, 'a'};
+    static const uint8_t skippable[] = {0x5a, 0x2a, 0x4d, 0x18, 4, 0, 0, 0, 0x27, 0xb5, 0x2f, 0xfd};
+    /* After an invalid header, zstd looks for an obsolete format at the start of the latest input. */
+    static const uint8_t reserved_bit[] = {0x28, 0xb5, 0x2f, 0xfd, 0x08};
+    const struct gn_slice starts[] = {{NULL, 0}, {zstd, sizeof zstd}, {skippable, sizeof skippable}};
+    const struct gn_slice old = gn_slice_of(obsolete, sizeof obsolete);
+    size_t len;
+    (void)state;
+    assert_int_equal(decode_zstd(&len, gn_slice_of(reserved_bit, sizeof reserved_bit), old), GN_E_MALFORMED);
+    for (size_t i = 0; i < GN_ARRAY_LEN(starts); i++) {
+        assert_int_equal(decode_zstd(&len, starts[i], old), GN_E_MALFORMED);
+        assert_int_equal(decode_zstd(&len, starts[i], gn_slice_of(mib_16, sizeof mib_16)), GN_E_MALFORMED);
+        assert_int_equal(decode_zstd(&len, starts[i], gn_slice_of(mib_8, sizeof mib_8)), GN_OK);
+        assert_int_equal(len, starts[i].data == zstd ? sizeof text : 1);
+    }
+}
+
 static void unknown_codings_are_told_and_none_needs_nothing(void **state)
 {
     struct gn_decode *d;
@@ -134,6 +171,7 @@ int main(void)
         cmocka_unit_test(every_coding_gives_the_text_back),
         cmocka_unit_test(a_cut_or_broken_body_is_noticed),
         cmocka_unit_test(members_of_gzip_follow_each_other),
+        cmocka_unit_test(zstd_accepts_only_the_current_format_with_a_window_of_8_mib),
         cmocka_unit_test(unknown_codings_are_told_and_none_needs_nothing),
         cmocka_unit_test(no_allocation_failure_crashes_or_leaks),
     };
