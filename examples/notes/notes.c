@@ -138,9 +138,10 @@ static bool may_change(struct gn_exchange *x, const struct note *note)
 static void on_change(struct gn_exchange *x, struct gn_slice body)
 {
     /* Another request may have changed or deleted the note while the body arrived. */
-    const size_t prefix = strlen("/notes/");
-    struct note *note =
-        find_note(gn_uv_app_data(x), gn_slice_of(x->request.path.data + prefix, x->request.path.len - prefix));
+    static const struct gn_route route = {GN_HTTP_PUT, "/notes/{id}", 0};
+    struct gn_router_match match;
+    gn_router_find(&match, &route, 1, x->request.method, x->request.path);
+    struct note *note = find_note(gn_uv_app_data(x), gn_router_param(&match, "id"));
     if (!may_change(x, note))
         return;
     if (set_note_text(note, body))

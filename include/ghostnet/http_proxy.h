@@ -32,6 +32,10 @@ struct gn_uv_proxy;
  * idempotent (RFC 9110 section 9.2.2). Otherwise the client gets 502, or 504 after a timeout, or 503 if the proxy is
  * overloaded.
  *
+ * The path is forwarded as it arrived, and a path with a "." or ".." segment gets 400. An upstream server may treat
+ * "%2F" and "//" as one slash, although the router does not. If a route in front of the proxy protects some of that
+ * server's paths, refuse those two spellings too.
+ *
  * To stop, drain the HTTP server, call gn_uv_proxy_close, and free the proxy after its callback. All functions must
  * be called on the event loop's thread.
  */

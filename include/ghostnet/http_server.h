@@ -147,7 +147,8 @@ GN_EXPORT void gn_exchange_respond(struct gn_exchange *x, unsigned status, struc
 /* Starts a streamed response by sending its status and header fields. Date and Server fields in `headers` override
  * the server's own. `length` is the body length, or GN_EXCHANGE_UNKNOWN. Never invokes a callback. Returns GN_E_INVALID
  * if `status` is not between 200 and 599, `length` exceeds INT64_MAX, a field cannot be sent, or the response has
- * already started. Returns GN_E_NO_MEMORY if allocation fails. After an error, nothing was sent.
+ * already started. Returns GN_E_NO_MEMORY if allocation fails. After an error, nothing was sent. HTTP/2 resets the
+ * stream if the fields exceed about 64 KiB.
  *
  * The response to a HEAD request is complete with its header fields, so on_close follows from the event loop. A
  * handler that has not called gn_exchange_end by then gets complete = false, as after a disconnect. */
@@ -192,12 +193,21 @@ GN_EXPORT void gn_exchange_abort(struct gn_exchange *x);
 /* Matches a request's method and path against patterns such as "/v1/kv/{space}/{key}".
  *
  * A pattern is a list of segments separated by slashes. A {name} segment matches exactly one non-empty path segment,
- * which is then percent-decoded. "%2F" is therefore a slash inside a segment and never a separator. Literal segments
- * are compared with the undecoded path. If several routes match, the first one in the table wins.
+ * which is then percent-decoded. "%2F" is therefore a slash inside a segment and never a separator. A literal segment
+ * matches its raw or its decoded form, because both sides are decoded for the comparison: "/admin" also matches
+ * "/%61dmin". If several routes match, the first one in the table wins.
+ *
+ * Warning: a check of the raw path does not agree with the router. A middleware that protects every `request.path`
+ * that starts with "/admin/" misses "/%61dmin/", which reaches the same route. Put such a check into the route's chain,
+ * or decide by the route that gn_router_find returns.
  *
  * A last segment {name...} matches a subtree, which is the rest of the path and may be empty. "/files/{path...}"
  * matches "/files/" and "/files/a/b", but not "/files". The request gets status 400 if the decoded rest starts with a
  * slash, or contains a ".." segment or a NUL byte.
+ *
+ * Warning: a handler that opens {path...} itself can reach the files of another route. "/admin%2Fa" and "/./admin/a"
+ * miss a protected route "/admin/{path...}", but match "/{path...}" and name the same file. Such a handler must refuse
+ * "%2F" in the raw path, and "//" and "." segments in the parameter. gn_uv_http_files_answer does that.
  *
  * The caller owns the route table and the match. The functions may be called from any thread.
  */
@@ -813,7 +823,8 @@ GN_EXPORT void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us 
  *
  * If NAME.br, NAME.zst or NAME.gz exists and the client accepts that coding, it is sent instead of NAME. A request
  * for a folder gets its index.html, after a redirect if the trailing slash is missing. Names that start with a dot
- * get 404. A request path cannot escape the folder, but a symbolic link in the folder can.
+ * get 404, and so do paths that contain "%2F" or "//". A request path cannot escape the folder, but a symbolic link in
+ * the folder can. A file system that ignores case also serves "/ADMIN/a", which does not match a route for "/admin".
  *
  * Files are read synchronously on the event loop's thread. This suits files in the page cache, but a slow disk
  * blocks the loop.
@@ -826,7 +837,8 @@ struct gn_uv_http_files {
 };
 
 /* Responds to `x` with the file at `path`, which is percent-encoded and starts with a slash. Replaces x->handler.
- * The status is 200, 206, 301, 304, 404, 405, 412 or 416. Uses sendfile on HTTP/1.1 connections without TLS. */
+ * The status is 200, 206, 301, 304, 404, 405, 412 or 416, or 503 if the system lacks a descriptor or memory to open
+ * the file. Uses sendfile on HTTP/1.1 connections without TLS. */
 GN_EXPORT void gn_uv_http_files_answer(const struct gn_uv_http_files *files, struct gn_exchange *x,
                                        struct gn_slice path);
 

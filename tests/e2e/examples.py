@@ -48,6 +48,7 @@ def notes_are_written_by_those_who_may_and_lost_by_nobody():
         check((status, json.loads(answer)) == (201, {"id": 1, "text": "buy milk"}), f"{status} {answer!r}")
         check(ask(url + "/1", "PUT", b'{"text":"buy oat milk"}', If_Match=fields["ETag"], **secret)[0] == 200, "changed")
         check(ask(url + "/1", "PUT", b'{"text":"buy rice"}', If_Match=fields["ETag"], **secret)[0] == 412, "too late")
+        check(ask(url.replace("/notes", "/%6Eotes") + "/%31", "PUT", b'{"text":"buy oat milk"}', **secret)[0] == 200, "an encoded path")
         check(ask(url, "POST", b'{"word":"x"}', **secret)[0] == 400, "not a note")
         check(json.loads(ask(url)[2]) == [{"id": 1, "text": "buy oat milk"}], "the list")
         with socket.create_connection(("127.0.0.1", int(url.split(":")[2].split("/")[0]))) as slow:

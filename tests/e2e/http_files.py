@@ -1,11 +1,13 @@
 """Files of examples/conformance-server --files, asked for with curl and by hand."""
 import contextlib
 import gzip
+import http.client
 import os
 import subprocess
 import tempfile
 
 from libconform import server
+from libdays import no_descriptors
 from libswarm import PATIENCE, check, extended, main
 
 TEXT = b"a line of text that repeats itself\n" * 5000
@@ -119,5 +121,21 @@ def packed_forms_go_out_where_they_are_taken():
             check(fields["vary"] == "Accept-Encoding", "caches must know")
 
 
+def a_lack_of_descriptors_is_not_reported_as_a_missing_file():
+    with site() as (s, _), contextlib.closing(http.client.HTTPConnection("127.0.0.1", s.http, timeout=60 * PATIENCE)) as conn:
+        def status(path):
+            conn.request("GET", "/files/" + path, headers={"Accept-Encoding": "gzip"})
+            with conn.getresponse() as response:
+                response.read()
+                return response.status
+
+        paths = ("packed.css", "index.html", "sub", ".hidden")
+        before = [status(path) for path in paths]
+        with no_descriptors(s.process):
+            during = [status(path) for path in paths]
+        check(during == [503, 503, 301, 404], f"without descriptors: {during}")
+        check(before == [status(path) for path in paths] == [200, 200, 301, 404], f"with descriptors: {before}")
+
+
 main(a_file_arrives_whole_on_every_version, names_types_and_what_is_not_there, types_whatever_the_case, parts_and_conditions,
-     packed_forms_go_out_where_they_are_taken)
+     packed_forms_go_out_where_they_are_taken, a_lack_of_descriptors_is_not_reported_as_a_missing_file)

@@ -1,6 +1,7 @@
 """libdays.py - bad days for nodes: a clock that is moved, networks that are cut. Nothing here needs more than a compiler, or root."""
 import contextlib
 import os
+import resource
 import shutil
 import subprocess
 import tempfile
@@ -133,6 +134,17 @@ def two_namespaces():
     finally:
         for end in "ab":
             subprocess.run(["ip", "netns", "del", tag + end], capture_output=True)
+
+
+@contextlib.contextmanager
+def no_descriptors(process):
+    """The process keeps its descriptors, but cannot open another one."""
+    limits = resource.prlimit(process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    try:
+        yield
+    finally:
+        resource.prlimit(process.pid, resource.RLIMIT_NOFILE, limits)
 
 
 def start_with_open_files(swarm, limit):

@@ -90,6 +90,9 @@ def a_token_is_bound_to_the_space_and_not_to_its_name():
         node.json("PUT", "/v1/names/app", {"kind": "space", "id": second})
         for space, status in (("renamed", 200), (first, 200), ("app", 403), ("own", 403), ("unknown", 403), ("%61pp", 403)):
             check(request(node, token, "PUT", f"/v1/kv/{space}/a/b", b"x").status == status, space)
+        for method, path, status in (("PUT", "/%761/%6Bv/renamed/a", 200), ("PUT", "/v1/%6Bv/own/a", 403), ("GET", "/v1/%74okens", 403)):
+            check(request(node, token, method, path, b"x" if method == "PUT" else None).status == status, path)
+            check(request(node, None, method, path).status == 401, f"{path} without a token")
         for body in ({}, {"read_only": True, "spaces": []}, {"spaces": ["unknown"]}, {"topics": [""]}):
             node.json("POST", "/v1/tokens", {"name": "bad", **body}, expect=(400,))
         node.json("POST", "/v1/tokens", {"name": "app", "read_only": True}, expect=(409,))

@@ -83,8 +83,8 @@ static struct gn_slice load_param(const struct gn_router_match *match, size_t in
 static bool match_pattern(struct gn_router_match *out, const char *pattern, struct gn_slice path)
 {
     /* Most routes of a large table differ from the path within a few bytes. */
-    for (size_t i = 0; pattern[i] && pattern[i] != '{'; i++)
-        if (i == path.len || path.data[i] != (uint8_t)pattern[i])
+    for (size_t i = 0; i < path.len && path.data[i] != '%' && pattern[i] && pattern[i] != '{' && pattern[i] != '%'; i++)
+        if (path.data[i] != (uint8_t)pattern[i])
             return false;
     struct gn_slice p = gn_slice_of(pattern, strlen(pattern));
     struct gn_slice want;
@@ -97,7 +97,7 @@ static bool match_pattern(struct gn_router_match *out, const char *pattern, stru
         const bool subtree = !more_p && is_subtree(want);
         if (!next_segment(&have, &path, &more_path))
             return false;
-        if (!subtree && (is_param(want) ? have.len == 0 : !gn_slice_eq(want, have)))
+        if (!subtree && (is_param(want) ? have.len == 0 : !gn_slice_eq(want, have) && !gn_uri_eq_decoded(want, have)))
             return false;
         if (out && out->status == 200 && is_param(want))
             store_param(out, &used, subtree ? rest : have, subtree);

@@ -110,6 +110,25 @@ enum gn_err gn_uri_decode(uint8_t *out, size_t *len, size_t cap, struct gn_slice
     return GN_OK;
 }
 
+/* Returns the decoded byte at *at, and moves *at past its encoding. */
+static uint8_t next_decoded_byte(struct gn_slice text, size_t *at)
+{
+    const size_t i = (*at)++;
+    if (text.data[i] != '%' || !is_escape(text, i))
+        return text.data[i];
+    *at += 2;
+    return (uint8_t)(gn_hex_digit(text.data[i + 1]) * 16 + gn_hex_digit(text.data[i + 2]));
+}
+
+bool gn_uri_eq_decoded(struct gn_slice a, struct gn_slice b)
+{
+    size_t i = 0, k = 0;
+    while (i < a.len && k < b.len)
+        if (next_decoded_byte(a, &i) != next_decoded_byte(b, &k))
+            return false;
+    return i == a.len && k == b.len;
+}
+
 void gn_uri_encode(struct gn_writer *w, struct gn_slice bytes)
 {
     static const char digits[] = "0123456789ABCDEF";

@@ -29,6 +29,8 @@ GN_MUST_CHECK enum gn_err gn_uri_parse_target(struct gn_uri_target *out, struct 
  * if the result exceeds `cap` bytes, or GN_E_INVALID for an invalid escape when `plus_is_blank` is false. */
 GN_MUST_CHECK enum gn_err gn_uri_decode(uint8_t *out, size_t *len, size_t cap, struct gn_slice text,
                                         bool plus_is_blank);
+/* Returns true if `a` and `b` are equal after percent-decoding. A '%' that does not start an escape is kept. */
+bool gn_uri_eq_decoded(struct gn_slice a, struct gn_slice b);
 /* Appends `bytes` to `w`, percent-encoding everything except unreserved characters (RFC 3986 section 2.3). The
  * inputs "." and ".." are encoded too, because they would otherwise be dot segments in a path. */
 void gn_uri_encode(struct gn_writer *w, struct gn_slice bytes);

@@ -1,6 +1,7 @@
 /* transport/http/server/uv_http_files.c - serves static files. */
 #include <ghostnet/http_server.h>
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -175,6 +176,14 @@ static const struct type *type_of(const char *path)
     return t;
 }
 
+static size_t count_slashes(struct gn_slice text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++)
+        count += text.data[i] == '/';
+    return count;
+}
+
 /* Joins the served folder and the decoded request path. Returns false if the path is invalid or not allowed. */
 static bool make_path(char *out, size_t cap, const struct gn_uv_http_files *files, struct gn_slice path)
 {
@@ -188,11 +197,15 @@ static bool make_path(char *out, size_t cap, const struct gn_uv_http_files *file
     /* A NUL would truncate the name. Rejecting "/." excludes both hidden files and "..". */
     if (strlen(out + n) != len || strstr(out + n, "/."))
         return false;
+    /* With "//" or "%2F", the file system would see other segments than the router, which may protect a subfolder. */
+    if (strstr(out + n, "//") || count_slashes(gn_slice_of(out + n, len)) != count_slashes(path))
+        return false;
     if (out[(size_t)n + len - 1] == '/')
         (void)snprintf(out + (size_t)n + len, cap - (size_t)n - len, "index.html");
     return true;
 }
 
+/* Opens a regular file. Returns -1 and sets errno on failure. */
 static int open_file(const char *path, struct stat *st)
 {
     /* O_NONBLOCK keeps a named pipe from blocking the event loop. */
@@ -200,11 +213,13 @@ static int open_file(const char *path, struct stat *st)
     if (fd >= 0 && (fstat(fd, st) != 0 || !S_ISREG(st->st_mode))) {
         (void)close(fd);
         fd = -1;
+        errno = ENOENT;
     }
     return fd;
 }
 
-/* Opens the precompressed variant that the client prefers, or the file itself if there is no acceptable variant. */
+/* Opens the precompressed variant that the client prefers, or the file itself if there is no acceptable variant.
+ * Returns -1 and sets errno on failure. */
 static int open_best(char *path, size_t cap, struct gn_http_headers headers, struct stat *st,
                      enum gn_encode_coding *coding)
 {
@@ -495,6 +510,8 @@ void gn_uv_http_files_answer(const struct gn_uv_http_files *files, struct gn_exc
     }
     bool possible = make_path(name, sizeof name, files, path);
     int fd = possible ? open_best(name, sizeof name, x->request.headers, &st, &coding) : -1;
+    if (possible && fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+        a.status = 503; /* The file may exist, and caches would keep a 404. */
     if (fd >= 0)
         respond_opened(files, x, name, fd, &st, coding);
     else if (!possible || !is_folder(name) || !respond_with_slash(x))

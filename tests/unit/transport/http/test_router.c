@@ -17,6 +17,8 @@ static const struct gn_route table[] = {
     {GN_HTTP_OPTIONS, "/v1/opt", 7},
     {GN_HTTP_GET, "/tree/{user}/{path...}", 8},
     {GN_HTTP_GET, "/many/{a}/{b}/{c}/{d}/{e}/x/{f}/{g...}", 9},
+    {GN_HTTP_GET, "/my%20caf%C3%A9", 10},
+    {GN_HTTP_GET, "/\xc3\xbc/100%", 11},
 };
 
 static void find(struct gn_router_match *m, enum gn_http_method method, const char *path)
@@ -40,7 +42,19 @@ static void paths_find_their_routes(void **state)
         {GN_HTTP_GET, "//v1/node", 404, 0, ""},
         {GN_HTTP_GET, "/v1//node", 404, 0, ""},
         {GN_HTTP_GET, "/V1/node", 404, 0, ""},
-        {GN_HTTP_GET, "/v1/%6Eode", 404, 0, ""}, /* literal segments are compared as sent */
+        {GN_HTTP_GET, "/v1/%6Eode", 200, 1, ""},
+        {GN_HTTP_GET, "/%761/%6eod%65", 200, 1, ""},
+        {GN_HTTP_GET, "/v1/%256Eode", 404, 0, ""}, /* A segment is decoded only once. */
+        {GN_HTTP_GET, "/v1%2Fnode", 404, 0, ""},
+        {GN_HTTP_GET, "/v1/%6Eod", 404, 0, ""},
+        {GN_HTTP_GET, "/v1/node%00", 404, 0, ""},
+        {GN_HTTP_GET, "/v1/nod%6", 404, 0, ""},
+        {GN_HTTP_POST, "/v1/kv/own/%77atch", 200, 5, "own"},
+        {GN_HTTP_GET, "/my%20caf%C3%A9", 200, 10, ""},
+        {GN_HTTP_GET, "/%6Dy%20caf%c3%a9", 200, 10, ""},
+        {GN_HTTP_GET, "/my%20caf\xc3\xa9", 200, 10, ""},
+        {GN_HTTP_GET, "/\xc3\xbc/100%", 200, 11, ""},
+        {GN_HTTP_GET, "/%C3%BC/100%25", 200, 11, ""},
         {GN_HTTP_GET, "v1/node", 404, 0, ""},
         {GN_HTTP_GET, "", 404, 0, ""},
         {GN_HTTP_GET, "*", 404, 0, ""},

@@ -1,10 +1,12 @@
 /* tests/unit/transport/http/test_uv_app.c - gn_uv_app_run on its own thread, with real clients on the test's thread. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -723,6 +725,63 @@ static void the_log_names_an_unusable_tls_file(void **state)
     assert_string_equal(path, r->key_path);
 }
 
+static void serve_file(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    const struct rig *r = gn_uv_app_data(x);
+    (void)match;
+    gn_uv_http_files_answer(&(struct gn_uv_http_files){.alloc = gn_alloc_default(), .folder = r->folder}, x,
+                            x->request.path);
+}
+
+/* Sends the path as it is, because a client would normalize it. */
+static void expect_status_of_path(struct rig *r, const char *path, const char *fields, const char *status)
+{
+    static struct gn_http_peer peer;
+    char text[256];
+    (void)snprintf(text, sizeof text, "GET %s HTTP/1.1\r\nHost: a\r\nConnection: close\r\n%s\r\n", path, fields);
+    assert_true(gn_http_peer_tcp(&peer, &r->loop, &r->addr));
+    assert_true(gn_http_peer_say(&peer, text) && gn_http_peer_expect_eof(&peer));
+    gn_http_peer_close(&peer);
+    if (strncmp(peer.got + strlen("HTTP/1.1 "), status, 3) != 0)
+        fail_msg("%s: expected %s, got %.12s", path, status, peer.got);
+}
+
+static void no_spelling_of_a_path_avoids_the_password_of_its_folder(void **state)
+{
+    static const char *const users[] = {"ada:secret", NULL};
+    static const struct gn_middle_basic basic = {.realm = "staff", .users = users};
+    static const struct gn_middle login[] = {{gn_middle_basic, &basic}, {NULL, NULL}};
+    static const struct gn_uv_app_route site[] = {{GN_HTTP_GET, "/admin/{path...}", serve_file, login},
+                                                  {GN_HTTP_GET, "/a/b%20c/{path...}", serve_file, login},
+                                                  {GN_HTTP_GET, "/{path...}", serve_file, NULL}};
+    static const char *const names[] = {"admin/", "a/", "a/b c/", "admin/x", "a/b c/x", "a/x", "a/%2F"};
+    static const char *const rows[][3] = {
+        /* The path, its status without the password, and its status with the password. */
+        {"/admin/x", "401", "200"},     {"/%61dmin/x", "401", "200"},    {"/a/b%20c/x", "401", "200"},
+        {"/a/%62%20c/x", "401", "200"}, {"/admin%2Fx", "404", "404"},    {"/admin%2fx", "404", "404"},
+        {"/./admin/x", "404", "404"},   {"/%2E/admin/x", "404", "404"},  {"//admin/x", "400", "400"},
+        {"/%2Fadmin/x", "400", "400"},  {"/a/../admin/x", "400", "400"}, {"/a//b%20c/x", "404", "404"},
+        {"/a/./b%20c/x", "404", "404"}, {"/%2561dmin/x", "404", "404"},  {"/a/x", "200", "200"},
+        {"/%61/%78", "200", "200"},     {"/a/%252F", "200", "200"},      {"/admin", "301", "301"},
+    };
+    struct rig *r = *state;
+    char paths[GN_ARRAY_LEN(names)][64];
+    for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
+        const int len = snprintf(paths[i], sizeof paths[i], "%s/%s", r->folder, names[i]);
+        assert_int_equal(paths[i][len - 1] == '/' ? mkdir(paths[i], 0700) : close(creat(paths[i], 0600)), 0);
+    }
+    r->config.routes = site;
+    r->config.routes_len = GN_ARRAY_LEN(site);
+    start_server(r, 0, false);
+    for (size_t i = 0; i < GN_ARRAY_LEN(rows); i++) {
+        expect_status_of_path(r, rows[i][0], "", rows[i][1]);
+        expect_status_of_path(r, rows[i][0], "Authorization: Basic YWRhOnNlY3JldA==\r\n", rows[i][2]);
+    }
+    stop_server(r);
+    for (size_t i = GN_ARRAY_LEN(names); i-- > 0;)
+        assert_int_equal(remove(paths[i]), 0);
+}
+
 #define WITH_RIG(test) cmocka_unit_test_setup_teardown(test, create_rig, free_rig)
 
 int main(void)
@@ -747,6 +806,7 @@ int main(void)
         WITH_RIG(only_an_unfinished_http_1_0_stream_ends_with_a_reset),
         WITH_RIG(http3_accepts_an_http_url),
         WITH_RIG(the_log_names_an_unusable_tls_file),
+        WITH_RIG(no_spelling_of_a_path_avoids_the_password_of_its_folder),
     };
     for (size_t i = 0; i < BODY_LEN; i++)
         body[i] = (uint8_t)(i % 251);
