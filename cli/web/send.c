@@ -110,7 +110,7 @@ static void on_send_request(void *data, const struct gn_web_request *r)
         show_files(o, r, !s->site.via && !s->site.listener.is_encrypted);
     else if (!resource.file && !resource.archive)
         gn_web_respond_ended(r->x, 404);
-    else if (s->downloads.len == GN_WEB_TRANSFERS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)
+    else if (s->downloads.len == GN_WEB_DOWNLOADS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)
         gn_web_respond_text(r->x, 503, "Too many downloads are running. Try again when one has finished.\n");
     else
         gn_web_download_start(&s->downloads, r->x, resource);

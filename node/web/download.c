@@ -168,7 +168,7 @@ static void pump_download(void *data)
             return;
         if (d->ready == 0)
             err = d->resource.file ? read_entry(d, d->piece, PIECE_BYTES, d->resource.file, d->at) : read_archive(d);
-        if (err && err != GN_E_AGAIN)
+        if (err && err != GN_E_AGAIN && err != GN_E_DESCRIPTORS) /* A later request may find a free descriptor. */
             d->all->on_failed(d->all->data, d->entry, err);
         d->ready = (size_t)gn_min(d->end - d->at, d->ready);
         err = err ? err : gn_exchange_write(d->x, gn_slice_of(d->piece, d->ready));
@@ -306,7 +306,9 @@ void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, 
     gn_alarm_init(&d->resume, all->group, pump_download, d);
     const unsigned status = prepare_head(&head, d);
     const enum gn_err err = r.file ? open_entry(d, r.file) : GN_OK;
-    if (err) {
+    if (err == GN_E_DESCRIPTORS) {
+        gn_web_respond_text(x, 503, "The other computer has too many open files. Try again later.\n");
+    } else if (err) {
         all->on_failed(all->data, r.file, err);
         gn_web_respond_text(x, 410, "The file was changed or cannot be read. Ask for a new link.\n");
     } else if (status >= 300) {

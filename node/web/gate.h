@@ -10,7 +10,9 @@
 
 #define GN_WEB_TOKEN_LEN 26U /* The length of 128 bits in base32. */
 #define GN_WEB_ORIGIN_MAX 288U
-#define GN_WEB_TRANSFERS_MAX 32U /* Maximum number of concurrent downloads or uploads. */
+#define GN_WEB_UPLOADS_MAX 32U /* Maximum number of concurrent uploads. */
+/* Maximum number of concurrent downloads. A program may start one on every stream of its HTTP/2 connection. */
+#define GN_WEB_DOWNLOADS_MAX 128U
 
 /* The caller zeroes the struct, and sets the fields from `secret` to `data`. */
 struct gn_web_gate {

@@ -609,7 +609,7 @@ static void respond_file(struct gn_web_inbox *in, struct gn_exchange *x, struct 
     else if (gn_router_query(text, &len, sizeof text, x->request.query, "offset") ||
              gn_http_number(&offset, gn_slice_of(text, len)))
         gn_web_respond_text(x, 400, "Expected the parameter offset, with a number.");
-    else if (in->uploads == GN_WEB_TRANSFERS_MAX || (file->upload && file->upload->is_committing))
+    else if (in->uploads == GN_WEB_UPLOADS_MAX || (file->upload && file->upload->is_committing))
         gn_web_respond_text(x, 503, "The other computer is busy.");
     else
         start_slice(in, x, b, file, offset);

@@ -11,15 +11,20 @@ import random
 import signal
 import socket
 import ssl
+import struct
 import subprocess
+import sys
 import time
 import zipfile
 import zlib
 
-from libdays import small_disk
+from libdays import no_descriptors, small_disk
 from libsend import WAIT, Machine
 from libswarm import Node, Swarm, check, extended, main, wait_for
 from libweb import LOOPBACK, Terminal, Visitor, create_certificate, interrupt, read_tree, write_tree
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
+import libh2  # noqa: E402
 
 MIB = 1 << 20
 
@@ -529,6 +534,60 @@ def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_
                 wait_for("the end of the link", lambda: stops_gateway or not gateway.json("GET", "/v1/gateway")["links"])
 
 
+def request_files(url, numbers, *fields):
+    """Returns HTTP/2 frames that request each of these files on a stream of its own."""
+    return b"".join(libh2.headers(2 * n - 1, libh2.block(*fields, path=f"{url.path}file/{n}", authority=url.netloc)) for n in numbers)
+
+
+def a_program_gets_128_small_files_at_once_over_one_connection():
+    with computer({f"files/{n:03}": b"%d" % n for n in range(1, 129)}) as alice:
+        url = Visitor(alice.host("send", "--web", "--many", "files", *LOOPBACK)[1]).url
+        for cookie in ("x", "x" * 4000):
+            with contextlib.closing(libh2.Connection(url.port, timeout=WAIT)) as conn:
+                limit = dict(struct.iter_unpack(">HI", conn.next().payload))[3]
+                check(limit == 128, f"the server allows {limit} streams")
+                conn.say(request_files(url, range(1, 129), ("cookie", cookie)))
+                ends = [conn.until(lambda f: f.kind == libh2.RST_STREAM or f.kind == libh2.DATA and f.flags) for _ in range(128)]
+                wrong = [(f, f.payload) for f in ends if f.payload != b"%d" % (f.stream // 2 + 1)]
+                check(not wrong, f"{len(wrong)} requests failed: {wrong[:2]}")
+
+
+def unread_responses_hold_a_limited_amount_of_header_fields():
+    with computer({f"files/{n:03}": b"x" for n in range(1, 130)}) as alice:
+        url = Visitor(alice.host("send", "--web", "--many", "files", *LOOPBACK)[1]).url
+        no_window = libh2.PREFACE + libh2.settings((4, 0))
+        with contextlib.closing(libh2.Connection(url.port, no_window, WAIT)) as conn:
+            conn.say(request_files(url, range(1, 129), ("cookie", "x" * 16000)))
+            replies = [conn.until(lambda f: f.kind in (libh2.HEADERS, libh2.RST_STREAM)) for _ in range(128)]
+            refused = [f for f in replies if f.kind == libh2.RST_STREAM and f.code == libh2.REFUSED_STREAM]
+            check(len(refused) == 128 - 41, f"{len(refused)} requests were refused")
+            conn.say(libh2.settings((4, 65535)))
+            for _ in range(41):
+                conn.until(lambda f: f.kind == libh2.DATA and f.flags)
+            conn.say(request_files(url, [129], ("cookie", "x" * 16000)))
+            check(conn.until(lambda f: f.stream == 257).status == 200, f"a later request failed: {conn.seen[-1]}")
+
+
+def a_lack_of_descriptors_does_not_end_the_download_of_a_file():
+    with computer({"files/a": b"a"}) as alice:
+        process, url = alice.host("send", "--web", "--many", "files", *LOOPBACK)
+        visitor = Visitor(url)
+        with contextlib.closing(visitor.connect()) as conn:
+            def status(target):
+                conn.request("GET", visitor.url.path + target)
+                with conn.getresponse() as response:
+                    response.read()
+                    return response.status
+
+            check(status("") == 200, "the first page is missing")
+            with no_descriptors(process):
+                check(status("file/1") == 503, "expected 503 without descriptors")
+                with contextlib.suppress(http.client.HTTPException, ConnectionError):
+                    check(status("zip/1") != 200, "an archive was complete without its file")
+        check(visitor.ask("GET", "file/1").body == b"a", "wrong content")
+        check(unpack(visitor.ask("GET", "zip/1").body)["files/a"] == b"a", "wrong archive")
+
+
 main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_same_size_and_time_is_sent_again,
      a_folder_whose_finished_file_was_changed_is_sent_again,
      a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
@@ -536,7 +595,8 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,
      choosing_the_files_again_continues_the_upload, an_incomplete_folder_is_marked_and_leftovers_are_reported,
      busy_connections_of_one_address_do_not_lock_out_the_visitor, a_removed_device_cannot_use_a_gateway_whose_options_list_it,
-     idle_connections_yield_before_the_busy_ones_of_a_large_address,
+     idle_connections_yield_before_the_busy_ones_of_a_large_address, a_program_gets_128_small_files_at_once_over_one_connection,
+     unread_responses_hold_a_limited_amount_of_header_fields, a_lack_of_descriptors_does_not_end_the_download_of_a_file,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/ratelimit.h"
 #include "transport/http/h2/h2_screen.h"
 #include "transport/http/mux/mux.h"
@@ -31,6 +32,7 @@ struct gn_h2 {
     struct gn_buffer *out;      /* The output buffer, valid only during gn_h2_write. */
     size_t out_max;
     uint32_t streams_max;
+    size_t fields_max;
     bool draining;
     /* Number of free bytes in the memory block that follows this struct. nghttp2 allocates from that block only
      * while its session is being created. */
@@ -53,12 +55,27 @@ static struct gn_mux_stream *find_h2_stream(struct gn_h2 *h, int32_t id)
     return h->last;
 }
 
+/* Returns the total size of the request fields that the open streams hold. */
+static size_t held_field_bytes(const struct gn_h2 *h)
+{
+    size_t total = 0;
+    for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
+        const struct gn_mux_stream *m = gn_http_stream_wire(s);
+        total += (size_t)gn_min(m->head_cost, h->streams.config.head_max);
+    }
+    return total;
+}
+
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     struct gn_h2 *h = user;
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST)
         return 0;
     int32_t id = frame->hd.stream_id;
+    if (h->fields_max > 0 && held_field_bytes(h) >= h->fields_max) {
+        int rc = nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
+        return rc == 0 ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE : NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
     struct gn_mux_stream *m = gn_mux_stream_new(&h->streams, id);
     if (!m)
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -169,6 +186,17 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
     gn_http_stream_linger(m->s);
     return 0;
+}
+
+/* nghttp2 discards a header section above 64 KiB and leaves its stream open, so the client would wait for a timeout. A
+ * discarded interim response does no harm. The first field is always :status. */
+static int on_not_sent(nghttp2_session *session, const nghttp2_frame *frame, int error, void *user)
+{
+    (void)user;
+    if (frame->hd.type != NGHTTP2_HEADERS || error != NGHTTP2_ERR_FRAME_SIZE_ERROR ||
+        frame->headers.nva[0].value[0] == '1')
+        return 0;
+    return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_INTERNAL_ERROR);
 }
 
 static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, void *user)
@@ -377,6 +405,7 @@ static bool make_session(struct gn_h2 *h)
     nghttp2_session_callbacks_set_on_frame_recv_callback(calls, on_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(calls, on_data);
     nghttp2_session_callbacks_set_on_frame_send_callback(calls, on_sent);
+    nghttp2_session_callbacks_set_on_frame_not_send_callback(calls, on_not_sent);
     nghttp2_session_callbacks_set_on_stream_close_callback(calls, on_stream_close);
     nghttp2_session_callbacks_set_send_data_callback(calls, on_send_data);
     nghttp2_option_set_no_auto_window_update(option, 1);
@@ -423,6 +452,7 @@ enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config)
         .home = home, .library = config->library, .arena_left = GN_H2_ARENA - (sizeof *h + 15) / 16 * 16};
     gn_http_streams_init(&h->streams, &config->http, &wire);
     h->streams_max = config->streams_max ? config->streams_max : STREAMS_MAX;
+    h->fields_max = config->fields_max;
     gn_h2_screen_init(&h->screen, GN_H2_PREFACE_LEN);
     gn_ratelimit_init(&h->faults, RESETS_RATE, RESETS_BURST, 0);
     gn_mux_waste_init(&h->waste);

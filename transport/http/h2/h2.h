@@ -9,7 +9,8 @@
  * other allocations use config.library.
  *
  * There are limits on concurrent streams, header size, buffered body bytes, unacknowledged frames, CONTINUATION
- * frames, and the resets that a client sends or provokes.
+ * frames, and the resets that a client sends or provokes. The driver must stop reading while the client does not read,
+ * because the queue of those resets has no other limit. A response with over 64 KiB of fields resets its stream.
  */
 #ifndef GN_TRANSPORT_HTTP_H2_H2_H
 #define GN_TRANSPORT_HTTP_H2_H2_H
@@ -36,6 +37,9 @@ struct gn_h2;
 struct gn_h2_config {
     struct gn_http_streams_config http;
     uint32_t streams_max; /* Maximum concurrent streams. 0 means 128. */
+    /* New streams get REFUSED_STREAM while the open streams hold this many bytes of request fields. 0 means no limit.
+     */
+    size_t fields_max;
     /* Allocator for nghttp2, or NULL for the C library's allocator. It is not copied. Do not use an allocator that
      * injects failures, because nghttp2 1.52 has a double free when the allocation for a queued frame fails. */
     const struct gn_alloc *library;

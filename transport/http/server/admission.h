@@ -8,8 +8,8 @@
 void gn_uv_http_server_evict_idle(struct gn_uv_http_server *s);
 /* Prepares a server for untrusted clients. When connections_max is reached, a client (gn_addr_client) with more than a
  * sixteenth of the connections cannot evict the connections of other clients. If no connection is idle, that client
- * loses a busy one to a smaller client. Otherwise, gn_uv_http_server_evict_idle applies. An HTTP/2 connection also gets
- * fewer streams. */
+ * loses a busy one to a smaller client. Otherwise, gn_uv_http_server_evict_idle applies. An HTTP/2 connection also
+ * refuses new streams while its open streams hold 640 KiB of header fields. */
 void gn_uv_http_server_share_fairly(struct gn_uv_http_server *s);
 /* Allows `count` connections of one kind in addition to connections_max, for responses that the owner limits itself. */
 void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, size_t count);

@@ -33,8 +33,9 @@
 #define HELD_MAX 16384U
 #define SEAL_STEP 49152U /* Three TLS records are sent at a time, so the ciphertext needs only a small buffer. */
 #define EXTRA_MAX 16U
-#define SHARED_STREAMS_MAX 40U /* A stream holds its request's header fields until the response has been read. */
-#define EVICTABLE_MS 100U      /* A connection is not evicted sooner, because its request may be about to arrive. */
+/* A stream holds its request's header fields until the response has been read. This allows 5 KiB for each stream. */
+#define SHARED_FIELDS_MAX (640U * 1024U)
+#define EVICTABLE_MS 100U /* A connection is not evicted sooner, because its request may be about to arrive. */
 /* Size of the read buffer that the connections of a batch share. */
 #define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384)
 
@@ -481,7 +482,7 @@ static bool begin_http2(struct conn *c)
 {
     const bool sanitized = GN_HTTP_POOL_HELD == 0; /* AddressSanitizer tracks only memory from the C library. */
     const struct gn_h2_config config = {.http = streams_of(c),
-                                        .streams_max = c->base->shares_fairly ? SHARED_STREAMS_MAX : 0,
+                                        .fields_max = c->base->shares_fairly ? SHARED_FIELDS_MAX : 0,
                                         .library = &c->base->library_pool.alloc,
                                         .home = sanitized ? NULL : &c->base->h2_arenas.alloc};
     c->phase = HTTP_2;

@@ -384,6 +384,30 @@ static void early_hints_come_before_the_answer(void **state)
     gn_h2_peer_finish(&p);
 }
 
+static void oversized_response_fields_reset_only_their_stream(void **state)
+{
+    static char text[70000];
+    memset(text, 'v', sizeof text - 1);
+    const struct gn_http_header field = gn_http_header_of("x-large", text);
+    const struct gn_http_headers large = {&field, 1};
+    (void)state;
+    start();
+    const size_t failed = gn_h2_peer_ask(&p, "GET", "/late", 0, NULL);
+    gn_h2_peer_run(&p);
+    gn_exchange_respond(p.late, 200, large, gn_slice_str("body"));
+    gn_h2_peer_run(&p);
+    assert_true(p.streams[failed].closed);
+    assert_int_equal(p.streams[failed].code, NGHTTP2_INTERNAL_ERROR);
+    assert_int_equal(p.incomplete, 1);
+    const size_t hinted = gn_h2_peer_ask(&p, "GET", "/late", 0, NULL);
+    gn_h2_peer_run(&p);
+    assert_int_equal(gn_exchange_inform(p.late, 103, large), GN_OK); /* The final response does not need it. */
+    gn_exchange_respond(p.late, 200, (struct gn_http_headers){NULL, 0}, gn_slice_str("body"));
+    gn_h2_peer_run(&p);
+    assert_string_equal(p.streams[hinted].body, "body");
+    gn_h2_peer_finish(&p);
+}
+
 /* Reads HEADERS of these bytes and `more` times one that stands in the table of HPACK. */
 static void read_head(uint32_t id, uint8_t flags, const void *bytes, size_t len, size_t more)
 {
@@ -735,6 +759,7 @@ int main(void)
         cmocka_unit_test(rapid_resets_end_the_connection),
         cmocka_unit_test(a_client_that_waits_for_100_hears_it),
         cmocka_unit_test(early_hints_come_before_the_answer),
+        cmocka_unit_test(oversized_response_fields_reset_only_their_stream),
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
         cmocka_unit_test(priorities_announced_before_cancelled_requests_do_no_harm),
         cmocka_unit_test(the_priority_field_orders_the_responses),
