@@ -5,6 +5,7 @@
 #   cmake/GnParts.cmake     options that disable HTTP/2, HTTP/3 and WebSocket
 #   cmake/GnFlags.cmake     compiler flags for warnings, sanitizers and hardening
 #   cmake/GnThird.cmake     one target for each third-party library
+#   cmake/GnQuic.cmake      ngtcp2 and nghttp3, which are compiled with our patch or taken from the system
 #   cmake/GnFolder.cmake    gn_folder(), which builds a folder as a static library
 #   cmake/GnDashboard.cmake embeds the dashboard's files, and other web pages, in the program
 #   cmake/GnReport.cmake    embeds the simulator's report page in the program

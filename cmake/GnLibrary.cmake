@@ -19,8 +19,13 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_
 execute_process(COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DHEADERS=${deprecated} -DONLY_GENERATED=ON
     -P ${PROJECT_SOURCE_DIR}/cmake/write_deprecated_headers.cmake COMMAND_ERROR_IS_FATAL ANY)
 
-set(third gn_sodium gn_msgpack gn_lmdb gn_nettle gn_quic gn_uv gn_jansson gn_nghttp2 gn_nghttp3 gn_zlib
+set(third gn_sodium gn_msgpack gn_lmdb gn_nettle gn_gnutls gn_uv gn_jansson gn_nghttp2 gn_zlib
     gn_brotli gn_zstd gn_psl gn_qrencode gn_portmap Threads::Threads)
+if(TARGET gn_quic_library)
+    list(APPEND objects $<TARGET_OBJECTS:gn_quic_library>)
+else()
+    list(PREPEND third gn_quic gn_nghttp3)
+endif()
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/ghostnet)
 
 # gn_offer(TARGET NAME) exports TARGET as ghostnet::NAME, with include paths for both <ghostnet/peer.h> and "base/id.h".
@@ -47,6 +52,11 @@ if(GN_LTO)
     # Removes the LTO sections, because only the same version of the same compiler can read them.
     add_custom_command(TARGET ghostnet_static POST_BUILD VERBATIM COMMAND ${CMAKE_OBJCOPY} --wildcard
         --remove-section=.gnu.lto_* --remove-section=.gnu.debuglto_* --strip-symbol=__gnu_lto_* $<TARGET_FILE:ghostnet_static>)
+endif()
+if(TARGET gn_quic_library)
+    add_dependencies(ghostnet_static gn_quic_library)
+    add_custom_command(TARGET ghostnet_static POST_BUILD VERBATIM COMMAND ${CMAKE_COMMAND} -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY}
+        -DLIBRARY=$<TARGET_FILE:gn_quic_library> -DARCHIVE=$<TARGET_FILE:ghostnet_static> -P ${PROJECT_SOURCE_DIR}/cmake/rename_symbols.cmake)
 endif()
 gn_offer(ghostnet_static ghostnet_static)
 

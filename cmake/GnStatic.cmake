@@ -37,8 +37,8 @@ add_executable(ghostnet-static cli/main.c packaging/static.c)
 add_dependencies(ghostnet-static ghostnet_commit gn_cli)
 target_compile_definitions(ghostnet-static PRIVATE _GNU_SOURCE)
 target_include_directories(ghostnet-static PRIVATE ${PROJECT_BINARY_DIR}/commit)
-target_link_libraries(ghostnet-static PRIVATE gn_flags ${folders} qrencode
-    jansson msgpackc lmdb ngtcp2_crypto_gnutls ngtcp2 gnutls hogweed nettle gmp tasn1 nghttp2 nghttp3
+target_link_libraries(ghostnet-static PRIVATE gn_flags ${folders} $<TARGET_FILE:gn_quic_library> qrencode
+    jansson msgpackc lmdb gnutls hogweed nettle gmp tasn1 nghttp2
     brotlidec brotlienc brotlicommon zstd z psl idn2 unistring uv_a uring miniupnpc natpmp sodium m)
 # With -B, the compiler prefers these archives and startup files to those of the build machine. CMake must not add -pie.
 set_property(TARGET ghostnet-static PROPERTY POSITION_INDEPENDENT_CODE)

@@ -81,10 +81,11 @@ configure_cross() {
     sysroot=$(sysroot_of "$arch")
     libraries=$sysroot/usr/lib/${triplet/i686/i386}
     need build
+    prepare_quic_sources release
     command -v "$triplet-gcc" >/dev/null || install_missing "gcc-${triplet//_/-}"
     export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$libraries/pkgconfig:$sysroot/usr/share/pkgconfig
     cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER="$triplet-gcc" -DCMAKE_SYSROOT="$sysroot" \
-        -DCMAKE_LIBRARY_ARCHITECTURE="${triplet/i686/i386}" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER \
+        -DCMAKE_LIBRARY_ARCHITECTURE="${triplet/i686/i386}" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DGN_QUIC_SOURCES="$quic_sources" \
         >"$(log_of "configure-$arch")" 2>&1 || die "cmake failed for $arch: see build/log/configure-$arch.log"
     unset PKG_CONFIG_SYSROOT_DIR PKG_CONFIG_LIBDIR
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # ./dev sets root and jobs
-# trees.sh - functions that create Debian chroots and run commands in them. Source ./dev first.
+# trees.sh - functions that download from Debian's archive, create chroots and run commands in them. Source ./dev first.
 
 # in_tree TREE COMMAND...: runs a command in a chroot with /proc, /dev and name resolution. The mounts are in a private
 # mount namespace, so they disappear however the command ends.
@@ -17,14 +17,32 @@ in_tree() {
             GN_JOBS='"$jobs"' chroot "$tree" "$@"' in_tree "$tree" "$@"
 }
 
+# archive_with_label LABEL: prints the address of the first such archive among apt's sources, or nothing.
+archive_with_label() {
+    # shellcheck disable=SC2016 # expanded by apt-get
+    apt-get indextargets --format '$(REPO_URI) $(LABEL)' 'Created-By: Packages' | sed -n "s/ $1\$//p" | sed -n 1p
+}
+
 # Prints the Debian mirror that apt uses on this machine.
 mirror() {
-    local found=${GN_DEBIAN_MIRROR:-}
-    # shellcheck disable=SC2016 # expanded by apt-get
-    [ -n "$found" ] || found=$(apt-get indextargets --format '$(REPO_URI) $(LABEL)' 'Created-By: Packages' |
-        sed -n 's/ Debian$//p' | head -n 1)
+    local found=${GN_DEBIAN_MIRROR:-$(archive_with_label Debian)}
     [ -n "$found" ] || die "no Debian mirror was found. Run apt-get update, or set GN_DEBIAN_MIRROR"
     echo "$found"
+}
+
+# download_sources STATE SUITE PACKAGE...: downloads source packages, with their security updates, into STATE/downloads.
+# apt verifies the signatures, and keeps its lists in STATE, which must be an absolute path.
+download_sources() {
+    local state=$1 main security=${GN_DEBIAN_SECURITY_MIRROR:-$(archive_with_label Debian-Security)}
+    local apt=(apt-get -q -o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state" -o "Dir::Etc::SourceList=$state/sources.list"
+        -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1 -o Acquire::GzipIndexes=true)
+    main=$(mirror) || return
+    rm -rf "$state/downloads"
+    mkdir -p "$state"/{lists/partial,downloads}
+    # A chroot of debootstrap has no security archive among its sources.
+    printf 'deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] %s main\n' \
+        "$main $2" "${security:-${main%/}-security} $2-security" >"$state/sources.list"
+    (cd "$state/downloads" && "${apt[@]}" update --error-on=any && "${apt[@]}" source --download-only "${@:3}") >&2
 }
 
 # make_tree SUITE TREE: installs a minimal Debian into TREE, unless it is already installed.

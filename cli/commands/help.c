@@ -1,7 +1,6 @@
 /* cli/commands/help.c - the commands `help`, `version` and `demo`. */
 #include <gnutls/gnutls.h>
 #include <lmdb.h>
-#include <ngtcp2/ngtcp2.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "cli/commands/candidates.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/demo.h"
+#include "transport/quic/compat.h"
 
 #if defined(__clang__)
 #define COMPILER __VERSION__ /* Clang's version string includes the compiler's name. */
@@ -57,20 +57,20 @@ const struct gn_cli_command gn_cli_cmd_demo = {
 
 static int cmd_version(struct gn_cli *cli)
 {
-    const char *quic = ngtcp2_version(0)->version_str;
+    const char *quic = ngtcp2_version(0)->version_str, *quic_library = GN_COMPAT_BUILT_IN ? "built in" : "system";
     const char *lmdb = mdb_version(NULL, NULL, NULL);
     if (cli->json) {
-        json_t *v =
-            json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s}", "version", GN_VERSION, "commit", cli->commit, "build",
-                      GN_BUILD, "compiler", COMPILER, "ngtcp2", quic, "gnutls", gnutls_check_version(NULL), "libsodium",
-                      sodium_version_string(), "libuv", uv_version_string(), "lmdb", lmdb);
+        json_t *v = json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s}", "version", GN_VERSION, "commit", cli->commit,
+                              "build", GN_BUILD, "compiler", COMPILER, "ngtcp2", quic, "quic_library", quic_library,
+                              "gnutls", gnutls_check_version(NULL), "libsodium", sodium_version_string(), "libuv",
+                              uv_version_string(), "lmdb", lmdb);
         gn_cli_print_json(v);
         json_decref(v);
         return GN_EXIT_DONE;
     }
-    (void)printf("ghostnet %s (%s build, %s, commit %s)\nngtcp2 %s, GnuTLS %s, libsodium %s, libuv %s, %s\n",
-                 GN_VERSION, GN_BUILD, COMPILER, cli->commit, quic, gnutls_check_version(NULL), sodium_version_string(),
-                 uv_version_string(), lmdb);
+    (void)printf("ghostnet %s (%s build, %s, commit %s)\nngtcp2 %s (%s), GnuTLS %s, libsodium %s, libuv %s, %s\n",
+                 GN_VERSION, GN_BUILD, COMPILER, cli->commit, quic, quic_library, gnutls_check_version(NULL),
+                 sodium_version_string(), uv_version_string(), lmdb);
     return GN_EXIT_DONE;
 }
 

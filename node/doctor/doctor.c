@@ -252,6 +252,7 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     gn_doctor_check_replicas(node, r);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
+    gn_machine_check_quic(r);
     finish_with_report(node, call, r, reachability);
     free(r);
 }

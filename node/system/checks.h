@@ -1,4 +1,4 @@
-/* node/system/checks.h - checks the machine's open-file limit, disk, clock, UDP buffers and ports.
+/* node/system/checks.h - checks the machine's open-file limit, disk, clock, UDP buffers, ports and QUIC library.
  *
  * The checks need no running node and change nothing. Each function appends its results to the caller's report.
  */
@@ -38,6 +38,8 @@ struct gn_seal_time;
 void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_time *time);
 /* Checks the largest buffer sizes that the kernel allows for a UDP socket. */
 void gn_machine_check_buffers(struct gn_machine_report *r);
+/* Warns if the program uses the system's ngtcp2, which lacks our patch. */
+void gn_machine_check_quic(struct gn_machine_report *r);
 /* Checks that the data folder is writable and that no other user can read its secrets. */
 void gn_machine_check_folder(struct gn_machine_report *r, const char *data_dir);
 /* Checks that the configured UDP addresses can be bound. The check fails while a node is using those addresses. */

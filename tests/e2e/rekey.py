@@ -30,10 +30,10 @@ static void record(const void *data, size_t len) {
     if (write(fd, data, len) != (ssize_t)len) abort();
     close(fd);
 }
-int ngtcp2_crypto_decrypt_cb(void *out, void *a, void *b, void *in, size_t len, void *c, size_t d, void *e, size_t f) {
-    __typeof__(ngtcp2_crypto_decrypt_cb) *real = dlsym(RTLD_NEXT, __func__);
-    int rc = real(out, a, b, in, len, c, d, e, f);
-    if (!rc) record(out, len - 16);
+int gnutls_aead_cipher_decrypt(void *a, void *b, size_t c, void *d, size_t e, size_t f, void *in, size_t len, void *out, size_t *n) {
+    __typeof__(gnutls_aead_cipher_decrypt) *real = dlsym(RTLD_NEXT, __func__);
+    int rc = real(a, b, c, d, e, f, in, len, out, n);
+    if (!rc) record(out, *n);
     return rc;
 }
 int crypto_aead_xchacha20poly1305_ietf_decrypt(void *out, ull *n, void *a, void *in, ull len, void *b, ull c, void *d, void *e) {

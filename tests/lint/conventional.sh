@@ -26,6 +26,14 @@ quietly cmake --build "$tree" -j "${GN_JOBS:-2}"
 quietly cmake --install "$tree"
 quietly ls "$tmp/manual/NOTICE" "$tmp/usr/lib/helpers/ghostnet/ghostnet-world"
 quietly "$tmp/usr/bin/ghostnet" sim run lookup --fidelity whole --nodes 3 --duration 5m
+[[ $("$tmp/usr/bin/ghostnet" version) = *"ngtcp2 $(pkg-config --modversion libngtcp2) (system)"* ]] || fail "version does not name the system's ngtcp2"
+status=0
+"$tmp/usr/bin/ghostnet" run --log-level error --data-dir "$tmp/node" --listen 127.0.0.1:0 --no-mdns --no-portmap >"$tmp/ready" &
+until [ -s "$tmp/ready" ]; do kill -0 $!; sleep 0.05; done
+"$tmp/usr/bin/ghostnet" doctor --data-dir "$tmp/node" >"$tmp/doctor" || status=$?
+kill $!
+wait $!
+[ $status = 0 ] && grep -q '^warn  *quic ' "$tmp/doctor" || fail "doctor exits with $status, and prints: $(cat "$tmp/doctor")"
 
 cat >"$tmp/main.go" <<'GO'
 package main

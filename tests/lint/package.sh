@@ -66,6 +66,14 @@ has_lto "$tmp/lto.o" || { echo "self-check failed: an object made with -flto has
 
 LD_LIBRARY_PATH=$libraries by_pkg_config -lghostnet
 by_pkg_config -l:libghostnet.a --static
+# A program can have its own ngtcp2 and nghttp3 beside the built-in ones, which therefore have other names.
+if grep -q '^GN_QUIC_SOURCES:PATH=.' "$build/CMakeCache.txt"; then
+    ! nm -g "$libraries/libghostnet.a" | grep -E ' (ngtcp2|nghttp3|sfparse|huffman|qpack)_' || { echo "libghostnet.a has these names"; exit 1; }
+    # shellcheck disable=SC2046 # words are meant
+    quietly gcc -D_GNU_SOURCE -o "$tmp/other_quic" "$user/node.c" "$user/other_quic.c" $(pkg-config --cflags ghostnet libuv) \
+        "$libraries/libghostnet.a" $(pkg-config --static --libs-only-l ghostnet | sed 's/-lghostnet//') -lngtcp2
+    quietly "$tmp/other_quic"
+fi
 by_cmake "$tmp/shared" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet
 by_cmake "$tmp/static" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet_static -DCMAKE_C_COMPILER=clang
 
@@ -85,7 +93,7 @@ for folder in base cmake include node overlay rpc storage transport; do
     quietly diff -r "$source/$folder" "$tmp/fetched/_deps/ghostnet-src/$folder"
 done
 # The clone equals the source tree. With that tree and the main build's options, a compiler cache already has almost every file.
-same='CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_SLOW_CHECKS|GN_WERROR'
+same='CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_QUIC_SOURCES|GN_SLOW_CHECKS|GN_WERROR'
 mapfile -t options < <(sed -nE "s/^($same):/-D&/p" "$build/CMakeCache.txt")
 by_cmake "$build-package" "${fetch[@]}" -DFETCHCONTENT_SOURCE_DIR_GHOSTNET="$source" "${options[@]}"
 

@@ -24,12 +24,12 @@ def run(*command, **kwargs):
 
 
 def needed(program):
-    return {name for name in re.findall(r"(\S+) =>", run("ldd", program)) if "nghttp" in name}
+    return set(re.findall(r" (nghttp[23])_", run("nm", program)))
 
 
 must_refuse(needed(BUILD / "ghostnet"), "a program with all parts as one without HTTP/2 and 3")
 # With the options of the main build, a compiler cache already has almost every file.
-SAME = "CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_SLOW_CHECKS"
+SAME = "CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_QUIC_SOURCES|GN_SLOW_CHECKS"
 options = [f"-D{line}" for line in re.findall(rf"^(?:{SAME}):.*", (BUILD / "CMakeCache.txt").read_text(), re.M)]
 run("cmake", "-G", "Ninja", "-S", ROOT, "-B", tree, *options, "-DGN_WERROR=ON",
     "-DGN_TESTS=OFF", "-DGN_SHARED=ON", "-DGN_PORTABLE=ON", *(f"-DGN_{part}=OFF" for part in PARTS))

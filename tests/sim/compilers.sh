@@ -10,7 +10,10 @@ mapfile -t sources < <(find base overlay sim transport/{budget,seal,quic,link,na
     ls transport/udp/demux.c transport/tls/{tls_c*,os_cpu}.c storage/store/mem_store.c storage/store/store.c storage/store/avl.c)
 msgpack=msgpackc # Debian 13 has another name
 ! pkg-config --exists msgpack-c || msgpack=msgpack-c
-libraries=(-lsodium "-l$msgpack" -lngtcp2_crypto_gnutls -lngtcp2 -lgnutls -lnettle)
+quic_sources=$(sed -n 's/^GN_QUIC_SOURCES:PATH=//p' "$GN_BUILD_DIR/CMakeCache.txt")
+quic=(-isystem "$quic_sources/include" "$GN_BUILD_DIR/libgn_quic_library.a")
+[ -n "$quic_sources" ] || quic=(-lngtcp2_crypto_gnutls -lngtcp2)
+libraries=(-lsodium "-l$msgpack" "${quic[@]}" -lgnutls -lnettle)
 
 # gcc, optimised and with slow checks, is what the tests are built with
 flags=(-std=c11 -D_GNU_SOURCE -I. -Iinclude -w)

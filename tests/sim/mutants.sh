@@ -8,6 +8,8 @@ trap 'rm -rf "$folder"' EXIT
 cd "$GN_SOURCE_DIR"
 msgpack=msgpackc # Debian 13 has another name
 ! pkg-config --exists msgpack-c || msgpack=msgpack-c
+quic=("$GN_BUILD_DIR/libgn_quic_library.a")
+[ -n "$(sed -n 's/^GN_QUIC_SOURCES:PATH=//p' "$GN_BUILD_DIR/CMakeCache.txt")" ] || quic=(-lngtcp2_crypto_gnutls -lngtcp2)
 nodes_max=10 entries_max=20
 
 # link NAME REPLACED-SOURCE...: the program $folder/NAME with these files from $folder; the linker takes the rest, and
@@ -20,7 +22,7 @@ link() {
     done
     gcc -O1 -std=c11 -D_GNU_SOURCE -DGN_SLOW_CHECKS -I. -Iinclude -w -o "$program" "${sources[@]}" \
         "$GN_BUILD_DIR"/libgn_{sim,storage,transport,overlay,base}.a -luv -lnettle \
-        -lsodium "-l$msgpack" -lngtcp2_crypto_gnutls -lngtcp2 -lgnutls
+        -lsodium "-l$msgpack" "${quic[@]}" -lgnutls
 }
 
 # mutate SOURCE FROM TO [FROM TO]...: each FROM must be there once.

@@ -11,18 +11,28 @@
  * frame and the marker become padding. The marker is so long that the frame's length always takes two bytes. */
 static const char marker[] = "These bytes are overwritten with zeros, and forged frames follow.";
 #define DATAGRAM_HEADER 3U
+/* Datagrams need a complete handshake, so earlier frames travel in the first CRYPTO frame of the 1-RTT packets. */
+static const char early_marker[] = "These bytes are overwritten with zeros too, and early frames follow.";
+#define CRYPTO_HEADER 4U
 
 #if NGTCP2_VERSION_NUM < 0x010000
 #define NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE NGTCP2_CRYPTO_LEVEL_HANDSHAKE
 #define NGTCP2_ENCRYPTION_LEVEL_1RTT NGTCP2_CRYPTO_LEVEL_APPLICATION
 #endif
 
-static const struct quic_forge_editor *editor;
-
-void quic_forge_set_editor(const struct quic_forge_editor *new_editor)
-{
-    editor = new_editor;
-}
+/* The linker redirects the calls of the built-in library. In a shared library, the program's definition takes
+ * precedence. */
+#if GN_COMPAT_BUILT_IN
+#define REPLACEMENT(name) replacement_##name
+#define ORIGINAL(name) original_##name
+#define DECLARE(name) \
+    __typeof__(name) replacement_##name __asm__("__wrap_" #name); \
+    __typeof__(name) original_##name __asm__("__real_" #name)
+DECLARE(ngtcp2_conn_encode_local_transport_params);
+DECLARE(ngtcp2_crypto_encrypt_cb);
+#else
+#define REPLACEMENT(name) name
+#define ORIGINAL(name) ((__typeof__(name) *)find_original(#name))
 
 static void (*find_original(const char *name))(void)
 {
@@ -34,31 +44,46 @@ static void (*find_original(const char *name))(void)
     GN_CHECK(function.found != NULL);
     return function.call;
 }
+#endif
 
-ngtcp2_ssize ngtcp2_conn_encode_local_transport_params(ngtcp2_conn *conn, uint8_t *dest, size_t destlen)
+static const struct quic_forge_editor *editor;
+
+void quic_forge_set_editor(const struct quic_forge_editor *new_editor)
 {
-    typedef ngtcp2_ssize encode_fn(ngtcp2_conn *, uint8_t *, size_t);
-    const ngtcp2_ssize len = ((encode_fn *)find_original(__func__))(conn, dest, destlen);
+    editor = new_editor;
+}
+
+ngtcp2_ssize REPLACEMENT(ngtcp2_conn_encode_local_transport_params)(ngtcp2_conn *conn, uint8_t *dest, size_t destlen)
+{
+    const ngtcp2_ssize len = ORIGINAL(ngtcp2_conn_encode_local_transport_params)(conn, dest, destlen);
 
     if (len < 0 || !editor || !editor->parameters)
         return len;
     return (ngtcp2_ssize)editor->parameters(editor->user, ngtcp2_conn_is_server(conn) != 0, dest, (size_t)len, destlen);
 }
 
+static void erase_marker(uint8_t *frames, size_t len, struct gn_slice text, size_t header_len)
+{
+    for (uint8_t *at; (at = memmem(frames, len, text.data, text.len)) && (size_t)(at - frames) >= header_len;)
+        memset(at - header_len, 0, header_len + text.len);
+}
+
 /* ngtcp2 dictates the parameter list. NOLINTNEXTLINE(readability-function-size) */
-int ngtcp2_crypto_encrypt_cb(uint8_t *dest, const ngtcp2_crypto_aead *aead, const ngtcp2_crypto_aead_ctx *aead_ctx,
-                             const uint8_t *plaintext, size_t plaintextlen, const uint8_t *nonce, size_t noncelen,
-                             const uint8_t *aad, size_t aadlen)
+int REPLACEMENT(ngtcp2_crypto_encrypt_cb)(uint8_t *dest, const ngtcp2_crypto_aead *aead,
+                                          const ngtcp2_crypto_aead_ctx *aead_ctx, const uint8_t *plaintext,
+                                          size_t plaintextlen, const uint8_t *nonce, size_t noncelen,
+                                          const uint8_t *aad, size_t aadlen)
 {
     static ngtcp2_encrypt original;
 
     if (!original)
-        original = (ngtcp2_encrypt)find_original(__func__);
-    if (dest == plaintext) /* Only the tag of a Retry packet is not computed in place. */
-        for (uint8_t *at; (at = memmem(dest, plaintextlen, marker, sizeof marker));)
-            memset(at - DATAGRAM_HEADER, 0, DATAGRAM_HEADER + sizeof marker);
-    if (dest == plaintext && editor && editor->packet)
-        editor->packet(editor->user, dest, plaintextlen);
+        original = ORIGINAL(ngtcp2_crypto_encrypt_cb);
+    if (dest == plaintext) { /* Only the tag of a Retry packet is not computed in place. */
+        erase_marker(dest, plaintextlen, gn_slice_of(marker, sizeof marker), DATAGRAM_HEADER);
+        erase_marker(dest, plaintextlen, gn_slice_of(early_marker, sizeof early_marker), CRYPTO_HEADER);
+        if (editor && editor->packet)
+            editor->packet(editor->user, dest, plaintextlen);
+    }
     return original(dest, aead, aead_ctx, plaintext, plaintextlen, nonce, noncelen, aad, aadlen);
 }
 
@@ -86,6 +111,20 @@ bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice fra
     if (frames.len > 0)
         memcpy(bytes + sizeof marker, frames.data, frames.len);
     return gn_quic_datagram(q, conn, gn_slice_of(bytes, sizeof marker + frames.len)) == GN_OK;
+}
+
+bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames)
+{
+    struct gn_quic_link *link = find_live_link(q, conn);
+    uint8_t bytes[GN_QUIC_PAYLOAD];
+
+    if (!link || link->connected || frames.len == 0 || frames.len > sizeof bytes - sizeof early_marker)
+        return false;
+    memcpy(bytes, early_marker, sizeof early_marker);
+    memcpy(bytes + sizeof early_marker, frames.data, frames.len);
+    gn_qconn_wake(link);
+    return ngtcp2_conn_submit_crypto_data(link->conn, NGTCP2_ENCRYPTION_LEVEL_1RTT, bytes,
+                                          sizeof early_marker + frames.len) == 0;
 }
 
 bool quic_forge_tls(struct gn_quic *q, gn_quic_conn conn, enum quic_forge_level level, struct gn_slice bytes)

@@ -22,6 +22,9 @@ void quic_forge_set_editor(const struct quic_forge_editor *editor); /* Borrows `
 /* Sends `frames` in one packet of an established connection, without retransmissions. Returns false if the connection
  * is closed, or if the frames do not fit into a packet. */
 bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames);
+/* Sends `frames` in a 1-RTT packet as soon as the endpoint has that key. Call this function at most once for a
+ * connection. Returns false if the handshake has ended, or if the frames do not fit into a packet. */
+bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames);
 /* Sends `bytes` in CRYPTO frames, as if TLS had written them. Returns false if the connection lacks that level's keys.
  */
 bool quic_forge_tls(struct gn_quic *q, gn_quic_conn conn, enum quic_forge_level level, struct gn_slice bytes);

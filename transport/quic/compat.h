@@ -2,8 +2,8 @@
  *
  * All other code uses the names of 1.x. A difference that a macro cannot hide gets a gn_compat function here. Each
  * workaround that relies on ngtcp2's internals is limited to the versions that need it, so a newer version is used only
- * through its documented interface. All 1.x versions share one soname, so a program may run with a newer library than
- * it was built with.
+ * through its documented interface. All 1.x versions share one soname, so a program that uses the system's library
+ * may run with a newer one than it was built with.
  */
 #ifndef GN_QUIC_COMPAT_H
 #define GN_QUIC_COMPAT_H
@@ -14,6 +14,13 @@
 #include <stdbool.h>
 
 #include "base/slice.h"
+
+/* True if ngtcp2 and nghttp3 are the built-in copies, which have the changes of transport/quic/patches. */
+#ifdef NGTCP2_GHOSTNET_PATCH
+#define GN_COMPAT_BUILT_IN 1
+#else
+#define GN_COMPAT_BUILT_IN 0
+#endif
 
 /* ngtcp2 closes a connection when a stream has this many gaps. Some versions allow more. This is the lowest limit, and
  * also protects the sender, which counts the gaps in the acknowledged data from version 1.14. */
@@ -104,16 +111,6 @@ static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
     }
 }
 
-/* Keeps ngtcp2's congestion window out of the way of qbbr.h, because ngtcp2 has no interface for an external
- * controller. The window never falls below two packets of max_tx_udp_payload_size, so the largest legal value keeps it
- * at 32 MiB or more. The real packet size is the size of the buffer that each write call gets. This requires
- * no_tx_udp_payload_size_shaping. ngtcp2 does not pace unless gn_compat_pace is called. */
-static inline void gn_compat_lift_window(ngtcp2_settings *settings)
-{
-    settings->cc_algo = NGTCP2_CC_ALGO_RENO;
-    settings->max_tx_udp_payload_size = (1U << 24) - 1U;
-}
-
 /* Returns true if a write has failed only because a server's second validation of a path has timed out. That validation
  * has a single attempt, so one lost packet is enough. The connection is intact, and can write again as soon as a packet
  * arrives on another path. Later versions return to the previous path by themselves. */
@@ -167,10 +164,32 @@ static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
     ngtcp2_conn_update_pkt_tx_time(conn, ts);
 }
 
+static inline bool gn_compat_lost_path(ngtcp2_ssize rv)
+{
+    (void)rv;
+    return false;
+}
+
+#endif
+
+#if NGTCP2_VERSION_NUM < 0x010000 || GN_COMPAT_BUILT_IN
+
+/* Keeps ngtcp2's congestion window out of the way of qbbr.h, because ngtcp2 has no interface for an external
+ * controller. The window never falls below two packets of max_tx_udp_payload_size, so the largest legal value keeps it
+ * at 32 MiB or more. The real packet size is the size of the buffer that each write call gets. This requires
+ * no_tx_udp_payload_size_shaping. ngtcp2 does not pace unless gn_compat_pace is called. */
+static inline void gn_compat_lift_window(ngtcp2_settings *settings)
+{
+    settings->cc_algo = NGTCP2_CC_ALGO_RENO;
+    settings->max_tx_udp_payload_size = (1U << 24) - 1U;
+}
+
+#else
+
 /* Keeps ngtcp2's congestion window out of the way of qbbr.h. The packet size is limited to 65,527 bytes from version
  * 1.17, which is too little to hold Reno's window open. However, BBR with that size starts with a large window, grows
- * quickly and tolerates random loss, so it rarely limits the sender. ngtcp2 does not pace unless gn_compat_pace is
- * called, and the real packet size is the size of the buffer that each write call gets. */
+ * quickly and tolerates random loss, so it limits the sender only under heavy loss. ngtcp2 does not pace unless
+ * gn_compat_pace is called, and the real packet size is the size of the buffer that each write call gets. */
 static inline void gn_compat_lift_window(ngtcp2_settings *settings)
 {
     settings->cc_algo = NGTCP2_CC_ALGO_BBR;
@@ -179,12 +198,6 @@ static inline void gn_compat_lift_window(ngtcp2_settings *settings)
 #else
     settings->max_tx_udp_payload_size = NGTCP2_DEFAULT_MAX_RECV_UDP_PAYLOAD_SIZE;
 #endif
-}
-
-static inline bool gn_compat_lost_path(ngtcp2_ssize rv)
-{
-    (void)rv;
-    return false;
 }
 
 #endif
