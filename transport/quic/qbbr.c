@@ -24,6 +24,9 @@
 
 /* The startup phase ends after this many round trips in which the delivery rate did not grow. */
 #define STARTUP_ROUNDS 3U
+/* Slow start ends once this many bytes in a row have waited in a queue. A rate sample shows the queue only an eighth of
+ * a round trip later, and by then a long and fast path has overflowed a short queue. */
+#define QUEUED_BYTES_MAX (256U * PACKET)
 /* Maximum number of round trips spent draining the path's queue. Any queue that remains after that was built by
  * other flows. */
 #define DRAIN_ROUNDS 3U
@@ -188,6 +191,7 @@ static void restart_if_path_changed(struct gn_qbbr *b, gn_time_us rtt, gn_time_u
     b->recent_rtt = GN_TIME_NEVER;
     b->queue_met = false;
     b->queued_rounds = 0;
+    b->queued_bytes = 0;
     b->loss_window = 0;
     b->window = WINDOW_FIRST;
     enter_state(b, GN_QBBR_STARTUP);
@@ -424,6 +428,8 @@ void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_t
     restart_if_path_changed(b, rtt, now);
     sample_rtt(b, rtt, now);
     sample_rate(b);
+    b->queued_bytes = shows_queue(b, rtt) ? b->queued_bytes + newly_settled : 0;
+    b->queue_met = b->queue_met || b->queued_bytes >= QUEUED_BYTES_MAX;
     if (b->acked_sent_at >= b->round.began_at && gn_time_sub(now, b->round.began_at) >= ROUND_MIN) {
         end_round(b, now);
     }

@@ -79,7 +79,8 @@ struct gn_qbbr {
     gn_time_us min_rtt, min_rtt_at; /* The minimum RTT (0 if unknown), and when it was last confirmed. */
     gn_time_us recent_rtt;          /* The lowest RTT since the last rate sample. */
     bool queue_seen;                /* True if the last rate sample showed a queue on the path. */
-    bool queue_met;                 /* True if any rate sample has shown a queue on the path. */
+    bool queue_met;                 /* True if the path has ever shown a queue. */
+    uint64_t queued_bytes;          /* Number of consecutively acknowledged bytes that have waited in a queue. */
     uint32_t queued_rounds;         /* Number of consecutive round trips in which the path had a persistent queue. */
     /* State for measuring min_rtt again with a reduced window. */
     bool probing_rtt;

@@ -1,6 +1,7 @@
 /* tests/unit/transport/test_quic_lines.c - path MTU changes and congestion control, under virtual time. */
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_pair.h"
+#include "transport/quic/compat.h"
 
 static struct quic_pair pair;
 
@@ -183,6 +184,31 @@ static void random_loss_does_not_slow_a_transfer(void **state)
     quic_pair_fini(p);
 }
 
+static void heavy_random_loss_does_not_slow_a_fast_transfer(void **state)
+{
+    (void)state;
+    if (!GN_COMPAT_BUILT_IN && NGTCP2_VERSION_NUM >= 0x010000) {
+        skip(); /* See gn_compat_lift_window. */
+    }
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 12500, GN_MS(150));
+
+    p->loss = 50;
+    line.queue = GN_MS(75);
+    assert_in_range(transfer(p, 30000000), 40, 100);
+    quic_pair_fini(p);
+}
+
+static void slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 25000, GN_MS(600));
+
+    (void)state;
+    line.queue = GN_MS(100);
+    assert_in_range(transfer(p, 60000000), 30, 100);
+    assert_in_range(p->bytes[0], 60000000, 75000000);
+    quic_pair_fini(p);
+}
+
 static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
 {
     struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(40));
@@ -280,6 +306,8 @@ int main(void)
         cmocka_unit_test(only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements),
         cmocka_unit_test(an_idle_connection_adapts_to_a_much_longer_round_trip),
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
+        cmocka_unit_test(heavy_random_loss_does_not_slow_a_fast_transfer),
+        cmocka_unit_test(slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
         cmocka_unit_test(a_stream_survives_more_gaps_than_ngtcp2_allows),
         cmocka_unit_test(a_stream_survives_the_loss_of_a_large_window),
