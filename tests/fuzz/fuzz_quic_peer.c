@@ -1,189 +1,41 @@
 /* tests/fuzz/fuzz_quic_peer.c - a peer with valid keys sends any QUIC frames, transport parameters, TLS messages and
- * HTTP/3 frames. The victim must keep a bounded heap, and must work with the next, honest connection.
+ * HTTP/3 frames, over a network that reorders, repeats and drops packets. The victim must keep a bounded heap, and must
+ * work with the next, honest connection.
  *
- * In the first byte, 1 makes the victim a server and 2 selects HTTP/3. A script of hostile_peer.h follows.
+ * The first byte is an arrangement of quic_walk.h. A script of hostile_peer.h follows, in which `a` of HOSTILE_WORK is
+ * a verb of quic_walk.h.
  */
-#include <string.h>
-
 #include "base/check.h"
-#include "base/minmax.h"
 #include "tests/support/fuzz.h"
 #include "tests/support/fuzz_seeds.h"
-#include "tests/support/h3_pair.h"
 #include "tests/support/hostile_peer.h"
 #include "tests/support/quic_forge.h"
-#include "transport/quic/qconn.h"
+#include "tests/support/quic_walk.h"
 
 #define HEAP_MAX ((size_t)12 << 20U)
 #define BYTES(text) gn_slice_of(text, sizeof(text) - 1U)
 
-enum work {
-    CONNECT,
-    FRAMES,     /* Sends the payload as the frames of a packet, 2^b times. */
-    TLS,        /* Sends the payload as TLS data at the level `b`. */
-    TLS_FILLER, /* Sends `b` times 64 KiB of zeros as TLS data. */
-    PARAMETERS, /* The payload replaces the transport parameters from the position `b`, or follows them. */
-    PACKET,     /* After `b` packets, XORs the frames of a packet of either side with `position u16 | bytes`. */
-    EXCHANGE,   /* The ordinary code of the side `b` sends a request or data. */
-    LOSE,       /* `b` of 256 packets are lost, and others are reordered. */
-    REBIND,     /* The client's address changes. */
-    KEY_UPDATE,
-    TLS_MESSAGE, /* Sends the payload as a TLS message of the type `b`, after the handshake. */
-    WORKS
-};
-
-static struct h3_pair h3;
-static struct quic_pair *const pair = &h3.quic;
-static struct quic_side *victim, *peer;
-static struct hostile_step parameters, packet;
-static bool is_h3, has_dialled;
-static void (*on_h3_event)(struct quic_pair *p, unsigned side, const struct gn_quic_event *event);
-
-static size_t edit_parameters(void *user, bool is_server, uint8_t *bytes, size_t len, size_t cap)
+static void work(const struct hostile_step *step)
 {
-    const size_t at = gn_min(parameters.b, len), added = gn_min(parameters.payload.len, cap - at);
-
-    (void)user;
-    if (peer != &pair->side[is_server] || !parameters.payload.data)
-        return len;
-    memcpy(bytes + at, parameters.payload.data, added);
-    return at + added;
-}
-
-static void edit_packet(void *user, uint8_t *frames, size_t len)
-{
-    (void)user;
-    if (packet.payload.len < 2 || len == 0 || packet.b-- > 0)
-        return;
-    for (size_t i = 2, at = gn_load_u16(packet.payload.data) % len; i < packet.payload.len && at < len; i++)
-        frames[at++] ^= packet.payload.data[i];
-    packet.payload.len = 0;
-}
-
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *e)
-{
-    p->side[side].got_len = 0;
-    /* A replayed handshake can start a second connection, but the fixture has one engine for each side. */
-    if (is_h3 && (side == 0 || (h3.server ? e->conn == h3.at[1].id : e->type == GN_QUIC_CONNECTED)))
-        on_h3_event(p, side, e);
+    quic_walk_step((enum quic_walk_verb)(step->a % QUIC_WALK_VERBS), step->b, step->payload);
 }
 
 static void pass_time(unsigned level)
 {
-    h3_pair_run(&h3, GN_MS(25) << level % 12U);
-}
-
-static void dial(void)
-{
-    struct quic_side *client = &pair->side[0], *server = &pair->side[1];
-
-    GN_CHECK((client->config.foreign
-                  ? gn_quic_dial_host(client->q, &client->conn, "localhost", &server->addr, &client->addr, pair->now)
-                  : gn_quic_dial(client->q, &client->conn, gn_quic_id(server->q), &server->addr, &client->addr,
-                                 pair->now)) == GN_OK);
-}
-
-static void exchange(unsigned choice)
-{
-    static const char *const paths[] = {"/hello", "/echo",   "/stream", "/upload",
-                                        "/late",  "/tunnel", "/ignore", "/abort"};
-    static const uint8_t bytes[128U * 255U];
-    const struct quic_side *s = &pair->side[choice % 2U];
-    int64_t stream = 0;
-
-    if (is_h3 && h3.client && h3.client->type->capacity(h3.client) > 0)
-        (void)h3_pair_ask(&h3, choice % 2U ? "POST" : "GET", paths[choice % 8U], choice % 2U * (size_t)choice * 100U,
-                          NULL);
-    else if (!is_h3 && gn_quic_stream_open(s->q, &stream, s->conn) == GN_OK)
-        (void)gn_quic_stream_write(s->q, s->conn, stream, gn_slice_of(bytes, (size_t)128 * choice), choice & 2U);
-}
-
-static void work(const struct hostile_step *step)
-{
-    static const uint8_t zeros[65536];
-    const gn_quic_conn conn = peer->q->last_id;
-    const struct gn_quic_link *link = gn_qconn_find(peer->q, conn);
-    const enum work type = (enum work)(step->a % WORKS);
-
-    if (type == CONNECT && !has_dialled)
-        dial();
-    has_dialled = has_dialled || type == CONNECT;
-    for (unsigned i = 0; type == FRAMES && i < 1U << step->b % 6U; i++)
-        (void)quic_forge_frames(peer->q, conn, step->payload);
-    if (type == TLS && step->payload.len > 0)
-        (void)quic_forge_tls(peer->q, conn, (enum quic_forge_level)(step->b % 3U), step->payload);
-    for (unsigned i = 0; type == TLS_FILLER && i < step->b; i++)
-        (void)quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, gn_slice_of(zeros, sizeof zeros));
-    if (type == TLS_MESSAGE) {
-        const uint8_t head[] = {step->b, 0, (uint8_t)(step->payload.len >> 8U), (uint8_t)step->payload.len};
-
-        if (quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, gn_slice_of(head, sizeof head)))
-            (void)quic_forge_tls(peer->q, conn, QUIC_FORGE_APPLICATION, step->payload);
-    }
-    if (type == PARAMETERS || type == PACKET)
-        *(type == PACKET ? &packet : &parameters) = *step;
-    if (type == EXCHANGE)
-        exchange(step->b);
-    if (type == LOSE) {
-        pair->loss = step->b * 1000U / 256U;
-        pair->jitter = GN_MS(step->b);
-    }
-    if (type == REBIND)
-        pair->mapped = (struct gn_addr){.family = GN_ADDR_V4, .ip = {10, 9, 0, step->b & 1U}, .port = 5000U + step->b};
-    if (type == KEY_UPDATE && link && link->conn && link->confirmed)
-        (void)ngtcp2_conn_initiate_key_update(link->conn, gn_quic_ts(pair->now));
-}
-
-static void check_honest_connection(void)
-{
-    pair->loss = 0;
-    pair->jitter = 0;
-    for (unsigned i = 0; i < 2; i++)
-        for (gn_quic_conn conn = 1; conn <= pair->side[i].q->last_id; conn++)
-            (void)gn_quic_close(pair->side[i].q, conn, 0, pair->now);
-    pass_time(8);
-    pair->on_event = NULL;
-    victim->got_len = 0;
-    dial();
-    (void)quic_pair_run(pair, GN_SECONDS(1), NULL);
-    (void)quic_pair_send(pair, peer == &pair->side[1], 3000);
-    (void)quic_pair_run(pair, GN_SECONDS(1), NULL);
-    GN_CHECK(quic_pair_got(pair, victim == &pair->side[1], 3000));
+    quic_walk_wait(GN_MS(25) << level % 12U);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct quic_forge_editor editor = {.parameters = edit_parameters, .packet = edit_packet};
-
     if (size == 0)
         return 0;
-    is_h3 = data[0] & 2U;
-    has_dialled = false;
-    parameters = packet = (struct hostile_step){.payload.data = NULL};
-    if (is_h3) {
-        h3_pair_begin(&h3, 1);
-        h3.wanted = 100000;
-        h3.is_hostile = true;
-    } else {
-        memset(&h3, 0, sizeof h3);
-        quic_pair_init(pair, 1);
-    }
-    on_h3_event = pair->on_event;
-    pair->on_event = on_event;
-    quic_pair_start(pair);
-    for (unsigned i = 0; i < 2; i++)
-        gn_tls_cred_free(pair->side[i].config.foreign);
-    victim = &pair->side[data[0] & 1U];
-    peer = &pair->side[!(data[0] & 1U)];
-    const struct hostile_target target = {.peer = peer->q, .victim = victim->q, .work = work, .wait = pass_time};
+    const struct quic_walk w = quic_walk_begin(data[0] % QUIC_WALK_ARRANGEMENTS, 1);
+    const struct hostile_target target = {.peer = w.peer->q, .victim = w.victim->q, .work = work, .wait = pass_time};
 
-    quic_forge_set_editor(&editor);
     hostile_begin(&target);
     hostile_run(gn_slice_of(data + 1, size - 1U), HEAP_MAX);
     hostile_end();
-    quic_forge_set_editor(NULL);
-    check_honest_connection();
-    h3_pair_finish(&h3);
+    quic_walk_end();
     return 0;
 }
 
@@ -192,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 static void begin_seed(unsigned arrangement)
 {
     fuzz_seed_put_u8(arrangement);
-    hostile_seed(HOSTILE_WORK, CONNECT, 0);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_CONNECT, 0);
     hostile_seed(HOSTILE_WAIT, 2, 0);
 }
 
@@ -234,8 +86,8 @@ static void seed_frames(unsigned arrangement)
 
     for (size_t i = 0; i < GN_ARRAY_LEN(frames); i++) {
         begin_seed(arrangement);
-        hostile_seed(HOSTILE_WORK, EXCHANGE, 17);
-        hostile_seed_step(HOSTILE_WORK, FRAMES, 0, frames[i]);
+        hostile_seed(HOSTILE_WORK, QUIC_WALK_EXCHANGE, 17);
+        hostile_seed_step(HOSTILE_WORK, QUIC_WALK_FRAMES, 0, frames[i]);
         fuzz_seed_end();
     }
 }
@@ -249,29 +101,48 @@ static void seed_handshakes(unsigned arrangement)
                                        "gr");
 
     fuzz_seed_put_u8(arrangement);
-    hostile_seed_step(HOSTILE_WORK, PARAMETERS, 255, more);
-    hostile_seed(HOSTILE_WORK, CONNECT, 0);
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_PARAMETERS, 255, more);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_CONNECT, 0);
     hostile_seed(HOSTILE_WAIT, 2, 0);
-    hostile_seed_step(HOSTILE_WORK, TLS, QUIC_FORGE_APPLICATION, ticket);
-    hostile_seed(HOSTILE_WORK, TLS_FILLER, 1);
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_TLS, QUIC_FORGE_APPLICATION, ticket);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_TLS_FILLER, 1);
     fuzz_seed_end();
     for (size_t i = 0; i < sizeof message_types; i++) {
         begin_seed(arrangement);
-        hostile_seed(HOSTILE_WORK, TLS_MESSAGE, message_types[i]);
+        hostile_seed(HOSTILE_WORK, QUIC_WALK_TLS_MESSAGE, message_types[i]);
         fuzz_seed_end();
     }
     fuzz_seed_put_u8(arrangement);
-    hostile_seed_step(HOSTILE_WORK, PACKET, 1, BYTES("\x00\x40\x01"));
-    hostile_seed(HOSTILE_WORK, CONNECT, 0);
-    hostile_seed_step(HOSTILE_WORK, TLS, QUIC_FORGE_HANDSHAKE, BYTES("\x08\x00\x00\x02\x00\x00"));
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_XOR, 1, BYTES("\x00\x40\x01"));
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_CONNECT, 0);
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_TLS, QUIC_FORGE_HANDSHAKE, BYTES("\x08\x00\x00\x02\x00\x00"));
     fuzz_seed_end();
     begin_seed(arrangement);
-    hostile_seed(HOSTILE_WORK, LOSE, 20);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_LOSE, 20);
     for (unsigned i = 0; i < 8; i++)
-        hostile_seed(HOSTILE_WORK, EXCHANGE, 64U + i);
-    hostile_seed(HOSTILE_WORK, KEY_UPDATE, 0);
-    hostile_seed(HOSTILE_WORK, REBIND, 1);
+        hostile_seed(HOSTILE_WORK, QUIC_WALK_EXCHANGE, 64U + i);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_KEY_UPDATE, 0);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_REBIND, 1);
     hostile_seed(HOSTILE_WAIT, 6, 0);
+    fuzz_seed_end();
+}
+
+/* Moves, repeated packets and early packets. The seeds are harmless, because they also run with a system's ngtcp2. */
+static void seed_walks(unsigned arrangement)
+{
+    static const uint8_t steps[][2] = {{QUIC_WALK_KEEP, 0},   {QUIC_WALK_MOVE, 1},     {QUIC_WALK_OUTAGE, 2},
+                                       {QUIC_WALK_PROBE, 3},  {QUIC_WALK_OUTAGE, 0},   {QUIC_WALK_NEW_IDS, 2},
+                                       {QUIC_WALK_REPLAY, 0}, {QUIC_WALK_OVERTAKE, 1}, {QUIC_WALK_OMIT, 2},
+                                       {QUIC_WALK_MIGRATE, 2}};
+
+    begin_seed(arrangement);
+    for (size_t i = 0; i < GN_ARRAY_LEN(steps); i++)
+        hostile_seed(HOSTILE_WORK, steps[i][0], steps[i][1]);
+    fuzz_seed_end();
+    fuzz_seed_put_u8(arrangement);
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_EARLY, 0, BYTES("\x01"));
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_CONNECT, 1);
+    hostile_seed_step(HOSTILE_WORK, QUIC_WALK_REPLACE, 0, BYTES("\x01"));
     fuzz_seed_end();
 }
 
@@ -297,12 +168,12 @@ static void seed_http3(unsigned arrangement)
     for (size_t i = 0; i < GN_ARRAY_LEN(writes); i++) {
         begin_seed(arrangement);
         hostile_seed_step(HOSTILE_WRITE, writes[i].stream, 0, writes[i].bytes);
-        hostile_seed(HOSTILE_WORK, EXCHANGE, 0);
+        hostile_seed(HOSTILE_WORK, QUIC_WALK_EXCHANGE, 0);
         fuzz_seed_end();
     }
     begin_seed(arrangement);
     hostile_seed(HOSTILE_MUTE, 0, 0);
-    hostile_seed(HOSTILE_WORK, EXCHANGE, 4);
+    hostile_seed(HOSTILE_WORK, QUIC_WALK_EXCHANGE, 4);
     if (arrangement & 1U)
         hostile_seed_step(HOSTILE_OPEN, 0, 0,
                           BYTES("\x01\x0f\x00\x00\xd4\xd7\x50\x01"
@@ -323,6 +194,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     for (unsigned arrangement = 0; arrangement < 4; arrangement++) {
         seed_frames(arrangement);
         seed_handshakes(arrangement);
+        seed_walks(arrangement);
         if (arrangement & 2U)
             seed_http3(arrangement);
     }
