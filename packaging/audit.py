@@ -2,14 +2,20 @@
 """audit.py SBOM [TRACKER]: which libraries of the SPDX document have known security holes on this Debian. Exit 1: some do.
 
 Without TRACKER, which is the data of Debian's security tracker as JSON, only what apt knows is compared: whether a newer
-version of a library has been released.
+version of a library has been released. A built-in library is compared with its own Debian suite, and with the sources in
+build/quic, or in the folder that GN_QUIC_SOURCES names.
 """
 import json
+import os
+import pathlib
 import re
 import subprocess
 import sys
 
-BUILT_FROM = re.compile(r"built from the Debian source package (\S+) (\S+)$")
+from sbom import built_in_packages
+
+BUILT_FROM = re.compile(r"built from the Debian source package (\S+) (\S+)(?: of (\S+))?$")
+QUIC_SOURCES = os.environ.get("GN_QUIC_SOURCES") or str(pathlib.Path(__file__).resolve().parents[1] / "build/quic")
 
 
 def is_older(version: str, than: str) -> bool:
@@ -50,13 +56,15 @@ def main(sbom: str, tracker_file: str | None) -> int:
     curable = open_holes = 0
     offered = offered_by_apt([package["name"] for package in packages])
     for package in packages:
-        source, version = BUILT_FROM.search(package["sourceInfo"]).groups()
-        for name, advice, can_be_cured in holes_of(source, version, release, tracker):
+        source, version, suite = BUILT_FROM.search(package["sourceInfo"]).groups()
+        for name, advice, can_be_cured in holes_of(source, version, suite or release, tracker):
             print(f"{package['name']} {package['versionInfo']}: {name}: {advice}")
             curable, open_holes = curable + can_be_cured, open_holes + (not can_be_cured)
-        newest = offered.get(package["name"])
+        if suite and not os.path.exists(os.path.join(QUIC_SOURCES, "versions")):
+            sys.exit(f"audit.py: cannot check {source} without Debian's current sources. Run scripts/quic_sources.sh {QUIC_SOURCES}")
+        newest = ({p.name: p.version for p in built_in_packages(QUIC_SOURCES)} if suite else offered).get(package["name"])
         if newest and is_older(package["versionInfo"], newest):
-            print(f"{package['name']} {package['versionInfo']}: {newest} has been released: apt-get upgrade")
+            print(f"{package['name']} {package['versionInfo']}: {newest} has been released: {'build again' if suite else 'apt-get upgrade'}")
             curable += 1
     print(f"{len(packages)} libraries on {release}: {curable} to upgrade, " +
           (f"{open_holes} known holes without a fix" if tracker_file else "holes without a fix not looked for"))

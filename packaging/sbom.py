@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""sbom.py PROGRAM: the Debian packages whose libraries it is linked with, as an SPDX 2.3 document on stdout.
+"""sbom.py PROGRAM VERSION [QUIC_SOURCES]: the Debian packages whose libraries it is linked with, as an SPDX 2.3 document on stdout.
 
+QUIC_SOURCES is the folder from which the program's built-in libraries were compiled.
 The same program and packages give the same bytes: the time is SOURCE_DATE_EPOCH, the document's name a hash of the rest.
 """
 import datetime
@@ -19,6 +20,7 @@ class Package(NamedTuple):
     arch: str
     source: str
     source_version: str
+    suite: str = ""  # Only a library that we compile ourselves has the name of its Debian suite here.
 
 
 def output_of(*command: str) -> str:
@@ -52,7 +54,7 @@ def installed_package(package: str) -> Package:
 
 
 def describe(package: Package) -> dict[str, object]:
-    name, version, arch, source, source_version = package
+    name, version, arch, source, source_version, suite = package
     return {
         "SPDXID": "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", name),
         "name": name,
@@ -63,7 +65,8 @@ def describe(package: Package) -> dict[str, object]:
         "licenseConcluded": "NOASSERTION",
         "licenseDeclared": "NOASSERTION",
         "copyrightText": "NOASSERTION",
-        "sourceInfo": f"built from the Debian source package {source} {source_version}",
+        "sourceInfo": f"built from the Debian source package {source} {source_version}" +
+                      (f" of {suite}" if suite else ""),
         "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
                           "referenceLocator": f"pkg:deb/debian/{name}@{version.replace(':', '%3A').replace('+', '%2B')}?arch={arch}"}],
     }
@@ -78,6 +81,12 @@ def loaded_packages(program: str) -> dict[Package, str]:
         package = owners[path]
         packages[package] = packages.get(package, False) or library in direct
     return {installed_package(package): "DYNAMIC_LINK" if packages[package] else "DEPENDS_ON" for package in sorted(packages)}
+
+
+def built_in_packages(quic_sources: str) -> list[Package]:
+    """Returns the source packages that scripts/quic_sources.sh has prepared in that folder."""
+    with open(os.path.join(quic_sources, "versions"), encoding="utf-8") as f:
+        return [Package(name, version, "source", name, version, suite) for name, version, suite in map(str.split, f)]
 
 
 def document(version: str, packages: dict[Package, str]) -> str:
@@ -101,6 +110,7 @@ def document(version: str, packages: dict[Package, str]) -> str:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
-        sys.exit("usage: sbom.py PROGRAM VERSION")
-    sys.stdout.write(document(sys.argv[2], loaded_packages(sys.argv[1])))
+    if len(sys.argv) not in (3, 4):
+        sys.exit("usage: sbom.py PROGRAM VERSION [QUIC_SOURCES]")
+    built_in = dict.fromkeys(built_in_packages(sys.argv[3]), "STATIC_LINK") if len(sys.argv) == 4 else {}
+    sys.stdout.write(document(sys.argv[2], {**loaded_packages(sys.argv[1]), **built_in}))

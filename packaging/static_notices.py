@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""static_notices.py MAP SYSROOT VERSION PROGRAM - writes PROGRAM.spdx.json and PROGRAM.licenses.txt for the static program.
+"""static_notices.py MAP SYSROOT QUIC_SOURCES VERSION PROGRAM - writes PROGRAM.spdx.json and PROGRAM.licenses.txt for the static program.
 
 The linker's map names the archives, and the index of scripts/sysroot.sh names their Debian packages.
 """
@@ -11,7 +11,8 @@ import sys
 import sbom
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-INTRODUCTION = """This program contains ghostnet and the unmodified libraries of the Debian source packages that are listed below.
+INTRODUCTION = """This program contains ghostnet and the libraries of the Debian source packages that are listed below. Only the
+changes in transport/quic/patches in ghostnet's source code were applied to those packages.
 Some of these libraries are under the GNU Lesser General Public License. To link the program with your own version of such a
 library, see "One file" in docs/guides/install.md in ghostnet's source code. To get a library's source code, run
 'apt-get source PACKAGE=VERSION' or visit https://snapshot.debian.org/.
@@ -33,7 +34,7 @@ def read_index(sysroot: pathlib.Path) -> dict[pathlib.Path, sbom.Package]:
 
 
 def linked_packages(link_map: str, sysroot: pathlib.Path) -> dict[sbom.Package, pathlib.Path]:
-    """Returns each linked package, with the root folder of its files."""
+    """Returns each linked package, with its copyright file."""
     owners = read_index(sysroot)
     packages = {owners[sysroot / "usr/include/qrencode.h"]: sysroot}  # This library is compiled from source.
     for path in {pathlib.Path(name).resolve() for name in re.findall(r"^LOAD (/.*\.a)$", link_map, re.M)}:
@@ -43,12 +44,11 @@ def linked_packages(link_map: str, sysroot: pathlib.Path) -> dict[sbom.Package, 
             packages[sbom.installed_package(sbom.packages_of([str(path)])[str(path)])] = pathlib.Path("/")
         else:
             sys.exit(f"static_notices.py: the linker used {path}: expected only archives in {sysroot}")
-    return dict(sorted(packages.items()))
+    return {package: root / "usr/share/doc" / package.name / "copyright" for package, root in sorted(packages.items())}
 
 
 def licenses(packages: dict[sbom.Package, pathlib.Path]) -> str:
-    files = {f"{package.source}={package.source_version}": root / "usr/share/doc" / package.name / "copyright"
-             for package, root in packages.items()}
+    files = {f"{package.source}={package.source_version}": path for package, path in packages.items()}
     text = INTRODUCTION + "".join(f"    {source}\n" for source in files)
     # Debian's copyright files refer to the common licences instead of quoting them.
     common = {str(path): path for path in sorted(pathlib.Path("/usr/share/common-licenses").iterdir()) if not path.is_symlink()}
@@ -57,13 +57,14 @@ def licenses(packages: dict[sbom.Package, pathlib.Path]) -> str:
     return text
 
 
-def main(link_map: str, sysroot: str, version: str, program: str) -> None:
+def main(link_map: str, sysroot: str, quic_sources: str, version: str, program: str) -> None:
     packages = linked_packages(pathlib.Path(link_map).read_text(encoding="utf-8"), pathlib.Path(sysroot).resolve())
+    packages.update({package: pathlib.Path(quic_sources, "licenses", package.name) for package in sbom.built_in_packages(quic_sources)})
     pathlib.Path(f"{program}.spdx.json").write_text(sbom.document(version, dict.fromkeys(packages, "STATIC_LINK")))
     pathlib.Path(f"{program}.licenses.txt").write_text(licenses(packages), encoding="utf-8")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 5:
-        sys.exit("usage: static_notices.py MAP SYSROOT VERSION PROGRAM")
+    if len(sys.argv) != 6:
+        sys.exit("usage: static_notices.py MAP SYSROOT QUIC_SOURCES VERSION PROGRAM")
     main(*sys.argv[1:])

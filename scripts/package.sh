@@ -12,6 +12,9 @@ set -euo pipefail
 # shellcheck source=static.sh
 . scripts/static.sh
 
+# shellcheck disable=SC2034 # used by prepare_quic_sources
+needs_current_sources=true
+
 # Puts the commit's time into the package version, so that apt treats a later commit as an upgrade. Only the latest entry
 # gets the commit's date, because each entry must be newer than the previous one.
 stamp_changelog() {

@@ -8,13 +8,10 @@ unpack_qrencode() {
     ! grep -q '^libqrencode-dev_.*deb12u' "$1/packages" ||
         die "Debian has updated libqrencode, but unpack_qrencode in scripts/static.sh does not apply Debian's patches"
     rm -rf "$state"
-    mkdir -p "$state"/{lists/partial,qrencode}
-    echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(mirror) bookworm main" >"$state/sources.list"
-    local apt=(apt-get -o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state" -o "Dir::Etc::SourceList=$state/sources.list"
-        -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
-    (cd "$state" && "${apt[@]}" update && "${apt[@]}" source --download-only --tar-only qrencode) >"$(log_of qrencode)" 2>&1 ||
+    mkdir -p "$state/qrencode"
+    download_sources "$state" bookworm qrencode >"$(log_of qrencode)" 2>&1 ||
         die "cannot download the source of libqrencode: see build/log/qrencode.log"
-    tar -x -f "$state"/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner --touch
+    tar -x -f "$state"/downloads/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner --touch
     mv "$state/qrencode" "$1/"
     rm -rf "$state"
 }
@@ -27,7 +24,7 @@ pack_static() {
     mkdir -p build/static
     rm -f "build/static/$name"{,.*}
     SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$time} python3 -B packaging/static_notices.py "$2/ghostnet-static.map" \
-        "$(sysroot_of "$1")" "$(project_version)" "build/static/$name"
+        "$(sysroot_of "$1")" "$quic_sources" "$(project_version)" "build/static/$name"
     "$(triplet_of "$1")-strip" -o "build/static/$name" "$2/ghostnet-static"
     (cd build/static && sha256sum "$name" >"$name.sha256")
     sha256sum "build/static/$name"
@@ -85,7 +82,7 @@ test_static() {
     done
     # The audit also covers libgcc, which comes from this machine.
     apt-get update >"$(log_of apt-update)" 2>&1 || die "apt-get update failed: see build/log/apt-update.log"
-    python3 packaging/audit.py "build/static/$(package_name amd64).spdx.json" || die "the static program lacks updates of its libraries"
+    GN_QUIC_SOURCES=$quic_sources python3 -B packaging/audit.py "build/static/$(package_name amd64).spdx.json" || die "the static program lacks updates of its libraries"
     build release ghostnet
     GN_PROGRAM=$root/build/release/ghostnet python3 tests/package/static.py
     check_reproducible amd64

@@ -68,10 +68,13 @@ pack_tarball() {
     patchelf --force-rpath --set-rpath '$ORIGIN/../../lib' "$folder/$world"
     bundle_libraries "$folder" "${3:-}" "$triplet" "$folder/$world"
     check_glibc "$folder/bin/ghostnet" "$folder/$world" "$folder"/lib/*
-    cp -rL /usr/share/common-licenses "$folder/licenses/"
+    cp -rL /usr/share/common-licenses "$quic_sources"/licenses/* "$folder/licenses/"
     cat >"$folder/licenses/README" <<TEXT
 The libraries in lib/ are unmodified files of Debian $(debian_version). Each file in this folder is the licence of the Debian package
 with that name. To get a library's source code, run 'apt-get source PACKAGE' or visit https://sources.debian.org/.
+
+The programs contain these source packages of Debian, with the changes in transport/quic/patches in ghostnet's source code:
+$(cat "$quic_sources/versions")
 TEXT
     cp LICENSE NOTICE "$folder/"
     xargs cp -r --parents -t "$folder/doc" <cmake/manual_files.txt

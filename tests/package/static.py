@@ -61,9 +61,9 @@ def the_files_are_small_hardened_and_described() -> str:
                         r"\d pthread_mutexattr_gettype"):
             check(re.search(pattern, elf), f"{program.name} lacks {pattern}")
         names = {package["name"] for package in json.loads(Path(f"{program}.spdx.json").read_text())["packages"]}
-        check(names >= {"libc6-dev", "libgnutls28-dev", "libqrencode-dev", "libunistring-dev"}, f"the bill has only {names}")
+        check(names >= {"libc6-dev", "libgnutls28-dev", "libqrencode-dev", "libunistring-dev", "ngtcp2", "nghttp3"}, f"the bill has only {names}")
         licenses = Path(f"{program}.licenses.txt").read_text()
-        check("== gnutls28=" in licenses and "GNU LESSER GENERAL PUBLIC LICENSE" in licenses, "a licence is missing")
+        check(all(f"== {name}=" in licenses for name in ("gnutls28", "ngtcp2", "nghttp3")) and "GNU LESSER GENERAL PUBLIC LICENSE" in licenses, "a licence is missing")
     return f"{AMD64.stat().st_size} and {ARM64.stat().st_size} bytes"
 
 
