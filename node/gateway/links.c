@@ -16,6 +16,8 @@
 #define REQUESTS_PER_LINK 256U
 #define ACTIVE_PER_LINK 8192U          /* This limit includes the responses that have not been confirmed. */
 #define RESPONSE_TIMEOUT GN_SECONDS(6) /* A sender responds immediately to a request without a body. */
+/* Maximum time without progress. It includes the wait for a stream, which long downloads can occupy. */
+#define PROGRESS_TIMEOUT GN_MINUTES(10)
 
 /* A browser's request. It outlives its exchange until the arrival of the response is known. */
 struct visit {
@@ -26,6 +28,7 @@ struct visit {
     uint64_t number;
     char number_text[24];
     bool has_failed; /* The response is the gateway's, not the sender's. */
+    bool has_waited; /* Running downloads have occupied all streams, so a delay does not show a dead sender. */
     struct gn_http_receipt receipt;
     struct gn_http_header fields[]; /* The request's fields, with the gateway's GN_GATEWAY_RECEIPT_FIELD. */
 };
@@ -152,7 +155,8 @@ static enum gn_err open_upstream(struct gn_gateway_link *l)
                                               .servers = &(struct gn_uv_proxy_server){origin, GN_HTTP_1},
                                               .servers_len = 1,
                                               .requests_max = REQUESTS_PER_LINK,
-                                              .links_per_server = STREAMS_PER_LINK};
+                                              .links_per_server = STREAMS_PER_LINK,
+                                              .timeout_us = PROGRESS_TIMEOUT};
     err = gn_uv_proxy_new(&l->proxy, &config);
     if (err) {
         gn_forwards_remove(&all->forwards, forward);
@@ -250,11 +254,16 @@ void gn_gateway_links_accept(void *links, struct gn_bridge *b)
 /* The connection to a dead sender takes half a minute to time out, which is too long for a visitor. */
 static void time_out_visits(const struct gn_gateway_link *l)
 {
+    size_t position = 0;
+    bool is_sending = false;
     GN_LIST_FOR_SAFE (n, after, &l->exchanges) {
-        const struct visit *v = GN_CONTAINER_OF(n, struct visit, node);
+        struct visit *v = GN_CONTAINER_OF(n, struct visit, node);
         struct gn_exchange *x = v->x;
+        is_sending = is_sending || (x->started && !v->has_failed);
+        if (++position > STREAMS_PER_LINK && is_sending)
+            v->has_waited = true;
         const bool has_content = x->request.has_body && x->request.body_len > 0;
-        if (x->started || x->ended || has_content || gn_os_clock_now() - v->since < RESPONSE_TIMEOUT)
+        if (x->started || x->ended || has_content || v->has_waited || gn_os_clock_now() - v->since < RESPONSE_TIMEOUT)
             continue;
         gn_exchange_take(x);
         respond_without_sender(x, 504);

@@ -534,6 +534,28 @@ def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_
                 wait_for("the end of the link", lambda: stops_gateway or not gateway.json("GET", "/v1/gateway")["links"])
 
 
+@extended
+def a_request_waits_at_a_gateway_while_downloads_occupy_all_streams():
+    with computer({"files/big": b"", "files/small": b"x"}) as alice, contextlib.ExitStack() as stack:
+        os.truncate(alice.home / "files/big", 1 << 30)
+        cert, key = create_certificate(alice.swarm.dir)
+        gateway = Node(alice.swarm, 0, ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key]).start().wait_ready()
+        ticket = gateway.cli("streams", "--invite", "web-gateway", "alice").stdout.decode().strip()
+        visitor = Visitor(alice.host("send", "--web", "--many", "files", "--via", ticket)[1])
+        downloads = [stack.enter_context(contextlib.closing(visitor.start("GET", "file/1"))) for _ in range(40)]
+        responses = [stack.enter_context(conn.getresponse()) for conn in downloads]
+        check({response.status for response in responses} == {200}, "a download was refused")
+        waiting = stack.enter_context(contextlib.closing(visitor.start("GET", "file/2")))
+        waiting.sock.settimeout(10)  # A silent sender causes status 504 within 8 s.
+        with contextlib.suppress(TimeoutError):
+            check(False, f"the request did not wait: {waiting.sock.recv(12)}")
+        waiting.sock.settimeout(WAIT)
+        responses[0].close()
+        downloads[0].close()
+        with waiting.getresponse() as response:
+            check((response.status, response.read()) == (200, b"x"), f"status {response.status}")
+
+
 def request_files(url, numbers, *fields):
     """Returns HTTP/2 frames that request each of these files on a stream of its own."""
     return b"".join(libh2.headers(2 * n - 1, libh2.block(*fields, path=f"{url.path}file/{n}", authority=url.netloc)) for n in numbers)
@@ -596,6 +618,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      choosing_the_files_again_continues_the_upload, an_incomplete_folder_is_marked_and_leftovers_are_reported,
      busy_connections_of_one_address_do_not_lock_out_the_visitor, a_removed_device_cannot_use_a_gateway_whose_options_list_it,
      idle_connections_yield_before_the_busy_ones_of_a_large_address, a_program_gets_128_small_files_at_once_over_one_connection,
+     a_request_waits_at_a_gateway_while_downloads_occupy_all_streams,
      unread_responses_hold_a_limited_amount_of_header_fields, a_lack_of_descriptors_does_not_end_the_download_of_a_file,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
