@@ -23,8 +23,8 @@ suite=trixie
 checksums='382c15bf66b630f26021631b25b7eb1feac42c67c1d6826189d61091dfaa4d09  ngtcp2_1.11.0.orig.tar.xz
 a9dd28970977e6802a3eaf2cfaeae6d0fae60c8d2c0f2c4ce600036a7998ee9a  nghttp3_1.8.0.orig.tar.xz'
 
-# apply_patch FOLDER FILE
-apply_patch() { patch -d "$1" -p1 --batch --forward --fuzz=0 --no-backup-if-mismatch --quiet <"$2" || die "cannot apply $2"; }
+# apply_patch FOLDER FILE: exits with 3 on failure, so that ./dev does not fall back to the system's libraries.
+apply_patch() { patch -d "$1" -p1 --batch --forward --fuzz=0 --no-backup-if-mismatch --quiet <"$2" || { say "cannot apply $2" && exit 3; }; }
 
 # unpack_library NAME DOWNLOADS FOLDER: the files get the current time, so that a build notices a new revision.
 unpack_library() {
@@ -43,7 +43,7 @@ unpack_library() {
     echo "$name $(sed -n '/^Version: /{s///p;q}' "$2/$name"_*.dsc) $suite" >>"$3/versions"
 }
 
-[ ! -e "$folder" ] || [ -e "$folder/recipe" ] || [ -z "$(ls -A "$folder")" ] ||
+[ ! -e "$folder" ] || [[ -f $folder/recipe && -f $folder/versions ]] || [ -z "$(ls -A "$folder")" ] ||
     die "cannot replace $folder, because this script has not created that folder"
 mkdir -p "$folder.apt"
 exec 9>"$folder.apt/lock"

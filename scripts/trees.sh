@@ -14,7 +14,7 @@ in_tree() {
         mount --bind "$tree" "$tree" && mount -t proc proc "$tree/proc" && mount -t sysfs sysfs "$tree/sys" &&
         mount --rbind /dev "$tree/dev" && mount -t tmpfs tmpfs "$tree/run" &&
         exec env -i HOME=/root TERM="${TERM:-dumb}" PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-            GN_JOBS='"$jobs"' chroot "$tree" "$@"' in_tree "$tree" "$@"
+            GN_JOBS='"$jobs GN_DEBIAN_SECURITY_MIRROR=$(printf %q "$(security_mirror)")"' chroot "$tree" "$@"' in_tree "$tree" "$@"
 }
 
 # archive_with_label LABEL: prints the address of the first such archive among apt's sources, or nothing.
@@ -30,13 +30,17 @@ mirror() {
     echo "$found"
 }
 
+# Prints the security archive that apt uses on this machine, or nothing.
+security_mirror() { echo "${GN_DEBIAN_SECURITY_MIRROR:-$(archive_with_label Debian-Security)}"; }
+
 # download_sources STATE SUITE PACKAGE...: downloads source packages, with their security updates, into STATE/downloads.
 # apt verifies the signatures, and keeps its lists in STATE, which must be an absolute path.
 download_sources() {
-    local state=$1 main security=${GN_DEBIAN_SECURITY_MIRROR:-$(archive_with_label Debian-Security)}
+    local state=$1 main security
     local apt=(apt-get -q -o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state" -o "Dir::Etc::SourceList=$state/sources.list"
-        -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1 -o Acquire::GzipIndexes=true)
-    main=$(mirror) || return
+        -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1 -o Acquire::GzipIndexes=true
+        -o APT::Default-Release=)
+    main=$(mirror) && security=$(security_mirror) || return
     rm -rf "$state/downloads"
     mkdir -p "$state"/{lists/partial,downloads}
     # A chroot of debootstrap has no security archive among its sources.
