@@ -1,4 +1,4 @@
-# GnStatic.cmake - links ghostnet-static from Debian 12's archives. scripts/static.sh prepares the folder GN_STATIC_SYSROOT.
+# GnStatic.cmake - links ghostnet-static from Debian 13's archives. scripts/static.sh prepares the folder GN_STATIC_SYSROOT.
 
 if(NOT GN_STATIC_SYSROOT)
     return()
@@ -38,10 +38,11 @@ add_dependencies(ghostnet-static ghostnet_commit gn_cli)
 target_compile_definitions(ghostnet-static PRIVATE _GNU_SOURCE)
 target_include_directories(ghostnet-static PRIVATE ${PROJECT_BINARY_DIR}/commit)
 target_link_libraries(ghostnet-static PRIVATE gn_flags ${folders} $<TARGET_FILE:gn_quic_library> qrencode
-    jansson msgpackc lmdb gnutls hogweed nettle gmp tasn1 nghttp2
-    brotlidec brotlienc brotlicommon zstd z psl idn2 unistring uv_a uring miniupnpc natpmp sodium m)
+    jansson msgpack-c lmdb gnutls hogweed nettle gmp tasn1 nghttp2
+    brotlidec brotlienc brotlicommon zstd z psl idn2 unistring uv uring miniupnpc natpmp sodium m)
 # With -B, the compiler prefers these archives and startup files to those of the build machine. CMake must not add -pie.
 set_property(TARGET ghostnet-static PROPERTY POSITION_INDEPENDENT_CODE)
 target_compile_options(ghostnet-static PRIVATE -fPIE)
 target_link_options(ghostnet-static PRIVATE -static-pie -B${archives} ${pkcs11} ${threads}
     LINKER:--gc-sections,-Map=ghostnet-static.map)
+gn_link_options_if_supported(ghostnet-static PRIVATE -Wl,-z,pack-relative-relocs) # This option saves 350 kB on amd64.

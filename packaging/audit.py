@@ -2,8 +2,8 @@
 """audit.py SBOM [TRACKER]: which libraries of the SPDX document have known security holes on this Debian. Exit 1: some do.
 
 Without TRACKER, which is the data of Debian's security tracker as JSON, only what apt knows is compared: whether a newer
-version of a library has been released. A built-in library is compared with its own Debian suite, and with the sources in
-build/quic, or in the folder that GN_QUIC_SOURCES names.
+version of a library has been released. A library from another suite of Debian is compared with the last build's downloads instead,
+which are in build/sysroot, and in build/quic or the folder that GN_QUIC_SOURCES names.
 """
 import json
 import os
@@ -11,11 +11,13 @@ import pathlib
 import re
 import subprocess
 import sys
+import urllib.parse
 
 from sbom import built_in_packages
 
 BUILT_FROM = re.compile(r"built from the Debian source package (\S+) (\S+)(?: of (\S+))?$")
-QUIC_SOURCES = os.environ.get("GN_QUIC_SOURCES") or str(pathlib.Path(__file__).resolve().parents[1] / "build/quic")
+BUILD = pathlib.Path(__file__).resolve().parents[1] / "build"
+QUIC_SOURCES = os.environ.get("GN_QUIC_SOURCES") or str(BUILD / "quic")
 
 
 def is_older(version: str, than: str) -> bool:
@@ -27,6 +29,17 @@ def offered_by_apt(packages: list[str]) -> dict[str, str]:
     policy = subprocess.run(["apt-cache", "policy", *packages], capture_output=True, text=True, check=True).stdout
     found = re.findall(r"^(\S+):\n  Installed: .*\n  Candidate: (\S+)$", policy, re.M)
     return {package: version for package, version in found if version != "(none)"}
+
+
+def downloaded_version(name: str, suite: str) -> str:
+    """Returns the newest version of the package that a build has downloaded from that suite."""
+    files = [file.split("_") for path in BUILD.glob(f"sysroot/*-{suite}/packages") for file in path.read_text(encoding="utf-8").split()]
+    versions = [urllib.parse.unquote(version) for package, version, _ in files if package == name]
+    if os.path.exists(os.path.join(QUIC_SOURCES, "versions")):
+        versions += [package.version for package in built_in_packages(QUIC_SOURCES) if package.name == name]
+    if not versions:
+        sys.exit(f"audit.py: cannot check {name}, because no build has downloaded that package from {suite}")
+    return next(version for version in versions if not any(is_older(version, other) for other in versions))
 
 
 def holes_of(source: str, version: str, release: str, tracker: dict) -> list[tuple[str, str, bool]]:
@@ -60,9 +73,7 @@ def main(sbom: str, tracker_file: str | None) -> int:
         for name, advice, can_be_cured in holes_of(source, version, suite or release, tracker):
             print(f"{package['name']} {package['versionInfo']}: {name}: {advice}")
             curable, open_holes = curable + can_be_cured, open_holes + (not can_be_cured)
-        if suite and not os.path.exists(os.path.join(QUIC_SOURCES, "versions")):
-            sys.exit(f"audit.py: cannot check {source} without Debian's current sources. Run scripts/quic_sources.sh {QUIC_SOURCES}")
-        newest = ({p.name: p.version for p in built_in_packages(QUIC_SOURCES)} if suite else offered).get(package["name"])
+        newest = downloaded_version(package["name"], suite) if suite else offered.get(package["name"])
         if newest and is_older(package["versionInfo"], newest):
             print(f"{package['name']} {package['versionInfo']}: {newest} has been released: {'build again' if suite else 'apt-get upgrade'}")
             curable += 1

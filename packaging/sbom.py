@@ -20,7 +20,7 @@ class Package(NamedTuple):
     arch: str
     source: str
     source_version: str
-    suite: str = ""  # Only a library that we compile ourselves has the name of its Debian suite here.
+    suite: str = ""  # The Debian suite of a package that does not come from this machine's sources.
 
 
 def output_of(*command: str) -> str:

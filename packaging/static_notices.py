@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""static_notices.py MAP SYSROOT QUIC_SOURCES VERSION PROGRAM - writes PROGRAM.spdx.json and PROGRAM.licenses.txt for the static program.
+"""static_notices.py MAP SYSROOT SUITE QUIC_SOURCES VERSION PROGRAM - writes PROGRAM.spdx.json and PROGRAM.licenses.txt for the static program.
 
 The linker's map names the archives, and the index of scripts/sysroot.sh names their Debian packages.
 """
@@ -20,7 +20,7 @@ library, see "One file" in docs/guides/install.md in ghostnet's source code. To 
 """
 
 
-def read_index(sysroot: pathlib.Path) -> dict[pathlib.Path, sbom.Package]:
+def read_index(sysroot: pathlib.Path, suite: str) -> dict[pathlib.Path, sbom.Package]:
     """Returns the package of each file in the sysroot."""
     owners = {}
     for entry in sorted(sysroot.glob("index/*")):
@@ -28,14 +28,14 @@ def read_index(sysroot: pathlib.Path) -> dict[pathlib.Path, sbom.Package]:
         fields = email.message_from_string(control)
         source, _, version = fields.get("Source", fields["Package"]).partition(" ")
         package = sbom.Package(fields["Package"], fields["Version"], fields["Architecture"], source,
-                               version.strip("()") or fields["Version"])
+                               version.strip("()") or fields["Version"], suite)
         owners.update({sysroot / path: package for path in paths.splitlines()})
     return owners
 
 
-def linked_packages(link_map: str, sysroot: pathlib.Path) -> dict[sbom.Package, pathlib.Path]:
+def linked_packages(link_map: str, sysroot: pathlib.Path, suite: str) -> dict[sbom.Package, pathlib.Path]:
     """Returns each linked package, with its copyright file."""
-    owners = read_index(sysroot)
+    owners = read_index(sysroot, suite)
     packages = {owners[sysroot / "usr/include/qrencode.h"]: sysroot}  # This library is compiled from source.
     for path in {pathlib.Path(name).resolve() for name in re.findall(r"^LOAD (/.*\.a)$", link_map, re.M)}:
         if path in owners:
@@ -57,14 +57,14 @@ def licenses(packages: dict[sbom.Package, pathlib.Path]) -> str:
     return text
 
 
-def main(link_map: str, sysroot: str, quic_sources: str, version: str, program: str) -> None:
-    packages = linked_packages(pathlib.Path(link_map).read_text(encoding="utf-8"), pathlib.Path(sysroot).resolve())
+def main(link_map: str, sysroot: str, suite: str, quic_sources: str, version: str, program: str) -> None:
+    packages = linked_packages(pathlib.Path(link_map).read_text(encoding="utf-8"), pathlib.Path(sysroot).resolve(), suite)
     packages.update({package: pathlib.Path(quic_sources, "licenses", package.name) for package in sbom.built_in_packages(quic_sources)})
     pathlib.Path(f"{program}.spdx.json").write_text(sbom.document(version, dict.fromkeys(packages, "STATIC_LINK")))
     pathlib.Path(f"{program}.licenses.txt").write_text(licenses(packages), encoding="utf-8")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 6:
-        sys.exit("usage: static_notices.py MAP SYSROOT QUIC_SOURCES VERSION PROGRAM")
+    if len(sys.argv) != 7:
+        sys.exit("usage: static_notices.py MAP SYSROOT SUITE QUIC_SOURCES VERSION PROGRAM")
     main(*sys.argv[1:])

@@ -5,11 +5,11 @@
 unpack_qrencode() {
     local state=$1.source
     [ ! -d "$1/qrencode" ] || return 0
-    ! grep -q '^libqrencode-dev_.*deb12u' "$1/packages" ||
+    ! grep -q '^libqrencode-dev_.*deb13u' "$1/packages" ||
         die "Debian has updated libqrencode, but unpack_qrencode in scripts/static.sh does not apply Debian's patches"
     rm -rf "$state"
     mkdir -p "$state/qrencode"
-    download_sources "$state" bookworm qrencode >"$(log_of qrencode)" 2>&1 ||
+    download_sources "$state" "$sysroot_suite" qrencode >"$(log_of qrencode)" 2>&1 ||
         die "cannot download the source of libqrencode: see build/log/qrencode.log"
     tar -x -f "$state"/downloads/qrencode_*.orig.tar.bz2 -C "$state/qrencode" --strip-components=1 --no-same-owner --touch
     mv "$state/qrencode" "$1/"
@@ -24,7 +24,7 @@ pack_static() {
     mkdir -p build/static
     rm -f "build/static/$name"{,.*}
     SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$time} python3 -B packaging/static_notices.py "$2/ghostnet-static.map" \
-        "$(sysroot_of "$1")" "$quic_sources" "$(project_version)" "build/static/$name"
+        "$(sysroot_of "$1")" "$sysroot_suite" "$quic_sources" "$(project_version)" "build/static/$name"
     "$(triplet_of "$1")-strip" -o "build/static/$name" "$2/ghostnet-static"
     (cd build/static && sha256sum "$name" >"$name.sha256")
     sha256sum "build/static/$name"
@@ -34,7 +34,8 @@ pack_static() {
 build_static() {
     local folder=$root/build/static-$1
     check_architecture "$1"
-    [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, whose static libraries it uses"
+    [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, with whose compiler it is tested"
+    sysroot_suite=trixie # Debian 12's libraries lack upstream fixes that were never announced as security fixes.
     need build
     install_missing bzip2
     make_patched_sysroot "$1"

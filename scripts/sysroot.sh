@@ -12,7 +12,9 @@ triplet_of() {
     esac
 }
 
-sysroot_of() { echo "$root/build/sysroot/$1"; }
+sysroot_suite= # The libraries come from this suite of Debian, or from this machine's sources if the value is empty.
+
+sysroot_of() { echo "$root/build/sysroot/$1${sysroot_suite:+-$sysroot_suite}"; }
 
 # make_sysroot ARCH: downloads the current development packages of ARCH and unpacks them. Nothing is installed on this machine.
 # Each package has a file in the folder "index", with its control fields, an empty line and its paths.
@@ -24,6 +26,7 @@ make_sysroot() {
     state=$sysroot.apt
     log=$(log_of "sysroot-$1")
     for package in $(packages_for build) libunistring-dev; do # Only a static link needs the last package.
+        [[ $package != libmsgpack-dev || -z $sysroot_suite ]] || package=libmsgpack-c-dev
         [[ $package != *-dev ]] || libraries+=("$package")
     done
     rm -rf "$state"
@@ -31,6 +34,10 @@ make_sysroot() {
     : >"$state/status"
     local apt=(apt-get -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
         -o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
+    if [ -n "$sysroot_suite" ]; then
+        sources_of deb "$sysroot_suite" >"$state/sources.list"
+        apt+=(-o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=- -o APT::Default-Release=)
+    fi
     local download=("${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}")
     if ! { "${apt[@]}" update && versions=$("${download[@]}" -qq --print-uris | cut -d ' ' -f 2 | LC_ALL=C sort); } >"$log" 2>&1; then
         [ -e "$sysroot/packages" ] || die "cannot list the libraries of $1: see build/log/sysroot-$1.log"

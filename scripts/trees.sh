@@ -33,19 +33,25 @@ mirror() {
 # Prints the security archive that apt uses on this machine, or nothing.
 security_mirror() { echo "${GN_DEBIAN_SECURITY_MIRROR:-$(archive_with_label Debian-Security)}"; }
 
+# sources_of deb|deb-src SUITE: prints the lines of a sources.list for a suite of Debian and its security updates.
+sources_of() {
+    local main security
+    main=$(mirror) && security=$(security_mirror) || return
+    # A chroot of debootstrap has no security archive among its sources.
+    printf '%s [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] %s main\n' \
+        "$1" "$main $2" "$1" "${security:-${main%/}-security} $2-security"
+}
+
 # download_sources STATE SUITE PACKAGE...: downloads source packages, with their security updates, into STATE/downloads.
 # apt verifies the signatures, and keeps its lists in STATE, which must be an absolute path.
 download_sources() {
-    local state=$1 main security
+    local state=$1
     local apt=(apt-get -q -o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state" -o "Dir::Etc::SourceList=$state/sources.list"
         -o Dir::Etc::SourceParts=- -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1 -o Acquire::GzipIndexes=true
         -o APT::Default-Release=)
-    main=$(mirror) && security=$(security_mirror) || return
     rm -rf "$state/downloads"
     mkdir -p "$state"/{lists/partial,downloads}
-    # A chroot of debootstrap has no security archive among its sources.
-    printf 'deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] %s main\n' \
-        "$main $2" "${security:-${main%/}-security} $2-security" >"$state/sources.list"
+    sources_of deb-src "$2" >"$state/sources.list" || return
     (cd "$state/downloads" && "${apt[@]}" update --error-on=any && "${apt[@]}" source --download-only "${@:3}") >&2
 }
 
