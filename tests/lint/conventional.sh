@@ -33,7 +33,7 @@ until [ -s "$tmp/ready" ]; do kill -0 $!; sleep 0.05; done
 "$tmp/usr/bin/ghostnet" doctor --data-dir "$tmp/node" >"$tmp/doctor" || status=$?
 kill $!
 wait $!
-[ $status = 0 ] && grep -q '^warn  *quic ' "$tmp/doctor" || fail "doctor exits with $status, and prints: $(cat "$tmp/doctor")"
+[[ $status = 0 && $(<"$tmp/doctor") = *"warn  quic "* ]] || fail "doctor exits with $status, and prints: $(cat "$tmp/doctor")"
 
 cat >"$tmp/main.go" <<'GO'
 package main
