@@ -1,4 +1,4 @@
-/* cli/shared_peer.c - detaches from the first user, and stops the peer after the last user has left. */
+/* cli/shared_peer.c - detaches from the first user, and stops the peer after its last user or for a service. */
 #include "cli/shared_peer.h"
 
 #include <errno.h>
@@ -18,6 +18,8 @@
 
 #define CHECK_EVERY_US 200000U
 #define LINGER GN_SECONDS(3) /* A server's reload replaces its workers within this time. */
+#define EVICT_WAIT GN_SECONDS(30)
+#define EVICT_POLL_US 10000U
 
 struct shared_files {
     int gate, users, node;
@@ -101,4 +103,48 @@ int gn_cli_shared_peer_run(const char *data_dir, const char *gate_number)
     if (!wait_for_last_user(&files))
         _exit(EXIT_FAILURE); /* A clean stop would delete the socket of the path's new node. */
     return gn_peer_close(peer) ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+bool gn_cli_shared_peer_is_running(const char *data_dir)
+{
+    char path[PATH_MAX];
+    const int node = open_shared_file(path, data_dir, ".shared-node");
+    if (node < 0)
+        return false;
+    const bool is_running = flock(node, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    (void)close(node);
+    return is_running;
+}
+
+/* Requires the gate. */
+static void stop_shared_node(const char *data_dir, gn_time_us until)
+{
+    char path[PATH_MAX];
+    const int node = gn_cli_shared_peer_is_running(data_dir) ? open_shared_file(path, data_dir, ".shared-node") : -1;
+    if (node < 0)
+        return;
+    if (ftruncate(node, 0) == 0)
+        while ((gn_cli_shared_peer_is_running(data_dir) || gn_datadir_is_locked(data_dir)) && gn_os_clock_now() < until)
+            (void)usleep(EVICT_POLL_US);
+    (void)close(node);
+}
+
+int gn_cli_shared_peer_evict(const char *data_dir)
+{
+    char path[PATH_MAX];
+    const gn_time_us until = gn_time_add(gn_os_clock_now(), EVICT_WAIT);
+    if (gn_datadir_join(path, data_dir, ".shared-service") || access(path, F_OK) != 0)
+        return -1;
+    const int gate = open_shared_file(path, data_dir, ".shared-gate");
+    if (gate < 0)
+        return -1;
+    while (flock(gate, LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK || gn_os_clock_now() >= until) {
+            (void)close(gate);
+            return -1;
+        }
+        (void)usleep(EVICT_POLL_US);
+    }
+    stop_shared_node(data_dir, until);
+    return gate;
 }

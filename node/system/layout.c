@@ -36,8 +36,9 @@ static const struct gn_layout_entry layout[] = {
     {"spaces.used", GN_LAYOUT_FILE, .is_disposable = true},
     {"topics.unsent", GN_LAYOUT_FILE, .is_disposable = true},
     {".ids-v1", GN_LAYOUT_FILE, .is_disposable = true},      /* Only node 0 of a swarm has this file. */
-    {".shared-gate", GN_LAYOUT_FILE, .is_disposable = true}, /* cli/shared_peer.h describes these three files. */
+    {".shared-gate", GN_LAYOUT_FILE, .is_disposable = true}, /* cli/shared_peer.h describes these four files. */
     {".shared-node", GN_LAYOUT_FILE, .is_disposable = true},
+    {".shared-service", GN_LAYOUT_FILE, .is_disposable = true},
     {".shared-users", GN_LAYOUT_FILE, .is_disposable = true},
     {"moved", GN_LAYOUT_FILE, .is_disposable = true},
     /* A backup contains the file that config.path names, as config.ini. */

@@ -2,9 +2,12 @@
 import asyncio
 import contextlib
 import fcntl
+import importlib.util
+import logging.handlers
 import os
 import pathlib
 import random
+import shutil
 import signal
 import socket
 import subprocess
@@ -78,6 +81,13 @@ def data_folder():
     with Swarm() as swarm:
         yield swarm, (folder := os.path.join(swarm.dir, "data"))
     wait_for("the end of the node that has lost its folder", lambda: not processes_of(folder))
+
+
+@contextlib.contextmanager
+def logged_warnings():
+    handler = logging.handlers.BufferingHandler(1000)
+    with unittest.mock.patch.object(logging.getLogger("ghostnet"), "handlers", [handler]):
+        yield handler.buffer
 
 
 def the_node_outlives_its_starter_and_stops_after_its_last_user():
@@ -231,6 +241,124 @@ def a_peer_of_root_gives_away_no_existing_file_of_root():
     return None
 
 
+def a_crash_and_an_outdated_node_are_reported_once():
+    with data_folder() as (_, folder), logged_warnings() as warnings:
+        open_peer(folder, network="replaced").close()
+        with open_peer(folder) as first, open_peer(folder) as second:
+            check(not warnings, f"an orderly stop was reported: {warnings}")
+            check("Client(folder)" in raises(ghostnet.Exists, open_peer, folder, network="other"), "the advice for other options")
+            kill_node(folder)
+            check(first.status().id == second.status().id and len(warnings) == 1 and "crashed" in warnings[0].getMessage(), warnings)
+            version = ghostnet.__version__
+            with unittest.mock.patch.object(ghostnet, "__version__", "9.0.0"):
+                open_peer(folder).close()
+            check(len(warnings) == 2 and f"still runs ghostnet {version}" in warnings[1].getMessage(), warnings)
+
+
+def a_restarting_service_gets_its_folder_back():
+    with data_folder() as (swarm, folder):
+        service = Node(swarm, 0, directory=folder).start().wait_ready()
+        attached = open_peer(folder)
+        attached.create_space("app")
+        service.stop()
+        worker = open_peer(folder)
+        worker.space("app").put("key", "value")
+        service.start().wait_ready()
+        check(processes_of(folder) == [service.process.pid] and worker.space("app").get("key") == b"value", "the replacement")
+        second = run("run", "--listen", LOOPBACK, "--data-dir", folder)
+        check(second.returncode == 1 and b"Client(folder)" not in second.stderr and service.running, second.stderr)
+        service.stop()
+        raises(ghostnet.Unavailable, attached.status)
+        check(worker.space("app").get("key") == b"value", "the worker cannot start a node after the service has retired")
+
+
+def a_folder_that_no_service_has_served_keeps_its_shared_node():
+    with data_folder() as (_, folder), open_peer(folder):
+        pid, refused = node_pid(folder), run("run", "--listen", LOOPBACK, "--data-dir", folder)
+        check(refused.returncode == 1 and b"Client(folder)" in refused.stderr and processes_of(folder) == [pid], refused.stderr)
+
+
+@extended
+def a_peer_waits_for_the_port_of_a_closed_peer():
+    with data_folder() as (_, folder):
+        with open_peer(folder + "0") as first:
+            address = first.status().listen[0]
+            check(address in raises(ghostnet.Exists, ghostnet.Peer, folder, listen=address, shared=True), "a port that stays in use")
+        with ghostnet.Peer(folder, listen=address, shared=True) as second:
+            check(second.status().listen == [address], "the port")
+
+
+@extended
+def the_folders_owner_opens_the_peer_after_a_migration_by_root():
+    if os.geteuid() != 0:
+        return "SKIPPED: changing an owner needs root"
+    with data_folder() as (swarm, folder):
+        os.chmod(swarm.dir, 0o755)  # The other user may be unable to read the source tree and the build.
+        site = shutil.copytree(os.path.join(SITE, "ghostnet"), os.path.join(swarm.dir, "ghostnet"))
+        os.mkdir(os.path.join(site, "bin"))
+        shutil.copy(PROGRAM, os.path.join(site, "bin/ghostnet"))
+        os.mkdir(folder, 0o700)
+        os.chown(folder, 4747, 4747)
+        with open_peer(folder) as peer:
+            peer.create_space("app").put("schema", "2")
+        code = f"import ghostnet; print(ghostnet.Peer({folder!r}, listen={LOOPBACK!r}, shared=True).space('app').get('schema'))"
+        done = subprocess.run([sys.executable, "-B", "-c", code], cwd=swarm.dir, user=4747, group=4747, extra_groups=[], capture_output=True)
+        check(done.stdout == b"b'2'\n", done.stderr)
+    return None
+
+
+# Another greenlet checks at every opportunity that asyncio reports no running loop, which would make Django refuse its queries.
+GEVENT_WORKER = "from gevent import monkey; monkey.patch_all()" + PRELUDE + """
+import asyncio, gevent
+def serve_requests():
+    while asyncio._get_running_loop() is None:
+        gevent.sleep(0)
+requests = gevent.spawn(serve_requests)
+space = open_peer().create_space()
+with space.mirror() as settings:
+    for colour in b"blue", b"red":
+        space.put("colour", colour)
+        while settings.changed(60).get("colour") != colour:
+            pass
+        if colour == b"blue":
+            os.kill(int(killed := open(folder + "/lock").read()), signal.SIGKILL)
+            while open(folder + "/lock").read() == killed:  # The mirror starts the node again.
+                time.sleep(0.01)
+print("a request has seen a loop" if requests.dead else "done")
+"""
+
+
+@extended
+def a_shared_peer_and_its_mirror_work_under_gevent():
+    if not importlib.util.find_spec("gevent"):
+        return "SKIPPED: python3-gevent is missing (./dev test --all installs it)"
+    with data_folder() as (_, folder):
+        done = subprocess.run([sys.executable, "-c", GEVENT_WORKER, folder], capture_output=True, timeout=60 * PATIENCE)
+        check(done.stdout == b"done\n", done.stdout + done.stderr)
+    return None
+
+
+def a_concurrent_fork_does_not_keep_the_gate():
+    """The test's copy of the gate stands for the copy in a child that another thread has forked during the node's start."""
+    popen, inherited = subprocess.Popen, []
+
+    def start_and_inherit(*args, **options):
+        inherited.extend(map(os.dup, options["pass_fds"]))
+        return popen(*args, **options)
+
+    with data_folder() as (_, folder), unittest.mock.patch("subprocess.Popen", start_and_inherit), open_peer(folder):
+        wait_for("the open gate", lambda: not is_locked(folder, ".shared-gate"))
+        os.close(inherited.pop())
+
+
+def the_blocking_client_works_without_poll():
+    """eventlet removes select.poll."""
+    code = "import select; del select.poll" + PRELUDE + "space = open_peer().create_space(); space.put('a', 'b'); print(space.get('a'))"
+    with data_folder() as (_, folder):
+        done = subprocess.run([sys.executable, "-c", code, folder], capture_output=True, timeout=60 * PATIENCE)
+        check(done.stdout == b"b'b'\n", done.stderr)
+
+
 # Each line of input names one round. The worker reports a write only after the node has acknowledged it.
 WORKER = PRELUDE + """
 import random
@@ -303,4 +431,8 @@ if __name__ == "__main__":
     main(the_node_outlives_its_starter_and_stops_after_its_last_user, different_options_replace_only_an_unused_node,
          the_next_call_restarts_a_dead_node, a_node_of_the_command_is_used_but_never_started,
          a_program_in_the_path_must_have_the_packages_version, a_peer_of_root_leaves_the_folder_usable_for_its_owner,
-         a_peer_of_root_gives_away_no_existing_file_of_root, sixteen_processes_open_and_close_the_peer_while_some_are_killed)
+         a_peer_of_root_gives_away_no_existing_file_of_root, a_crash_and_an_outdated_node_are_reported_once,
+         a_restarting_service_gets_its_folder_back, a_folder_that_no_service_has_served_keeps_its_shared_node,
+         a_peer_waits_for_the_port_of_a_closed_peer, the_folders_owner_opens_the_peer_after_a_migration_by_root,
+         a_shared_peer_and_its_mirror_work_under_gevent, a_concurrent_fork_does_not_keep_the_gate, the_blocking_client_works_without_poll,
+         sixteen_processes_open_and_close_the_peer_while_some_are_killed)

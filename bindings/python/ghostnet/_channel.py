@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import os
+import sys
 import threading
 from typing import Any, Callable, Coroutine, TypeVar
 
@@ -18,11 +19,31 @@ T = TypeVar("T")
 _loops: dict[int, asyncio.AbstractEventLoop] = {}  # The key is a process id, because a forked child needs its own thread.
 
 
+def _hide_from_other_greenlets(loop: asyncio.AbstractEventLoop, greenlet: Any) -> None:
+    """asyncio records a running loop for the whole thread, and Django refuses queries in a thread that has such a loop."""
+    home = greenlet.getcurrent()
+
+    def on_switch(event: str, greenlets: tuple[object, object]) -> None:
+        origin, target = greenlets
+        if home is origin or home is target:
+            asyncio._set_running_loop(loop if home is target else None)
+        if previous:
+            previous(event, greenlets)
+    previous = greenlet.settrace(on_switch)
+
+
+def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
+    greenlet = sys.modules.get("greenlet")
+    if greenlet and greenlet.getcurrent().parent is not None:  # gevent or eventlet has replaced threads with greenlets.
+        _hide_from_other_greenlets(loop, greenlet)
+    loop.run_forever()
+
+
 def background_loop() -> asyncio.AbstractEventLoop:
     if os.getpid() not in _loops:
         loop = asyncio.new_event_loop()
         if _loops.setdefault(os.getpid(), loop) is loop:
-            threading.Thread(target=loop.run_forever, name="ghostnet streams", daemon=True).start()
+            threading.Thread(target=_run_loop, args=(loop,), name="ghostnet streams", daemon=True).start()
         else:
             loop.close()
     return _loops[os.getpid()]

@@ -104,6 +104,15 @@ class AsyncioWaiter:
                 timer.cancel()
 
 
+def is_ready(fd: int, write: bool, seconds: float | None) -> bool:
+    """Blocks until `fd` is ready or the time has passed."""
+    if not hasattr(select, "poll"):  # eventlet removes poll.
+        return any(select.select([] if write else [fd], [fd] if write else [], [], seconds))
+    poller = select.poll()
+    poller.register(fd, select.POLLOUT if write else select.POLLIN)
+    return bool(poller.poll(None if seconds is None else seconds * 1000))
+
+
 class BlockingWaiter:
     def slot(self) -> AsyncContextManager[Any]:
         return contextlib.nullcontext()
@@ -115,9 +124,7 @@ class BlockingWaiter:
         function()
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
-        poller = select.poll()
-        poller.register(fd, select.POLLOUT if write else select.POLLIN)
-        poller.poll(None if seconds is None else min(seconds, 3600) * 1000)
+        is_ready(fd, write, None if seconds is None else min(seconds, 3600))
 
 
 class Connection:
@@ -165,9 +172,7 @@ class Connection:
     def is_reusable(self) -> bool:
         if self.closed or self._pid != os.getpid() or time.monotonic() - self._used > IDLE_SECONDS:
             return False
-        poller = select.poll()
-        poller.register(self._socket, select.POLLIN)
-        return self.headers.get("connection") != "close" and not poller.poll(0)
+        return self.headers.get("connection") != "close" and not is_ready(self._socket.fileno(), False, 0)
 
     async def _retry(self, action: Callable[[], T], write: bool, deadline: float | None) -> T:
         """Repeats a socket call until it no longer would block."""

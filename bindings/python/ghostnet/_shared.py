@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import hashlib
 import json
+import logging
 import os
 import shutil
 import socket
@@ -17,10 +18,17 @@ from ._http import BlockingWaiter, Request, Transport, run_blocking
 from ._native import Options, c_string
 
 BUSY_SECONDS = 30  # Another process may hold the folder for this long without serving the API, for example while its node stops.
+PORT_SECONDS = 6  # The shared node of another folder keeps its port for about three seconds after its last user has left.
 RETRY_SECONDS = 0.1
 LOCK_RETRY_SECONDS = 0.01
 NETWORK, NETWORK_KEY = "network", "network-key"
 SECRET_FILES = (NETWORK_KEY, "identity")  # These options are compared by the contents of their files.
+
+log = logging.getLogger("ghostnet")
+
+
+class PortInUse(errors.Exists):
+    """The node could not start, because its port is taken."""
 
 
 def close_all(descriptors: list[int] | set[int]) -> None:
@@ -103,6 +111,14 @@ def read_all(fd: int) -> bytes:
     return os.pread(fd, os.fstat(fd).st_size, 0)
 
 
+def is_serving(node: int) -> bool:
+    """Returns true if the shared node is running, and has not been asked to stop."""
+    if try_lock(node, fcntl.LOCK_SH):
+        fcntl.flock(node, fcntl.LOCK_UN)
+        return False
+    return bool(read_all(node))
+
+
 def replace_content(fd: int, content: bytes) -> None:
     os.pwrite(fd, content, 0)
     os.ftruncate(fd, len(content))
@@ -121,7 +137,8 @@ class SharedPeer:
             self._working_dir = "/"
         self._described = describe_options(self._options, self._working_dir)
         self._timeout = timeout
-        self._is_attached = False  # True if the node is one that `ghostnet run` has started.
+        self._is_attached = False  # True if this object has only ever used a node that `ghostnet run` has started.
+        self._has_used_shared_node = False
         self._users: int | None = None  # The descriptor that holds the users' lock.
         self._descriptors: list[int] = []
         self.close = weakref.finalize(self, close_all, self._descriptors)
@@ -134,13 +151,14 @@ class SharedPeer:
 
     def ensure_node(self) -> None:
         """Returns when a node is running. Does nothing after `close`, or if the node belongs to `ghostnet run`."""
-        deadline = None
+        failed_at = None
         while self.close.alive and not self._is_attached:
             try:
                 return self._attach_or_start()
             except errors.Error as error:
-                deadline = deadline or time.monotonic() + BUSY_SECONDS
-                if error.code != "LOCKED" or time.monotonic() > deadline:
+                failed_at = failed_at or time.monotonic()
+                patience = BUSY_SECONDS if error.code == "LOCKED" else PORT_SECONDS if isinstance(error, PortInUse) else 0
+                if time.monotonic() - failed_at >= patience:
                     raise
             except OSError as error:
                 raise errors.from_code("PERMISSION" if isinstance(error, PermissionError) else "SYSTEM",
@@ -148,26 +166,31 @@ class SharedPeer:
             time.sleep(RETRY_SECONDS)
 
     def _attach_or_start(self) -> None:
-        """Raises an error with the code LOCKED if another attempt can succeed."""
+        """Raises PortInUse or an error with the code LOCKED if another attempt can succeed."""
         _child.reserve_standard_streams()
         status = self._node_status()
         if status and status["api_url"]:  # Only `ghostnet run` listens on TCP.
             return self._attach(status)
         with self._gate() as gate, self._opened(".shared-node") as node:
+            # A registered user would keep an unreachable node alive, such as a node that root has started.
+            if is_serving(node) and not (status or self._node_status()):
+                raise errors.Exists(f"the shared node in {self._data_dir} is running, but does not accept connections. "
+                                    "If root or another user has opened the peer, end that user's processes", "LOCKED")
             self._register(node)
-            if not try_lock(node, fcntl.LOCK_SH) and read_all(node):
-                if status or self._node_status():
-                    return
-                raise errors.Exists(f"the shared node in {self._data_dir} is running, but does not accept connections", "LOCKED")
-            wait_for_lock(node, fcntl.LOCK_SH)
-            fcntl.flock(node, fcntl.LOCK_UN)
-            try:
-                self._start_node(gate, node)
-            except errors.Exists as error:
-                if error.code == "LOCKED" and (status := self._node_status()) and not status["api_url"]:
-                    raise errors.Exists(f"a peer without shared=True is using {self._data_dir} (pid {status['pid']}). Close that peer first",
-                                        "IN_USE") from None
-                raise
+            if not is_serving(node):
+                wait_for_lock(node, fcntl.LOCK_SH)
+                fcntl.flock(node, fcntl.LOCK_UN)
+                self._start_or_explain(gate, node)
+        self._has_used_shared_node = True
+
+    def _start_or_explain(self, gate: int, node: int) -> None:
+        try:
+            self._start_node(gate, node)
+        except errors.Exists as error:
+            if error.code == "LOCKED" and (status := self._node_status()) and not status["api_url"]:
+                raise errors.Exists(f"a peer without shared=True is using {self._data_dir} (pid {status['pid']}). Close that peer first",
+                                    "IN_USE") from None
+            raise
 
     def _node_status(self) -> dict[str, Any] | None:
         http = Transport(self._data_dir, None, None, self._timeout, None).with_waiter(BlockingWaiter())
@@ -181,7 +204,10 @@ class SharedPeer:
         if names := [name for name, value in running.items() if name in self._described and self._described[name][-1] != value]:
             raise errors.Exists(f"the node that 'ghostnet run' has started in {self._data_dir} differs in these options: {', '.join(names)}"
                                 + ("" if key else ". The node is too old to compare a key, so upgrade it or omit the option"), "IN_USE")
-        self._is_attached = True
+        with contextlib.suppress(OSError):  # A user who cannot write to the folder cannot start a node there either.
+            for name in (".shared-gate", ".shared-service"):
+                os.close(self._open(name))
+        self._is_attached = not self._has_used_shared_node
 
     def _open(self, name: str) -> int:
         fd = os.open(os.path.join(self._data_dir, name), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
@@ -212,6 +238,8 @@ class SharedPeer:
                 wait_for_lock(gate, fcntl.LOCK_EX)
                 yield gate
             finally:
+                if gate in _gates:  # A concurrent fork may have inherited the copy that was made for the node.
+                    fcntl.flock(gate, fcntl.LOCK_UN)
                 _gates.discard(gate)
 
     def _has_folder(self, users: int) -> bool:
@@ -232,7 +260,11 @@ class SharedPeer:
             replace_content(users, json.dumps(self._described).encode())
         elif names:
             raise errors.Exists(f"the shared node in {self._data_dir} is in use, and differs in these options: {', '.join(names)}. "
-                                "To change them, first close all peers of this folder, or end their processes", "IN_USE")
+                                "To use that node with its own options, connect with Client(folder). "
+                                "To change the options, first close all peers of this folder", "IN_USE")
+        elif is_serving(node) and (version := read_all(node).decode(errors="replace")) != package_version():
+            log.warning("the shared node in %s still runs ghostnet %s, but this package has version %s. To replace the node, stop all "
+                        "programs that use it, and then start them again", self._data_dir, version, package_version())
         fcntl.flock(users, fcntl.LOCK_SH)
         os.utime(users)
         self._users = users
@@ -243,12 +275,21 @@ class SharedPeer:
         if names := differences(self._described, describe_options(self._options, self._working_dir)):
             raise errors.Exists(f"cannot restart the shared node, because the files of these options have changed: {', '.join(names)}. "
                                 "First close all peers of this folder, or end their processes", "IN_USE")
+        if read_all(node):  # The file is emptied before every orderly stop.
+            log.warning("the shared node in %s has crashed or was killed, and is being started again", self._data_dir)
         replace_content(node, package_version().encode())
         control, child_end = socket.socketpair()
         with control:
-            with child_end:  # The node outlives this process, so it must not keep the pipes of this process open.
-                process = subprocess.Popen([program, "--shared-peer", c_string(self._data_dir), str(gate)], stdin=child_end.fileno(),
-                                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, pass_fds=[gate], cwd=working_dir,
+            # gevent starts programs with os.fork, whose handler closes the gate. The node therefore gets a copy.
+            with child_end, open(os.dup(gate), "rb", buffering=0) as copy:
+                # The node outlives this process, so it must not keep the pipes of this process open.
+                process = subprocess.Popen([program, "--shared-peer", c_string(self._data_dir), str(copy.fileno())], stdin=child_end.fileno(),
+                                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, pass_fds=[copy.fileno()], cwd=working_dir,
                                            env=_child.environment_with(self._options), start_new_session=True)
             with process:
-                _child.wait_for_start(process, control, program)
+                try:
+                    _child.wait_for_start(process, control, program)
+                except errors.Exists as error:
+                    if error.code == "IN_USE":
+                        raise PortInUse(str(error), error.code) from None
+                    raise

@@ -15,6 +15,7 @@
 #include "cli/commands/node/run_save.h"
 #include "cli/crash.h"
 #include "cli/os_compat.h"
+#include "cli/shared_peer.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
 
@@ -44,11 +45,20 @@ struct start {
     struct gn_cli *cli;
     struct gn_config config;
     int save_code;
+    int gate; /* The result of gn_cli_shared_peer_evict until the node has started, or -1. */
 };
+
+static void release_gate(struct start *s)
+{
+    if (s->gate >= 0)
+        (void)close(s->gate);
+    s->gate = -1;
+}
 
 static bool on_started(void *data)
 {
     struct start *s = data;
+    release_gate(s);
     if (gn_cli_value(s->cli, "save"))
         s->save_code = gn_cli_run_save(s->cli, &s->config);
     if (!s->save_code && isatty(STDERR_FILENO))
@@ -58,9 +68,23 @@ static bool on_started(void *data)
     return !s->save_code;
 }
 
+static int run_node(struct start *s, struct gn_daemon_restart *restart)
+{
+    const char *data_dir = s->cli->data_dir;
+    s->gate = gn_cli_shared_peer_evict(data_dir);
+    const enum gn_err err =
+        gn_run(restart, &s->config, data_dir, &(struct gn_daemon_started){on_started, s, gn_cli_crash_unwatch});
+    release_gate(s);
+    if (err == GN_E_LOCKED && gn_cli_shared_peer_is_running(data_dir))
+        return gn_cli_fail(exit_of_run(err),
+                           "a Python program has started that node with shared=True. To make the program use the node "
+                           "of 'ghostnet run', let it connect with Client(folder)");
+    return exit_of_run(err);
+}
+
 static int cmd_run(struct gn_cli *cli)
 {
-    struct start s = {.cli = cli};
+    struct start s = {.cli = cli, .gate = -1};
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
     int code = GN_EXIT_DONE;
@@ -70,8 +94,7 @@ static int cmd_run(struct gn_cli *cli)
         if (!code && gn_cli_value(cli, "save"))
             code = gn_cli_run_save_prepare(cli, &s.config);
         if (!code)
-            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir,
-                                      &(struct gn_daemon_started){on_started, &s, gn_cli_crash_unwatch}));
+            code = run_node(&s, &restart);
         code = code ? code : s.save_code;
         gn_config_fini(&s.config);
     }
