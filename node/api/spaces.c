@@ -14,6 +14,12 @@ void gn_api_spaces(void *node, struct gn_api_call *call)
     gn_spaces_all(spaces_of(node), call);
 }
 
+static void spaces_reclaim(void *node, struct gn_api_call *call)
+{
+    gn_spaces_reclaim(spaces_of(node));
+    gn_api_done(call, NULL);
+}
+
 static void space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_writers(spaces_of(node), call, space);
@@ -75,6 +81,7 @@ static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv
 
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
+    .spaces_reclaim = spaces_reclaim,
     .space_export = gn_api_export_ticket,
     .space_writers = space_writers,
     .space_revoke = space_revoke,

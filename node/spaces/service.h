@@ -45,6 +45,8 @@ struct gn_spaces_storage {
     struct gn_id damaged; /* The first space or folder that waits for a refill, or zero. */
 };
 struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s);
+/* Starts to free the room of deleted and expired keys early. See gn_spaces_store_reclaim. */
+void gn_spaces_reclaim(struct gn_spaces *s);
 
 /* Describes the replicas of all spaces that are not reserved, without local names. Returns an array of `*len` items
  * that the caller frees, or NULL if there is no memory. */

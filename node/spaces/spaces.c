@@ -561,7 +561,17 @@ void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call)
         if (!gn_leaving_is_deleting(sp->leaving) && !sp->reserved)
             items[len++] = describe_space(sp);
     }
-    gn_api_done(call, &(struct gn_api_spaces){.items = items, .len = len});
+    struct gn_space_store *db = gn_spaces_store_db(s->store);
+    gn_api_done(call, &(struct gn_api_spaces){.items = items,
+                                              .len = len,
+                                              .store_used = db ? gn_lmdb_space_occupied(db) : 0,
+                                              .store_room = db ? gn_lmdb_space_capacity(db) : 0});
+}
+
+void gn_spaces_reclaim(struct gn_spaces *s)
+{
+    gn_spaces_store_reclaim(s->store);
+    gn_alarm_within(s->env.tick, CROWDED_TICK);
 }
 
 struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len)

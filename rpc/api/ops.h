@@ -51,6 +51,7 @@
     REQUEST(kv_del, struct gn_api_kv_write_request, struct gn_api_kv_value) \
     REQUEST(kv_list, struct gn_api_kv_list_request, struct gn_api_kv_entries) \
     PLAIN(spaces, struct gn_api_spaces) \
+    PLAIN(spaces_reclaim, void) \
     REQUEST(space_create, struct gn_api_space_create, struct gn_api_space) \
     REQUEST(space_join, struct gn_api_space_join_request, struct gn_api_space) \
     REQUEST(space_export, struct gn_api_space_export_request, struct gn_api_ticket) \

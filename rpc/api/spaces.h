@@ -25,6 +25,7 @@ struct gn_api_space {
 struct gn_api_spaces {
     const struct gn_api_space *items;
     size_t len;
+    uint64_t store_used, store_room; /* The bytes that all replicas use, and may use. Each is 0 if it is unknown. */
 };
 
 struct gn_api_space_join_request {

@@ -4,7 +4,7 @@ import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { conflicts } from "./conflicts.js";
 import { h, text, attribute, act, field, toast, confirm, showDialog } from "./dom.js";
-import { ago, padded, short, span } from "./format.js";
+import { ago, bytes, padded, short, span } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton, swarmLabel } from "./names.js";
 import { rekeySection } from "./rekey.js";
@@ -183,13 +183,17 @@ export default {
     ], (s) => s.id, "cards");
     table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === chosen);
     const none = h("p", { class: "empty", hidden: true }, "No spaces yet. A space is a set of keys that is replicated on several nodes. Writers can change keys even while offline, and the replicas sync when they reconnect.");
+    const use = h("p", { class: "note", hidden: true });
     function choose(id) {
       chosen = id;
       view.select(spaces.find((s) => s.id === id));
       table.show(spaces);
     }
     async function load(id = chosen) {
-      ({ spaces } = await api.get("/v1/spaces"));
+      const { spaces: listed, store_used: used, store_room: room } = await api.get("/v1/spaces");
+      spaces = listed;
+      text(use, used && room ? `The store of all spaces uses ${bytes(used)} of ${bytes(room)} (${Math.round(100 * used / room)}%).` : "");
+      attribute(use, "hidden", !used || !room);
       none.hidden = spaces.length > 0;
       attribute(table.element, "hidden", spaces.length === 0);
       table.show(spaces);
@@ -197,7 +201,7 @@ export default {
       if (wanted !== chosen || (wanted && !view.space)) choose(wanted);
     }
     main.append(h("div", { class: "title" }, h("h1", {}, "Spaces"), h("a", { href: "#/values" }, "Public values in the DHT")),
-      h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none), view.element);
+      h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none, use), view.element);
     load().catch((error) => toast(error.message, true));
     const stop = repeat(load, 5000);
     return () => {

@@ -21,9 +21,10 @@ static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id), GN_
                      GN_FIELD(reached), GN_FIELD_AS("equal_ago_ms", equal_ago_us, GN_AS_MS, GN_NULLABLE),
                      GN_FIELD(trouble, GN_NULL_IF_ZERO));
 
-static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spaces", items, len, space_json));
+static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spaces", items, len, space_json),
+                     GN_FIELD(store_used, GN_NULL_IF_ZERO), GN_FIELD(store_room, GN_NULL_IF_ZERO));
 
-/* Lists only the spaces that the client's token may read. */
+/* Lists only the spaces that the client's token may read. A token without any space does not learn the store's use. */
 static void on_listed(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_spaces *all = result;
@@ -33,7 +34,10 @@ static void on_listed(struct gn_rpc_task *t, const void *result)
         if (gn_rpc_access_may_read(t, &all->items[i].id))
             items[len++] = all->items[i];
     if (items)
-        gn_rpc_name_respond(t, &(struct gn_api_spaces){.items = items, .len = len});
+        gn_rpc_name_respond(t, &(struct gn_api_spaces){.items = items,
+                                                       .len = len,
+                                                       .store_used = len ? all->store_used : 0,
+                                                       .store_room = len ? all->store_room : 0});
     else
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
     free(items);

@@ -727,13 +727,17 @@ uint64_t gn_lmdb_space_capacity(const struct gn_space_store *s)
     return gn_min(env->limit, gn_lmdb_env_used(env) + (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
+uint64_t gn_lmdb_space_occupied(struct gn_space_store *s)
+{
+    MDB_txn *txn = NULL;
+    return gn_lmdb_tables_read(&s->db, &txn) == GN_OK ? gn_lmdb_env_occupied(&s->db.env, txn) : 0;
+}
+
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s, uint64_t capacity)
 {
     const struct gn_lmdb_env *env = &s->db.env;
     const uint64_t most = capacity - gn_max(capacity / 4U, gn_min(MARGIN_MIN, capacity / 3U * 2U));
-    MDB_txn *txn = NULL;
-    return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
-                              gn_lmdb_env_occupied(env, txn) > most);
+    return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_space_occupied(s) > most);
 }
 
 enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)

@@ -85,6 +85,8 @@ bool gn_lmdb_space_exceeds_limit(const struct gn_space_store *s, uint64_t margin
 bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s);
 /* Returns the size in bytes that the file can reach, which is less than the store's limit on a small disk. */
 uint64_t gn_lmdb_space_capacity(const struct gn_space_store *s);
+/* Returns the size of the pages that hold rows, or 0 if the store cannot be read. */
+uint64_t gn_lmdb_space_occupied(struct gn_space_store *s);
 /* Returns true if the disk is full, or if the rows leave less than a quarter of `capacity`, or less than 8 MiB. A third
  * of the capacity is always available. */
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s, uint64_t capacity);

@@ -202,6 +202,7 @@ def ask_about_files(api, other):
     check(api.ask("POST", "/v1/files/{root}/public", {"public": True}, root=shared["root"])["public"], "not public")
     check(api.ask("POST", "/v1/bundles", b"100644 2 a/b\0hi", BYTES, "?name=d")["kind"] == "folder", "not a folder")
     api.ask("POST", "/v1/storage/check", {})
+    api.ask("POST", "/v1/storage/reclaim")
     check(api.ask("POST", "/v1/storage/stat", {"path": "/"})["identity"], "the root folder has no identity")
     api.ask("POST", "/v1/storage/clean", {"dry_run": True})
     restricted = api.ask("POST", "/v1/files", b"restricted", BYTES, f"?name=r&to={other.id}")

@@ -140,6 +140,7 @@ async function aSpaceIsMadeAndFilled() {
   await page.getByLabel("Size limit").selectOption("1 MiB");
   await button("New space").click();
   await page.getByRole("cell", { name: "owner", exact: true }).waitFor();
+  await sees(/^The store of all spaces uses [\d.]+ \w+ of [\d.]+ \w+ \(\d+%\)\.$/);
   assert.equal((await (await ask("GET", "/v1/replicas")).json()).replicas[0].value_max, 1 << 20);
   const editor = page.locator(".editor");
   await editor.getByLabel("Key").fill("menu/monday");

@@ -289,6 +289,18 @@ const struct gn_cli_command gn_cli_cmd_kv_space_join = {
     .run = space_join,
 };
 
+/* Uses stderr, because scripts expect one space in each line of stdout. Earlier releases do not report the use. */
+static void report_store_use(const struct gn_cli *cli, const json_t *answer)
+{
+    char used[GN_UNITS_TEXT_MAX], room[GN_UNITS_TEXT_MAX];
+    const double used_bytes = gn_cli_number(answer, "store_used"), room_bytes = gn_cli_number(answer, "store_room");
+    if (used_bytes <= 0 || room_bytes <= 0 || fflush(stdout) != 0)
+        return;
+    gn_units_show_size(used, (uint64_t)used_bytes);
+    gn_units_show_size(room, (uint64_t)room_bytes);
+    gn_cli_say(cli, "the store of all spaces uses %s of %s (%.0f%%)", used, room, 100.0 * used_bytes / room_bytes);
+}
+
 static int space_list(struct gn_cli *cli)
 {
     static const struct gn_listing_column columns[] = {{.title = "name"},
@@ -322,6 +334,7 @@ static int space_list(struct gn_cli *cli)
         if (width && json_is_string(json_object_get(space, "trouble")))
             (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
     }
+    report_store_use(cli, answer);
     if (!gn_cli_warn_of_storage(cli) && i == 0)
         gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     else
@@ -333,7 +346,8 @@ const struct gn_cli_command gn_cli_cmd_kv_space_list = {
     .name = "kv space list",
     .args = "",
     .summary = "list this node's spaces and their sync state",
-    .help = "Prints each space with this node's role, the numbers of entries and members, and the last sync.",
+    .help = "Prints each space with this node's role, the numbers of entries and members, and the last sync.\n"
+            "A line on stderr shows how much of the store's room all spaces use.",
     .run = space_list,
 };
 

@@ -44,7 +44,7 @@ struct gn_spaces_store {
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
-    gn_time_us full_until, log_full_after;
+    gn_time_us full_until, log_full_after, reclaim_until;
     bool is_crowded;
     uint64_t capacity;
     const char *advice;
@@ -352,7 +352,15 @@ bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)
 void gn_spaces_store_measure(struct gn_spaces_store *s)
 {
     s->capacity = gn_lmdb_space_capacity(s->db);
-    s->is_crowded = gn_lmdb_space_is_crowded(s->db, s->capacity);
+    s->is_crowded = gn_lmdb_space_is_crowded(s->db, s->capacity) ||
+                    (gn_os_clock_now() < s->reclaim_until && gn_lmdb_space_occupied(s->db) > s->capacity / 2U);
+}
+
+void gn_spaces_store_reclaim(struct gn_spaces_store *s)
+{
+    s->reclaim_until = gn_time_add(gn_os_clock_now(), GN_SPACES_RECLAIM_TIME);
+    if (s->db)
+        gn_spaces_store_measure(s);
 }
 
 bool gn_spaces_store_is_pending(const struct gn_spaces_store *s)

@@ -86,6 +86,8 @@ void gn_spaces_store_report(struct gn_spaces_store *s);
 
 /* ---- Free space ---- */
 
+#define GN_SPACES_RECLAIM_TIME GN_SECONDS(60)
+
 /* Returns the result of gn_lmdb_space_capacity at the last gn_spaces_store_measure. */
 uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s);
 /* Sets the sentence that the error of a full store ends with. Borrows `advice`, which may be NULL. */
@@ -96,6 +98,9 @@ bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
 /* Updates that state, as each commit of a batch does. */
 void gn_spaces_store_measure(struct gn_spaces_store *s);
+/* For GN_SPACES_RECLAIM_TIME, the store counts as nearly full while it uses more than half of its capacity. A client
+ * that stops writing before the store is nearly full needs this, because only such a store frees its expired keys. */
+void gn_spaces_store_reclaim(struct gn_spaces_store *s);
 
 /* ---- Direct changes of the database ---- */
 
