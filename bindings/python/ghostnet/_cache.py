@@ -1,0 +1,207 @@
+"""Stores signed pickles in a space, for the adapters of Django and Flask.
+
+A value consists of an HMAC-SHA-256, the expiry as a big-endian double (Unix time, or infinity), and the pickle. The HMAC covers
+the key in the space, the expiry and the pickle. The prefix "1/" in the key is the number of this format.
+"""
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import hmac
+import logging
+import math
+import pickle
+import random
+import struct
+import time
+import weakref
+from typing import Any, Callable, Sequence
+
+from . import errors
+from ._blocking import Space
+from ._http import Request, Transport, run_blocking
+from .models import Delete
+
+CACHE, SESSIONS = "cache/1/", "sessions/1/"
+MISSING: Any = object()
+MAC_BYTES = 32
+EXPIRY = struct.Struct(">d")
+PICKLE_PROTOCOL = 5  # The protocol is fixed, because the machines may run different versions of Python.
+TTL_MAX = 100 * 365 * 86400
+CONTENTION_SECONDS = 30  # An update fails if other writers have kept changing its key for this long.
+
+SKIP_ABOVE = 2 / 3
+RECLAIM_ABOVE = 0.6  # By itself, a large store frees expired keys only when it is three quarters full.
+WARN_AGAIN_BELOW = 0.5
+MEASURE_SECONDS, RECLAIM_SECONDS = 1, 10
+MEASURES_PER_ROOM = 256  # A process also measures when it has written this fraction of the room.
+ENTRY_OVERHEAD = 512
+
+log = logging.getLogger("ghostnet")
+Secrets = Callable[[], Sequence[str | bytes]]  # The first secret signs, and all of them verify.
+
+
+class StoreGauge:
+    """Follows the use of one node's store, with few requests. Threads may race here, which costs only a further request."""
+
+    def __init__(self) -> None:
+        self._share = 0.0
+        self._allowance = 0.0  # The bytes that may be written before the next measurement.
+        self._measured_at = self._reclaimed_at = -math.inf
+        self._has_warned = False
+
+    def admits(self, http: Transport, size: int) -> bool:
+        """Returns false if a cached value must leave the remaining room to sessions."""
+        if self._allowance < 0 or time.monotonic() - self._measured_at >= MEASURE_SECONDS:
+            self._measure(http)
+        if self._share <= SKIP_ABOVE:
+            self._allowance -= size + ENTRY_OVERHEAD
+            return True
+        if not self._has_warned:
+            self._has_warned = True
+            log.warning("the cache skips new values, because the node's store is more than two thirds full. Sessions are still stored. "
+                        "Raise spaces-max, free disk space, or use shorter timeouts")
+        return False
+
+    def _measure(self, http: Transport) -> None:
+        report = run_blocking(http.call(Request("GET", "/v1/spaces")))
+        used, room = report.get("store_used"), report.get("store_room")  # Earlier releases report neither.
+        self._share, self._allowance = (used / room, room / MEASURES_PER_ROOM) if used and room else (0, math.inf)
+        self._measured_at = time.monotonic()
+        self._has_warned &= self._share >= WARN_AGAIN_BELOW
+        if self._share > RECLAIM_ABOVE and self._measured_at - self._reclaimed_at >= RECLAIM_SECONDS:
+            self._reclaimed_at = self._measured_at
+            with contextlib.suppress(errors.Denied):  # A limited token lacks this permission.
+                run_blocking(http.call(Request("POST", "/v1/storage/reclaim")))
+
+
+_gauges: weakref.WeakKeyDictionary[Transport, StoreGauge] = weakref.WeakKeyDictionary()
+
+
+def expiry_after(seconds: float | None) -> float:
+    return math.inf if seconds is None else time.time() + seconds
+
+
+def does_not_fit(error: errors.Error) -> bool:
+    return error.code in ("NO_SPACE", "LIMIT")
+
+
+def sign(secret: str | bytes, name: str, payload: bytes) -> bytes:
+    key = hashlib.sha256(b"ghostnet/1 cache " + (secret.encode() if isinstance(secret, str) else secret)).digest()
+    return hmac.digest(key, b"%s\0%s" % (name.encode(), payload), "sha256")
+
+
+class PickleStore:
+    """The Python objects under one prefix of a space. A value with a wrong signature counts as missing."""
+
+    def __init__(self, space: Space, prefix: str, secrets: Secrets) -> None:
+        if space.id == "own":
+            raise errors.Invalid("invalid space 'own': expected a replicated space, because any node can read a node's own keys", "INVALID")
+        self._space, self._prefix, self._secrets = space, prefix, secrets
+        self._http = space._aio._http
+        self._gauge = _gauges.setdefault(self._http, StoreGauge())
+
+    def _name_of(self, key: str) -> str:
+        """The hash hides session ids from the space's readers, and removes the limit on a key's length."""
+        return self._prefix + hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()
+
+    def _encode(self, name: str, value: Any, expiry: float) -> bytes:
+        payload = EXPIRY.pack(expiry) + pickle.dumps(value, PICKLE_PROTOCOL)
+        return sign(self._secrets()[0], name, payload) + payload
+
+    def _verify(self, name: str, stored: bytes | None) -> tuple[bytes, float] | None:
+        """Returns the pickle and its expiry, or None if the value is missing, forged or expired."""
+        if stored is None:
+            return None
+        mac, payload = stored[:MAC_BYTES], stored[MAC_BYTES:]
+        if not any(hmac.compare_digest(mac, sign(secret, name, payload)) for secret in self._secrets()):
+            return None
+        expiry = EXPIRY.unpack_from(payload)[0]
+        return (payload[EXPIRY.size:], expiry) if expiry > time.time() else None
+
+    def _put(self, name: str, stored: bytes, expiry: float, if_version: int | None = None) -> None:
+        seconds = expiry - time.time()
+        if seconds > 0:  # The node counts whole seconds, and could otherwise remove the key a second early.
+            self._space.put(name, stored, ttl=None if expiry == math.inf else min(seconds + 1, TTL_MAX), if_version=if_version)
+        elif if_version != 0:
+            self._delete(name, if_version)
+
+    def _delete(self, name: str, if_version: int | None = None) -> bool:
+        try:
+            self._space.delete(name, if_version=if_version)
+        except errors.NotFound:
+            return False
+        return True
+
+    def get(self, key: str, default: Any = None) -> Any:
+        name = self._name_of(key)
+        found = self._verify(name, self._space.get(name))
+        return pickle.loads(found[0]) if found else default
+
+    def has(self, key: str) -> bool:
+        name = self._name_of(key)
+        return self._verify(name, self._space.get(name)) is not None
+
+    def put(self, key: str, value: Any, seconds: float | None) -> None:
+        """Stores a value, or raises an error. None means that the value never expires."""
+        name, expiry = self._name_of(key), expiry_after(seconds)
+        self._put(name, self._encode(name, value, expiry), expiry)
+
+    def cache(self, key: str, value: Any, seconds: float | None) -> bool:
+        """Works like `put`, but returns false if the store lacks room. The old value is deleted if the new value is not stored."""
+        name, expiry = self._name_of(key), expiry_after(seconds)
+        stored = self._encode(name, value, expiry)
+        if not self._gauge.admits(self._http, len(stored)):
+            self._delete(name)
+            return False
+        try:
+            self._put(name, stored, expiry)
+        except errors.Error as error:
+            if does_not_fit(error):
+                self._delete(name)
+            raise
+        return True
+
+    def delete(self, key: str) -> bool:
+        """Returns false, and writes nothing, if the local replica lacks the key."""
+        return self._delete(self._name_of(key))
+
+    def erase(self, key: str) -> None:
+        """Also deletes a value that has not arrived yet, and therefore never waits for a sync."""
+        self._space.batch([Delete(self._name_of(key))])
+
+    def clear(self) -> None:
+        self._space.delete_prefix(self._prefix)
+
+    def update(self, key: str, change: Callable[[Any, float], tuple[Any, float] | None]) -> Any:
+        """Atomically replaces a value and its expiry with the result of `change`, and returns the new value.
+
+        `change` receives MISSING for a missing value. If `change` returns None, nothing is written, and the result is MISSING.
+        """
+        name, started = self._name_of(key), time.monotonic()
+        while True:
+            try:
+                entry = self._space.entry(name)
+                version, found = entry.version, self._verify(name, entry.value)
+            except errors.NotFound:
+                version, found = 0, None
+            changed = change(pickle.loads(found[0]), found[1]) if found else change(MISSING, math.inf)
+            if changed is None:
+                return MISSING
+            try:
+                self._put(name, self._encode(name, *changed), changed[1], version)
+                return changed[0]
+            except errors.Conflict:
+                waited = time.monotonic() - started
+                if waited > CONTENTION_SECONDS:
+                    raise
+                time.sleep(random.uniform(0, min(waited, 0.05)))
+
+    def add(self, key: str, value: Any, seconds: float | None) -> bool:
+        """Also returns false while the node refuses conditional writes, because the key may be a lock that has not arrived."""
+        try:
+            return self.update(key, lambda old, _: (value, expiry_after(seconds)) if old is MISSING else None) is not MISSING
+        except errors.Unavailable as error:
+            if error.code != "UNREACHABLE" or error.__cause__:  # The connection to the node has failed.
+                raise
+            return False

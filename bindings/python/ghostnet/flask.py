@@ -1,0 +1,94 @@
+"""Caches for Flask-Session (0.7 or later) and Flask-Caching, which store signed pickles in a space.
+
+    app.config.update(SESSION_TYPE="cachelib", SESSION_CACHELIB=ghostnet.flask.Sessions(app, space),
+                      CACHE_TYPE="ghostnet.flask.create_cache", CACHE_OPTIONS={"space": space})
+"""
+from __future__ import annotations
+
+from typing import Any
+
+import cachelib
+
+from . import errors
+from ._blocking import Space
+from ._cache import CACHE, MISSING, SESSIONS, PickleStore, expiry_after
+
+__all__ = ["Cache", "Sessions", "create_cache"]
+
+
+class Cache(cachelib.BaseCache):
+    """A cachelib cache that signs with the secret key of the Flask application `app`. A timeout of 0 never expires.
+
+    `set` returns False while the node's store is more than two thirds full. It raises an error if the node cannot store the value.
+    `add`, `inc` and `dec` are atomic on one machine only.
+    """
+
+    _PREFIX = CACHE
+
+    def __init__(self, app: Any, space: Space, default_timeout: int = 300, key_prefix: str = "") -> None:
+        super().__init__(default_timeout)
+        self._config, self._key_prefix = app.config, key_prefix
+        self._store = PickleStore(space, self._PREFIX, self._secrets)
+
+    def _secrets(self) -> list[str | bytes]:
+        if not self._config.get("SECRET_KEY"):
+            raise errors.Invalid("cannot sign the cached values, because the application has no SECRET_KEY", "INVALID")
+        return [self._config["SECRET_KEY"], *(self._config.get("SECRET_KEY_FALLBACKS") or ())]
+
+    def _key(self, key: str) -> str:
+        return f"{self._key_prefix}{key}"
+
+    def _seconds(self, timeout: int | None) -> int | None:
+        return self._normalize_timeout(timeout) or None
+
+    def _is_session(self, key: str) -> bool:
+        """Recognizes the sessions of an application that has passed this cache to Flask-Session."""
+        return str(key).startswith(self._config.get("SESSION_KEY_PREFIX") or "session:")
+
+    def get(self, key: str) -> Any:
+        return self._store.get(self._key(key))
+
+    def has(self, key: str) -> bool:
+        return self._store.has(self._key(key))
+
+    def set(self, key: str, value: Any, timeout: int | None = None) -> bool:
+        if not self._is_session(key):
+            return self._store.cache(self._key(key), value, self._seconds(timeout))
+        self._store.put(self._key(key), value, self._seconds(timeout))  # Flask-Session would ignore the result False.
+        return True
+
+    def add(self, key: str, value: Any, timeout: int | None = None) -> bool:
+        return self._store.add(self._key(key), value, self._seconds(timeout))
+
+    def inc(self, key: str, delta: int = 1) -> Any:
+        first = delta, expiry_after(self._seconds(None))
+        return self._store.update(self._key(key), lambda old, expiry: first if old is MISSING else (old + delta, expiry))
+
+    def dec(self, key: str, delta: int = 1) -> Any:
+        return self.inc(key, -delta)
+
+    def delete(self, key: str) -> bool:
+        return self._store.delete(self._key(key))
+
+    def clear(self) -> bool:
+        self._store.clear()
+        return True
+
+
+class Sessions(Cache):
+    """The cache for Flask-Session. It never skips a value, and Cache.clear does not delete its values."""
+
+    _PREFIX = SESSIONS
+
+    def _is_session(self, key: str) -> bool:
+        return True
+
+    def delete(self, key: str) -> bool:
+        existed = self.has(key)
+        self._store.erase(self._key(key))
+        return existed
+
+
+def create_cache(app: Any, config: dict[str, Any], args: list[Any], options: dict[str, Any]) -> Cache:
+    """Flask-Caching calls this function if CACHE_TYPE names it. CACHE_OPTIONS must contain "space"."""
+    return Cache(app, *args, **{"key_prefix": config.get("CACHE_KEY_PREFIX") or "", **options})

@@ -1,0 +1,296 @@
+"""The Python package's caches and sessions for Django and Flask, with a running node and with a shared peer."""
+import asyncio
+import concurrent.futures
+import contextlib
+import importlib.util
+import os
+import pathlib
+import pickle
+import subprocess
+import sys
+import time
+import unittest.mock
+
+from libswarm import Swarm, check, extended, main, wait_for
+from shared_peer import LOOPBACK, SITE, data_folder, ghostnet, kill_node, logged_warnings, open_peer, processes_of, raises
+from spaces import join, wait_equal
+
+PAGE = bytes(500_000)
+ROOM = 40 << 20  # A smaller store would free its expired keys by itself before it is two thirds full.
+LIMITED = {**os.environ, "GHOSTNET_SET_SPACES_MAX": "40MiB"}
+
+
+def needs(*modules):
+    def wrap(test):
+        def run():
+            missing = [name for name in modules if not importlib.util.find_spec(name)]
+            return f"SKIPPED: Python lacks {', '.join(missing)} (./dev test --all installs the packages)" if missing else test()
+        run.__name__ = test.__name__
+        return extended(run)
+    return wrap
+
+
+@contextlib.contextmanager
+def django_site(folder, **options):
+    """Yields Django's default cache and the class of the session store."""
+    import django.conf
+    import django.test
+    if not django.conf.settings.configured:
+        django.conf.settings.configure(SECRET_KEY="first")
+        django.setup()
+    backend = {"BACKEND": "ghostnet.django.Cache", "LOCATION": pathlib.Path(folder), "OPTIONS": {"space": "shop", **options}}
+    with django.test.override_settings(CACHES={"default": backend}, SESSION_ENGINE="ghostnet.django_sessions"):
+        yield importlib.import_module("django.core.cache").caches["default"], importlib.import_module("ghostnet.django_sessions").SessionStore
+
+
+def flask_site(space):
+    """Returns the application, and the backends of Flask-Caching and Flask-Session."""
+    import flask
+    import flask_caching
+    app = flask.Flask(__name__)
+    app.config.update(SECRET_KEY="first", CACHE_TYPE="ghostnet.flask.create_cache", CACHE_OPTIONS={"space": space})
+    return app, flask_caching.Cache(app), importlib.import_module("ghostnet.flask").Sessions(app, space)
+
+
+def start_shop(swarm, env=None):
+    node, = swarm.start(1, env=env)
+    return node, ghostnet.Client(node.dir).create_space("shop", large_values=True)
+
+
+def log_in(sessions, user):
+    session = sessions()
+    session["user"] = user
+    session.cycle_key()
+    session.save()
+    return session.session_key
+
+
+def share_used(node):
+    report = node.json("GET", "/v1/spaces")
+    return report["store_used"] / report["store_room"]
+
+
+def the_node_reports_the_use_of_its_store():
+    with Swarm() as swarm:
+        node, space = start_shop(swarm, LIMITED)
+        for i in range(8):
+            space.put(f"page{i}", PAGE)
+        report = node.json("GET", "/v1/spaces")
+        check(report["store_room"] == ROOM and 8 * len(PAGE) < report["store_used"] < 10 * len(PAGE), report)
+        listed = node.cli("kv", "space", "list")
+        check(b" of 40 MiB (10%)" in listed.stderr and listed.stdout.count(b"\n") == 1, listed)
+        space.delete_prefix("page")
+        check(share_used(node) < 0.02, "deleted values still count")
+        token = node.json("POST", "/v1/tokens", {"name": "news", "topics": ["news"]})["token"]
+        with ghostnet.Client(url=node.api, token=token) as limited:
+            report = ghostnet._http.run_blocking(limited._aio._http.call(ghostnet._http.Request("GET", "/v1/spaces")))
+        check(report == {"spaces": [], "store_used": None, "store_room": None}, f"a token without a space has received {report}")
+
+
+def importing_the_package_loads_no_framework():
+    code = "import sys, ghostnet; print([name for name in ('django', 'flask', 'cachelib', 'asgiref') if name in sys.modules])"
+    done = subprocess.run([sys.executable, "-B", "-c", code], env={**os.environ, "PYTHONPATH": SITE}, capture_output=True, check=True)
+    check(done.stdout == b"[]\n", done.stdout)
+
+
+@needs("django")
+def djangos_cache_counts_expires_and_spares_sessions():
+    with Swarm() as swarm:
+        node, space = start_shop(swarm)
+        with django_site(node.dir) as (cache, sessions), logged_warnings() as warnings:
+            cache.set("none", None)
+            check(cache.get("none", 1) is None and cache.get("missing", 1) == 1 and "none" in cache, "None is a value")
+            check(cache.add("count", 0, 100) and not cache.add("count", 5), "add")
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                counts = sorted(pool.map(lambda _: cache.incr("count"), range(100)))
+            check(counts == list(range(1, 101)) and asyncio.run(cache.aincr("count", 2)) == 102, f"the counts: {counts}")
+            raises(ValueError, cache.incr, "missing")
+            with unittest.mock.patch("time.time", return_value=time.time() + 101):
+                check(cache.get("count") is None and "none" in cache, "incr has changed the expiry")
+            check(all(0 < key.expires <= time.time() + 302 for key in space.keys()), "the node keeps a value beyond its timeout")
+            check(cache.touch("count", None) and not cache.touch("missing") and any(not key.expires for key in space.keys()), "touch")
+            cache.set("count", 1, 0)
+            check(not cache.delete("count") and cache.delete("none") and not space.keys(), "a timeout of 0 must delete the key")
+
+            cache.set("large", "old")
+            check(cache.set_many({"large": bytes(2 << 20), "small": 1}) == ["large"] and "large" not in cache, "a stale value has stayed")
+            check(len(warnings) == 1 and "'large'" in warnings[0].getMessage(), warnings)
+            key = log_in(sessions, "alice")
+            cache.clear()
+            check("small" not in cache and sessions(key)["user"] == "alice" and key not in str(space.keys()), "the session after clear")
+            session = sessions(key)
+            session["cart"] = 1
+            sessions(key).flush()
+            raises(importlib.import_module("django.contrib.sessions.backends.base").UpdateError, session.save)
+            node.stop()
+            raises(ghostnet.Unavailable, sessions(key).load)
+            raises(ghostnet.Unavailable, cache.add, "lock", 1)
+        misconfigured = importlib.import_module("django.core.exceptions").ImproperlyConfigured
+        for options in {"spaces": "shop"}, {"space": ""}, {"listen": LOOPBACK}:
+            raises(misconfigured, django_site(node.dir, **options).__enter__)
+        with django_site(node.dir, space="own") as (cache, _):
+            raises(ghostnet.Invalid, cache.set, "key", "secret")
+
+
+class Trap:
+    def __reduce__(self):
+        return check, (False, "a forged pickle was loaded")
+
+
+@needs("django")
+def only_pickles_with_the_applications_signature_are_loaded():
+    from django.test import override_settings
+    with Swarm() as swarm:
+        node, space = start_shop(swarm)
+        with django_site(node.dir) as (cache, sessions):
+            cache.set("victim", "old")
+            victim, = space.entries()
+            cache.set("source", "signed for another key")
+            source, = (entry for entry in space.entries() if entry.key != victim.key)
+            for forged in source.value, victim.value[:40] + pickle.dumps(Trap()), pickle.dumps(Trap()), b"":
+                space.put(victim.key, forged)
+                check(cache.get("victim") is None and not cache.touch("victim"), f"the value {forged} was accepted")
+            check(cache.add("victim", 1), "a forged value blocks add")
+            key = log_in(sessions, "alice")
+            with override_settings(SECRET_KEY="second"):
+                check(cache.get("victim") is None and "user" not in sessions(key), "a retired secret was accepted")
+                with override_settings(SECRET_KEY_FALLBACKS=["first"]):
+                    check(sessions(key)["user"] == "alice" and cache.incr("victim") == 2, "the fallback was ignored")
+                check(cache.get("victim") == 2, "a new value was signed with the fallback")
+
+
+@needs("django")
+def django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node():
+    with data_folder() as (_, folder):
+        with open_peer(folder) as peer:
+            peer.create_space("shop")
+            kill_node(folder)
+        sys.modules.pop("ghostnet.django_sessions", None)
+        with django_site(folder, shared=True, listen=LOOPBACK) as (cache, sessions):
+            check(processes_of(folder), "a server without visitors has no node")
+            key = log_in(sessions, "alice")
+            cache.close()
+            kill_node(folder)
+            check(sessions(key)["user"] == "alice" and cache.get_or_set("page", lambda: 1) == cache.get("page") == 1, "after the crash")
+
+
+@needs("django")
+def logins_work_while_conditional_writes_are_refused():
+    """The node's refusal is imitated here. redis_primary.py tests when a node refuses."""
+    put = ghostnet.Space.put
+
+    def refuse_conditions(space, *args, if_version=None, **options):
+        if if_version is not None:
+            raise ghostnet.errors.from_code("UNREACHABLE", "this replica is still receiving the writes that it has missed")
+        return put(space, *args, **options)
+
+    with Swarm() as swarm, django_site(start_shop(swarm)[0].dir) as (cache, sessions):
+        with unittest.mock.patch.object(ghostnet.Space, "put", refuse_conditions):
+            check(sessions(log_in(sessions, "alice"))["user"] == "alice", "the login")
+            check(not cache.add("lock", 1) and cache.get_or_set("count", 1) == cache.get("count") == 1, "add and get_or_set")
+            raises(ghostnet.Unavailable, cache.incr, "count")
+            raises(ghostnet.Unavailable, cache.touch, "count")
+
+
+@needs("cachelib", "flask_caching")
+def flask_caching_memoizes_and_spares_sessions():
+    with Swarm() as swarm:
+        app, caching, sessions = flask_site(start_shop(swarm)[1])
+        cache, calls = caching.cache, []
+
+        @caching.memoize()
+        def square(number):
+            calls.append(number)
+            return number * number
+
+        with app.app_context():
+            check([square(3), square(3)] == [9, 9] and calls == [3], calls)
+            caching.delete_memoized(square)
+            check(square(3) == 9 and calls == [3, 3], calls)
+        check([cache.inc("count"), cache.inc("count", 5), cache.dec("count")] == [1, 6, 5], "the counter")
+        check(cache.set("forever", 1, 0) and cache.add("new", 1) and not cache.add("new", 2), "set and add")
+        with unittest.mock.patch("time.time", return_value=time.time() + 301):
+            check(cache.get_many("forever", "new", "count") == [1, None, None], "the default timeout")
+        raises(ghostnet.Invalid, cache.set, "new", bytes(2 << 20))
+        check(not cache.has("new"), "a stale value has stayed")
+        check(sessions.set(key="id", value={"user": "alice"}, timeout=60) and cache.clear() and not cache.has("forever"), "clear")
+        app.config.update(SECRET_KEY="second")
+        check(sessions.get("id") is None, "a retired secret was accepted")
+        app.config.update(SECRET_KEY_FALLBACKS=["first"])
+        check(sessions.get("id") == {"user": "alice"} and sessions.delete("id") and not sessions.delete("id"), "the session")
+        app.config.update(SECRET_KEY=None)
+        raises(ghostnet.Invalid, sessions.set, "id", {})
+
+
+def fill_cache(cache, timeout):
+    """Offers twice as much as the store can hold. Returns the keys that were skipped."""
+    return cache.set_many({f"page{i}": PAGE for i in range(2 * ROOM // len(PAGE))}, timeout)
+
+
+@needs("django", "cachelib", "flask_caching")
+def a_full_cache_leaves_room_for_logins_while_a_machine_is_off():
+    with Swarm() as swarm:
+        (node, space), (other,) = start_shop(swarm, LIMITED), swarm.start(1, env=LIMITED)
+        join(node, space.id, other)
+        wait_equal([node, other], space.id)
+        other.kill()
+        _, caching, flask_sessions = flask_site(space)
+        with django_site(node.dir) as (cache, sessions), logged_warnings() as warnings:
+            cache.set_many({"stale": 1, "count": 1})
+            check(fill_cache(cache, 3600) and 2 / 3 < share_used(node) < 0.7, f"the cache has used {share_used(node)} of the store")
+            entries = node.json("GET", "/v1/spaces")["spaces"][0]["entries"]
+            check(cache.set_many({"stale": 2, "new": 2}) == ["stale", "new"] and not cache.get_many(["stale", "new"]), "a skipped value")
+            check(cache.get_or_set("new", 3) == 3 and node.json("GET", "/v1/spaces")["spaces"][0]["entries"] == entries, "a skip has added an entry")
+            check(len(warnings) == 1 and "two thirds" in warnings[0].getMessage(), warnings)
+            check(cache.add("lock", 1) and cache.incr("count") == 2 and cache.touch("count") and cache.delete("lock"), "a skipped operation")
+            keys = [log_in(sessions, f"user{i}") for i in range(100)]
+            djangos_own = importlib.import_module("django.contrib.sessions.backends.cache").SessionStore
+            check(djangos_own(log_in(djangos_own, "bob"))["user"] == "bob", "a session of Django's own engine was skipped")
+            check(caching.set("page", 1) is False and caching.cache.inc("visits") == 1, "Flask's cache")
+            for store, key in (flask_sessions, "id"), (caching.cache, "session:id"):
+                check(store.set(key, "carol") and store.get(key) == "carol", "a session of Flask was skipped")
+        other.start().wait_ready()
+        wait_equal([node, other], space.id)
+        with django_site(other.dir, space=space.id) as (cache, sessions):
+            check([sessions(key)["user"] for key in keys] == [f"user{i}" for i in range(100)], "the returned machine lacks sessions")
+            cache.clear()
+            wait_for("caching after clear", lambda: not cache.set_many({"new": 1}))
+
+
+@needs("django")
+def the_cache_resumes_when_its_values_have_expired():
+    """The second round has a machine that is off, which blocks purges."""
+    with Swarm() as swarm:
+        (node, space), (other,) = start_shop(swarm, LIMITED), swarm.start(1, env=LIMITED)
+        join(node, space.id, other)
+        with django_site(node.dir) as (cache, _), logged_warnings():
+            for state in "on", "off":
+                wait_equal([node, other], space.id)
+                if state == "off":
+                    other.kill()
+                wait_for("a full cache", lambda: fill_cache(cache, 3), 60)
+                wait_for(f"free room with the other machine {state}", lambda: share_used(node) < 0.6, 40)
+                wait_for("caching", lambda: not cache.set_many({"new": 1}))
+
+
+@needs("django", "cachelib", "flask_caching")
+def nothing_is_skipped_if_the_node_does_not_report_its_use():
+    call = ghostnet._http.Transport.call
+
+    async def call_earlier_release(http, request):
+        return {"spaces": []} if (request.method, request.route) == ("GET", "/v1/spaces") else await call(http, request)
+
+    with Swarm() as swarm, unittest.mock.patch.object(ghostnet._http.Transport, "call", call_earlier_release):
+        node, space = start_shop(swarm, LIMITED)
+        with django_site(node.dir) as (cache, _), logged_warnings() as warnings:
+            refused = cache.set_many({f"page{i}": PAGE for i in range(ROOM // len(PAGE))})
+            check(0 < len(refused) == len(warnings) < 20 and "cannot cache" in warnings[0].getMessage(), f"{refused}, {warnings}")
+            raises(ghostnet.Error, flask_site(space)[2].set, "id", PAGE)
+
+
+if __name__ == "__main__":
+    main(the_node_reports_the_use_of_its_store, importing_the_package_loads_no_framework, djangos_cache_counts_expires_and_spares_sessions,
+         only_pickles_with_the_applications_signature_are_loaded, django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node,
+         logins_work_while_conditional_writes_are_refused, flask_caching_memoizes_and_spares_sessions,
+         a_full_cache_leaves_room_for_logins_while_a_machine_is_off, the_cache_resumes_when_its_values_have_expired,
+         nothing_is_skipped_if_the_node_does_not_report_its_use)
