@@ -97,6 +97,7 @@ nav:
           - docs/guides/peer-program.md
           - docs/guides/python.md
           - docs/recipes/web-application.md
+          - docs/reference/web-frameworks.md
           - docs/guides/javascript.md
           - examples/README.md
       - Reference:
