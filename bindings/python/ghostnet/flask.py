@@ -91,4 +91,5 @@ class Sessions(Cache):
 
 def create_cache(app: Any, config: dict[str, Any], args: list[Any], options: dict[str, Any]) -> Cache:
     """Flask-Caching calls this function if CACHE_TYPE names it. CACHE_OPTIONS must contain "space"."""
-    return Cache(app, *args, **{"key_prefix": config.get("CACHE_KEY_PREFIX") or "", **options})
+    options = {"key_prefix": config.get("CACHE_KEY_PREFIX") or "", **options}
+    return Cache(app, *args, **options)
