@@ -133,6 +133,11 @@ class PickleStore:
             return False
         return True
 
+    def _drop_stale(self, name: str) -> None:
+        """Reads first, because the deletion of a missing key waits for a sync after a restart."""
+        if self._space.get(name) is not None:
+            self._delete(name)
+
     def get(self, key: str, default: Any = None) -> Any:
         name = self._name_of(key)
         found = self._verify(name, self._space.get(name))
@@ -152,13 +157,13 @@ class PickleStore:
         name, expiry = self._name_of(key), expiry_after(seconds)
         stored = self._encode(name, value, expiry)
         if not self._gauge.admits(self._http, len(stored)):
-            self._delete(name)
+            self._drop_stale(name)
             return False
         try:
             self._put(name, stored, expiry)
         except errors.Error as error:
             if does_not_fit(error):
-                self._delete(name)
+                self._drop_stale(name)
             raise
         return True
 
