@@ -11,6 +11,7 @@ import sys
 import time
 import unittest.mock
 
+from cli import on_terminal
 from libswarm import Swarm, check, extended, main, wait_for
 from shared_peer import LOOPBACK, SITE, data_folder, ghostnet, kill_node, logged_warnings, open_peer, processes_of, raises
 from spaces import join, wait_equal
@@ -77,8 +78,11 @@ def the_node_reports_the_use_of_its_store():
             space.put(f"page{i}", PAGE)
         report = node.json("GET", "/v1/spaces")
         check(report["store_room"] == ROOM and 8 * len(PAGE) < report["store_used"] < 10 * len(PAGE), report)
-        listed = node.cli("kv", "space", "list")
-        check(b" of 40 MiB (10%)" in listed.stderr and listed.stdout.count(b"\n") == 1, listed)
+        code, shown = on_terminal("kv", "space", "list", node=node)
+        check(code == 0 and b" of 40 MiB (10%)" in shown, shown)
+        for options in (), ("--json",):
+            listed = node.cli("kv", "space", "list", *options)
+            check(not listed.stderr and listed.stdout.count(b"\n") == 1, f"a script has received {listed}")
         space.delete_prefix("page")
         check(share_used(node) < 0.02, "deleted values still count")
         token = node.json("POST", "/v1/tokens", {"name": "news", "topics": ["news"]})["token"]

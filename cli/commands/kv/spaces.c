@@ -289,7 +289,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space_join = {
     .run = space_join,
 };
 
-/* Uses stderr, because scripts expect one space in each line of stdout. Earlier releases do not report the use. */
+/* Prints nothing for a node of an earlier release, which does not report the use. */
 static void report_store_use(const struct gn_cli *cli, const json_t *answer)
 {
     char used[GN_UNITS_TEXT_MAX], room[GN_UNITS_TEXT_MAX];
@@ -334,7 +334,8 @@ static int space_list(struct gn_cli *cli)
         if (width && json_is_string(json_object_get(space, "trouble")))
             (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
     }
-    report_store_use(cli, answer);
+    if (width) /* Scripts expect one space in each line, and cron mails any output on stderr. */
+        report_store_use(cli, answer);
     if (!gn_cli_warn_of_storage(cli) && i == 0)
         gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     else
@@ -347,7 +348,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space_list = {
     .args = "",
     .summary = "list this node's spaces and their sync state",
     .help = "Prints each space with this node's role, the numbers of entries and members, and the last sync.\n"
-            "A line on stderr shows how much of the store's room all spaces use.",
+            "On a terminal, a last line shows how much of the store's room all spaces use.",
     .run = space_list,
 };
 
