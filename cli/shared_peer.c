@@ -13,6 +13,7 @@
 
 #include "base/os_clock.h"
 #include "base/os_compat_file.h"
+#include "cli/args/cli.h"
 #include "cli/child_peer.h"
 #include "node/system/os_datadir.h"
 
@@ -123,6 +124,7 @@ static void stop_shared_node(const char *data_dir, gn_time_us until)
     const int node = gn_cli_shared_peer_is_running(data_dir) ? open_shared_file(path, data_dir, ".shared-node") : -1;
     if (node < 0)
         return;
+    gn_cli_warn("stopping the shared node that a Python program has started in %s", data_dir);
     if (ftruncate(node, 0) == 0)
         while ((gn_cli_shared_peer_is_running(data_dir) || gn_datadir_is_locked(data_dir)) && gn_os_clock_now() < until)
             (void)usleep(EVICT_POLL_US);

@@ -265,6 +265,8 @@ def a_restarting_service_gets_its_folder_back():
         worker.space("app").put("key", "value")
         service.start().wait_ready()
         check(processes_of(folder) == [service.process.pid] and worker.space("app").get("key") == b"value", "the replacement")
+        log = pathlib.Path(service.log.name).read_text()
+        check(log.count("stopping the shared node") == 1, f"the replacement must be reported once: {log}")
         second = run("run", "--listen", LOOPBACK, "--data-dir", folder)
         check(second.returncode == 1 and b"Client(folder)" not in second.stderr and service.running, second.stderr)
         service.stop()
