@@ -68,6 +68,7 @@ const struct gn_rpc_route gn_rpc_storage_routes[] = {
      GN_RPC_PLAIN(files_check, check_json, checked_json), .part_name = "progress", .part = progress_json},
     {GN_HTTP_POST, "/v1/storage/reclaim", "reclaimStorage",
      "Free the room of the spaces' deleted and expired keys before their store is nearly full",
+     .right = GN_RPC_RIGHT_HOLD, /* A writer of any space can make the store nearly full anyway. */
      .op = GN_RPC_OP(spaces_reclaim), .status = 204},
     {GN_HTTP_POST, "/v1/storage/stat", "statPath",
      "Return the device and inode of a local path, so that a client can check that the node sees the same file (Unix "

@@ -276,6 +276,19 @@ def the_cache_resumes_when_its_values_have_expired():
                 wait_for(f"free room with the other machine {state}", lambda: share_used(node) < 0.6, 40)
                 wait_for("caching", lambda: not cache.set_many({"new": 1}))
 
+@needs("cachelib", "flask_caching")
+def the_cache_resumes_with_a_token_for_its_space():
+    with Swarm() as swarm:
+        node, space = start_shop(swarm, LIMITED)
+        token = node.json("POST", "/v1/tokens", {"name": "shop", "spaces": [space.id]})["token"]
+        with ghostnet.Client(url=node.api, token=token) as limited, logged_warnings():
+            cache = flask_site(limited.space(space.id))[1]
+            pages = {f"page{i}": PAGE for i in range(ROOM // len(PAGE))}
+            wait_for("a full cache", lambda: len(cache.set_many(pages, 3)) < len(pages), 60)
+            wait_for("free room", lambda: share_used(node) < 0.6, 40)
+            wait_for("caching", lambda: cache.set("new", 1))
+
+
 
 @needs("django", "cachelib", "flask_caching")
 def nothing_is_skipped_if_the_node_does_not_report_its_use():
@@ -297,4 +310,4 @@ if __name__ == "__main__":
          only_pickles_with_the_applications_signature_are_loaded, django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node,
          logins_work_while_conditional_writes_are_refused, flask_caching_memoizes_and_spares_sessions,
          a_full_cache_leaves_room_for_logins_while_a_machine_is_off, the_cache_resumes_when_its_values_have_expired,
-         nothing_is_skipped_if_the_node_does_not_report_its_use)
+         the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use)

@@ -5,7 +5,6 @@ the key in the space, the expiry and the pickle. The prefix "1/" in the key is t
 """
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import hmac
 import logging
@@ -71,8 +70,7 @@ class StoreGauge:
         self._has_warned &= self._share >= WARN_AGAIN_BELOW
         if self._share > RECLAIM_ABOVE and self._measured_at - self._reclaimed_at >= RECLAIM_SECONDS:
             self._reclaimed_at = self._measured_at
-            with contextlib.suppress(errors.Denied):  # A limited token lacks this permission.
-                run_blocking(http.call(Request("POST", "/v1/storage/reclaim")))
+            run_blocking(http.call(Request("POST", "/v1/storage/reclaim")))
 
 
 _gauges: weakref.WeakKeyDictionary[Transport, StoreGauge] = weakref.WeakKeyDictionary()
