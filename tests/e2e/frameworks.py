@@ -13,6 +13,7 @@ import unittest.mock
 
 from cli import on_terminal
 from libswarm import Swarm, check, extended, main, wait_for
+from redis_primary import PRIMARY, return_over_a_slow_link
 from shared_peer import LOOPBACK, SITE, data_folder, ghostnet, kill_node, logged_warnings, open_peer, processes_of, raises
 from spaces import join, wait_equal
 
@@ -180,20 +181,18 @@ def django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node()
 
 @needs("django")
 def logins_work_while_conditional_writes_are_refused():
-    """The node's refusal is imitated here. redis_primary.py tests when a node refuses."""
-    put = ghostnet.Space.put
-
-    def refuse_conditions(space, *args, if_version=None, **options):
-        if if_version is not None:
-            raise ghostnet.errors.from_code("UNREACHABLE", "this replica is still receiving the writes that it has missed")
-        return put(space, *args, **options)
-
-    with Swarm() as swarm, django_site(start_shop(swarm)[0].dir) as (cache, sessions):
-        with unittest.mock.patch.object(ghostnet.Space, "put", refuse_conditions):
-            check(sessions(log_in(sessions, "alice"))["user"] == "alice", "the login")
+    with Swarm(PRIMARY) as swarm:
+        _, returned, space = return_over_a_slow_link(swarm)
+        with django_site(returned.dir, space=space) as (cache, sessions):
+            key = log_in(sessions, "alice")
+            check(sessions(key)["user"] == "alice", "the login")
             check(not cache.add("lock", 1) and cache.get_or_set("count", 1) == cache.get("count") == 1, "add and get_or_set")
             raises(ghostnet.Unavailable, cache.incr, "count")
             raises(ghostnet.Unavailable, cache.touch, "count")
+            raises(ghostnet.Unavailable, cache.clear)
+            check(not cache.delete("count"), "clear has kept a value that had arrived")
+            sessions(key).flush()
+            check("user" not in sessions(key), "the logout")
 
 
 @needs("cachelib", "flask_caching")
@@ -276,6 +275,7 @@ def the_cache_resumes_when_its_values_have_expired():
                 wait_for(f"free room with the other machine {state}", lambda: share_used(node) < 0.6, 40)
                 wait_for("caching", lambda: not cache.set_many({"new": 1}))
 
+
 @needs("cachelib", "flask_caching")
 def the_cache_resumes_with_a_token_for_its_space():
     with Swarm() as swarm:
@@ -287,7 +287,6 @@ def the_cache_resumes_with_a_token_for_its_space():
             wait_for("a full cache", lambda: len(cache.set_many(pages, 3)) < len(pages), 60)
             wait_for("free room", lambda: share_used(node) < 0.6, 40)
             wait_for("caching", lambda: cache.set("new", 1))
-
 
 
 @needs("django", "cachelib", "flask_caching")
