@@ -118,21 +118,23 @@ bool gn_cli_shared_peer_is_running(const char *data_dir)
 }
 
 /* Requires the gate. */
-static void stop_shared_node(const char *data_dir, gn_time_us until)
+static void stop_shared_node(const struct gn_cli *cli, gn_time_us until)
 {
+    const char *data_dir = cli->data_dir;
     char path[PATH_MAX];
     const int node = gn_cli_shared_peer_is_running(data_dir) ? open_shared_file(path, data_dir, ".shared-node") : -1;
     if (node < 0)
         return;
-    gn_cli_warn("stopping the shared node that a Python program has started in %s", data_dir);
+    gn_cli_say(cli, "stopping the shared node that a Python program has started in %s", data_dir);
     if (ftruncate(node, 0) == 0)
         while ((gn_cli_shared_peer_is_running(data_dir) || gn_datadir_is_locked(data_dir)) && gn_os_clock_now() < until)
             (void)usleep(EVICT_POLL_US);
     (void)close(node);
 }
 
-int gn_cli_shared_peer_evict(const char *data_dir)
+int gn_cli_shared_peer_evict(const struct gn_cli *cli)
 {
+    const char *data_dir = cli->data_dir;
     char path[PATH_MAX];
     const gn_time_us until = gn_time_add(gn_os_clock_now(), EVICT_WAIT);
     if (gn_datadir_join(path, data_dir, ".shared-service") || access(path, F_OK) != 0)
@@ -147,6 +149,6 @@ int gn_cli_shared_peer_evict(const char *data_dir)
         }
         (void)usleep(EVICT_POLL_US);
     }
-    stop_shared_node(data_dir, until);
+    stop_shared_node(cli, until);
     return gate;
 }

@@ -22,13 +22,15 @@
 
 #include <stdbool.h>
 
+struct gn_cli;
+
 /* Continues in a new process, which runs the peer until it has had no users for three seconds. Returns the exit code in
  * both processes. */
 int gn_cli_shared_peer_run(const char *data_dir, const char *gate_number);
 
 /* If the folder has .shared-service, takes the gate and stops a shared node. Waits up to 30 seconds for both. Returns
  * the gate's descriptor, which keeps peers from starting a node until the caller closes it, or -1. */
-int gn_cli_shared_peer_evict(const char *data_dir);
+int gn_cli_shared_peer_evict(const struct gn_cli *cli);
 /* Returns true if a shared node is running in the folder. */
 bool gn_cli_shared_peer_is_running(const char *data_dir);
 

@@ -71,7 +71,7 @@ static bool on_started(void *data)
 static int run_node(struct start *s, struct gn_daemon_restart *restart)
 {
     const char *data_dir = s->cli->data_dir;
-    s->gate = gn_cli_shared_peer_evict(data_dir);
+    s->gate = gn_cli_shared_peer_evict(s->cli);
     const enum gn_err err =
         gn_run(restart, &s->config, data_dir, &(struct gn_daemon_started){on_started, s, gn_cli_crash_unwatch});
     release_gate(s);
