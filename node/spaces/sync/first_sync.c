@@ -6,16 +6,12 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/replica/repair.h"
+#include "node/spaces/sync/restart.h"
 
 #define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
 /* The id of a member whose entries this replica lacks, or an empty value. The byte 1 follows if the store was full. */
 #define NOTE_REFUSED "refused"
-#define SILENCE GN_SECONDS(4)
-#define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
-/* Requests wait slightly less. A client that reconnects at the start, and retries every 1, 2, 5 or 10 s, would
- * otherwise give up just while its command is being committed, and would repeat that command. */
-#define REQUEST_DELAY_MAX (SEARCH - GN_MS(500))
-#define RECEIVING_MAX GN_MINUTES(5) /* A restarted node refuses conditional writes for at most this long. */
+#define SILENCE GN_RESTART_SILENCE
 #define STARTING_TICK GN_MS(50)
 #define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
@@ -184,51 +180,54 @@ void gn_first_sync_resume(struct gn_first_sync *f)
     f->is_resumed = true;
 }
 
-static bool is_replica_starting(const struct gn_first_sync *f)
+static struct gn_restart_state decide_restart(const struct gn_first_sync *f)
 {
-    return f->is_resumed && gn_os_clock_now() - f->opened_at < REQUEST_DELAY_MAX && gn_first_sync_is_catching_up(f);
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_restart_facts facts = {.since_start = now - f->opened_at,
+                                     .has_completed = gn_members_have_completed(f->members),
+                                     .since_heard = GN_TIME_NEVER,
+                                     .is_delivering = gn_members_are_delivering(f->members, true)};
+    for (size_t i = 0; i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        if (m->candidate || gn_members_has_left(m) || (m->schedule.synced_at && !m->last.cut))
+            continue;
+        facts.has_pending = true;
+        if (m->heard_at && m->schedule.failures == 0)
+            facts.since_heard = gn_time_min(facts.since_heard, now - m->heard_at);
+    }
+    return f->was_complete ? gn_restart_decide(&facts) : (struct gn_restart_state){0};
 }
 
-/* Only a sync that has stored entries counts, so that a member that is sending its writes to a slow member refuses
- * nothing. */
-static bool is_replica_receiving(const struct gn_first_sync *f)
+/* The result is empty once the replica has been neither starting nor receiving. */
+static struct gn_restart_state guard_of(const struct gn_first_sync *f)
 {
-    return f->is_resumed && f->was_complete && gn_os_clock_now() - f->opened_at < RECEIVING_MAX &&
-           gn_members_are_delivering(f->members, true);
+    return f->is_resumed ? decide_restart(f) : (struct gn_restart_state){0};
 }
 
-static const char *why_behind(const struct gn_first_sync *f)
+static const char *why_behind(const struct gn_first_sync *f, struct gn_restart_state guard)
 {
     if (lacks_room(f))
         return "the disk is full or spaces-max is reached";
     if (has_refused_entries(f->members) || !gn_id_is_zero(&f->refused))
         return "the members' clocks differ by more than 5 minutes";
-    return is_replica_receiving(f) && !is_replica_starting(f) ? GN_API_SPACE_RECEIVING : NULL;
+    return guard.is_receiving && !guard.is_starting ? GN_API_SPACE_RECEIVING : NULL;
 }
 
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
+    const struct gn_restart_state guard = guard_of(f);
     return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
                                          .offline = f->phase == OFFLINE,
                                          .is_full = lacks_room(f),
-                                         .is_starting = is_replica_starting(f),
-                                         .is_receiving = is_replica_receiving(f),
-                                         .behind = why_behind(f),
+                                         .is_starting = guard.is_starting,
+                                         .is_receiving = guard.is_receiving,
+                                         .behind = why_behind(f, guard),
                                          .cursor = gn_spaces_store_cursor(f->store)};
 }
 
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
 {
-    const gn_time_us now = gn_os_clock_now();
-    const gn_time_us response_wait = gn_members_have_completed(f->members) ? 2U * GN_MEMBERS_OVERDUE : SEARCH;
-    for (size_t i = 0; f->was_complete && i < gn_members_len(f->members); i++) {
-        const struct gn_member *m = gn_members_at(f->members, i);
-        const bool is_sending = m->heard_at && m->schedule.failures == 0 && now - m->heard_at < SILENCE;
-        if (!m->candidate && !gn_members_has_left(m) && (!m->schedule.synced_at || m->last.cut) &&
-            (is_sending || now - f->opened_at < response_wait))
-            return true;
-    }
-    return false;
+    return decide_restart(f).is_catching_up;
 }
 
 bool gn_first_sync_is_refusing(const struct gn_first_sync *f)
@@ -391,8 +390,9 @@ static void check_waiter(struct waiter *w)
 {
     const struct gn_first_sync *f = w->first_sync;
     const bool is_complete = f->phase == COMPLETE && !gn_repair_is_marked(f->replica);
-    const bool awaits_entries = !w->delays_request && is_replica_receiving(f);
-    if (is_complete && (is_replica_starting(f) || awaits_entries) && gn_os_clock_now() < w->until)
+    const struct gn_restart_state guard = guard_of(f);
+    const bool awaits_entries = !w->delays_request && guard.is_receiving;
+    if (is_complete && (guard.is_starting || awaits_entries) && gn_os_clock_now() < w->until)
         gn_alarm_within(f->env->tick, STARTING_TICK);
     else if (is_complete && !awaits_entries)
         end_wait(w, GN_OK);
@@ -427,7 +427,8 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
 void gn_first_sync_tick(struct gn_first_sync *f)
 {
     struct gn_list due;
-    f->is_resumed = is_replica_starting(f) || is_replica_receiving(f);
+    const struct gn_restart_state guard = guard_of(f);
+    f->is_resumed = guard.is_starting || guard.is_receiving;
     track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))
