@@ -285,13 +285,39 @@ static bool has_query(const struct gn_epoch_exchange *x, const struct gn_id *pee
     return false;
 }
 
+/* Returns true if `a` has entered the roster before `b`. A peer that is not in the roster is last. */
+static bool is_senior(const struct gn_epoch_exchange *x, const struct gn_id *a, const struct gn_id *b)
+{
+    const struct gn_member *first = gn_roster_find(x->roster, a), *second = gn_roster_find(x->roster, b);
+    if (!first || !second)
+        return first != NULL;
+    return first->listed_ms != second->listed_ms ? first->listed_ms < second->listed_ms : first->index < second->index;
+}
+
+/* If all slots are in use, drops the fetch from the newest peer in favour of a senior `peer`. A removed device can
+ * stall fetches under any number of new ids, and after any deadline. Returns false if `peer` gets no slot. */
+static bool free_fetch_slot(struct gn_epoch_exchange *x, const struct gn_id *peer)
+{
+    struct query *newest = NULL;
+    if (x->fetches_len < FETCHES_MAX)
+        return true;
+    GN_LIST_FOR (n, &x->queries) {
+        struct query *q = GN_CONTAINER_OF(n, struct query, node);
+        if (q->fetches && is_senior(x, newest ? &newest->peer.id : peer, &q->peer.id))
+            newest = q;
+    }
+    if (newest)
+        drop_query(newest);
+    return newest != NULL;
+}
+
 /* Does nothing if a limit is reached. The next status then leads to another attempt. */
 static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *peer,
                         const struct gn_kv_epoch_status *wanted)
 {
     const struct gn_kv_epochs *set = records_of(x);
     uint8_t request[GN_KV_EPOCH_STATUS];
-    if (wanted && (x->fetches_len >= FETCHES_MAX || has_query(x, &peer->id, true)))
+    if (wanted && (has_query(x, &peer->id, true) || !free_fetch_slot(x, &peer->id)))
         return;
     struct query *q = gn_alloc_zeroed(x->env->alloc, 1, sizeof *q);
     if (!q)

@@ -94,16 +94,6 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
                    GN_ARRAY_LEN(pieces));
 }
 
-/* Learns a member's writer key from an entry that the member has published, which works because a member publishes
- * only its own writes. Older releases reveal their writer key in no other way. */
-static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
-{
-    const struct gn_member *m = gn_members_record(sp->members, publisher);
-    struct gn_kv_item item;
-    if (m && gn_id_is_zero(&m->writer) && gn_kv_item_decode(&item, entry) == GN_OK)
-        gn_members_set_writer(sp->members, publisher, &item.writer);
-}
-
 static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
 {
     struct gn_reader r;
@@ -120,11 +110,8 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
         const struct gn_slice entry = gn_reader_take(&r, len);
         if (r.failed)
             return;
-        const enum gn_err err = gn_replica_take(sp->replica, entry, false);
-        if (!err)
-            note_publisher(sp, publisher, entry);
         /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
-        missing |= err == GN_E_NOT_FOUND;
+        missing |= gn_replica_take(sp->replica, entry, false) == GN_E_NOT_FOUND;
     }
     gn_members_note_activity(sp->members);
     if (missing)
