@@ -737,6 +737,17 @@ static void on_space_deleted(void *owner)
     free_space(owner);
 }
 
+static struct gn_sync_space *add_to_sync(const struct space *sp)
+{
+    const struct gn_sync_parts parts = {.replica = sp->replica,
+                                        .members = sp->members,
+                                        .first_sync = sp->first_sync,
+                                        .revocations = sp->revocations,
+                                        .rekeying = sp->rekeying,
+                                        .forgetting = sp->forgetting};
+    return gn_sync_add(sp->spaces->sync, &parts);
+}
+
 static struct gn_leaving *create_leaving(struct space *sp)
 {
     const struct gn_leaving_space space = {.replica = sp->replica,
@@ -788,7 +799,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     if (sp->rekeying)
         sp->forgetting = gn_forgetting_new(&s->env, replica, sp->members, gn_rekeying_roster(sp->rekeying));
     if (sp->forgetting)
-        sp->sync = gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying, sp->forgetting);
+        sp->sync = add_to_sync(sp);
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     if (sp->announce)
         sp->writes = gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce, &sp->progress);
@@ -1162,7 +1173,7 @@ static void check_space(struct space *sp)
     if (!gn_replica_is_checking(sp->replica) || gn_rekeying_delays_check(sp->rekeying))
         return;
     enum gn_replica_check more = GN_REPLICA_CHECKS;
-    gn_recheck_expect_replacements(sp->replica, gn_members_are_delivering(sp->members, false));
+    gn_recheck_expect_replacements(sp->replica, gn_members_are_delivering(sp->members));
     if (!gn_replica_can_wait(sp->replica) || !gn_sync_is_hearing(sp->sync))
         more = gn_replica_check(sp->replica, &removed, false);
     for (unsigned i = 0; i < REMOVED_MAX && more == GN_REPLICA_REMOVES; i++) {
@@ -1375,6 +1386,11 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
     if (!s) {
         closed(data);
         return;
+    }
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (!gn_leaving_is_deleting(sp->leaving))
+            gn_first_sync_save_absence(sp->first_sync);
     }
     gn_group_close(&s->group, closed, data);
     gn_page_cancel(&s->pages, NULL);

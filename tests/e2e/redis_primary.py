@@ -168,6 +168,35 @@ def a_member_refuses_only_conditions_while_it_receives_missed_writes():
         check(sender.cli("limits", "up=0").returncode == 0, "the limit was not removed")
         check(returned.cli("kv", "space", "wait", space).returncode == 0, "the wait has failed")
         client.expect("INCR n", 101)
+        for event in "spaces.missed.receiving", "spaces.missed.ended":
+            wait_for(event, lambda: re.search(f"{event} .*peer={sender.id[:8]}", pathlib.Path(returned.dir + ".log").read_text()))
+
+
+@extended
+def a_stop_during_the_refusals_does_not_shorten_the_absence():
+    with Swarm(PRIMARY) as swarm:
+        _, returned, space = return_over_a_slow_link(swarm)
+        returned.stop()
+        returned.start().wait_ready()
+        Client(returned.redis, space, token_of(returned)).refuses("INCR n", "LOADING")
+
+
+@extended
+def an_import_from_before_a_clean_stop_causes_no_refusal():
+    with Swarm(PRIMARY) as swarm:
+        (site, branch), space = make_team(swarm, ["write"])
+        check(branch.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
+        Client(branch.redis, space, token_of(branch)).pipeline(*(["SET", key, os.urandom(10000)] for key in range(600)))
+
+        def count_keys():
+            return Client(site.redis, space, token_of(site)).pipeline("DBSIZE")[0]
+
+        imported = count_keys()
+        wait_for("a part of the import", lambda: count_keys() > imported + 20, 30)
+        site.stop()
+        site.start().wait_ready()
+        Client(site.redis, space, token_of(site)).expect("SET session alice NX", OK)
+        check(count_keys() < 600, "the import has ended too early")
 
 
 @extended
@@ -283,6 +312,7 @@ if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
          a_restarted_member_catches_up_before_it_uses_keys, a_member_refuses_only_conditions_while_it_receives_missed_writes,
+         a_stop_during_the_refusals_does_not_shorten_the_absence, an_import_from_before_a_clean_stop_causes_no_refusal,
          refusals_end_when_the_sender_dies_or_the_user_works_offline,
          commands_that_wait_do_not_run_after_their_client_has_closed_its_side, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

@@ -1008,13 +1008,12 @@ void gn_members_note_delivery(struct gn_members *ms, const struct gn_id *id)
         m->delivering_at = gn_os_clock_now();
 }
 
-bool gn_members_are_delivering(const struct gn_members *ms, bool only_first)
+bool gn_members_are_delivering(const struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < gn_members_records_len(ms); i++) {
         const struct gn_member *m = gn_members_record_at(ms, i);
-        if (m->delivering_at && now - m->delivering_at < DELIVERY_PAUSE_MAX &&
-            (!only_first || !m->schedule.synced_at || m->last.cut))
+        if (m->delivering_at && now - m->delivering_at < DELIVERY_PAUSE_MAX)
             return true;
     }
     return false;

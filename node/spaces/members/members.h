@@ -285,9 +285,8 @@ void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool 
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt);
 /* Records that a sync with the member has stored an entry, or may deliver more after doing so. Pushes do not count. */
 void gn_members_note_delivery(struct gn_members *ms, const struct gn_id *id);
-/* Returns true if an unfinished sync was delivering within the last ten seconds. With `only_first`, only the first
- * sync with each member since the node's start counts. */
-bool gn_members_are_delivering(const struct gn_members *ms, bool only_first);
+/* Returns true if an unfinished sync was delivering within the last ten seconds. */
+bool gn_members_are_delivering(const struct gn_members *ms);
 /* Cancels every back-off and schedules a sync with all members. Call this after the node's network has changed. */
 void gn_members_retry(struct gn_members *ms);
 /* Records the outcome of a completed session with the member. */

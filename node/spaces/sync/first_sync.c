@@ -5,12 +5,16 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/conflicts/conflict_store.h"
 #include "node/spaces/replica/repair.h"
-#include "node/spaces/sync/restart.h"
+#include "transport/link/link_info.h"
 
 #define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
 /* The id of a member whose entries this replica lacks, or an empty value. The byte 1 follows if the store was full. */
 #define NOTE_REFUSED "refused"
+/* The byte ABSENT_FORMAT, and the `from_ms` of the absence that began with the last clean stop (u64). */
+#define NOTE_ABSENT "absent-from"
+#define ABSENT_FORMAT 1U
 #define SILENCE GN_RESTART_SILENCE
 #define STARTING_TICK GN_MS(50)
 #define RECOUNT GN_SECONDS(15)
@@ -27,8 +31,12 @@ struct gn_first_sync {
     bool is_leaving;
     bool was_complete; /* True if the replica was complete when the node started. */
     bool is_resumed;   /* True from gn_first_sync_resume until the replica is neither starting nor receiving. */
+    bool is_refusal_logged;
     gn_time_us opened_at;
-    size_t founders; /* See gn_first_sync_set_founders. */
+    struct gn_restart_absence absence;
+    gn_time_us missed_at;   /* When a sync was last delivering missed entries, or 0. */
+    struct gn_id deliverer; /* The member of that sync. */
+    size_t founders;        /* See gn_first_sync_set_founders. */
     uint64_t ticket_epoch;
     bool may_be_new, is_declared;
     size_t counted_len; /* The number of members that seemed to be running at `counted_at`. */
@@ -145,6 +153,8 @@ struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct 
         memcpy(f->refused.b, note.data, GN_ID_BYTES);
         f->was_full = note.len > GN_ID_BYTES;
     }
+    if (gn_replica_note(replica, &note, NOTE_ABSENT) == GN_OK && note.len == 9 && note.data[0] == ABSENT_FORMAT)
+        f->absence.from_ms = gn_load_u64(note.data + 1);
     f->was_complete = f->phase == COMPLETE;
     return f;
 }
@@ -175,9 +185,40 @@ void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
     enter_phase(f, f->phase);
 }
 
+/* ---- After a restart ---- */
+
 void gn_first_sync_resume(struct gn_first_sync *f)
 {
     f->is_resumed = true;
+}
+
+/* Converts a past time of the monotonic clock. The wall clock may have been corrected since, as after a boot. */
+static uint64_t wall_ms_at(gn_time_us at)
+{
+    return gn_time_sub(gn_os_clock_wall_ms(), gn_time_sub(gn_os_clock_now(), at) / GN_MS(1));
+}
+
+void gn_first_sync_note_clock(struct gn_first_sync *f, int64_t ahead_ms)
+{
+    f->absence.clocks_differ |= ahead_ms > GN_RESTART_DRIFT_MS || ahead_ms < -GN_RESTART_DRIFT_MS;
+}
+
+enum gn_restart_date gn_first_sync_classify(const struct gn_first_sync *f, uint64_t entry_ms)
+{
+    struct gn_restart_absence absence = f->absence;
+    absence.until_ms = wall_ms_at(f->opened_at);
+    return gn_restart_classify(&absence, entry_ms, gn_os_clock_wall_ms());
+}
+
+void gn_first_sync_note_missed(struct gn_first_sync *f, const struct gn_id *member)
+{
+    f->missed_at = gn_os_clock_now();
+    f->deliverer = *member;
+}
+
+static bool is_pending(const struct gn_member *m)
+{
+    return !m->candidate && !gn_members_has_left(m) && (!m->schedule.synced_at || m->last.cut);
 }
 
 static struct gn_restart_state decide_restart(const struct gn_first_sync *f)
@@ -186,14 +227,18 @@ static struct gn_restart_state decide_restart(const struct gn_first_sync *f)
     struct gn_restart_facts facts = {.since_start = now - f->opened_at,
                                      .has_completed = gn_members_have_completed(f->members),
                                      .since_heard = GN_TIME_NEVER,
-                                     .is_delivering = gn_members_are_delivering(f->members, true)};
+                                     .since_missed = f->missed_at ? now - f->missed_at : GN_TIME_NEVER};
     for (size_t i = 0; i < gn_members_len(f->members); i++) {
         const struct gn_member *m = gn_members_at(f->members, i);
-        if (m->candidate || gn_members_has_left(m) || (m->schedule.synced_at && !m->last.cut))
+        if (!is_pending(m))
             continue;
         facts.has_pending = true;
         if (m->heard_at && m->schedule.failures == 0)
             facts.since_heard = gn_time_min(facts.since_heard, now - m->heard_at);
+    }
+    for (size_t i = 0; f->missed_at && !facts.has_responder && i < gn_members_known_len(f->members); i++) {
+        const struct gn_member *m = gn_members_record_at(f->members, i); /* An inactive member can start a sync too. */
+        facts.has_responder = m->heard_at && is_pending(m);
     }
     return f->was_complete ? gn_restart_decide(&facts) : (struct gn_restart_state){0};
 }
@@ -203,6 +248,48 @@ static struct gn_restart_state guard_of(const struct gn_first_sync *f)
 {
     return f->is_resumed ? decide_restart(f) : (struct gn_restart_state){0};
 }
+
+static void update_guard(struct gn_first_sync *f)
+{
+    const struct gn_restart_state guard = guard_of(f);
+    const struct gn_id *space = &gn_replica_ticket(f->replica)->space;
+    /* The space of a folder has no conditional writes. */
+    const bool refuses = guard.is_receiving && !guard.is_starting && !gn_replica_conflicts(f->replica)->is_reserved;
+    f->is_resumed = guard.is_starting || guard.is_receiving;
+    if (refuses && !f->is_refusal_logged)
+        GN_LOG(f->env->log, GN_LOG_WARN, "spaces.missed.receiving", GN_F_ID("space", space),
+               GN_F_ID("peer", &f->deliverer),
+               GN_F_STR("what", "conditional writes fail until the missed writes have arrived"));
+    else if (!refuses && f->is_refusal_logged)
+        GN_LOG(f->env->log, GN_LOG_INFO, "spaces.missed.ended", GN_F_ID("space", space),
+               GN_F_ID("peer", &f->deliverer));
+    f->is_refusal_logged = refuses;
+}
+
+/* The time of the stop would hide the writes that the node has missed while it was cut off. */
+void gn_first_sync_save_absence(struct gn_first_sync *f)
+{
+    const struct gn_restart_state guard = guard_of(f);
+    uint8_t note[9] = {ABSENT_FORMAT};
+    gn_time_us heard_at = 0;
+    if (guard.is_starting || guard.is_receiving || gn_first_sync_lacks_entries(f->replica, f->members) ||
+        gn_repair_is_marked(f->replica))
+        return;
+    for (size_t i = 0; i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        struct gn_link_info link;
+        if (!m->schedule.synced_at || gn_members_has_left(m))
+            continue;
+        heard_at = gn_time_max(heard_at, m->heard_at);
+        if (gn_link_info_find(gn_host_links(f->env->host), &link, &m->id))
+            heard_at = gn_time_max(heard_at, link.heard_at);
+    }
+    gn_store_u64(note + 1, wall_ms_at(heard_at));
+    if (heard_at) /* After a failure, the older note only makes the next start more cautious. */
+        (void)!gn_replica_set_urgent_note(f->replica, NOTE_ABSENT, gn_slice_of(note, sizeof note));
+}
+
+/* ---- The state ---- */
 
 static const char *why_behind(const struct gn_first_sync *f, struct gn_restart_state guard)
 {
@@ -427,8 +514,7 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
 void gn_first_sync_tick(struct gn_first_sync *f)
 {
     struct gn_list due;
-    const struct gn_restart_state guard = guard_of(f);
-    f->is_resumed = guard.is_starting || guard.is_receiving;
+    update_guard(f);
     track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))

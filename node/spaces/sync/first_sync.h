@@ -10,6 +10,7 @@
 
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"
+#include "node/spaces/sync/restart.h"
 #include "rpc/api/replicas.h"
 
 #define GN_FIRST_SYNC_WAITERS_MAX 4096U /* Maximum number of waiting calls for one space. */
@@ -44,9 +45,18 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 /* Returns true while a replica that was complete at the node's start may be receiving the writes that it has missed. */
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
 /* Call this for a replica that was loaded at the node's start. Its state then has `is_starting` until the replica has
- * caught up, but for at most ten seconds. It has `is_receiving` while a first sync delivers entries, for at most five
- * minutes. */
+ * caught up, but for at most ten seconds. It has `is_receiving` while missed writes arrive (restart.h), for at most
+ * five minutes. */
 void gn_first_sync_resume(struct gn_first_sync *f);
+/* Records how many milliseconds a member's clock is ahead of the local clock. */
+void gn_first_sync_note_clock(struct gn_first_sync *f, int64_t ahead_ms);
+/* Compares the date of an entry with the node's absence before its start. */
+enum gn_restart_date gn_first_sync_classify(const struct gn_first_sync *f, uint64_t entry_ms);
+/* Records that a sync with `member` is delivering entries from that absence. */
+void gn_first_sync_note_missed(struct gn_first_sync *f, const struct gn_id *member);
+/* Writes the start of the next absence to the open batch, unless the replica may lack earlier writes. Call this at a
+ * clean stop. */
+void gn_first_sync_save_absence(struct gn_first_sync *f);
 /* Returns true if the replica has refused entries in its last sync with a member, for lack of space or for their dates.
  */
 bool gn_first_sync_is_refusing(const struct gn_first_sync *f);

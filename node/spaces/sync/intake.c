@@ -154,7 +154,7 @@ static enum gn_err store_entries(struct gn_replica *r, struct gn_intake *in, uns
     struct gn_id leaves[GN_KV_GROUP_MAX];
     enum gn_err result = GN_E_STALE;
     bool is_verified = in->is_verified;
-    uint64_t losers = 0, latest = 0;
+    uint64_t losers = 0;
     in->stored = 0;
     gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
     for (unsigned i = 0; i < in->item.proof.size && gn_kv_refusal_of(result) != GN_KV_REFUSED_SPACE; i++) {
@@ -174,10 +174,10 @@ static enum gn_err store_entries(struct gn_replica *r, struct gn_intake *in, uns
         if (!err)
             err = store_candidate(r, &c, in, i, leaves, flags);
         in->stored += !err;
-        latest = !err && c.entry.version > latest ? c.entry.version : latest;
+        in->latest = !err && c.entry.version > in->latest ? c.entry.version : in->latest;
         result = more_serious(result, err);
     }
-    (void)gn_dates_share(r, gn_kv_version_ms(latest) / 1000U);
+    (void)gn_dates_share(r, gn_kv_version_ms(in->latest) / 1000U);
     if (in->stored > 0 && in->item.is_group && !in->adopts_until)
         gn_old_releases_received_group(r, &in->item.writer);
     const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);

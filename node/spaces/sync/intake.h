@@ -21,6 +21,7 @@ struct gn_intake {
     gn_wall_s adopts_until;
     gn_wall_s shared_date; /* The sender's shared date (dates.h), or 0. */
     size_t stored;         /* Set by gn_intake_store to the number of entries that it has stored. */
+    uint64_t latest;       /* Raised by gn_intake_store to the latest version among those entries. */
 };
 
 /* Returns GN_OK if gn_intake_store would store an entry, assuming that the signature is valid. Stores nothing. */

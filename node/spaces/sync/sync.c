@@ -78,6 +78,7 @@ struct gn_sync_space {
     struct gn_sync *sync;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_first_sync *first_sync;
     struct gn_revocations *revocations;
     struct gn_rekeying *rekeying;
     struct gn_forgetting *forgetting;
@@ -133,7 +134,9 @@ struct exchange {
     uint64_t taken_before;        /* The value of space->taken at that time. */
     struct gn_purge_sync purge;
     struct gn_overlap_sample sample;
-    bool is_postponed; /* True if either side has ended the sync with GN_SYNC_POSTPONED. */
+    bool is_postponed;   /* True if either side has ended the sync with GN_SYNC_POSTPONED. */
+    bool is_backlog;     /* True if the last stored entry precedes this node's absence (restart.h). */
+    bool follows_missed; /* True if the last received item was stored, and is from that absence. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -215,7 +218,8 @@ static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *i
 
 /* Returns true if the replica is catching up from a member other than `except`. After a node was offline, all
  * members sync with it together, and each would send the same entries. The node therefore completes one exchange and
- * makes the other members retry later. At other times, only a member that has sent duplicates waits (overlap.h). */
+ * makes the other members retry later. At other times, only a member that has sent duplicates waits (overlap.h).
+ * A member that sends a backlog from before the absence may lack the missed writes, so it makes no member wait. */
 static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -225,7 +229,8 @@ static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *e
         return false;
     GN_LIST_FOR (n, &sp->sync->exchanges) {
         const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        if (m->space == sp && is_exchange_active(m) && m->authenticated_at && !gn_id_eq(&m->peer.id, except) &&
+        if (m->space == sp && is_exchange_active(m) && m->authenticated_at && !m->is_backlog &&
+            !gn_id_eq(&m->peer.id, except) &&
             (now - m->authenticated_at < exchange_timeout(m, CATCH_UP_GRACE, 4) ||
              m->taken > (now - m->authenticated_at) / GN_SECONDS(1) * CATCH_UP_RATE_MIN))
             return true;
@@ -719,6 +724,13 @@ static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in
     return err;
 }
 
+static void note_delivery(struct exchange *m)
+{
+    gn_members_note_delivery(m->space->members, &m->peer.id);
+    if (m->follows_missed)
+        gn_first_sync_note_missed(m->space->first_sync, &m->peer.id);
+}
+
 static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
 {
     const enum gn_err err = gn_intake_store(m->space->replica, in);
@@ -726,8 +738,12 @@ static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
         gn_members_changed(m->space->members, &m->peer.id);
     else if ((m->taken + in->stored) / BULK_ENTRIES > m->taken / BULK_ENTRIES)
         gn_members_changed_in_bulk(m->space->members, &m->peer.id);
-    if (in->stored > 0 && !m->is_push)
-        gn_members_note_delivery(m->space->members, &m->peer.id);
+    if (in->stored > 0 && !m->is_push) {
+        const enum gn_restart_date date = gn_first_sync_classify(m->space->first_sync, gn_kv_version_ms(in->latest));
+        m->is_backlog = date == GN_RESTART_EARLIER;
+        m->follows_missed = date == GN_RESTART_MISSED;
+        note_delivery(m);
+    }
     m->taken += in->stored;
     m->space->taken += m->is_push ? 0 : in->stored;
     m->adopted += in->adopts_until ? in->stored : 0;
@@ -779,6 +795,7 @@ static void receive_entry(struct exchange *m, struct gn_slice entry)
 {
     struct gn_intake in = {0};
     enum gn_err err = prepare_intake(m, &in, entry);
+    m->follows_missed = false;
     const bool is_direct = !err && in.item.len >= DIRECT_GROUP_MIN;
     if (!err)
         err = is_direct ? store_intake(m, &in) : gn_intake_weigh(m->space->replica, &in);
@@ -820,6 +837,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     if (!gn_kv_session_is_peer_current(m->session)) /* The member may have been downgraded. */
         gn_roster_note_profile(gn_rekeying_roster(m->space->rekeying), &m->peer.id, &(struct gn_kv_profile){0});
     note_clock(m, event);
+    gn_first_sync_note_clock(m->space->first_sync, event->clock_ms);
     if (gn_kv_session_clocks_agree(m->session))
         gn_dates_agree(m->space->replica, gn_os_clock_wall());
     else if (event->clock_ms > 0) /* A member with a later clock accepts this node's entries too. */
@@ -1127,7 +1145,7 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
     /* A sender can need many seconds to pass the entries whose groups it has already sent. A member that
      * mostly receives sends the same empty frames, so they count only if this node has stored more than it has sent. */
     if (!m->is_push && m->taken > gn_kv_session_given(m->session) && gn_kv_session_expects_entries(m->session))
-        gn_members_note_delivery(m->space->members, &m->peer.id);
+        note_delivery(m);
 }
 
 static void tend_slow_exchanges(struct gn_sync *s)
@@ -1290,19 +1308,18 @@ void gn_sync_tick(struct gn_sync *s)
 
 /* ---- Startup and shutdown ---- */
 
-struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying,
-                                  struct gn_forgetting *forgetting)
+struct gn_sync_space *gn_sync_add(struct gn_sync *s, const struct gn_sync_parts *parts)
 {
     struct gn_sync_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
         return NULL;
     sp->sync = s;
-    sp->replica = replica;
-    sp->members = members;
-    sp->revocations = revocations;
-    sp->rekeying = rekeying;
-    sp->forgetting = forgetting;
+    sp->replica = parts->replica;
+    sp->members = parts->members;
+    sp->first_sync = parts->first_sync;
+    sp->revocations = parts->revocations;
+    sp->rekeying = parts->rekeying;
+    sp->forgetting = parts->forgetting;
     gn_list_push_back(&s->spaces, &sp->node);
     gn_list_push_back(&s->recent, &sp->recent_node);
     return sp;

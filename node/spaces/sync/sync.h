@@ -15,6 +15,7 @@
 #include "node/spaces/rekey/revoke.h"
 #include "node/spaces/replica/store.h"
 
+struct gn_first_sync;
 struct gn_sync;
 struct gn_sync_space; /* The sync state of one space. */
 
@@ -26,10 +27,17 @@ void gn_sync_free(struct gn_sync *s); /* `s` may be NULL. */
 /* Closes idle sessions, starts the sessions that are due, and pings unreachable members. */
 void gn_sync_tick(struct gn_sync *s);
 
-/* Adds a space. Borrows all arguments. Returns NULL if there is no memory. */
-struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying,
-                                  struct gn_forgetting *forgetting);
+struct gn_sync_parts {
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_first_sync *first_sync;
+    struct gn_revocations *revocations;
+    struct gn_rekeying *rekeying;
+    struct gn_forgetting *forgetting;
+};
+
+/* Adds a space. Borrows the modules in `parts`. Returns NULL if there is no memory. */
+struct gn_sync_space *gn_sync_add(struct gn_sync *s, const struct gn_sync_parts *parts);
 /* Ends the sessions of the space. Call this when the node leaves the space. */
 void gn_sync_leave(struct gn_sync_space *sp);
 /* Ends the running sessions of the space. Call this when the read key has changed. */
