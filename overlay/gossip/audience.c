@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/ratelimit.h"
 
 #define HOPS 10U                /* With five neighbours for each member, this covers a million members. */
 #define REPORT_PAUSE GN_MS(100) /* The minimum time between two rounds of reports. */
+#define EARLY_ROUNDS 20U        /* This many rounds in a row may skip that pause. Each REPORT_PAUSE allows one more. */
 
 struct report {
     uint64_t within[HOPS]; /* Element i is the union of the interests within i hops of the sender. */
@@ -26,6 +28,7 @@ struct gn_gossip_audience {
     uint64_t tag, interest;
     struct gn_timer timer;
     gn_time_us next_round;
+    struct gn_ratelimit early_rounds;
     bool had_older;          /* The last neighbour that was removed led to a member that cannot read batches. */
     struct gn_id absent;     /* The last neighbour with `is_older` that became unreachable. */
     gn_time_us absent_until; /* That member prevents batches until this time. The value is 0 afterwards. */
@@ -37,8 +40,18 @@ static void schedule_reports(struct gn_gossip_audience *a)
     gn_timer_set(&a->core->timers, &a->timer, gn_time_max(a->core->now, a->next_round));
 }
 
+/* A publisher may drop the messages for a new subscriber until the report arrives. The budget keeps changing
+ * subscriptions from filling the link of a slow member. */
+static void skip_pause(struct gn_gossip_audience *a)
+{
+    if (a->next_round > a->core->now && gn_ratelimit_take(&a->early_rounds, 1, a->core->now))
+        a->next_round = a->core->now;
+}
+
 void gn_gossip_audience_set_interest(struct gn_gossip_audience *a, uint64_t interest)
 {
+    if (interest & ~a->interest)
+        skip_pause(a);
     if (a->interest != interest)
         schedule_reports(a);
     a->interest = interest;
@@ -110,6 +123,8 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
         return false;
     for (size_t hops = 0; hops < HOPS; hops++) {
         interest |= gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
+        if (interest & ~a->links[link].received.within[hops])
+            skip_pause(a);
         a->links[link].received.within[hops] = interest;
     }
     a->links[link].received.batch_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
@@ -176,6 +191,7 @@ struct gn_gossip_audience *gn_gossip_audience_new(struct gn_gossip_core *core, u
         return NULL;
     a->core = core;
     a->tag = tag;
+    gn_ratelimit_init(&a->early_rounds, GN_SECONDS(1) / REPORT_PAUSE, EARLY_ROUNDS, core->now);
     gn_timer_init(&a->timer, GN_GOSSIP_TIMER_AUDIENCE);
     return a;
 }
