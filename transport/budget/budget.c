@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "base/minmax.h"
 #include "base/ratelimit.h"
 
 #define NS_PER_US UINT64_C(1000)
@@ -13,8 +14,11 @@
 #define BYTES_MAX (UINT64_C(1) << 33)
 /* Maximum number of peers that have their own token bucket. Further peers are subject only to the overall limit. */
 #define PEERS_MAX 65536U
+#define GRANTS_MAX 16384U /* The limit keeps the product in longest_debt_ns within 64 bits. */
 #define PEERS_SWEPT 64U
 #define BINDS_FOR GN_SECONDS(5)
+#define DEBT_MAX GN_SECONDS(10) /* Received bytes that this node has not requested delay it for at most this long. */
+#define GRANT_BYTES UINT64_C(65536) /* The smallest receive window of a stream. */
 
 struct bucket {
     /* For each direction, the time in nanoseconds at which the rate limit has covered all bytes charged so far. */
@@ -32,6 +36,9 @@ struct gn_budget {
     uint64_t swept_at;   /* Time in nanoseconds at which unused buckets were last removed. */
     struct gn_ratelimit admitted;
     gn_time_us held_until[GN_BUDGET_WAYS];
+    /* The number of times that a stream was allowed to receive more data in the second after `granted_at`. */
+    uint64_t grants;
+    gn_time_us granted_at;
     struct gn_budget_counters counters;
 };
 
@@ -123,13 +130,23 @@ static void sweep_peers(struct gn_budget *b, uint64_t now_ns)
     b->swept_at = now_ns;
 }
 
-static void charge_bucket(uint64_t *paid_at, uint64_t rate, uint64_t bytes, uint64_t now_ns)
+/* Any peer can send useless packets, so their debt is limited. All waiting streams get a new window together, however,
+ * and that data must be paid for in full, or many streams or a low rate would exceed the limit. The factor of two
+ * covers headers and retransmissions. */
+static uint64_t longest_debt_ns(const struct gn_budget *b, uint64_t rate)
+{
+    const uint64_t window_ns = gn_max(GRANT_BYTES * NS_PER_S / rate, GN_BUDGET_BURST * NS_PER_US);
+    return gn_max(DEBT_MAX * NS_PER_US, 2U * gn_max(b->grants, 1U) * window_ns);
+}
+
+static void charge_bucket(const struct gn_budget *b, enum gn_budget_way way, struct bucket *bucket, uint64_t rate,
+                          uint64_t bytes, uint64_t now_ns)
 {
     const uint64_t unused = now_ns > GN_BUDGET_BURST * NS_PER_US ? now_ns - GN_BUDGET_BURST * NS_PER_US : 0;
     const uint64_t cost = (bytes < BYTES_MAX ? bytes : BYTES_MAX) * NS_PER_S / rate;
-    if (*paid_at < unused)
-        *paid_at = unused;
-    *paid_at += cost;
+    const uint64_t latest = way == GN_BUDGET_DOWN ? now_ns + longest_debt_ns(b, rate) : UINT64_MAX;
+    const uint64_t paid_at = gn_max(bucket->paid_at[way], unused);
+    bucket->paid_at[way] = gn_max(paid_at, gn_min(paid_at + cost, latest));
 }
 
 void gn_budget_spend(struct gn_budget *b, enum gn_budget_way way, const struct gn_id *peer, uint64_t bytes,
@@ -140,7 +157,7 @@ void gn_budget_spend(struct gn_budget *b, enum gn_budget_way way, const struct g
     if (b->left != UINT64_MAX)
         b->left -= bytes < b->left ? bytes : b->left;
     if (b->limits.all[way] > 0)
-        charge_bucket(&b->all.paid_at[way], b->limits.all[way], bytes, now_ns);
+        charge_bucket(b, way, &b->all, b->limits.all[way], bytes, now_ns);
     if (!peer || b->limits.peer[way] == 0)
         return;
     void *value = gn_map_get(&b->peers, peer);
@@ -149,7 +166,16 @@ void gn_budget_spend(struct gn_budget *b, enum gn_budget_way way, const struct g
         if (gn_map_add(&b->peers, &value, peer))
             return;
     }
-    charge_bucket(&((struct bucket *)value)->paid_at[way], b->limits.peer[way], bytes, now_ns);
+    charge_bucket(b, way, value, b->limits.peer[way], bytes, now_ns);
+}
+
+static void count_grant(struct gn_budget *b, gn_time_us now)
+{
+    if (now >= b->granted_at + GN_SECONDS(1)) {
+        b->granted_at = now;
+        b->grants = 0;
+    }
+    b->grants += b->grants < GRANTS_MAX;
 }
 
 gn_time_us gn_budget_ready(struct gn_budget *b, enum gn_budget_way way, const struct gn_id *peer, gn_time_us now)
@@ -160,8 +186,11 @@ gn_time_us gn_budget_ready(struct gn_budget *b, enum gn_budget_way way, const st
         paid_at = own->paid_at[way];
     const gn_time_us again = now + GN_BUDGET_ASK_AGAIN;
     const gn_time_us at = b->left == 0 ? again : gn_time_min(paid_at / NS_PER_US, again);
-    if (at <= now)
+    if (at <= now) {
+        if (way == GN_BUDGET_DOWN)
+            count_grant(b, now);
         return now;
+    }
     if (at > b->held_until[way]) {
         b->counters.held_us[way] += at - gn_time_max(now, b->held_until[way]);
         b->held_until[way] = at;

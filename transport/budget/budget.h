@@ -3,7 +3,7 @@
  * Each direction has one token bucket for the node and one per peer. A bucket may go into debt: urgent traffic such
  * as acknowledgements is always sent, and stream data then waits longer, so the average rate holds. A waiting caller
  * tries again at the time that gn_budget_ready returns, which is at most GN_BUDGET_ASK_AGAIN away because the limits
- * may change.
+ * may change. The debt for received bytes is limited to ten seconds, or to the windows that streams were last granted.
  */
 #ifndef GN_BUDGET_BUDGET_H
 #define GN_BUDGET_BUDGET_H
@@ -47,7 +47,8 @@ const struct gn_budget_limits *gn_budget_limits(const struct gn_budget *b);
  * UINT64_MAX means no limit. */
 void gn_budget_allow(struct gn_budget *b, uint64_t bytes);
 
-/* Returns the earliest time, `now` or later, at which stream data may be sent to or received from the peer. */
+/* Returns the earliest time, `now` or later, at which stream data may be sent to or received from the peer. For
+ * GN_BUDGET_DOWN, the result `now` counts as the grant of one receive window. */
 gn_time_us gn_budget_ready(struct gn_budget *b, enum gn_budget_way way, const struct gn_id *peer, gn_time_us now);
 /* Charges `bytes` to the budget. If `peer` is NULL, only the overall limit is charged. */
 void gn_budget_spend(struct gn_budget *b, enum gn_budget_way way, const struct gn_id *peer, uint64_t bytes,

@@ -198,6 +198,39 @@ static void a_peer_is_slowed_down_to_what_may_come(void **state)
     assert_near(wire * GN_SECONDS(1) / took, 200000, 8);
 }
 
+static void a_peer_obeys_a_limit_at_which_one_window_takes_twenty_seconds(void **state)
+{
+    uint64_t wire = 0;
+    (void)state;
+    const gn_time_us took = transfer_time(1, &(struct gn_budget_limits){.all = {0, 3000}}, 500000, &wire);
+    assert_in_range(wire, 500000, 3000 * took / GN_SECONDS(1) + 2U * 65536U);
+}
+
+static gn_time_us time_until_ready(struct gn_budget *b, const struct gn_id *peer)
+{
+    gn_time_us now = START;
+    for (gn_time_us at; (at = gn_budget_ready(b, GN_BUDGET_DOWN, peer, now)) > now;)
+        now = at;
+    return now - START;
+}
+
+static void only_the_granted_windows_can_delay_downloads_for_over_ten_seconds(void **state)
+{
+    const struct gn_budget_limits limits[] = {{.all = {0, 200000}}, {.peer = {0, 200000}}};
+    const struct gn_id peer = {{1}};
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        struct gn_budget *b = new_budget(&limits[i % 2U], START);
+        const unsigned streams = i < 2 ? 1 : 200;
+        for (unsigned k = 0; k < streams; k++)
+            assert_int_equal(gn_budget_ready(b, GN_BUDGET_DOWN, &peer, START), START);
+        for (unsigned k = 0; k < 10000; k++)
+            gn_budget_spend(b, GN_BUDGET_DOWN, &peer, 1400, START);
+        assert_near(time_until_ready(b, &peer), streams == 1 ? GN_SECONDS(10) : GN_SECONDS(70), 1);
+        gn_budget_free(b);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +244,8 @@ int main(void)
         cmocka_unit_test(debts_of_many_peers_take_their_places_only_until_they_are_paid),
         cmocka_unit_test(an_endpoint_sends_as_fast_as_it_may),
         cmocka_unit_test(a_peer_is_slowed_down_to_what_may_come),
+        cmocka_unit_test(a_peer_obeys_a_limit_at_which_one_window_takes_twenty_seconds),
+        cmocka_unit_test(only_the_granted_windows_can_delay_downloads_for_over_ten_seconds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
