@@ -30,6 +30,8 @@
 #define OPEN_WITHIN GN_SECONDS(5)
 #define ROUND_INTERVAL GN_SECONDS(10)
 #define REFUSED_FOR GN_SECONDS(60) /* How long to skip a tunnel server that has refused this node. */
+#define SILENT_FOR GN_MINUTES(2)   /* How long to skip a tunnel server that has forwarded nothing. */
+#define SILENT_MAX 8U              /* The number of tunnel servers that are remembered as forwarding nothing. */
 #define HEARTBEAT GN_SECONDS(6)    /* The WebSocket ping interval. A broken connection is closed after two intervals. */
 #define QUEUE_MAX ((size_t)256 * 1024)
 
@@ -44,6 +46,12 @@ struct silence {
     gn_time_us since;
     unsigned sent;
     bool ever_heard;
+};
+
+/* A tunnel server that has forwarded nothing. It cannot replace an open tunnel before `until`. */
+struct silent_server {
+    char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
+    gn_time_us until;
 };
 
 enum route { DIRECT, BY_PROXY, ROUTES };
@@ -68,6 +76,9 @@ struct gn_traversal_tunnel {
     struct gn_group group;          /* Each TURN or HTTP client that is closing holds the group. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     struct silence anyone, internet;
+    struct silence tunnelled; /* The packets on `ws`. Its time starts when SENT_MIN packets are unanswered. */
+    struct silent_server silent[SILENT_MAX];
+    size_t next_silent;
     /* The IPv4 and IPv6 subnets that this machine is in. Each is set when a packet arrives from that subnet. */
     uint64_t lan_groups[2];
     bool lan_heard;
@@ -127,6 +138,8 @@ bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp
         return true; /* The packet is too large for the tunnel, so drop it, as a path with a small MTU would. */
     const size_t header = gn_tunnel_header(message, &packet->remote);
 
+    if (++t->tunnelled.sent == SENT_MIN)
+        t->tunnelled.since = t->now;
     memcpy(message + header, packet->data, packet->len);
     if (gn_uv_ws_send(t->ws, false, gn_slice_of(message, header + packet->len), true, true))
         return true; /* The queue is full, so the packet is dropped as on a congested link. */
@@ -152,9 +165,12 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
         return;
     if (ws == t->ws)
         respond_to_challenge(t, message->data);
-    if (gn_tunnel_read(&packet.remote, &datagram, message->data) ||
+    /* The server is not authenticated, and a private source address would give it the trust of a LAN neighbour. */
+    if (gn_tunnel_read(&packet.remote, &datagram, message->data) || gn_addr_is_private(&packet.remote) ||
         gn_uv_udp_bound(t->udp, &packet.local, packet.remote.family))
         return;
+    if (ws == t->ws)
+        t->tunnelled.sent = 0;
     packet.data = datagram.data;
     packet.len = datagram.len;
     gn_uv_udp_deliver(t->udp, &packet);
@@ -178,6 +194,12 @@ static bool is_unanswered(const struct silence *s, gn_time_us now)
 static bool is_blocked(const struct gn_traversal_tunnel *t, gn_time_us now)
 {
     return is_unanswered(&t->internet, now) || is_unanswered(&t->anyone, now);
+}
+
+/* Returns true if the open WebSocket tunnel forwards nothing, as at a server that has used up its traffic limit. */
+static bool is_tunnel_silent(const struct gn_traversal_tunnel *t, gn_time_us now)
+{
+    return t->ws && is_unanswered(&t->tunnelled, now);
 }
 
 static void restart_probes(struct gn_traversal_tunnel *t)
@@ -229,6 +251,19 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
 
 static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_ws_close};
 
+static void leave_silent_server(struct gn_traversal_tunnel *t)
+{
+    struct silent_server *server = &t->silent[t->next_silent++ % SILENT_MAX];
+    struct gn_uv_ws *ws = t->ws;
+
+    memcpy(server->url, t->url, sizeof t->url);
+    server->until = gn_time_add(gn_os_clock_boot(), SILENT_FOR);
+    t->ws = NULL;
+    GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel.lost", GN_F_STR("url", t->url),
+           GN_F_STR("why", "the server forwards nothing"));
+    gn_uv_ws_close(ws, GN_WS_CODE_NORMAL, "the tunnel forwards nothing");
+}
+
 static void on_open(struct gn_uv_ws *ws)
 {
     struct attempt *a = gn_uv_ws_app(ws);
@@ -236,11 +271,17 @@ static void on_open(struct gn_uv_ws *ws)
 
     a->client = NULL;
     gn_uv_ws_handle(ws, &handler, t);
-    if (gn_traversal_tunnel_url(t) || gn_group_is_closing(&t->group) || !is_blocked(t, gn_os_clock_boot())) {
+    const gn_time_us now = gn_os_clock_boot();
+    const bool is_needed = gn_traversal_tunnel_url(t) ? is_tunnel_silent(t, now) : is_blocked(t, now);
+
+    if (!is_needed || gn_group_is_closing(&t->group)) {
         gn_uv_ws_close(ws, GN_WS_CODE_NORMAL, "the tunnel is no longer needed");
         return;
     }
+    if (t->ws)
+        leave_silent_server(t);
     t->ws = ws;
+    t->tunnelled = (struct silence){.ever_heard = true};
     t->has_sent_proof = false;
     t->failure_logged = false;
     t->failure[0] = '\0';
@@ -313,13 +354,23 @@ static bool make_client(struct gn_traversal_tunnel *t)
     return !err;
 }
 
+static bool should_skip_server(const struct gn_traversal_tunnel *t, const char *url)
+{
+    const gn_time_us now = gn_os_clock_boot();
+
+    for (size_t i = 0; t->ws && i < SILENT_MAX; i++)
+        if (now < t->silent[i].until && strcmp(url, t->silent[i].url) == 0)
+            return true;
+    return (t->ws && strcmp(url, t->url) == 0) || (now < t->refused_until && strcmp(url, t->refused_url) == 0);
+}
+
 static void connect_to_server(struct gn_traversal_tunnel *t, struct attempt *a, const char *host)
 {
     static const char *const protocols[] = {GN_TRAVERSAL_TUNNEL_PROTOCOL, NULL};
 
     a->tunnel = t;
     (void)snprintf(a->url, sizeof a->url, "wss://%s:%u/", host, PORT);
-    if (gn_os_clock_boot() < t->refused_until && strcmp(a->url, t->refused_url) == 0)
+    if (should_skip_server(t, a->url))
         return;
     const struct gn_uv_ws_client_config config = {.url = a->url,
                                                   .timeout_us = OPEN_WITHIN,
@@ -398,16 +449,16 @@ static void try_tunnel_servers(struct gn_traversal_tunnel *t, gn_time_us now)
 
 /* ---- Detecting whether UDP is blocked ---- */
 
-/* Chooses a peer for a direct probe, rotating through the routing table. LAN neighbours are skipped once one of them
- * has responded directly. */
-static bool choose_probe_target(const struct gn_traversal_tunnel *t, struct gn_contact *out)
+/* Chooses a peer for a probe, rotating through the routing table with `turn`. LAN neighbours are skipped once one of
+ * them has responded directly. */
+static bool choose_probe_target(const struct gn_traversal_tunnel *t, struct gn_contact *out, uint64_t turn)
 {
     struct gn_peer_info peers[GN_TRAVERSAL_TUNNEL_HOSTS_MAX];
     const size_t all = gn_overlay_peers(gn_host_overlay(t->config.host), peers, GN_TRAVERSAL_TUNNEL_HOSTS_MAX);
     const size_t len = all < GN_TRAVERSAL_TUNNEL_HOSTS_MAX ? all : GN_TRAVERSAL_TUNNEL_HOSTS_MAX;
 
     for (size_t i = 0; i < len; i++) {
-        *out = peers[(t->cookie + i) % len].contact;
+        *out = peers[(turn + i) % len].contact;
         if (!t->lan_heard || !is_neighbour(t, &out->addr))
             return true;
     }
@@ -420,7 +471,7 @@ static void probe_directly(struct gn_traversal_tunnel *t, gn_time_us now)
     struct gn_contact peer;
 
     t->udp_at = gn_time_add(now, gn_delay_doubled(PROBE_FIRST, t->direct_probes++, PROBE_LAST));
-    if (!choose_probe_target(t, &peer))
+    if (!choose_probe_target(t, &peer, t->cookie))
         return;
     gn_uv_udp_flush(t->udp);
     t->bypass = true;
@@ -443,6 +494,20 @@ bool gn_traversal_tunnel_answered(struct gn_traversal_tunnel *t, uint64_t cookie
     return true;
 }
 
+/* A silent tunnel stays open until another one has opened, because its server may be the only one. It is probed first,
+ * because the unanswered packets may have gone to peers that have left. */
+static void check_tunnel(struct gn_traversal_tunnel *t, gn_time_us now)
+{
+    struct gn_contact peer;
+
+    if (is_tunnel_silent(t, now))
+        try_tunnel_servers(t, now);
+    else if (t->ws && t->tunnelled.sent >= SENT_MIN &&
+             gn_time_sub(now, t->tunnelled.since) > BLOCKED_AFTER_TRAFFIC / 2U &&
+             choose_probe_target(t, &peer, now / GN_SECONDS(1)))
+        gn_host_probe(t->config.host, ~t->cookie, &peer); /* The response must not count as a direct one. */
+}
+
 void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
 {
     const gn_time_us now = gn_os_clock_boot();
@@ -453,6 +518,7 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
     if (gn_traversal_tunnel_url(t)) {
         if (now >= t->udp_at)
             probe_directly(t, now);
+        check_tunnel(t, now);
     } else if (is_blocked(t, now)) {
         if (t->turn)
             gn_traversal_turn_begin(t->turn);

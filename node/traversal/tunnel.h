@@ -2,7 +2,7 @@
  *
  * If packets are sent and none arrives, the service tries the configured TURN server (turn.h), and tries known nodes
  * on TCP port 443 (tunnel_server.h). To the host, an open tunnel looks like UDP behind a restrictive NAT. Direct UDP
- * is probed periodically, and the tunnel is closed when UDP works again.
+ * is probed periodically, and the tunnel is closed when UDP works again. A tunnel that forwards nothing is replaced.
  *
  * Packets to LAN neighbours bypass the tunnel, and their responses do not count as proof that UDP works. Connections
  * to a tunnel server honor the environment variables https_proxy and no_proxy. All functions must be called on the

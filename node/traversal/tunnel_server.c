@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/check.h"
+#include "base/fair_pool.h"
 #include "base/list.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
@@ -21,6 +23,8 @@
 #define SEGMENT_MAX 1220
 #define DRAIN GN_MS(500)
 #define PROOF_TIMEOUT_MS 10000U
+/* The limit on all clients. Even a full server has room for clients that have not proved their membership yet. */
+#define CLIENTS_MAX (GN_TUNNEL_SERVER_MAX + 64U)
 #define IDLE_TIMEOUT GN_SECONDS(10) /* How long a TCP connection may stay open without a request. */
 
 struct client {
@@ -162,8 +166,40 @@ bool gn_tunnel_server_send(struct gn_tunnel_server *e, const struct gn_udp_packe
     return false;
 }
 
+/* Chooses the tunnel that a full server closes for a new tunnel from `group`, or returns NULL if the new one must be
+ * refused. A subnet loses its newest tunnel. With a network key, the tunnels without the key's proof count as one
+ * subnet, which loses its oldest tunnel, so that a new client has time for its proof. */
+static struct client *choose_evicted_tunnel(const struct gn_tunnel_server *e, uint64_t group)
+{
+    struct gn_fair_place places[GN_TUNNEL_SERVER_MAX + 1U] = {{.holder = group, .size = 1, .rank = UINT64_MAX}};
+    size_t len = 1;
+
+    GN_LIST_FOR (n, &e->clients) {
+        struct client *g = GN_CONTAINER_OF(n, struct client, node);
+        const bool lacks_proof = e->config.has_network_key && !g->has_proved_key;
+        if (!g->udp)
+            continue;
+        GN_CHECK(len < GN_ARRAY_LEN(places));
+        places[len] = (struct gn_fair_place){
+            .holder = lacks_proof ? 0 : g->group, .size = 1, .rank = lacks_proof ? UINT64_MAX - len : len, .item = g};
+        len++;
+    }
+    return gn_fair_pool_choose(places, len);
+}
+
+static bool is_server_full(const struct gn_tunnel_server *e)
+{
+    return gn_tunnel_server_len(e) == GN_TUNNEL_SERVER_MAX;
+}
+
 static void admit_client(struct client *g)
 {
+    if (is_server_full(g->parent)) {
+        struct client *evicted = choose_evicted_tunnel(g->parent, g->group);
+        dismiss_client(evicted ? evicted : g, GN_WS_CODE_GOING_AWAY, "too many tunnels");
+        if (!evicted)
+            return;
+    }
     if (open_port(g))
         dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
     else if (g->parent->config.has_network_key &&
@@ -245,7 +281,7 @@ static size_t connection_limit(void *app, const struct gn_addr *peer)
 }
 
 /* Makes space for a new client from the subnet `group` if necessary, by disconnecting a client that has not proved
- * its membership. Returns false if the limit is reached and all clients that count towards it are verified members. */
+ * its membership. Returns false if the subnet is at its limit, or if admit_client would refuse the client. */
 static bool make_room(struct gn_tunnel_server *e, uint64_t group)
 {
     size_t all = 0, in_group = 0;
@@ -255,7 +291,9 @@ static bool make_room(struct gn_tunnel_server *e, uint64_t group)
         all++;
         in_group += g->group == group && !g->has_proved_key;
     }
-    if (all < GN_TUNNEL_SERVER_MAX && in_group < GN_TUNNEL_SERVER_PER_GROUP)
+    if (is_server_full(e) && !choose_evicted_tunnel(e, group))
+        return false;
+    if (all < CLIENTS_MAX && in_group < GN_TUNNEL_SERVER_PER_GROUP)
         return true;
     struct client *unproved = oldest_unproved(e, in_group < GN_TUNNEL_SERVER_PER_GROUP ? NULL : &group);
 

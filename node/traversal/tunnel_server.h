@@ -2,7 +2,8 @@
  *
  * Each client connects with a WebSocket over TLS, and gets its own UDP port once it has sent a query that proves its
  * membership of the network. A client without that proof is disconnected after 10 seconds, or earlier if a new
- * client needs its slot. transport/nat/relay/tunnel.h defines which packets are forwarded.
+ * client needs its slot. On a full server, the subnet with the most tunnels loses one.
+ * transport/nat/relay/tunnel.h defines which packets are forwarded.
  *
  * All functions must be called on the event loop's thread. gn_tunnel_server_close frees the server asynchronously
  * and then calls `closed`.

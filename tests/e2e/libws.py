@@ -15,8 +15,8 @@ class Closed(Exception):
 
 
 class WebSocket:
-    def __init__(self, port, path="/", extensions="", timeout=20, fields=None):
-        self.sock = socket.create_connection(("127.0.0.1", port), timeout)
+    def __init__(self, port, path="/", extensions="", timeout=20, fields=None, sock=None):
+        self.sock = sock or socket.create_connection(("127.0.0.1", port), timeout)
         self.got = b""
         key = base64.b64encode(os.urandom(16))
         lines = [f"GET {path} HTTP/1.1", f"Host: 127.0.0.1:{port}", "Connection: Upgrade", "Upgrade: websocket",
