@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "transport/traversal/obstacle.h"
 
@@ -519,25 +520,30 @@ static bool is_ending(const struct gn_bridge *b)
 
 /* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind can
  * starve the other. */
-static bool node_has_capacity(const struct gn_bridges *all, bool inbound)
+static bool node_has_capacity(const struct gn_bridges *all, bool inbound, size_t reserve)
 {
     const size_t same_direction = inbound ? all->inbound_len : all->len - all->inbound_len;
-    return all->len < all->max && same_direction < all->max - all->max / 4;
+    return all->len < all->max + reserve && same_direction < all->max - all->max / 4 + reserve;
 }
 
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound)
 {
     const size_t per_peer = GN_BRIDGES_PER_PEER + (inbound ? INBOUND_SLACK : 0);
-    size_t same_peer = 0, same_service = 0, opening = 0;
-    if (!node_has_capacity(all, inbound))
+    const size_t node_reserve = gn_min(GN_BRIDGES_RESERVE, all->max / 8U);
+    size_t same_peer = 0, same_service = 0, all_callers = 0, opening = 0;
+    if (!node_has_capacity(all, inbound, node_reserve))
         return false;
     GN_LIST_FOR (n, &all->list) {
         const struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
         const bool same = b->inbound == inbound && gn_id_eq(&b->peer, peer);
         same_peer += same && !is_ending(b);
         same_service += same && !is_ending(b) && strcmp(b->request.name, service) == 0;
+        all_callers += inbound && b->inbound && strcmp(b->request.name, service) == 0;
         opening += same && !b->open && !inbound;
     }
+    /* One ticket admits any number of ids, so the node's reserve counts the streams of all callers of a service. */
+    if ((inbound ? all_callers : same_service) >= FEW_STREAMS && !node_has_capacity(all, inbound, 0))
+        return false;
     const size_t reserve = same_service < FEW_STREAMS ? GN_BRIDGES_RESERVE : 0;
     return same_peer < per_peer + reserve && opening < GN_BRIDGES_OPENING_MAX + reserve;
 }

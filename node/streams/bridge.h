@@ -29,8 +29,9 @@
 #define GN_BRIDGES_PER_PEER 192U
 /* Maximum number of outbound streams to one peer that may be waiting for the peer to accept them. */
 #define GN_BRIDGES_OPENING_MAX 48U
-/* Beyond each of the two limits above, this many streams are reserved for services that have few streams. A hung
- * service therefore cannot lock out the other services of its peer. */
+/* Beyond each of the three limits above, this many streams are reserved for services that have few streams. A hung or
+ * crowded service therefore cannot lock out the other services. The node's reserve is at most an eighth of its limit.
+ */
 #define GN_BRIDGES_RESERVE 16U
 /* Maximum number of dials that wait until the limits above allow another stream. */
 #define GN_BRIDGES_WAITING_MAX 2048U

@@ -16,6 +16,7 @@ import struct
 import subprocess
 import threading
 
+from libdays import start_with_open_files
 from libstreams import WAIT, Command, Echo, accept, echoes, expose, forward, is_reset, listener, read_all
 from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
@@ -208,6 +209,30 @@ def connections_beyond_the_limit_wait_their_turn():
                 conn.close()
             check(all(echoes(conn) for conn in conns[192:]), "the waiting connections were not served")
             swarm.drain()
+
+
+def the_callers_of_one_service_lock_out_neither_other_services_nor_forwards():
+    with Swarm() as swarm:
+        first, second, owner = swarm.start(3)
+        server = start_with_open_files(swarm, 256)  # The node then has 128 streams, of which 96 may be inbound.
+        echo = Echo().target
+        for node in first, second, owner:
+            succeeds(node.cli("ping", server.address))
+        with expose(server, "web", echo, "--allow", first.id, "--allow", second.id), expose(server, "ssh", echo, "--allow", owner.id), \
+                expose(owner, "echo", echo, "--allow", server.id), forward(first, "0", server.id, "web") as web, \
+                forward(server, "0", owner.id, "echo") as outbound:
+            conns = [web.connect() for _ in range(96)]
+            check(all(map(echoes, conns)), "no echo")
+            check(second.cli("pipe", server.id, "web", stdin=b"x").returncode != 0, "a further id has used the reserve")
+            conns += [outbound.connect() for _ in range(32)]
+            check(all(map(echoes, conns)) and len(open_streams(server)) == 128, "the forward has lost its quarter")
+            check(succeeds(owner.cli("pipe", server.id, "ssh", stdin=b"x")) == b"x", "the other service is locked out")
+            with forward(server, "0", owner.id, "echo") as port:
+                waiting = port.connect()
+                port.says("too many streams")
+                conns.pop().close()
+                check(echoes(waiting), "the waiting connection was not served")
+        swarm.drain()
 
 
 @extended
@@ -501,6 +526,7 @@ if __name__ == "__main__":
          the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
          a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,
          a_hung_service_neither_locks_out_others_nor_keeps_closed_clients,
+         the_callers_of_one_service_lock_out_neither_other_services_nor_forwards,
          a_target_may_have_a_full_backlog_or_listen_on_ipv6_localhost, the_first_stream_after_the_servers_crash_arrives_once,
          a_pipe_succeeds_only_if_the_other_pipe_has_written_everything,
          a_forward_waits_for_its_port_a_target_may_be_a_name_and_a_guest_gets_a_separate_ticket,
