@@ -474,7 +474,7 @@ static const struct gn_cli_option receive_options[] = {
     GN_TEMP_NODE_OPTIONS,
     GN_SUPERVISOR_OPTION,
     GN_WEB_OPTIONS,
-    {"max-size", 0, "SIZE", "with --web: refuse uploads beyond this total size"},
+    {"max-size", 0, "SIZE", "with --web: refuse uploads beyond this total size (4 KiB a folder)"},
     {0},
 };
 

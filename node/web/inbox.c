@@ -17,6 +17,7 @@
 
 #define LISTS_MAX 2U /* Maximum number of lists that are being received, each of which is held in memory. */
 #define MESSAGE_MAX 256U
+#define FOLDER_BYTES UINT64_C(4096) /* A folder counts as this size towards `size_max`. */
 
 /* A request that writes a slice. It outlives its exchange while the file is being committed. */
 struct gn_web_upload {
@@ -46,12 +47,25 @@ static void respond_json(struct gn_exchange *x, unsigned status, struct gn_slice
 
 /* ---- Batches ---- */
 
+/* A stalled request may still have the part file open, which would keep its disk space in use. */
+static void delete_part(const struct gn_web_inbox *in, const char *part)
+{
+    struct stat st;
+    const int fd = openat(in->destination.fd, part, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    (void)unlinkat(in->destination.fd, part, 0);
+    if (fd < 0)
+        return;
+    if (fstat(fd, &st) == 0 && st.st_nlink == 0)
+        (void)!ftruncate(fd, 0);
+    (void)close(fd);
+}
+
 static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, struct gn_web_file *file)
 {
     char part[GN_WEB_PART_NAME_MAX];
     gn_web_destination_name_part(part, &in->destination, b->number, (size_t)(file - b->selection.files));
     if (file->has_part)
-        (void)unlinkat(in->destination.fd, part, 0);
+        delete_part(in, part);
     b->stored -= file->stored;
     file->stored = file->checksum = 0;
     file->has_part = false;
@@ -59,12 +73,13 @@ static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, 
 
 static void release_if_ended(const struct gn_web_inbox *in, struct gn_web_batch *b)
 {
-    if (b->state < GN_WEB_BATCH_DONE || b->uploads > 0)
+    if (b->state < GN_WEB_BATCH_DONE)
         return;
     for (size_t i = 0; i < b->selection.len; i++)
         if (b->selection.files[i].has_part)
             discard_part(in, b, &b->selection.files[i]);
-    gn_web_selection_fini(&b->selection);
+    if (b->uploads == 0)
+        gn_web_selection_fini(&b->selection);
 }
 
 /* Removes the unfinished files among the first `len` files of `b` from the shortfall. */
@@ -202,21 +217,36 @@ static void respond_batch(struct gn_exchange *x, const struct gn_web_batch *b)
     respond_json(x, 200, gn_slice_str(json));
 }
 
+static uint64_t uncounted_folders(const struct gn_web_root *root)
+{
+    return root->folders > root->counted_folders ? root->folders - root->counted_folders : 0U;
+}
+
+/* Returns the size of the files and folders that `s` will add to the inbox's totals. */
+static uint64_t outstanding_size(const struct gn_web_selection *s)
+{
+    uint64_t size = 0;
+    for (size_t i = 0; i < s->len; i++)
+        size += s->files[i].is_done ? 0U : s->files[i].size;
+    for (size_t i = 0; i < s->roots_len; i++)
+        size += FOLDER_BYTES * uncounted_folders(&s->roots[i]);
+    return size;
+}
+
 /* Returns 0 if the files fit, and otherwise a status and a sentence in `why`. */
 static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX], const struct gn_web_batch *added)
 {
     const struct gn_web_selection *s = &added->selection;
-    const uint64_t needed = s->total - added->stored;
+    const uint64_t needed = outstanding_size(s);
     char size[GN_UNITS_TEXT_MAX], limit[GN_UNITS_TEXT_MAX];
     const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
-    uint64_t promised = in->bytes_done, held = s->len;
+    uint64_t promised = in->bytes_done + FOLDER_BYTES * in->folders, held = s->len;
     for (size_t i = 0; i < in->len; i++) {
         const struct gn_web_batch *b = in->batches[i];
-        for (size_t k = 0; b->state == GN_WEB_BATCH_ACCEPTED && k < b->selection.len; k++)
-            promised += b->selection.files[k].is_done ? 0U : b->selection.files[k].size;
+        promised += b->state == GN_WEB_BATCH_ACCEPTED ? outstanding_size(&b->selection) : 0U;
         held += b->selection.len;
     }
-    const uint64_t allowed = in->size_max - promised;
+    const uint64_t allowed = in->size_max > promised ? in->size_max - promised : 0U;
     gn_units_show_size(size, needed);
     gn_units_show_size(limit, allowed);
     (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.", size, limit,
@@ -228,7 +258,7 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
     if (in->len == GN_WEB_BATCHES_MAX || held > GN_WEB_SELECTION_FILES_MAX)
         return 413;
     (void)snprintf(why, MESSAGE_MAX, "The disk has too little free space for %s.", size);
-    return gn_web_destination_check_space(&in->destination, needed + pending.total - pending.stored,
+    return gn_web_destination_check_space(&in->destination, s->total - added->stored + pending.total - pending.stored,
                                           s->len + s->folders + pending.files_left)
                ? 507
                : 0;
@@ -478,6 +508,9 @@ static enum gn_err choose_target(struct gn_web_upload *u)
     const char *rest = u->file->path + strcspn(u->file->path, "/");
     name_root(name, u->batch, root);
     const enum gn_err err = root->is_folder && !root->folder ? begin_folder(u->inbox, root, name) : GN_OK;
+    const uint64_t folders = err ? 0U : uncounted_folders(root);
+    u->inbox->folders += folders;
+    root->counted_folders += (uint32_t)folders;
     (void)snprintf(u->commit.target, sizeof u->commit.target, "%s/%s%s", u->inbox->destination.path,
                    root->folder ? root->folder->name : name, rest);
     u->commit.root_len = root->is_folder ? strlen(u->commit.target) - strlen(rest) : 0U;

@@ -46,7 +46,7 @@ struct gn_web_inbox_events {
 struct gn_web_inbox {
     struct gn_web_destination destination;
     struct gn_group *group;
-    uint64_t size_max; /* The limit on the total size of all batches. */
+    uint64_t size_max; /* The limit on the total size of all batches, in which a folder counts as 4 KiB. */
     const struct gn_web_inbox_events *events;
     void *data;
     struct gn_web_batch *batches[GN_WEB_BATCHES_MAX];
@@ -57,6 +57,7 @@ struct gn_web_inbox {
     size_t files_done;
     bool has_unnamed_folder; /* A complete folder could not be given its final name. */
     uint64_t bytes_done;
+    uint64_t folders;      /* The number of folders in all roots that have been started on the disk. */
     gn_time_us written_at; /* The time at which data last arrived. */
 };
 

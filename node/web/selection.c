@@ -68,9 +68,9 @@ static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice 
     return GN_OK;
 }
 
-static size_t count_new_folders(const char *path, const char *previous)
+static uint32_t count_new_folders(const char *path, const char *previous)
 {
-    size_t count = 0;
+    uint32_t count = 0;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
         count += !previous || strncmp(path, previous, (size_t)(slash - path) + 1U) != 0;
     return count;
@@ -92,6 +92,9 @@ static enum gn_err assign_root(struct gn_web_selection *s, struct gn_map *folder
         s->roots[s->roots_len++] = (struct gn_web_root){.first = (uint32_t)s->len - 1U, .is_folder = slash != NULL};
     if (index)
         *(uint32_t *)index = file->root;
+    const uint32_t added = count_new_folders(file->path, s->len > 1U ? file[-1].path : NULL);
+    s->folders += added;
+    s->roots[file->root].folders += added;
     s->roots[file->root].files++;
     s->roots[file->root].size += file->size;
     return GN_OK;
@@ -111,8 +114,6 @@ static enum gn_err decode_line(struct gn_web_selection *s, struct gn_map *folder
     if (!file.path)
         return GN_E_NO_MEMORY;
     s->total += file.size;
-    const char *previous = s->len > 0 ? s->files[s->len - 1U].path : NULL;
-    s->folders += count_new_folders(path, previous);
     s->files[s->len++] = file;
     return assign_root(s, folders);
 }
@@ -192,6 +193,7 @@ uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_w
         if (root->files_done != origin->files_done || (!origin->folder && root->files_done != root->files))
             root->files_done = 0;
         root->folder = root->files_done > 0 ? origin->folder : NULL;
+        root->counted_folders = root->files_done > 0 ? origin->counted_folders : 0U;
     }
     for (struct gn_web_file *file = s->files; file < s->files + s->len; file++) {
         file->is_done = file->is_done && s->roots[file->root].files_done > 0;

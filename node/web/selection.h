@@ -38,6 +38,8 @@ struct gn_web_root {
     uint64_t size;
     uint32_t first, files; /* The index of its first file, and the number of its files. */
     bool is_folder;
+    uint32_t folders;         /* The root's share of the selection's `folders`. */
+    uint32_t counted_folders; /* The number of folders that the owner has already counted for this root. */
     uint32_t files_done;
     struct gn_web_incomplete_folder *folder; /* NULL unless the folder exists under its temporary name. */
 };

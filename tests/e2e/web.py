@@ -348,10 +348,27 @@ def an_upload_resumes_and_cannot_exceed_its_size():
         check(read_tree(alice.home / "in") == {"big": data, "other": b"other"}, f"stored: {list(read_tree(alice.home / 'in'))}")
 
 
+def folders_and_stalled_uploads_cannot_exceed_the_size():
+    with computer() as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", str(100000 + 3 * 4096), *LOOPBACK)
+        visitor = Visitor(url).enter()
+        check("accepts only" in visitor.announce([("d/" * 28 + "empty", 0)], expect=413), "no reason")
+        batch = visitor.announce([("a/b/c/skipped", 0), ("a/b/c/empty", 0), ("big", 100000)])["batch"]
+        visitor.put(batch, 1, b"")
+        stalled = visitor.start("PUT", f"batches/{batch}/2?offset=0", bytes(99999), {"Content-Length": "100000"})
+        wait_for("the bytes", lambda: json.loads(visitor.ask("GET", f"batches/{batch}/2").body)["stored"] == 99999)
+        with next(path for path in (alice.home / "in").glob(".*.ghostnet-part") if path.is_file()).open("rb") as part:
+            visitor.upload([("retry", bytes(100000))])
+            check(part.read() == b"", "the abandoned upload still uses the disk")
+        visitor.announce([("e/empty", 0)], expect=413)
+        stalled.close()
+        interrupt(alice, process, 1, "2 accepted files did not arrive")
+
+
 @extended
 def choosing_the_files_again_continues_the_upload():
     with computer() as alice:
-        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "20B", *LOOPBACK)
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "4116B", *LOOPBACK)
         visitor = Visitor(url).enter()
         batch = visitor.announce([("note", 4), ("trip/a", 3), ("trip/log", 5)])["batch"]
         for number, data in enumerate((b"note", b"abc", b"12")):
@@ -623,5 +640,6 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
+     folders_and_stalled_uploads_cannot_exceed_the_size,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
      a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download)
