@@ -560,7 +560,11 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .log = &n->log,
                                             .path = path,
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
-    if (!err && gn_spaces_marker_check(why, path))
+    /* A member of a fleet joins again, and is incomplete until it has synced. A sole founder would start an empty
+     * space. */
+    const bool joins_again =
+        gn_config_len(n->config, GN_CONF_JOIN_SPACE) > 0 && gn_config_number(n->config, GN_CONF_FOUNDERS) != 1;
+    if (!err && !joins_again && gn_spaces_marker_check(why, path))
         return GN_E_IO;
     if (!err) {
         gn_spaces_marker_warn(&n->log, path);

@@ -83,8 +83,8 @@ static enum gn_err check_folder_is_ours(const char *path)
         return gn_err_from_errno(errno);
     bool foreign = false, known = false;
     for (struct dirent *e; (e = readdir(dir));) {
-        if (e->d_name[0] == '.' || strcmp(e->d_name, "lost+found") == 0)
-            continue; /* A newly created file system contains lost+found. */
+        if (e->d_name[0] == '.' || strcmp(e->d_name, "lost+found") == 0 || strcmp(e->d_name, "spaces") == 0)
+            continue; /* A newly created file system contains lost+found, and `spaces` may be a mount point. */
         bool is_ours = false;
         for (size_t i = 0; i < GN_ARRAY_LEN(ours); i++)
             is_ours = is_ours || strcmp(e->d_name, ours[i]) == 0;

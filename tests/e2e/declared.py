@@ -127,6 +127,29 @@ def an_owner_with_a_new_disk_forgets_a_dead_member_by_its_host_name() -> None:
         wait_for("the other member", lambda: not lists_dead(living), 60)
 
 
+def a_member_joins_again_with_an_empty_disk_but_a_sole_founder_does_not_start() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm)
+        owner = start(swarm, 0, identity=keys / "identity.key", join_space=keys / "owner.ticket", founders=1)
+        member = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the first sync", lambda: is_ready(member), 60)
+        output(member, "kv", "put", "fleet/port", "5432", "--wait", "2")
+
+        def lose_disk(node: Node) -> None:
+            node.stop()
+            for file in Path(node.dir, "spaces").iterdir():
+                file.unlink()
+
+        lose_disk(member)
+        member.start().wait_ready()
+        wait_for("the second sync", lambda: is_ready(member), 60)
+        check(output(member, "kv", "get", "fleet/port") == "5432", "the key has returned")
+        check("spaces.store.missing" in Path(member.dir + ".log").read_text(), "the loss is logged")
+        lose_disk(owner)
+        result = run("run", "--data-dir", owner.dir, "--listen", "127.0.0.1:0", env=owner.env, timeout=20)
+        check(result.returncode == 1 and b"spaces.used" in result.stderr, f"the sole founder is refused: {result}")
+
+
 def a_setup_script_can_be_repeated() -> None:
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -461,6 +484,7 @@ def a_new_node_is_ready_without_a_file_that_the_fleet_has_lost() -> None:
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
          a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
+         a_member_joins_again_with_an_empty_disk_but_a_sole_founder_does_not_start,
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,

@@ -288,6 +288,20 @@ static void hidden_files_and_lost_and_found_are_nobodys(void **state)
     gn_datadir_close(&d);
 }
 
+static void the_mount_point_of_the_spaces_neither_prevents_nor_allows_a_first_start(void **state)
+{
+    struct gn_datadir d;
+    char why[GN_DATADIR_WHY_MAX], path[PATH_MAX];
+    assert_int_equal(gn_datadir_join(path, *state, "spaces"), GN_OK);
+    assert_int_equal(mkdir(path, 0700), 0);
+    write_file(*state, "notes.txt", "x", 0600);
+    assert_int_equal(gn_datadir_open(&d, why, *state), GN_E_CORRUPT);
+    assert_int_equal(gn_datadir_join(path, *state, "notes.txt"), GN_OK);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(gn_datadir_open(&d, why, *state), GN_OK);
+    gn_datadir_close(&d);
+}
+
 static void a_file_in_the_way_is_an_error(void **state)
 {
     struct gn_datadir d;
@@ -330,6 +344,7 @@ int main(void)
         TEST(group_may_enter_and_use_the_socket_alone),
         TEST(what_is_not_ours_is_refused_and_kept),
         TEST(hidden_files_and_lost_and_found_are_nobodys),
+        TEST(the_mount_point_of_the_spaces_neither_prevents_nor_allows_a_first_start),
         TEST(a_file_in_the_way_is_an_error),
         TEST(the_default_folder_follows_the_environment),
         TEST(a_lock_that_fails_is_no_running_node),
