@@ -108,15 +108,20 @@ TEST(changes_that_arrive_together_keep_their_times)
     assert_false(has(b, "app/ref"));
 }
 
-TEST(an_empty_file_never_waits_but_an_empty_directory_does)
+TEST(only_an_empty_lock_file_never_waits)
 {
-    put(a, "lock", "");
+    put(a, "index.lock", "");
+    put(a, "Cargo.lock", "c");
+    put(a, "init.py", "");
     assert_int_equal(ops(a).make_dir(&a->disk, "dir", 0), GN_OK);
     start_upload("pack", 0);
-    rm(a, "lock");
+    rm(a, "index.lock");
+    rm(a, "Cargo.lock");
+    rm(a, "init.py");
     rm(a, "dir");
     settle();
-    EXPECT_TREE(b, "dir/");
+    assert_true(has(b, "dir") && has(b, "Cargo.lock") && has(b, "init.py"));
+    assert_false(has(b, "index.lock"));
 }
 
 TEST(a_file_replaces_a_directory_in_which_only_a_deep_entry_waits)
@@ -425,7 +430,7 @@ static const struct CMUnitTest tests[] = {
     CASE(pruned_objects_and_their_directory_wait_for_their_pack_but_not_for_a_video),
     CASE(a_removal_waits_for_all_related_downloads_but_for_no_later_download),
     CASE(changes_that_arrive_together_keep_their_times),
-    CASE(an_empty_file_never_waits_but_an_empty_directory_does),
+    CASE(only_an_empty_lock_file_never_waits),
     CASE(a_file_replaces_a_directory_in_which_only_a_deep_entry_waits),
     CASE(an_entry_without_a_time_is_related_to_all_changes_of_its_writer),
     CASE(a_lost_version_does_not_hold_back_the_member_that_publishes_it_again),

@@ -42,14 +42,21 @@ void gn_folder_removals_reset(struct gn_folder_removals *r)
     r->needs_pass = r->needs_check = false;
 }
 
+/* A lock file that outlived its owner would block programs such as git. Other empty files belong to their project. */
+static bool is_lock_file(const struct gn_folder_row *row)
+{
+    const char *extension = strrchr(row->path, '.');
+    return row->base.content.kind == GN_FOLDER_FILE && row->base.content.length == 0 && extension &&
+           strcmp(extension, ".lock") == 0;
+}
+
 void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_row *row,
                               const struct gn_folder_record *record, uint64_t writer, gn_wall_s published_at)
 {
     struct gn_folder_store *s = x->store;
     const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
-    const bool is_empty_file = row->base.content.kind == GN_FOLDER_FILE && row->base.content.length == 0;
     const bool removes = record->content.kind == GN_FOLDER_ABSENT && gn_folder_plan_is_removed(&plan, row) &&
-                         !is_empty_file && !gn_folder_path_is_rules(row->path) &&
+                         !is_lock_file(row) && !gn_folder_path_is_rules(row->path) &&
                          !gn_folder_problems_has(s, GN_FOLDER_T_LEAVING, row->path);
     /* A writer gives rank 0 to the versions that it rescues for other authors, and may never have their content. */
     if (!removes && !(record->rank > 0 && gn_folder_plan_needs_content(&plan) &&

@@ -37,7 +37,7 @@ bool gn_folder_removals_advance(struct gn_folder_removals *r, gn_time_us now);
 gn_time_us gn_folder_removals_deadline(const struct gn_folder_removals *r);
 
 /* Lists a record that was just merged into the row, if that record causes a download or a removal. The removal of an
- * empty file is not listed. `published_at` is 0 if the time is unknown. */
+ * empty file whose name ends in ".lock" is not listed. `published_at` is 0 if the time is unknown. */
 void gn_folder_removals_track(struct gn_folder_index *x, const struct gn_folder_row *row,
                               const struct gn_folder_record *record, uint64_t writer, gn_wall_s published_at);
 /* Returns the serial number that dates the arrival of the path's waiting removal, or 0 if no removal waits. */
