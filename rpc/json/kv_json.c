@@ -42,6 +42,8 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
         const json_t *value = json_object_iter_value(at);
         const bool is_string = !strcmp(name, "key") || !strcmp(name, "value") || !strcmp(name, "value_base64");
         const bool is_number = !strcmp(name, "ttl") || !strcmp(name, "expires") || !strcmp(name, "version");
+        if (!strcmp(name, "writer") || !strcmp(name, "writer_name") || !strcmp(name, "written_ms"))
+            continue; /* `kv get --json` prints these fields, which describe the earlier write. */
         if (!is_string && !is_number)
             return reject(f, "unknown field: expected only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\" "
                              "and \"version\"");

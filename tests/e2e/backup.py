@@ -304,6 +304,8 @@ def a_backup_of_a_stopped_node_waits_for_another_backup():
         phrase = write(pathlib.Path(swarm.dir, "phrase"), b"correct horse battery\n")
         with open(pathlib.Path(node.dir, "lock"), "r+") as lock:
             fcntl.lockf(lock, fcntl.LOCK_EX)
+            done = node.cli("backup", f"{swarm.dir}/backup", "--passphrase-file", str(phrase), "--timeout", "200ms")
+            check(done.returncode == 5 and b"locked until the timeout" in done.stderr, f"{done}")
             threading.Timer(1, fcntl.lockf, [lock, fcntl.LOCK_UN]).start()
             say(node, "backup", pathlib.Path(swarm.dir, "backup"), "--passphrase-file", phrase)
 

@@ -292,6 +292,10 @@ def import_reads_files_as_people_write_them():
         pairs = node.cli("kv", "export", "--space", one, "--format", "env").stdout
         check(node.cli("kv", "put", "--from", "-", "--space", two, stdin=pairs).returncode == 0, f"{pairs}")
         check(exported(node, two) == expected, f"{pairs}")
+        line = node.cli("kv", "get", "--space", one, "B", "--json").stdout
+        put(node, two, "B", "changed")
+        check(b'"written_ms"' in line and node.cli("kv", "import", "--space", two, stdin=line).returncode == 0, f"{line}")
+        check(exported(node, two) == expected, f"{line}")
         for bad in (b"novalue", b"[section]", b"=1", b'a="open', b'a="x" y', b"\xff=1", b"a=\0", b"k" * 224 + b"=1", b"a=" + b"v" * 65472,
                     b'{"key": "a"}', b'{"key": "a", "value": 1}', b'{"key": "a", "value": "", "vaule": ""}', b'{"key": "a",'):
             done = node.cli("kv", "import", "-", "--space", three, stdin=b"good=1\n\n" + bad + b"\n")

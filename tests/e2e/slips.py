@@ -107,7 +107,9 @@ def an_unknown_space_name_is_questioned():
             code, screen = on_terminal(node, "kv", *args)
             check(code == 0 and "warning" not in screen, f"{args}: {code} {screen!r}")
         for options in ((), ("-q",), ("--json",)):
-            check("'script' is not the name of a space" in ok(node, "kv", "put", "script/x", "v", *options)[1], f"{options}: silent")
+            warning = ok(node, "kv", "put", "script/x", "v", *options)[1]
+            check("'script' is not the name of a space" in warning, f"{options}: silent")
+            check("continues without asking" in warning and "anyway" not in warning, f"{options}: {warning}")
         check(own_keys(node) == ["PASSWORD", "agreed/x", "before/spaces", "meant/x", "plain", "script/x"], own_keys(node))
 
 

@@ -24,11 +24,13 @@ static int open_terminal(void)
     return -1;
 }
 
+/* Without a terminal, the command continues, so its warning must not imply that nothing was stored. */
 static int confirm(const char *risk, const char *advice)
 {
     const int fd = open_terminal();
     if (fd < 0) {
-        gn_cli_warn("%s. %s", risk, advice);
+        gn_cli_warn("%s. The command continues without asking, so replace any secret that it publishes. %s", risk,
+                    advice);
         return GN_EXIT_DONE;
     }
     gn_prompt_print("warning: %s. Continue?", risk);
@@ -62,7 +64,7 @@ int gn_cli_confirm_own_key(struct gn_cli *cli, const char *key)
                    "'%s' is not the name of a space, so the value becomes one of this node's own keys, "
                    "which " GN_CLI_NETWORK_READS,
                    prefix);
-    return confirm(risk, "See 'ghostnet kv space list' for the names, or pass --space own to store the key anyway");
+    return confirm(risk, "See 'ghostnet kv space list' for the names, or pass --space own if you mean an own key");
 }
 
 int gn_cli_confirm_own_import(struct gn_cli *cli)

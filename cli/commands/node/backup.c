@@ -318,15 +318,15 @@ static int save_stopped(const struct gn_cli *cli, json_t *report, struct gn_back
  * to another backup. */
 static int find_node(struct gn_cli *cli, bool *is_running)
 {
-    const gn_time_us until = gn_os_clock_now() + LOCK_WAIT;
+    const gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : LOCK_WAIT);
     while (!(*is_running = gn_cli_has_node(cli)) && gn_datadir_is_locked(cli->data_dir)) {
         if (!cli->client)
             return GN_EXIT_FAILED; /* gn_cli_has_node has reported why the socket is unusable. */
         if (gn_os_clock_now() > until)
             return gn_cli_fail(GN_EXIT_TIMEOUT,
                                "cannot back up %s: another backup, or a node that does not respond, has kept the "
-                               "folder locked for two minutes",
-                               cli->data_dir);
+                               "folder locked %s",
+                               cli->data_dir, cli->timeout_us ? "until the timeout" : "for two minutes");
         (void)usleep(LOCK_POLL_US);
     }
     return GN_EXIT_DONE;
