@@ -34,7 +34,8 @@ struct gn_ws_terms {
     const char *const *protocols; /* NULL-terminated list of subprotocols in order of preference, or NULL. */
     /* The compression options. `on` enables permessage-deflate. The window size fields limit each side's window to
      * between 9 and 15 bits, and 0 means 15. Setting a no_takeover flag requires that side to reset its compression
-     * context after every message. */
+     * context after every message. A peer can delay the event loop with highly compressed messages, so lower
+     * `message_max` or leave compression off for untrusted peers. */
     struct gn_ws_deflate_params deflate;
 };
 
