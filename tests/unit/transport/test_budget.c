@@ -203,7 +203,7 @@ static void a_peer_obeys_a_limit_at_which_one_window_takes_twenty_seconds(void *
     uint64_t wire = 0;
     (void)state;
     const gn_time_us took = transfer_time(1, &(struct gn_budget_limits){.all = {0, 3000}}, 500000, &wire);
-    assert_in_range(wire, 500000, 3000 * took / GN_SECONDS(1) + 2U * 65536U);
+    assert_in_range(wire, 500000, 3000 * took / GN_SECONDS(1) + 131072U);
 }
 
 static gn_time_us time_until_ready(struct gn_budget *b, const struct gn_id *peer)
