@@ -1,6 +1,9 @@
 /* tests/unit/node/test_spaces_restart.c - when a restarted member delays or refuses conditional writes. */
+#include "base/os_clock.h"
+#include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/restart.h"
 #include "tests/support/gn_cmocka.h"
+#include "tests/support/spaces_world.h"
 
 #define NEVER GN_TIME_NEVER
 
@@ -60,11 +63,96 @@ static void only_an_entry_from_the_absence_is_missed_unless_a_clock_is_wrong(voi
             fail_msg("row %zu: expected the result %d", i, rows[i].expected);
 }
 
+static struct spaces_world sw;
+static struct gn_id space;
+
+static int start(void **state)
+{
+    static struct spaces_answer answer;
+    (void)state;
+    spaces_world_start(&sw, NULL);
+    assert_int_equal(spaces_make(&sw, 0, &answer, false), GN_OK);
+    space = answer.space.id;
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    spaces_world_end(&sw);
+    return 0;
+}
+
+static void hear_from(uint8_t number, bool has_synced)
+{
+    const struct gn_contact peer = {.id = {{number}}};
+    struct gn_members *members = spaces_parts(&sw, 0, &space).members;
+    gn_members_add(members, &peer);
+    gn_members_heard(members, &peer.id, GN_MS(1));
+    if (has_synced)
+        gn_members_synced(members, &peer.id, &(struct gn_member_sync){.refused_here = GN_KV_REFUSALS});
+}
+
+static void store_absence(uint8_t format, uint64_t from_ms)
+{
+    uint8_t note[9] = {format};
+    gn_store_u64(note + 1, from_ms);
+    assert_int_equal(
+        gn_replica_set_urgent_note(spaces_parts(&sw, 0, &space).replica, "absent-from", gn_slice_of(note, sizeof note)),
+        GN_OK);
+}
+
+/* Restarts the member, and returns the stored start of its absence. */
+static uint64_t restart_member(void)
+{
+    struct gn_slice note;
+    spaces_member_stop(&sw, 0);
+    spaces_member_start(&sw, 0);
+    assert_int_equal(gn_replica_note(spaces_parts(&sw, 0, &space).replica, &note, "absent-from"), GN_OK);
+    assert_int_equal(note.len, 9);
+    assert_int_equal(note.data[0], 1);
+    return gn_load_u64(note.data + 1);
+}
+
+static void a_stop_keeps_the_older_absence_until_the_member_has_caught_up(void **state)
+{
+    (void)state;
+    store_absence(1, 5000);
+    hear_from(1, false);
+    assert_int_equal(restart_member(), 5000);
+    hear_from(1, true);
+    hear_from(2, false);
+    assert_int_equal(restart_member(), 5000);
+    const uint64_t before_ms = gn_os_clock_wall_ms();
+    hear_from(1, true);
+    hear_from(2, true);
+    const uint64_t from_ms = restart_member(); /* The conversion between the clocks rounds by a millisecond. */
+    assert_in_range(from_ms, before_ms - 1U, gn_os_clock_wall_ms() + 1U);
+}
+
+static void an_absence_in_an_unknown_format_is_ignored(void **state)
+{
+    const struct gn_spaces_env env = {.alloc = gn_alloc_default()};
+    const struct gn_spaces_parts parts = spaces_parts(&sw, 0, &space);
+    (void)state;
+    for (uint8_t format = 1; format <= 2; format++) {
+        store_absence(format, 5000);
+        struct gn_first_sync *f =
+            gn_first_sync_new(&env, gn_replica_store(parts.replica), parts.replica, parts.members);
+        assert_non_null(f);
+        assert_int_equal(gn_first_sync_classify(f, 4999), format == 1 ? GN_RESTART_EARLIER : GN_RESTART_MISSED);
+        assert_int_equal(gn_first_sync_classify(f, 5000), GN_RESTART_MISSED);
+        gn_first_sync_free(f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_facts_decide_whether_requests_wait_or_fail),
         cmocka_unit_test(only_an_entry_from_the_absence_is_missed_unless_a_clock_is_wrong),
+        cmocka_unit_test_setup_teardown(a_stop_keeps_the_older_absence_until_the_member_has_caught_up, start, end),
+        cmocka_unit_test_setup_teardown(an_absence_in_an_unknown_format_is_ignored, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
