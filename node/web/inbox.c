@@ -249,8 +249,8 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
     const uint64_t allowed = in->size_max > promised ? in->size_max - promised : 0U;
     gn_units_show_size(size, needed);
     gn_units_show_size(limit, allowed);
-    (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.", size, limit,
-                   promised ? " more" : "");
+    (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.%s", size, limit,
+                   promised ? " more" : "", s->folders > 0 ? " Each folder counts as 4 KiB." : "");
     if (needed > allowed)
         return 413;
     (void)snprintf(why, MESSAGE_MAX, "A link accepts at most %u uploads, and at most %u files at a time.",
