@@ -182,6 +182,26 @@ def a_stop_during_the_refusals_does_not_shorten_the_absence():
 
 
 @extended
+def refusals_continue_while_the_slow_source_repeats_the_writes_of_a_faster_member():
+    with Swarm(PRIMARY) as swarm:
+        (sender, returned, helper), space = make_team(swarm, ["write", "write"])
+        returned.stop()
+        source = Client(sender.redis, space, token_of(sender))
+        source.pipeline(*(["SET", key, os.urandom(10000)] for key in range(600)), "WAIT 1 0")
+        helper.stop()
+        check(sender.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
+        returned.start().wait_ready()
+        client = Client(returned.redis, space, token_of(returned))
+        client.refuses("INCR n", "LOADING")
+        helper.start().wait_ready()
+        wait_for("the helper's entries", lambda: client.pipeline("DBSIZE") == [601], 30)
+        done = returned.cli("kv", "space", "wait", space, "--timeout", "12s")
+        check(done.returncode != 0 and b"still receiving" in done.stderr, f"the refusals have ended: {done}")
+        check(sender.cli("limits", "up=0").returncode == 0, "the limit was not removed")
+        check(returned.cli("kv", "space", "wait", space).returncode == 0, "the wait has failed")
+
+
+@extended
 def an_import_from_before_a_clean_stop_causes_no_refusal():
     with Swarm(PRIMARY) as swarm:
         (site, branch), space = make_team(swarm, ["write"])
@@ -313,6 +333,7 @@ if __name__ == "__main__":
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
          a_restarted_member_catches_up_before_it_uses_keys, a_member_refuses_only_conditions_while_it_receives_missed_writes,
          a_stop_during_the_refusals_does_not_shorten_the_absence, an_import_from_before_a_clean_stop_causes_no_refusal,
+         refusals_continue_while_the_slow_source_repeats_the_writes_of_a_faster_member,
          refusals_end_when_the_sender_dies_or_the_user_works_offline,
          commands_that_wait_do_not_run_after_their_client_has_closed_its_side, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

@@ -136,7 +136,7 @@ struct exchange {
     struct gn_overlap_sample sample;
     bool is_postponed;   /* True if either side has ended the sync with GN_SYNC_POSTPONED. */
     bool is_backlog;     /* True if the last stored entry precedes this node's absence (restart.h). */
-    bool follows_missed; /* True if the last received item was stored, and is from that absence. */
+    bool follows_missed; /* True if that entry and all items after it are from the absence. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -791,11 +791,21 @@ static void submit_verify_batch(struct exchange *m, bool may_finish)
     gn_verifier_submit(p, may_finish);
 }
 
+static bool is_from_absence(const struct exchange *m, const struct gn_kv_item *item)
+{
+    struct gn_kv_entry e;
+    for (unsigned i = 0; i < item->proof.size; i++)
+        if (item->entries[i].len > 0 && gn_kv_entry_decode(&e, item->entries[i]) == GN_OK)
+            return gn_first_sync_classify(m->space->first_sync, gn_kv_version_ms(e.version)) == GN_RESTART_MISSED;
+    return false;
+}
+
 static void receive_entry(struct exchange *m, struct gn_slice entry)
 {
     struct gn_intake in = {0};
     enum gn_err err = prepare_intake(m, &in, entry);
-    m->follows_missed = false;
+    /* A faster member may have delivered a part of the missed writes, and this sync may still have the rest. */
+    m->follows_missed = m->follows_missed && !err && is_from_absence(m, &in.item);
     const bool is_direct = !err && in.item.len >= DIRECT_GROUP_MIN;
     if (!err)
         err = is_direct ? store_intake(m, &in) : gn_intake_weigh(m->space->replica, &in);
