@@ -17,7 +17,10 @@
 
 #define LISTS_MAX 2U /* Maximum number of lists that are being received, each of which is held in memory. */
 #define MESSAGE_MAX 256U
-#define FOLDER_BYTES UINT64_C(4096) /* A folder counts as this size towards `size_max`. */
+/* A folder counts as this size towards `size_max`. The first folders are free, so that a limit which equals the size of
+ * the files admits an ordinary upload. */
+#define FOLDER_BYTES UINT64_C(4096)
+#define FREE_FOLDERS 1000U
 
 /* A request that writes a slice. It outlives its exchange while the file is being committed. */
 struct gn_web_upload {
@@ -222,35 +225,50 @@ static uint64_t uncounted_folders(const struct gn_web_root *root)
     return root->folders > root->counted_folders ? root->folders - root->counted_folders : 0U;
 }
 
-/* Returns the size of the files and folders that `s` will add to the inbox's totals. */
+/* Returns the size of the files that `s` will add to the inbox's totals. */
 static uint64_t outstanding_size(const struct gn_web_selection *s)
 {
     uint64_t size = 0;
     for (size_t i = 0; i < s->len; i++)
         size += s->files[i].is_done ? 0U : s->files[i].size;
-    for (size_t i = 0; i < s->roots_len; i++)
-        size += FOLDER_BYTES * uncounted_folders(&s->roots[i]);
     return size;
+}
+
+static uint64_t outstanding_folders(const struct gn_web_selection *s)
+{
+    uint64_t folders = 0;
+    for (size_t i = 0; i < s->roots_len; i++)
+        folders += uncounted_folders(&s->roots[i]);
+    return folders;
+}
+
+static uint64_t size_of_folders(uint64_t folders)
+{
+    return folders > FREE_FOLDERS ? FOLDER_BYTES * (folders - FREE_FOLDERS) : 0U;
 }
 
 /* Returns 0 if the files fit, and otherwise a status and a sentence in `why`. */
 static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX], const struct gn_web_batch *added)
 {
     const struct gn_web_selection *s = &added->selection;
-    const uint64_t needed = outstanding_size(s);
     char size[GN_UNITS_TEXT_MAX], limit[GN_UNITS_TEXT_MAX];
     const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
-    uint64_t promised = in->bytes_done + FOLDER_BYTES * in->folders, held = s->len;
+    uint64_t promised = in->bytes_done, folders = in->folders, held = s->len;
     for (size_t i = 0; i < in->len; i++) {
         const struct gn_web_batch *b = in->batches[i];
         promised += b->state == GN_WEB_BATCH_ACCEPTED ? outstanding_size(&b->selection) : 0U;
+        folders += b->state == GN_WEB_BATCH_ACCEPTED ? outstanding_folders(&b->selection) : 0U;
         held += b->selection.len;
     }
+    promised += size_of_folders(folders);
+    const uint64_t for_folders = size_of_folders(folders + outstanding_folders(s)) - size_of_folders(folders);
+    const uint64_t needed = outstanding_size(s) + for_folders;
     const uint64_t allowed = in->size_max > promised ? in->size_max - promised : 0U;
     gn_units_show_size(size, needed);
     gn_units_show_size(limit, allowed);
     (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.%s", size, limit,
-                   promised ? " more" : "", s->folders > 0 ? " Each folder counts as 4 KiB." : "");
+                   promised ? " more" : "",
+                   for_folders > 0 ? " Each folder after the first 1,000 counts as 4 KiB." : "");
     if (needed > allowed)
         return 413;
     (void)snprintf(why, MESSAGE_MAX, "A link accepts at most %u uploads, and at most %u files at a time.",

@@ -46,7 +46,7 @@ struct gn_web_inbox_events {
 struct gn_web_inbox {
     struct gn_web_destination destination;
     struct gn_group *group;
-    uint64_t size_max; /* The limit on the total size of all batches, in which a folder counts as 4 KiB. */
+    uint64_t size_max; /* The limit on the total size of all batches, including a size for their folders. */
     const struct gn_web_inbox_events *events;
     void *data;
     struct gn_web_batch *batches[GN_WEB_BATCHES_MAX];

@@ -352,7 +352,8 @@ def folders_and_stalled_uploads_cannot_exceed_the_size():
     with computer() as alice:
         process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", str(100000 + 3 * 4096), *LOOPBACK)
         visitor = Visitor(url).enter()
-        check("Each folder counts as 4 KiB" in visitor.announce([("d/" * 28 + "empty", 0)], expect=413), "no reason")
+        visitor.upload([(f"free{n}/" + "d/" * 24 + "empty", b"") for n in range(40)])
+        check("counts as 4 KiB" in visitor.announce([("d/" * 28 + "empty", 0)], expect=413), "no reason")
         batch = visitor.announce([("a/b/c/skipped", 0), ("a/b/c/empty", 0), ("big", 100000)])["batch"]
         visitor.put(batch, 1, b"")
         stalled = visitor.start("PUT", f"batches/{batch}/2?offset=0", bytes(99999), {"Content-Length": "100000"})
@@ -368,7 +369,7 @@ def folders_and_stalled_uploads_cannot_exceed_the_size():
 @extended
 def choosing_the_files_again_continues_the_upload():
     with computer() as alice:
-        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "4116B", *LOOPBACK)
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "20B", *LOOPBACK)
         visitor = Visitor(url).enter()
         batch = visitor.announce([("note", 4), ("trip/a", 3), ("trip/log", 5)])["batch"]
         for number, data in enumerate((b"note", b"abc", b"12")):
