@@ -16,7 +16,7 @@
 #define CHECK_DELAY GN_SECONDS(1)
 #define CHECK_PAUSE_MIN GN_SECONDS(5)
 #define CHECK_PAUSE_MAX GN_SECONDS(300)
-#define CHECK_PAUSE_UNKNOWN_MAX GN_MINUTES(60) /* This limit applies instead while no address is known. */
+#define CHECK_PAUSE_UNKNOWN_MAX GN_MINUTES(60) /* The limit while no address is known, or IPv4 is silent. */
 
 struct gn_mainline {
     const struct gn_alloc *alloc;
@@ -236,8 +236,9 @@ void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now)
         m->rpc.families[f].votes.doubt = 0;
 }
 
-void gn_mainline_forget_failures(struct gn_mainline *m)
+void gn_mainline_network_changed(struct gn_mainline *m, gn_time_us now)
 {
+    m->rpc.moved_at = now;
     m->bootstrap_event_at = GN_TIME_NEVER;
     m->check_pause = 0;
     for (size_t i = 0; i < m->targets_len; i++)
@@ -256,10 +257,12 @@ static void check_doubts(struct gn_mainline *m, gn_time_us now)
     } else if (m->check_at == GN_TIME_NEVER) {
         m->check_at = gn_time_max(now + CHECK_DELAY, m->checked_at + m->check_pause);
     } else if (m->check_at <= now) {
-        const bool is_known = m->rpc.families[0].votes.agreed.addr.family != GN_ADDR_NONE ||
-                              m->rpc.families[1].votes.agreed.addr.family != GN_ADDR_NONE;
-        m->check_pause =
-            gn_delay_next(m->check_pause, CHECK_PAUSE_MIN, is_known ? CHECK_PAUSE_MAX : CHECK_PAUSE_UNKNOWN_MAX);
+        const struct gn_mainline_family *v4 = &m->rpc.families[0], *v6 = &m->rpc.families[1];
+        const bool is_known =
+            v4->votes.agreed.addr.family != GN_ADDR_NONE || v6->votes.agreed.addr.family != GN_ADDR_NONE;
+        const bool is_ipv4_silent = v4->enabled && v4->responded_at < m->checked_at;
+        m->check_pause = gn_delay_next(m->check_pause, CHECK_PAUSE_MIN,
+                                       is_known && !is_ipv4_silent ? CHECK_PAUSE_MAX : CHECK_PAUSE_UNKNOWN_MAX);
         gn_mainline_check_address(m, now);
     }
 }

@@ -84,7 +84,9 @@ struct gn_mainline_event {
     enum gn_err err;
     unsigned nodes;    /* Number of storing nodes that responded to a read, or that accepted a write. */
     unsigned nodes_v6; /* For an announce, the number of those nodes that have an IPv6 address. */
-    unsigned copies;   /* For a read, the number of nodes that have the value of this target's latest put. */
+    /* For a read, the number of nodes that have the value of this target's latest put. Some readers lack IPv6, so only
+     * IPv4 nodes count if any of them has responded. */
+    unsigned copies;
     /* The public addresses that a get_peers or an announce has found at several nodes. One node can invent peers. */
     const struct gn_addr *peers;
     size_t peers_len;
@@ -134,8 +136,9 @@ struct gn_mainline_address gn_mainline_address(const struct gn_mainline *m, enum
 /* Queries a few nodes for the public address, for example after a network change. GN_MAINLINE_ADDRESS follows only if
  * the address is new. */
 void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now);
-/* Ends all pauses that earlier failures have caused, because the machine's network has changed. */
-void gn_mainline_forget_failures(struct gn_mainline *m);
+/* Reports that the machine's network has changed. This ends all pauses that earlier failures have caused. It also voids
+ * all write tokens, including those of a running lookup, so the next put starts with a lookup. */
+void gn_mainline_network_changed(struct gn_mainline *m, gn_time_us now);
 /* While `is_paused` is true, polls query only the storing nodes that are known, and start no lookup. */
 void gn_mainline_pause_refreshes(struct gn_mainline *m, bool is_paused);
 struct gn_mainline_stats gn_mainline_stats(const struct gn_mainline *m);
@@ -165,8 +168,8 @@ bool gn_mainline_is_scarce(struct gn_mainline_target *t);
 void gn_mainline_get(struct gn_mainline *m, struct gn_mainline_target *t, gn_time_us now);
 /* Checks `count` (1 to 4) of the item's four nearest storing nodes for a new version, in rotation. Each check is one
  * query, and a silent node is replaced with the next one. The poll performs a lookup instead if too few of the nodes
- * still respond, and at intervals that grow to one hour. A missing item is not an error. The first poll of a node
- * after a put reads the value back. */
+ * still respond, if IPv4 has started to work since the last lookup, and at intervals that grow to one hour. A missing
+ * item is not an error. The first poll of a node after a put reads the value back. */
 void gn_mainline_poll(struct gn_mainline *m, struct gn_mainline_target *t, unsigned count, gn_time_us now);
 
 struct gn_mainline_put {

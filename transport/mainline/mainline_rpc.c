@@ -73,6 +73,7 @@ static void learn(struct gn_mainline_rpc *rpc, const struct gn_krpc_response *r,
     struct gn_mainline_family *family = &rpc->families[gn_mainline_rpc_index(from->family)];
     const bool was_known = family->votes.agreed.addr.family != GN_ADDR_NONE;
     struct gn_mainline_vote vote = {.by = *from, .addr = r->seen_as};
+    family->responded_at = now;
     /* Most routers preserve the port, and hardly any chooses the swapped number. */
     vote.is_corrected = gn_mainline_votes_swap(vote.addr.port) == rpc->port;
     if (vote.is_corrected)

@@ -27,8 +27,9 @@ struct gn_mainline_family {
     bool enabled;
     bool address_is_news; /* The agreed address has changed, and the owner has not been notified. */
     struct gn_mainline_votes votes;
-    bool needs_vote;    /* An earlier voter is to be queried for the public address. */
-    gn_time_us vote_at; /* Earliest time of that query. A vote for the agreed address postpones it. */
+    bool needs_vote;         /* An earlier voter is to be queried for the public address. */
+    gn_time_us vote_at;      /* Earliest time of that query. A vote for the agreed address postpones it. */
+    gn_time_us responded_at; /* Time of the latest response in this family. */
 };
 
 struct gn_mainline_rpc {
@@ -41,7 +42,7 @@ struct gn_mainline_rpc {
     struct gn_mainline_pending pending[GN_MAINLINE_PENDING_MAX]; /* The oldest query is first. */
     size_t pending_len;
     gn_time_us responded_at;   /* Time of the latest response. */
-    gn_time_us moved_at;       /* Time at which a known public address last changed, which voids all write tokens. */
+    gn_time_us moved_at;       /* The last change of the network or of a known address, which voids all write tokens. */
     bool are_refreshes_paused; /* Polls start no lookup. */
     uint16_t port;             /* The local UDP port, or 0. */
     struct gn_mainline_stats stats;

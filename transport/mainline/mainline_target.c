@@ -106,6 +106,12 @@ static void poll_nodes(struct gn_mainline_target *t)
         poll_next_node(t);
 }
 
+/* Returns true if no IPv4 node has responded to the last lookup, but one has responded since. */
+static bool has_missed_ipv4(const struct gn_mainline_target *t, const struct gn_mainline_rpc *rpc)
+{
+    return t->lookup.sides[0].search.responses == 0 && rpc->families[0].responded_at > t->looked_up_at;
+}
+
 static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, gn_time_us now)
 {
     const bool failed_recently = t->has_lookup && t->storing == 0 && now < t->looked_up_at + RETRY_LOOKUP_AFTER;
@@ -115,13 +121,16 @@ static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc
         /* A single query is enough to notice the end of an outage. */
         rpc->families[rpc->families[0].votes.len == 0].needs_vote |= t->storing == 0;
         poll_nodes(t);
-    } else if (!t->has_lookup || 2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing) {
+    } else if (!t->has_lookup || 2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing || has_missed_ipv4(t, rpc)) {
         t->refreshes = 0;
         start_lookup(t, rpc, now);
     } else if (t->looked_up_at + refresh_after[t->refreshes] <= now) {
         t->refreshes += t->refreshes + 1 < sizeof refresh_after / sizeof refresh_after[0];
         start_lookup(t, rpc, now);
     } else {
+        /* A router can get its IPv4 uplink later than IPv6, which only a check of the address reveals. */
+        if (rpc->families[0].enabled && t->lookup.sides[0].search.responses == 0)
+            rpc->families[0].votes.doubt = GN_MAINLINE_QUORUM;
         poll_nodes(t);
     }
 }
@@ -144,7 +153,8 @@ void gn_mainline_target_start(struct gn_mainline_target *t, struct gn_mainline_r
     else if (is_over_budget(t, rpc, now))
         end(t, GN_E_UNREACHABLE);
     else if (request->op == GN_MAINLINE_PUT && t->tokens_valid && rpc->moved_at <= t->lookup.started_at &&
-             now < t->lookup.started_at + TOKEN_LIFETIME && !gn_mainline_lookup_is_scarce(&t->lookup))
+             now < t->lookup.started_at + TOKEN_LIFETIME && !gn_mainline_lookup_is_scarce(&t->lookup) &&
+             !has_missed_ipv4(t, rpc))
         start_write(t);
     else
         start_lookup(t, rpc, now);
@@ -214,10 +224,14 @@ static void task_ended(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc
     }
     const enum gn_err err = write_result(op);
     /* Most nodes refuse old tokens after an address change that has not been noticed yet. A lying node does not. */
-    const bool mostly_failed = 2 * (op->accepted[0] + op->accepted[1]) < t->storing;
+    struct gn_mainline_candidate *storing[GN_MAINLINE_K];
+    const size_t f = t->lookup.sides[0].search.responses > 0 ? 0 : 1;
+    const bool mostly_failed =
+        2 * (op->accepted[0] + op->accepted[1]) < t->storing ||
+        2 * (size_t)op->accepted[f] < gn_mainline_search_storing(&t->lookup.sides[f].search, storing);
     if (!op->looked_up && (err == GN_E_CONFLICT ? !op->request.cas : mostly_failed)) {
-        for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++)
-            op->accepted[f] = op->conflicts[f] = 0;
+        memset(op->accepted, 0, sizeof op->accepted);
+        memset(op->conflicts, 0, sizeof op->conflicts);
         start_lookup(t, rpc, now);
         return;
     }
@@ -280,7 +294,7 @@ static void report_result(struct gn_mainline_target *t, struct gn_mainline_rpc *
     t->current.phase = GN_MAINLINE_IDLE;
     *ev = event_of(t, GN_MAINLINE_DONE);
     ev->err = op->err;
-    ev->copies = op->copies;
+    ev->copies = op->copies[op->has_ipv4 || has_missed_ipv4(t, rpc) ? 0 : 1];
     if (op->request.op == GN_MAINLINE_PUT || op->request.op == GN_MAINLINE_ANNOUNCE)
         ev->nodes = op->accepted[0] + op->accepted[1];
     else
@@ -357,9 +371,9 @@ static void receive_peers(struct gn_mainline_target *t, struct gn_slice peers)
     }
 }
 
-/* Handles the item in a response to `get`. `c` is the responding node, or NULL. */
+/* Handles the item in a response to `get` from the family with the index `f`. `c` is the responding node, or NULL. */
 static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
-                         struct gn_mainline_candidate *c, const struct gn_mainline_signed *item)
+                         size_t f, struct gn_mainline_candidate *c, const struct gn_mainline_signed *item)
 {
     if (c && c->is_unread && item->seq < c->seq && t->current.phase == GN_MAINLINE_TASK)
         c->lookup = GN_MAINLINE_FAILED; /* The node has confirmed a put without storing the value. */
@@ -368,7 +382,7 @@ static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *r
         c->is_unread = false;
     if (item->encoded.len == 0) {
         /* The node has the expected version, has dropped the item, or has stored an older version since then. */
-        t->current.copies += has_read && item->seq == c->seq && item->seq == t->versions.draft.seq;
+        t->current.copies[f] += has_read && item->seq == c->seq && item->seq == t->versions.draft.seq;
         if (c && item->seq != c->seq)
             c->seq = GN_KRPC_NO_SEQ;
         return;
@@ -382,7 +396,7 @@ static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *r
     }
     if (c)
         c->seq = item->seq;
-    t->current.copies += memcmp(item->signature, t->versions.draft_signature, GN_MAINLINE_SIGNATURE) == 0;
+    t->current.copies[f] += memcmp(item->signature, t->versions.draft_signature, GN_MAINLINE_SIGNATURE) == 0;
     if (novelty != GN_MAINLINE_UNREPORTED)
         return;
     t->current.found_item = true;
@@ -436,10 +450,12 @@ void gn_mainline_target_receive(struct gn_mainline_target *t, struct gn_mainline
     const bool for_task = query->purpose == GN_MAINLINE_FOR_TASK;
     if (t->current.phase != (for_task ? GN_MAINLINE_TASK : GN_MAINLINE_LOOKUP))
         return;
+    const size_t f = gn_mainline_rpc_index(query->to.family);
+    t->current.has_ipv4 |= f == 0;
     struct gn_mainline_candidate *c =
         for_task ? receive_task(t, &query->to, r) : gn_mainline_lookup_receive(&t->lookup, rpc, query, r);
     if (query->method == GN_KRPC_GET && !r->is_error)
-        receive_item(t, rpc, ev, c, &r->item);
+        receive_item(t, rpc, ev, f, c, &r->item);
     else if (query->method == GN_KRPC_GET_PEERS && c && c->valid_id)
         receive_peers(t, r->peers);
 }

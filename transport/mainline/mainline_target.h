@@ -25,12 +25,13 @@ struct gn_mainline_operation {
     enum gn_mainline_phase phase;
     enum gn_err err; /* The result, in the phase GN_MAINLINE_ENDED. */
     gn_time_us ends_at;
-    bool looked_up;       /* The operation has started a lookup. */
-    bool found_item;      /* A node has returned a valid version. */
-    unsigned spare_polls; /* Number of silent nodes that the poll may still replace. */
-    unsigned responses;   /* Number of responses to the task. */
-    unsigned copies;      /* Number of nodes that have returned the value of the latest put. */
-    uint64_t bytes;       /* The traffic in both directions. */
+    bool looked_up;                        /* The operation has started a lookup. */
+    bool found_item;                       /* A node has returned a valid version. */
+    unsigned spare_polls;                  /* Number of silent nodes that the poll may still replace. */
+    unsigned responses;                    /* Number of responses to the task. */
+    bool has_ipv4;                         /* An IPv4 node has responded. */
+    uint64_t bytes;                        /* The traffic in both directions. */
+    unsigned copies[GN_MAINLINE_FAMILIES]; /* Number of nodes that have returned the value of the latest put. */
     unsigned accepted[GN_MAINLINE_FAMILIES], conflicts[GN_MAINLINE_FAMILIES];
     size_t peers_len, peers_confirmed, peers_replaced;
 };

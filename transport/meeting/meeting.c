@@ -97,7 +97,7 @@ void gn_meeting_network_changed(struct gn_meeting *m, gn_time_us now)
     m->env.now = now;
     m->check_address_at = now;
     refund_unseen(m);
-    gn_mainline_forget_failures(m->env.mainline);
+    gn_mainline_network_changed(m->env.mainline, now);
     if (m->listener)
         gn_meeting_listener_republish(m->listener);
     restart_modules(m);

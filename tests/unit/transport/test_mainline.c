@@ -679,7 +679,7 @@ static void blocked_puts_cost_under_two_megabytes_a_day(void **state)
         assert_int_equal(put(a, "one", false), GN_E_UNREACHABLE);
     assert_in_range(bytes_of(a), 1, 2000000);
     a->query_max = 0;
-    gn_mainline_forget_failures(a->m);
+    gn_mainline_network_changed(a->m, net.now);
     assert_int_equal(put(a, "one", false), GN_OK);
 }
 
@@ -703,9 +703,95 @@ static void a_day_without_responses_is_cheap_and_its_end_is_noticed(void **state
     assert_int_equal(poll_once(a), GN_OK);
 }
 
+/* Returns after a lookup in which only IPv6 has worked, although the client believes that it has both families. */
+static void put_during_ipv4_outage(uint64_t seed)
+{
+    const struct gn_addr hosts[] = {mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(0, GN_ADDR_V6)};
+    open_net(seed, 300, (struct mainline_mix){0});
+    add_ipv6(a);
+    gn_mainline_set_bootstrap(a->m, hosts, 2);
+    a->addrs[0].family = GN_ADDR_NONE;
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(poll_once(a), GN_OK);
+    assert_int_equal(a->result.copies, 1); /* A client with only IPv6 counts its IPv6 copies. */
+}
+
+static void polls_notice_a_late_ipv4_uplink_and_then_count_only_its_copies(void **state)
+{
+    (void)state;
+    put_during_ipv4_outage(35);
+    for (unsigned i = 0; i < 80; i++, pass(GN_SECONDS(5))) /* The next scheduled lookup is then an hour away. */
+        assert_int_equal(poll_once(a), GN_OK);
+    a->addrs[0].family = GN_ADDR_V4;
+    for (unsigned i = 0; i < 80 && a->result.copies > 0; i++, pass(GN_SECONDS(5)))
+        assert_int_equal(poll_once(a), GN_OK);
+    assert_int_equal(a->result.copies, 0);
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(get(b), GN_OK);
+}
+
+static void a_put_starts_with_a_lookup_if_ipv4_has_come_up_since_the_last_one(void **state)
+{
+    (void)state;
+    put_during_ipv4_outage(36);
+    a->addrs[0].family = GN_ADDR_V4;
+    gn_mainline_check_address(a->m, net.now);
+    pass(GN_SECONDS(5));
+    assert_int_equal(put(a, "two", false), GN_OK);
+    assert_int_equal(get(b), GN_OK);
+    assert_true(has_value(b, "two"));
+}
+
+static void polling_with_a_dead_ipv4_uplink_costs_under_seven_megabytes_a_day(void **state)
+{
+    (void)state;
+    put_during_ipv4_outage(37);
+    for (const gn_time_us end = net.now + GN_SECONDS(86400); net.now < end; pass(GN_SECONDS(5)))
+        assert_int_equal(poll_once(a), GN_OK);
+    assert_in_range(bytes_of(a), 1, 7000000);
+}
+
+static void a_put_is_repeated_if_only_the_ipv6_nodes_accept_its_tokens(void **state)
+{
+    (void)state;
+    open_net(38, 300, (struct mainline_mix){0});
+    add_ipv6(a);
+    assert_int_equal(get(a), GN_E_NOT_FOUND);
+    a->addrs[0].ip[3]++;
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(get(b), GN_OK);
+}
+
+/* Returns the number of queries of a put after the client's first lookup. */
+static size_t count_queries_after_first_lookup(bool network_changes)
+{
+    open_net(39, 300, (struct mainline_mix){0});
+    gn_mainline_get(a->m, a->item, net.now);
+    pass(GN_MS(50));
+    if (network_changes)
+        gn_mainline_network_changed(a->m, net.now);
+    assert_int_equal(finish(a, a->item), GN_E_NOT_FOUND);
+    assert_int_equal(a->addresses, 1);
+    const size_t sent = a->sent;
+    assert_int_equal(put(a, "one", false), GN_OK);
+    return a->sent - sent;
+}
+
+static void a_network_change_voids_the_tokens_of_a_running_lookup_but_the_first_address_does_not(void **state)
+{
+    (void)state;
+    assert_int_equal(count_queries_after_first_lookup(false), 8);
+    assert_in_range(count_queries_after_first_lookup(true), 16, 40);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(polls_notice_a_late_ipv4_uplink_and_then_count_only_its_copies),
+        cmocka_unit_test(a_put_starts_with_a_lookup_if_ipv4_has_come_up_since_the_last_one),
+        cmocka_unit_test(polling_with_a_dead_ipv4_uplink_costs_under_seven_megabytes_a_day),
+        cmocka_unit_test(a_put_is_repeated_if_only_the_ipv6_nodes_accept_its_tokens),
+        cmocka_unit_test(a_network_change_voids_the_tokens_of_a_running_lookup_but_the_first_address_does_not),
         cmocka_unit_test(an_item_is_stored_at_the_eight_nearest_suitable_nodes),
         cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
         cmocka_unit_test(a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes),
