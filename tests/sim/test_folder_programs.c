@@ -139,6 +139,47 @@ TEST(the_git_index_of_the_latest_commit_wins_even_if_it_was_written_before_that_
     assert_string_equal(inode_at(b, ".git/index").data, "fix");
 }
 
+static void commit_at(struct gn_fmember *m, const char *text, int64_t mtime_ns)
+{
+    put(m, ".git/index", text);
+    put(m, ".git/logs/HEAD", text);
+    set_attributes(m, ".git/logs/HEAD", 0, mtime_ns);
+    settle();
+}
+
+TEST(the_git_index_of_the_later_of_two_commits_in_one_second_wins)
+{
+    put(a, "date", "");
+    const int64_t second_ns = inode_at(a, "date").stat.mtime_ns / SECOND_NS * SECOND_NS;
+    for (int64_t i = 0; i < 2; i++) { /* Each member commits once, because the actors break a tie. */
+        struct gn_fmember *author = i ? a : b, *other = i ? b : a;
+        commit_at(author, "first", second_ns + i * 5 * SECOND_NS);
+        other->partition = 1;
+        commit_at(author, "fixed", second_ns + i * 5 * SECOND_NS + SECOND_NS / 2);
+        put(other, ".git/index", "state");
+        settle_concurrently();
+        expect_equal();
+        assert_string_equal(inode_at(other, ".git/index").data, "fixed");
+    }
+}
+
+TEST(many_edits_in_one_second_lose_against_an_edit_two_seconds_later)
+{
+    put(a, "note", "0");
+    const int64_t second_ns = inode_at(a, "note").stat.mtime_ns / SECOND_NS * SECOND_NS;
+    settle();
+    b->partition = 1;
+    for (char text[] = "1"; text[0] <= '5'; text[0]++) {
+        put(a, "note", text);
+        set_attributes(a, "note", 0, second_ns + text[0]);
+        settle();
+    }
+    put(b, "note", "later");
+    set_attributes(b, "note", 0, second_ns + 2 * SECOND_NS);
+    settle_concurrently();
+    assert_string_equal(inode_at(a, "note").data, "later");
+}
+
 TEST(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save)
 {
     put(c, ".git/index", "first");
@@ -262,6 +303,8 @@ TEST(a_takeover_gives_up_a_log_together_with_its_database)
 static const struct CMUnitTest tests[] = {
     CASE(a_downloaded_database_stays_pending_while_its_old_log_cannot_be_removed),
     CASE(a_takeover_gives_up_a_log_together_with_its_database),
+    CASE(the_git_index_of_the_later_of_two_commits_in_one_second_wins),
+    CASE(many_edits_in_one_second_lose_against_an_edit_two_seconds_later),
     CASE(git_add_wins_against_git_status_on_either_member),
     CASE(a_log_stays_until_the_next_version_of_its_database_has_arrived),
     CASE(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member),

@@ -225,9 +225,24 @@ static bool inherits_privacy(struct round *r, const struct gn_folder_intent *int
            ((loser.base.content.mode | (inherited & ~loser.base.stat.mode)) & GN_FOLDER_MODE_PRIVATE);
 }
 
+/* Returns the file of which `path` is a conflict copy, or NULL. A private file is not returned, because a copy that
+ * inherited its permissions would be published as private. */
+static const char *find_original(struct round *r, const char *path)
+{
+    char original[GN_FOLDER_PATH_MAX + 1U];
+    struct gn_folder_row row;
+    struct gn_folder_stat st;
+    if (!gn_folder_path_original(original, path) || gn_folder_tree_stat_exact(r->local.tree, original, &st) != GN_OK ||
+        st.kind != GN_FOLDER_FILE)
+        return NULL;
+    gn_folder_index_load(r->local.index, &row, gn_folder_store_string(r->local.store, gn_slice_str(original)));
+    return (st.mode | row.base.content.mode) & GN_FOLDER_MODE_PRIVATE ? NULL : row.path;
+}
+
 /* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
  * member has made readable starts again from the defaults of its directory. The winner of a conflict gets the
- * permissions of the file that had its name, and so does an edit that arrives after a removal. */
+ * permissions of the file that had its name, and so does an edit that arrives after a removal. A new conflict copy gets
+ * the permissions of its original. */
 static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
 {
     const struct gn_folder_content *old = &row->base.content;
@@ -244,10 +259,11 @@ static const char *find_like(struct round *r, const struct gn_folder_intent *int
     if (loser && !was_rival && inherits_privacy(r, intent, loser, 0) &&
         !find_conflict_copy(r, row->path, &intent->goal))
         loser = NULL;
-    if (loser || intent->source_serial != 0)
-        return loser;
-    const char *removed = has_left ? find_removed(r, intent, row) : NULL;
-    return removed ? removed : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
+    const bool is_moved = intent->source_serial != 0;
+    const char *like = loser || is_moved || !has_left ? loser : find_removed(r, intent, row);
+    if (!like && old->kind == GN_FOLDER_ABSENT)
+        like = find_original(r, row->path);
+    return like || is_moved ? like : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
 }
 
 /* Gives the source its attributes, and records its fingerprint. */

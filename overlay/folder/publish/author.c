@@ -97,7 +97,8 @@ static void send_record(struct gn_folder_author *a, struct gn_folder_row *row, c
 /* The rank is the mtime in seconds, so the newer edit wins a conflict. New content has at least the rank of the content
  * that it replaces, and new attributes rank just below that content, so they lose against every edit. An edit on a
  * watched disk has just happened, so it also outranks the concurrent versions that have arrived, whatever the clocks
- * show. */
+ * show. An edit whose date equals the rank of the replaced content gets that rank plus 1. Adding 1 to every edit would
+ * let a busy file run ahead of the clock. */
 static uint32_t choose_rank(const struct gn_folder_index *x, const struct gn_folder_row *row,
                             const struct gn_folder_record *version)
 {
@@ -111,6 +112,7 @@ static uint32_t choose_rank(const struct gn_folder_index *x, const struct gn_fol
     const int64_t mtime_s = version->content.mtime_ns / 1000000000;
     const int64_t date_s = mtime_s < x->store->wall_s ? mtime_s : x->store->wall_s;
     uint32_t rank = date_s > least ? (uint32_t)date_s : least;
+    rank += held && date_s == held->rank && rank == held->rank && rank < UINT32_MAX;
     for (size_t i = 0; i < row->records_len; i++) {
         const struct gn_folder_record *rival = &row->records[i].record;
         if (row->records[i].live && rival->rank >= rank && (x->store->unwatched_since == 0 || rival == held) &&

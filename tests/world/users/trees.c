@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/folder/path.h"
 #include "sim/world/system/volume.h"
 #include "tests/world/users/contents.h"
 
@@ -181,12 +182,27 @@ static int add_entry(const char *path, const struct stat *st, int type, struct F
     return 0;
 }
 
+/* A new conflict copy must not be readable by more users than its original, unless that file is private. */
+static void check_copy(unsigned node, const struct tree *before, const struct tree *after, const struct entry *copy)
+{
+    char name[GN_FOLDER_PATH_MAX + 1U];
+    if (find_entry(before, copy->name) || !gn_folder_path_original(name, copy->name))
+        return;
+    const struct entry *old = find_entry(before, name), *new = find_entry(after, name);
+    if (old && new && (old->mode & READABLE) && (new->mode &READABLE) &&
+        (copy->mode & ~old->mode & ~new->mode &READABLE))
+        world_fail("permissions", "%s on node %u has the mode %o, but its original has %o", copy->name, node,
+                   copy->mode & 0777U, new->mode & 0777U);
+}
+
 static void check_permissions(unsigned node, const struct tree *before, const struct tree *after)
 {
     for (const struct entry *e = after->entries; e < after->entries + after->len; e++)
         if (versions[e->version].is_private && (e->mode & READABLE))
             world_fail("permissions", "%s was written as a private file, but has the mode %o on node %u", e->name,
                        e->mode & 0777U, node);
+    for (const struct entry *e = after->entries; e < after->entries + after->len; e++)
+        check_copy(node, before, after, e);
     for (unsigned i = 0; i < TREE_FILES; i++) {
         const struct entry *old = find_entry(before, names[i]), *new = find_entry(after, names[i]);
         if (old && new && (new->mode & ~old->mode &READABLE) && !may_widen[i])
