@@ -29,6 +29,7 @@ struct write {
     uint64_t version;
     bool must_stay; /* unless it is overwritten or erased */
     bool is_late;   /* The writer was already revoked, so the write must become a conflict. */
+    bool reached_owner;
 };
 
 struct watcher {
@@ -119,8 +120,10 @@ static void note_accepted(void)
 {
     for (size_t i = 0; i < h.writes_len; i++)
         for (unsigned m = 0; m < MEMBERS; m++)
-            if (m != REVOKED && runs(m) && holds_write(m, i))
+            if (m != REVOKED && runs(m) && holds_write(m, i)) {
                 h.writes[i].must_stay = true;
+                h.writes[i].reached_owner |= m == OWNER || (m == LAST && h.last_is_owner);
+            }
 }
 
 /* Runs exactly the members in the bit mask. */
@@ -164,7 +167,7 @@ static void on_revoked(struct gn_api_call *call, enum gn_err err, const char *de
     h.revoked |= !err;
     /* Without a warning, every write that the revoked member has acknowledged must stay. */
     for (size_t i = 0; !err && !report->writer_unreached && i < h.writes_len; i++)
-        h.writes[i].must_stay = true;
+        h.writes[i].must_stay = h.writes[i].reached_owner = true;
 }
 
 static void revoke_writer(unsigned owner, bool erase, bool force)
@@ -214,6 +217,15 @@ static bool is_overwritten_by_revoked(const struct write *w)
     return false;
 }
 
+/* No member keeps a value that its own writer has replaced, so a late write can destroy a value that no owner has. */
+static bool is_replaced_before_collection(const struct write *w)
+{
+    for (const struct write *later = w + 1; later < h.writes + h.writes_len; later++)
+        if (later->key == w->key && later->member == w->member && later->is_late)
+            return !w->reached_owner;
+    return false;
+}
+
 static void check_writes(void)
 {
     struct gn_conflict_store *losers = gn_replica_conflicts(spaces_parts(&sw, REVOKED, &h.space).replica);
@@ -225,7 +237,8 @@ static void check_writes(void)
         else if (w->is_late)
             assert_true(!holds_write(OWNER, i) &&
                         (version >= w->version || gn_conflict_store_exist(losers, gn_slice_str(key_name(w->key)))));
-        else if (w->must_stay && version < w->version && !(h.erased && is_overwritten_by_revoked(w)))
+        else if (w->must_stay && version < w->version && !(h.erased && is_overwritten_by_revoked(w)) &&
+                 !is_replaced_before_collection(w))
             fail_msg("write %zu of member %u to key %s is lost", i, w->member, key_name(w->key));
     }
 }
