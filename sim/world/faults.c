@@ -310,10 +310,12 @@ static void run_dns(struct action *a)
 
 static void run_uplink(struct action *a)
 {
+    enum { UP, DOWN, V4_DOWN, V6_DOWN };
     struct uplink *u = network_uplink(a->args[0]);
     faults.latest = scheduler_now();
-    u->down = a->args[1] == 1;
-    u->down_hits = u->down ? begin_packet_fault(a) : NULL;
+    u->down = a->args[1] == DOWN;
+    u->dead_family = a->args[1] == V4_DOWN ? GN_ADDR_V4 : a->args[1] == V6_DOWN ? GN_ADDR_V6 : GN_ADDR_NONE;
+    u->down_hits = a->args[1] != UP ? begin_packet_fault(a) : NULL;
 }
 
 static void run_split(struct action *a)
@@ -342,7 +344,7 @@ static void run_loss(struct action *a)
 
 static bool is_clean(const struct uplink *u)
 {
-    return !u->down && u->loss_ppm == 0 && !network_is_split();
+    return !u->down && u->dead_family == GN_ADDR_NONE && u->loss_ppm == 0 && !network_is_split();
 }
 
 bool faults_leave_alone(unsigned node)
@@ -370,6 +372,7 @@ void faults_heal(void)
     faults.latest = scheduler_now();
     for (unsigned site = 0; site < SITES_MAX; site++) {
         network_uplink(site)->down = false;
+        network_uplink(site)->dead_family = GN_ADDR_NONE;
         network_uplink(site)->loss_ppm = 0;
     }
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
@@ -433,7 +436,7 @@ const struct verb fault_verbs[] = {
     {"families", run_families, {NODE_PARAMETER, FAMILIES_PARAMETER}},
     {"renumber", run_renumber, {SITE_PARAMETER}},
     {"dns", run_dns, {{.name = NULL}}},
-    {"uplink", run_uplink, {SITE_PARAMETER, {"state", 0, "up|down"}}},
+    {"uplink", run_uplink, {SITE_PARAMETER, {"state", 0, "up|down|v4-down|v6-down"}}},
     {"split", run_split, {{"before-site", SITES_MAX - 1, NULL}}},
     {"mtu", run_mtu, {SITE_PARAMETER, {"bytes", NETWORK_LAN_MTU, NULL}}},
     {"loss", run_loss, {SITE_PARAMETER, {"percent", 100, NULL}}},

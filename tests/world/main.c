@@ -27,12 +27,14 @@ static const char usage[] =
     "  --history  generate plans that update a space or folder with wrong clocks, restores and absences of 40 days\n"
     "  --disks    generate plans with power cuts and failures during the syncs of a slow disk\n"
     "  --queue    generate plans that write and delete jobs for 40 days in small stores\n"
-    "  --first    end the sweep at the first failure\n"
+    "  --seeds N  replay: run the plan with N consecutive seeds, starting with its own\n"
+    "  --first    end the sweep or the replays at the first failure\n"
     "  -v         replay: print the actions, responses and logs (-vv adds debug logs, -vvv packets);\n"
     "             sweep: print every seed\n";
 
 struct options {
     unsigned nodes, verbose;
+    uint64_t seeds;
     bool first;
     void (*generate)(struct plan *out, uint64_t seed, unsigned nodes);
 };
@@ -80,7 +82,7 @@ static void print_result(const struct result *r)
         printf("  %s: %s\n", o->invariant, o->detail);
 }
 
-static int replay(const struct options *o)
+static bool replay_fails(const struct options *o)
 {
     const struct result *r = run_plan(&plan, o->verbose > 2   ? PACKETS
                                              : o->verbose > 1 ? DEBUG
@@ -94,6 +96,14 @@ static int replay(const struct options *o)
             printf("  this fault never affected a packet: %s\n", line);
     }
     return has_failed(r);
+}
+
+static int replay(const struct options *o)
+{
+    uint64_t failures = 0;
+    for (uint64_t i = 0; i < o->seeds && !(o->first && failures > 0); i++, plan.seed++)
+        failures += replay_fails(o);
+    return failures > 0;
 }
 
 static bool fails_alike(const struct plan *candidate)
@@ -162,21 +172,17 @@ static int sweep(const char *range, const struct options *o)
 
 static bool parse_options(struct options *o, int argc, char **argv)
 {
-    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'},
-                                          {"first", no_argument, NULL, 'f'},
-                                          {"mainline", no_argument, NULL, 'm'},
-                                          {"bursts", no_argument, NULL, 'b'},
-                                          {"rotate", no_argument, NULL, 'r'},
-                                          {"rekey", no_argument, NULL, 'k'},
-                                          {"history", no_argument, NULL, 'y'},
-                                          {"fleet", no_argument, NULL, 'd'},
-                                          {"disks", no_argument, NULL, 'D'},
-                                          {"queue", no_argument, NULL, 'q'},
-                                          {0}};
+    static const struct option names[] = {
+        {"nodes", required_argument, NULL, 'n'}, {"seeds", required_argument, NULL, 's'},
+        {"first", no_argument, NULL, 'f'},       {"mainline", no_argument, NULL, 'm'},
+        {"bursts", no_argument, NULL, 'b'},      {"rotate", no_argument, NULL, 'r'},
+        {"rekey", no_argument, NULL, 'k'},       {"history", no_argument, NULL, 'y'},
+        {"fleet", no_argument, NULL, 'd'},       {"disks", no_argument, NULL, 'D'},
+        {"queue", no_argument, NULL, 'q'},       {0}};
     o->generate = generate_plan;
     for (int option = 0; (option = getopt_long(argc, argv, "v", names, NULL)) != -1;) {
-        uint64_t nodes = 0;
-        const char *rest = option == 'n' ? parse_number(&nodes, optarg) : NULL;
+        uint64_t number = 0;
+        const char *rest = option == 'n' || option == 's' ? parse_number(&number, optarg) : NULL;
         if (option == 'v')
             o->verbose++;
         else if (option == 'm')
@@ -197,8 +203,10 @@ static bool parse_options(struct options *o, int argc, char **argv)
             o->generate = generate_disk_plan;
         else if (option == 'f')
             o->first = true;
-        else if (rest && !*rest && nodes >= 3 && nodes <= MACHINES_MAX)
-            o->nodes = (unsigned)nodes;
+        else if (option == 's' && rest && !*rest && number > 0)
+            o->seeds = number;
+        else if (option == 'n' && rest && !*rest && number >= 3 && number <= MACHINES_MAX)
+            o->nodes = (unsigned)number;
         else
             return false;
     }
@@ -207,7 +215,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    struct options o = {0};
+    struct options o = {.seeds = 1};
     const char *command = parse_options(&o, argc, argv) ? argv[optind] : "";
     plan_set_verbs(run_verbs());
     if (strcmp(command, "sweep") == 0)

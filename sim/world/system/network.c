@@ -296,7 +296,7 @@ static gn_time_us cross_uplink(unsigned site, const struct packet *p, bool outbo
     struct site *s = &network.sites[site];
     const struct uplink *u = &s->uplink;
     const uint32_t bytes = (uint32_t)p->len + (p->to.family == GN_ADDR_V4 ? 28U : 48U);
-    if (u->down)
+    if (u->down || p->to.family == u->dead_family)
         return drop(u->down_hits);
     if (bytes > u->mtu && !p->may_fragment)
         return drop(u->mtu_hits);

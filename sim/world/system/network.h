@@ -41,6 +41,7 @@ struct uplink {
     uint32_t kbit;     /* The bandwidth in each direction. */
     uint32_t loss_ppm, mtu;
     bool down;
+    enum gn_addr_family dead_family; /* The uplink drops this IP version, unless it is GN_ADDR_NONE. */
     uint64_t *loss_hits, *mtu_hits, *down_hits;
 };
 

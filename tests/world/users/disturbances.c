@@ -42,7 +42,7 @@ void disturbances_update(struct disturbances *d)
         const struct machine *m = machine_at(node);
         const struct uplink *u = network_uplink(network_site_of(m));
         const gn_time_us changed_at = faults_path_changed_at(node);
-        is_out = is_out || u->down || m->suspended;
+        is_out = is_out || u->down || u->dead_family != GN_ADDR_NONE || m->suspended;
         is_lossy = is_lossy || u->loss_ppm > 0;
         if (!nodes_is_up(node) && !m->suspended)
             disturbances_note_restart(d, node);

@@ -136,7 +136,7 @@ static bool check_network(struct problem *out)
     static unsigned node; /* The nodes before this one have passed. */
     for (; node < MACHINES_MAX; node++) {
         unsigned peer = (node + 1) % MACHINES_MAX;
-        while (!nodes_was_started(peer))
+        while (peer != node && !nodes_was_started(peer))
             peer = (peer + 1) % MACHINES_MAX;
         if (!nodes_was_started(node) || peer == node)
             continue;
