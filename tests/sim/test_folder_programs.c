@@ -157,7 +157,9 @@ TEST(the_git_index_of_the_later_of_two_commits_in_one_second_wins)
         other->partition = 1;
         commit_at(author, "fixed", second_ns + i * 5 * SECOND_NS + SECOND_NS / 2);
         put(other, ".git/index", "state");
-        settle_concurrently();
+        settle();
+        other->partition = 0;
+        settle();
         expect_equal();
         assert_string_equal(inode_at(other, ".git/index").data, "fixed");
     }
