@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "node/backup/settle.h"
 #include "node/host/store.h"
 #include "node/observe/health.h"
+#include "node/spaces/spaces.h"
 #include "overlay/health.h"
 #include "overlay/kad/table/table.h"
 
@@ -26,11 +28,12 @@ struct gn_mutable_writing {
     /* Those nodes have refused a compare-and-set. A node also refuses if it is new and lacks the record, or if it has
      * missed a version, so only a lookup can tell whether the condition has failed. */
     bool cas_refused;
-    bool stored;      /* `result` has been stored, but some nodes reported a newer version. */
-    bool superseded;  /* A lookup has confirmed that a newer version exists. */
-    uint64_t current; /* Sequence number of the newest known version, or 0. */
-    bool exists;      /* The newest known version is neither deleted nor expired. */
-    bool expired;     /* The newest known version has expired, so other nodes no longer store it. */
+    bool stored;            /* `result` has been stored, but some nodes reported a newer version. */
+    bool superseded;        /* A lookup has confirmed that a newer version exists. */
+    uint64_t current;       /* Sequence number of the newest known version, or 0. */
+    bool exists;            /* The newest known version is neither deleted nor expired. */
+    bool expired;           /* The newest known version has expired, so other nodes no longer store it. */
+    struct gn_buffer found; /* The record of the newest known version, if a lookup has found it. */
     struct gn_host_store_waiter disk;
     uint8_t value[];
 };
@@ -60,8 +63,6 @@ enum gn_err gn_signed_write_own(struct gn_node *n, struct gn_record *out, struct
 
 static void note_current(struct gn_mutable_writing *s, const struct gn_record *r)
 {
-    if (r->seq < s->current)
-        return;
     s->current = r->seq;
     s->expired = r->expiry <= gn_host_wall(s->op->node->host);
     s->exists = (r->flags & GN_RECORD_TOMBSTONE) == 0 && !s->expired;
@@ -197,16 +198,59 @@ static void report_unmet(struct gn_host_store_waiter *disk)
         gn_api_op_fail(s->op, why ? GN_E_CONFLICT : GN_E_NOT_FOUND, why ? why : "no such key");
 }
 
+static void report_unmet_when_durable(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_id target;
+    target_of(op->node, &target, gn_slice_of(s->w.salt, s->w.salt_len));
+    s->disk.done = report_unmet;
+    if (!gn_host_store_await_own(gn_host_store_of(op->node->host), &s->disk, &target))
+        report_unmet(&s->disk);
+}
+
+static void on_adopted(struct gn_api_op *op, const struct gn_op_event *ev)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_record r;
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    const bool is_key = s->w.salt_len > 0 && s->w.salt[0] == 'k';
+    if (is_key && gn_signed_write_own(op->node, &r, gn_slice_of(s->w.salt, s->w.salt_len)) == GN_OK &&
+        r.seq == s->current && gn_record_decode(&r, gn_buffer_slice(&s->found), &op->node->crypto) == GN_OK)
+        gn_spaces_tell_own(op->node->spaces,
+                           &(struct gn_api_kv_change){.key = gn_slice_of(s->w.salt + 1, s->w.salt_len - 1U),
+                                                      .value = r.value,
+                                                      .deleted = (r.flags & GN_RECORD_TOMBSTONE) != 0,
+                                                      .version = r.seq,
+                                                      .expires = r.expiry,
+                                                      .writer = r.owner});
+    if (ev->err == GN_E_CANCELLED)
+        gn_api_op_fail(op, ev->err, NULL);
+    else
+        report_unmet_when_durable(op);
+}
+
+/* A failed write can still reach other nodes. Reads of this node's keys would then return a version that no condition
+ * accepts, so the network's newer record replaces the local one. */
+static void refuse_write(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_record own;
+    const enum gn_err err = gn_signed_write_own(op->node, &own, gn_slice_of(s->w.salt, s->w.salt_len));
+    struct gn_command command = {.type = GN_CMD_PUT, .flags = GN_CMDF_KEEP, .record = gn_buffer_slice(&s->found)};
+    target_of(op->node, &command.target, gn_slice_of(s->w.salt, s->w.salt_len));
+    if (s->found.len > 0 && (err == GN_E_NOT_FOUND || (!err && own.seq < s->current)))
+        gn_api_op_run(op, &command, on_adopted);
+    else
+        report_unmet_when_durable(op);
+}
+
 static void write_now(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
     char text[GN_API_DETAIL_MAX];
     if (check_condition(s, text) || (s->w.tombstone && !s->exists)) {
-        struct gn_id target;
-        target_of(op->node, &target, gn_slice_of(s->w.salt, s->w.salt_len));
-        s->disk.done = report_unmet;
-        if (!gn_host_store_await_own(gn_host_store_of(op->node->host), &s->disk, &target))
-            report_unmet(&s->disk);
+        refuse_write(op);
         return;
     }
     uint64_t lowest = 0;
@@ -252,8 +296,12 @@ static void on_get(struct gn_api_op *op, const struct gn_op_event *ev)
     struct gn_record r;
     if (ev->type == GN_OPEV_RECORD && gn_record_decode(&r, ev->record, &op->node->crypto) == GN_OK) {
         s->superseded = s->superseded || is_newer_than_written(s, &r);
-        if (!s->cas_refused || r.seq != s->result.seq || is_newer_than_written(s, &r))
-            note_current(s, &r); /* The refused attempt itself does not count as the current version. */
+        /* The refused attempt itself does not count as the current version. */
+        if (r.seq >= s->current && (!s->cas_refused || r.seq != s->result.seq || is_newer_than_written(s, &r))) {
+            note_current(s, &r);
+            gn_buffer_clear(&s->found, NULL);
+            (void)!gn_buffer_append(&s->found, NULL, ev->record.data, ev->record.len); /* The next write retries. */
+        }
     }
     if (ev->type != GN_OPEV_DONE)
         return;
@@ -283,6 +331,14 @@ static bool is_same_salt(const struct gn_mutable_writing *a, const struct gn_mut
     return a->w.salt_len == b->w.salt_len && memcmp(a->w.salt, b->w.salt, a->w.salt_len) == 0;
 }
 
+/* Returns true if only the network can decide the condition. An expired record rules out a compare-and-set. */
+static bool needs_lookup(const struct gn_mutable_writing *s)
+{
+    if (s->w.cond == GN_API_KV_ALWAYS || s->w.check_locally)
+        return false;
+    return s->expired || (s->w.cond == GN_API_KV_IF_VERSION && s->w.version > s->current);
+}
+
 static void write_from_own(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
@@ -290,14 +346,14 @@ static void write_from_own(struct gn_api_op *op)
     struct gn_record own;
     s->waits = false;
     enum gn_err err = gn_signed_write_own(n, &own, gn_slice_of(s->w.salt, s->w.salt_len));
-    if (err == GN_OK) {
+    if (err == GN_OK)
         note_current(s, &own);
-        write_now(op);
-    } else if (err == GN_E_NOT_FOUND) {
+    if (err == GN_E_NOT_FOUND || (!err && needs_lookup(s)))
         query_network(op);
-    } else {
+    else if (!err)
+        write_now(op);
+    else
         gn_api_op_fail(op, err, gn_store_error_text(n->store));
-    }
 }
 
 /* Removes a finished write from the queue, and starts the next write to the same key. */
@@ -308,6 +364,7 @@ static void dequeue_write(struct gn_api_op *op)
     while (*at != s)
         at = &(*at)->next;
     *at = s->next;
+    gn_buffer_fini(&s->found, NULL);
     for (struct gn_mutable_writing *o = s->next; o; o = o->next)
         if (o->waits && is_same_salt(o, s)) {
             write_from_own(o->op);

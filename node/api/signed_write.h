@@ -5,8 +5,9 @@
  *
  * The local store normally has the newest version. If the store has no version, for example after the data folder
  * was lost, the write first looks up the record in the DHT. If a peer reports a newer version, for example after a
- * restore, the write looks up that version and signs its successor. Writes to the same key run one at a time. All
- * functions must be called on the event loop's thread.
+ * restore, the write looks up that version and signs its successor. A write whose condition fails first stores
+ * that version as this node's own, so that the caller's next read returns it. Writes to the same key run one at a time.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_API_SIGNED_WRITE_H
 #define GN_NODE_API_SIGNED_WRITE_H
