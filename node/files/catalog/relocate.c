@@ -12,7 +12,9 @@
 #include "base/os_compat_file.h"
 #include "overlay/files/manifest_path.h"
 
-#define RETRY_MIN GN_MS(500) /* Minimum time before a request for a lost file starts another search. */
+/* Minimum time before a request for a lost file starts another search. Requests get BUSY during a search, so a distant
+ * downloader's next request must arrive within this time to learn that the file is lost. */
+#define RETRY_MIN GN_SECONDS(5)
 /* After searching for a file, wait this many times the search's duration before searching again. This limits the
  * work for a large file that changes constantly. */
 #define RETRY_FACTOR 20U
