@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 
-/* A record cannot be withdrawn, so it lives only long enough to survive a failed renewal. */
+/* A provider can crash, so its record lives only long enough to survive a failed renewal. */
 #define GN_PROVIDED_NAME_TTL_S 180U
 #define GN_PROVIDED_NAME_RENEW GN_SECONDS(60)
 

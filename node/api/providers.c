@@ -10,6 +10,7 @@
 #include "node/api/periodic.h"
 #include "node/host/best_addr.h"
 #include "overlay/provided_name.h"
+#include "overlay/provider_commands.h"
 
 #define RETRY_FIRST GN_SECONDS(1)
 #define RETRY_MAX GN_SECONDS(16)
@@ -131,7 +132,8 @@ static void on_search_event(struct gn_api_op *op, const struct gn_op_event *even
 
 static void find_providers(void *node, struct gn_api_call *call, const struct gn_slice *name)
 {
-    const struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = gn_provided_name_key(*name)};
+    const struct gn_command command = {
+        .type = GN_CMD_GET_PROVIDERS, .flags = GN_CMDF_FILL_FROM_PAGES, .target = gn_provided_name_key(*name)};
     struct gn_api_op *op = check_provided_name(call, *name) ? gn_api_op_new(node, call) : NULL;
     if (!op)
         return;

@@ -84,7 +84,8 @@ struct gn_fetch_provider {
     struct gn_backoff backoff;
     uint32_t stalls, failures;
     bool has_connected;
-    bool delivered; /* The provider has delivered at least one range during this transfer. */
+    bool may_report; /* The caller may still report data from one of the provider's connections. */
+    bool delivered;  /* The provider has delivered at least one range during this transfer. */
     /* Start of the current trial period, in which the provider must deliver data or risk being disconnected. */
     gn_time_us trial_at;
     uint64_t trial_bytes; /* Bytes received in the current trial period. */
@@ -130,7 +131,10 @@ struct gn_fetch {
     uint64_t in_flight;
     gn_time_us search_at;
     unsigned searches;
-    unsigned reports; /* Numbers the providers in the order in which they are reported. */
+    gn_time_us page_at;
+    bool has_paged;     /* A page was requested after the latest search. */
+    gn_time_us idle_at; /* IDLE_AFTER after the latest range or the first action, or 0. */
+    unsigned reports;   /* Numbers the providers in the order in which they are reported. */
     uint32_t lied, stalled;
     struct focus focuses[GN_FETCH_FOCUS_MAX]; /* The most recently renewed focus is last. */
     uint32_t focuses_len;
@@ -387,6 +391,7 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define BACKOFF_FIRST GN_MS(250)
 #define BACKOFF_MAX GN_SECONDS(15)
 #define DIAL_OVERDUE GN_SECONDS(2)
+#define IDLE_AFTER GN_SECONDS(2)
 #define BUSY_PAUSE GN_MS(300)
 #define FAILURES_MAX 6U /* A provider is dropped after this many consecutive connection failures. */
 #define LATE_TIMES 4U
@@ -482,26 +487,47 @@ static bool is_more_promising(const struct gn_fetch_provider *a, const struct gn
     return a->search != b->search ? a->search > b->search : a->report < b->report;
 }
 
-/* A full table forgets the least promising provider that is waiting for a dial since an earlier search, or else the
- * provider that was dropped first. A recently dropped provider stays, because the caller may still report its data. */
+static bool has_never_responded(const struct gn_fetch_provider *p)
+{
+    return !p->has_connected && p->failures > 0;
+}
+
+static bool has_only_refused(const struct gn_fetch_provider *p)
+{
+    if (p->may_report || p->delivered || p->want_dropped)
+        return false;
+    if (p->state == GN_FETCH_P_DROPPED)
+        return p->reason == GN_FETCH_NOT_FOUND || p->reason == GN_FETCH_UNREACHABLE;
+    return p->state == GN_FETCH_P_IDLE && has_never_responded(p);
+}
+
+static bool is_long_dropped(const struct gn_fetch_provider *p, gn_time_us now)
+{
+    return p->state == GN_FETCH_P_DROPPED && !p->want_dropped &&
+           gn_time_sub(now, p->dropped_at) >= GN_FETCH_SEARCH_AGAIN;
+}
+
+/* A full table forgets a provider that has only refused, or else the least promising provider that is waiting for a
+ * dial since an earlier search, or else the provider that was dropped first. Any other recently dropped provider stays,
+ * because the caller may still report its data. */
 static struct gn_fetch_provider *free_slot(struct gn_fetch *f, gn_time_us now)
 {
-    struct gn_fetch_provider *worst = NULL, *dropped = NULL;
+    struct gn_fetch_provider *refused = NULL, *worst = NULL, *dropped = NULL;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
         if (p->state == GN_FETCH_P_FREE)
             return p;
+        if (has_only_refused(p) && (!refused || p->dropped_at > refused->dropped_at))
+            refused = p;
         if (p->state == GN_FETCH_P_IDLE && !p->has_connected && p->search != f->searches &&
             (!worst || is_more_promising(worst, p)))
             worst = p;
-        if (p->state == GN_FETCH_P_DROPPED && !p->want_dropped &&
-            gn_time_sub(now, p->dropped_at) >= GN_FETCH_SEARCH_AGAIN &&
-            (!dropped || p->dropped_at < dropped->dropped_at))
+        if (is_long_dropped(p, now) && (!dropped || p->dropped_at < dropped->dropped_at))
             dropped = p;
     }
     if (f->providers_len < GN_FETCH_PROVIDERS_MAX)
         return &f->providers[f->providers_len++];
-    worst = worst ? worst : dropped;
+    worst = refused ? refused : worst ? worst : dropped;
     if (worst)
         fetch_provider_free(f, worst);
     return worst;
@@ -561,6 +587,11 @@ const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t prov
 void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider)
 {
     provider_of(f, provider)->is_partial = true;
+}
+
+void gn_fetch_provider_is_quiet(struct gn_fetch *f, uint32_t provider)
+{
+    provider_of(f, provider)->may_report = false;
 }
 
 void gn_fetch_set_path(struct gn_fetch *f, uint32_t provider, const struct gn_fetch_path *path)
@@ -915,6 +946,7 @@ void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_
     if (remove_request_for(f, p, file, range))
         note_delivered(p);
     gn_fetch_file_mark(f, file, range);
+    f->idle_at = gn_time_add(now, IDLE_AFTER);
     cancel_overtaken(f, now);
 }
 
@@ -1156,6 +1188,7 @@ enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *co
         return GN_E_NO_MEMORY;
     f->config = *config;
     f->version = 1;
+    f->page_at = GN_TIME_NEVER;
     f->range_bytes = GN_FETCH_RANGE_BYTES;
     f->providers = gn_alloc_zeroed(config->alloc, GN_FETCH_PROVIDERS_MAX, sizeof *f->providers);
     if (!f->providers) {
@@ -1376,6 +1409,7 @@ static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_u
     if (best == GN_FETCH_NONE)
         return false;
     f->providers[best].state = GN_FETCH_P_CONNECTING;
+    f->providers[best].may_report = true;
     /* A failing dial costs several lookups, so a transfer that has searched for minutes dials more slowly. */
     f->providers[best].next_at = gn_time_add(now, DIAL_OVERDUE * (1U + f->searches / 8U));
     return set_fetch_act(out, GN_FETCH_CONNECT, best);
@@ -1522,22 +1556,59 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
 static bool wants_providers(const struct gn_fetch *f)
 {
     uint32_t usable = 0;
-    /* While a dial is failing, the untried providers may have departed too. */
-    bool is_failing = false;
+    for (uint32_t i = 0; i < f->providers_len; i++)
+        usable += f->providers[i].state != GN_FETCH_P_FREE && f->providers[i].state != GN_FETCH_P_DROPPED;
+    return usable < (f->in_swarm ? PROVIDERS_ENOUGH_SWARM : PROVIDERS_ENOUGH);
+}
+
+/* Returns the time from which the transfer has no source, or GN_TIME_NEVER. An overdue dial counts as tried. */
+static gn_time_us sourceless_at(const struct gn_fetch *f)
+{
     for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
-        usable += p->state != GN_FETCH_P_FREE && p->state != GN_FETCH_P_DROPPED;
-        is_failing |= p->failures > 0 || (p->state == GN_FETCH_P_CONNECTING && p->next_at == 0);
+        const bool is_waiting = p->state == GN_FETCH_P_IDLE || (p->state == GN_FETCH_P_CONNECTING && p->next_at != 0);
+        if (is_waiting && !p->has_connected && p->failures == 0)
+            return GN_TIME_NEVER;
     }
-    if (is_failing && count_connected(f) < PROVIDERS_ENOUGH)
-        return true;
-    return usable < (f->in_swarm ? PROVIDERS_ENOUGH_SWARM : PROVIDERS_ENOUGH);
+    return f->in_flight == 0 && f->page_at != GN_TIME_NEVER ? f->idle_at : GN_TIME_NEVER;
+}
+
+static bool has_room_for_page(const struct gn_fetch *f, gn_time_us now)
+{
+    uint32_t room = GN_FETCH_PROVIDERS_MAX - f->providers_len;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        const struct gn_fetch_provider *p = &f->providers[i];
+        room += p->state == GN_FETCH_P_FREE || has_only_refused(p) || is_long_dropped(p, now);
+    }
+    return room >= GN_FETCH_PAGE_PROVIDERS;
+}
+
+void gn_fetch_allow_page(struct gn_fetch *f, gn_time_us at)
+{
+    f->page_at = at;
+}
+
+static bool next_page(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
+{
+    if (now < f->page_at || now < sourceless_at(f))
+        return false;
+    if (has_room_for_page(f, now)) {
+        f->page_at = GN_TIME_NEVER;
+        f->has_paged = true;
+        return set_fetch_act(out, GN_FETCH_PAGE, GN_FETCH_NONE);
+    }
+    /* Repeated dials of departed providers could occupy the table for minutes. */
+    for (uint32_t i = 0; i < f->providers_len; i++)
+        if (f->providers[i].state == GN_FETCH_P_CONNECTING && has_never_responded(&f->providers[i]))
+            drop_provider(f, &f->providers[i], GN_FETCH_UNREACHABLE, now);
+    return next_ending(f, out);
 }
 
 static bool next_search(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
-    if (now < f->search_at || !wants_providers(f))
+    if (now < f->search_at || !(wants_providers(f) || now >= sourceless_at(f)))
         return false;
+    f->has_paged = false;
     const gn_time_us first = f->in_swarm ? GN_FETCH_SEARCH_SOON / 4U : GN_FETCH_SEARCH_SOON;
     f->search_at = gn_time_add(now, gn_delay_doubled(first, f->searches++, GN_FETCH_SEARCH_AGAIN));
     return set_fetch_act(out, GN_FETCH_SEARCH, GN_FETCH_NONE);
@@ -1551,12 +1622,17 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
         return true;
     if (!lacks_ranges(f))
         return false;
+    if (f->idle_at == 0)
+        f->idle_at = gn_time_add(now, IDLE_AFTER);
     end_failed_trials(f, now);
     while (f->focuses_len > 0 && now >= f->focuses[0].expires_at)
         remove_focus(f, 0);
+    /* Pages and searches take turns, because a search finds a new provider, but can supply departed ones without end.
+     */
     return next_ending(f, out) || next_connect(f, out, now) || next_map_query(f, out, now) ||
            next_availability_query(f, out, now) || next_range_request(f, out, near_rtt(f), now) ||
-           next_range_request(f, out, GN_TIME_NEVER, now) || next_search(f, out, now);
+           next_range_request(f, out, GN_TIME_NEVER, now) || (!f->has_paged && next_page(f, out, now)) ||
+           next_search(f, out, now) || next_page(f, out, now);
 }
 
 /* ---- deadlines and statistics ---- */
@@ -1598,6 +1674,9 @@ gn_time_us gn_fetch_deadline(const struct gn_fetch *f)
         at = gn_time_min(at, provider_deadline(f, &f->providers[i]));
     if (incomplete && wants_providers(f))
         at = gn_time_min(at, f->search_at);
+    const gn_time_us page_at = has_room_for_page(f, 0) ? f->page_at : GN_TIME_NEVER;
+    if (incomplete)
+        at = gn_time_min(at, gn_time_max(sourceless_at(f), gn_time_min(page_at, f->search_at)));
     return at;
 }
 

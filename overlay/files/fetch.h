@@ -7,6 +7,9 @@
  * - Up to `connected_max` providers are connected. A failed connection is retried after a back-off.
  * - A dial that is overdue gives up its slot, and the transfer keeps searching. The latest search's providers are
  *   dialled first. In a full table, they replace providers of earlier searches that have never been connected.
+ * - A full table first forgets the providers that have only refused or failed, once no report about them can follow.
+ * - A transfer has no source if nothing is requested, no range has arrived for 2 s, and every known provider has been
+ *   tried. It then asks for pages of providers, and also searches whenever a search is due.
  * - Each provider has a window of requested bytes, from two ranges up to 32 MiB. The window is the provider's recent
  *   volume in 250 ms or in eight round trips. In a swarm it is two round trips, so that choices use recent
  *   availability.
@@ -49,8 +52,9 @@
 
 #define GN_FETCH_RANGE_BYTES (UINT64_C(4) * 1024U * 1024U)
 #define GN_FETCH_FILE_MAX (UINT64_C(1) << 44)
-#define GN_FETCH_FILES_MAX 512U    /* Maximum number of open files. */
-#define GN_FETCH_PROVIDERS_MAX 64U /* Maximum number of known providers, including dropped providers. */
+#define GN_FETCH_FILES_MAX 512U     /* Maximum number of open files. */
+#define GN_FETCH_PROVIDERS_MAX 64U  /* Maximum number of known providers, including dropped providers. */
+#define GN_FETCH_PAGE_PROVIDERS 24U /* The table has room for this many providers when it asks for a page. */
 #define GN_FETCH_CONNECTED_MAX 8U
 /* Maximum number of requests in flight at one provider, unless gn_fetch_set_path allows more. */
 #define GN_FETCH_REQUESTS_MAX 32U
@@ -90,8 +94,10 @@ enum gn_fetch_act_type {
     GN_FETCH_REQUEST, /* Request `range` of `file` from `provider`, and then call gn_fetch_done or gn_fetch_failed. */
     /* Close the channel to `provider`. The caller need not report the close or the failure of the pending requests. */
     GN_FETCH_CLOSE,
-    GN_FETCH_DROPPED,   /* `provider` was dropped for `reason`. If it was connected, a CLOSE action came first. */
-    GN_FETCH_SEARCH,    /* Search for more providers. */
+    GN_FETCH_DROPPED, /* `provider` was dropped for `reason`. If it was connected, a CLOSE action came first. */
+    GN_FETCH_SEARCH,  /* Search for more providers. */
+    /* Add the next GN_FETCH_PAGE_PROVIDERS providers of the whole list, and then call gn_fetch_allow_page. */
+    GN_FETCH_PAGE,
     GN_FETCH_FILE_DONE, /* Every range of `file` has arrived, and the file's number is no longer valid. */
 };
 enum gn_fetch_reason { GN_FETCH_LIED, GN_FETCH_STALLED, GN_FETCH_NOT_FOUND, GN_FETCH_UNREACHABLE };
@@ -155,6 +161,11 @@ const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t prov
 /* Records that the provider is still downloading the content itself. It is asked which ranges it has before any
  * range is requested. */
 void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider);
+/* Records that no report about the provider's earlier connections can follow, so its number may be reused. */
+void gn_fetch_provider_is_quiet(struct gn_fetch *f, uint32_t provider);
+/* Sets the earliest time of the next GN_FETCH_PAGE. GN_TIME_NEVER, which is the initial value and is restored by that
+ * action, means that a search or a page is in flight, or that the content has no list of providers. */
+void gn_fetch_allow_page(struct gn_fetch *f, gn_time_us at);
 
 struct gn_fetch_path {
     gn_time_us rtt, pto;   /* The connection's round-trip time and probe timeout, or 0 if they are unknown. */

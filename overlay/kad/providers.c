@@ -2,6 +2,7 @@
 #include "overlay/kad/providers.h"
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/map.h"
 #include "base/ratelimit.h"
 #include "overlay/kad/kad.h"
@@ -74,6 +75,41 @@ void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const
         ranks[best] = ranks[at];
         list[at] = chosen;
     }
+}
+
+uint64_t gn_providers_position(const struct gn_providers *p, const struct gn_store_entry *e, uint64_t from)
+{
+    uint8_t key[16] = {0};
+
+    gn_store_u32(key, (uint32_t)from);
+    const uint64_t rank = gn_hash_short(key, e->sub.b, sizeof e->sub.b) >> 34U;
+    return (gn_providers_is_silent(p, e) ? UINT64_C(1) << 62U : 0) | rank << 32U | (uint32_t)from;
+}
+
+size_t gn_providers_page(const struct gn_providers *p, const struct gn_store_entry **list, size_t len, uint64_t from,
+                         size_t count)
+{
+    uint64_t positions[GN_CROWDING_MAX];
+    size_t left = 0, at = 0;
+
+    GN_CHECK(len <= GN_CROWDING_MAX);
+    for (size_t i = 0; i < len; i++) {
+        list[left] = list[i];
+        positions[left] = gn_providers_position(p, list[i], from);
+        left += positions[left] >= from;
+    }
+    for (; at < count && at < left; at++) {
+        size_t first = at;
+
+        for (size_t i = at + 1U; i < left; i++) {
+            first = positions[i] < positions[first] ? i : first;
+        }
+        const struct gn_store_entry *chosen = list[first];
+        list[first] = list[at];
+        positions[first] = positions[at];
+        list[at] = chosen;
+    }
+    return at;
 }
 
 /* Prefers an address in the subnet of the record's writer. Any other private address is used only in a private

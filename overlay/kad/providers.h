@@ -33,5 +33,13 @@ bool gn_providers_is_silent(const struct gn_providers *p, const struct gn_store_
  * may be NULL. */
 void gn_providers_choose(const struct gn_providers *p, struct gn_rng *rng, const struct gn_store_entry **list,
                          size_t len, size_t count);
+/* Returns the position of a record in the order that the low 32 bits of `from` salt. Silent providers are last, and a
+ * hash of the id decides the rest. Neither an offset nor a time would do, because pings and renewals would move records
+ * past a reader. `p` may be NULL. */
+uint64_t gn_providers_position(const struct gn_providers *p, const struct gn_store_entry *e, uint64_t from);
+/* Moves the first `count` records at or after the position `from` to the front of `list`, in their order. Returns their
+ * number, which is smaller at the end of the list. */
+size_t gn_providers_page(const struct gn_providers *p, const struct gn_store_entry **list, size_t len, uint64_t from,
+                         size_t count);
 
 #endif

@@ -39,7 +39,7 @@ enum gn_call_owner {
     /* A query of an auxiliary lookup around a suspected Sybil cluster (sybil_lookup.h). `slot` is the node's index
      * in that lookup's shortlist. */
     GN_CALL_SIDE,
-    GN_CALL_PING,  /* The single query of a PING or BOOTSTRAP operation. */
+    GN_CALL_PING,  /* The single query of a PING or BOOTSTRAP operation, or the query for a page of providers. */
     GN_CALL_CHECK, /* A ping that maintains the routing table. */
     /* A ping to a node's old address, after the node has appeared at the new address in `instead`. `slot` counts the
      * timeouts so far. */

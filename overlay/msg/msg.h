@@ -5,7 +5,8 @@
  *
  *   query  [txid bin8, method uint, flags uint, target bin32, arguments...]
  *            PING          [nonce bin8 | nil]                      the nonce marks a dial-back
- *            FIND_NODE, GET_PROVIDERS  [marks bin | nil]
+ *            FIND_NODE     [marks bin | nil]
+ *            GET_PROVIDERS [marks bin | nil], [position uint | nil]
  *            GET           kind uint, [known seq uint | nil], [marks bin | nil]
  *            PUT           write token bin16, record bin, [expected seq uint | nil]
  *            ADD_PROVIDER  write token bin16, record bin
@@ -14,7 +15,7 @@
  *          The arguments are padded to three with nil if these fields follow:
  *            [dialled address bin6 or bin18 | nil], [reached address bin6 or bin18 | nil], [marks of a write bin]
  *   reply  [txid bin8, status uint, write token bin16 | nil, contacts v4 bin | nil, [contacts v6 bin | nil,
- *           [value bin | array of bin | nil, [place bin33 or bin65 | nil, [flags uint]]]]]
+ *           [value bin | array of bin | nil, [place bin33 or bin65 | nil, [flags uint, [position uint]]]]]]
  *
  * A contact is an id (32 bytes), an epoch key (32) and an address (6 for IPv4, 18 for IPv6). A reply with 16 IPv4
  * contacts and a token takes 1,120 + 33 bytes.
@@ -47,7 +48,9 @@
 #define GN_MSG_REPLY_MAX (GN_MSG_RECORD_MAX + 1536U)
 /* Bytes of a reply in addition to its IPv4 contacts: txid, status, token and length headers. */
 #define GN_MSG_REPLY_FRAME 33U
-#define GN_MSG_NEWCOMER_BYTES 4U /* Maximum number of bytes that `from_newcomer` adds to a reply. */
+#define GN_MSG_NEWCOMER_BYTES 4U       /* Maximum number of bytes that `from_newcomer` adds to a reply. */
+#define GN_MSG_PAGE_MAX 8U             /* Maximum number of records in a page of providers. */
+#define GN_MSG_POSITION_END UINT64_MAX /* The position after the last provider. */
 #define GN_MSG_CONTACT_V4 70U
 #define GN_MSG_CONTACT_V6 82U
 
@@ -115,6 +118,9 @@ struct gn_msg_query {
      * identify records in a RECORDS query (gn_msg_mark_record) and contacts in other queries (gn_msg_mark). */
     uint8_t marks_len;
     uint16_t marks[GN_MSG_MARKS_MAX];
+    /* In GET_PROVIDERS, requests the page of providers that starts at `position` (overlay/kad/providers.h). */
+    bool has_position;
+    uint64_t position;
     /* Arguments of PUT and ADD_PROVIDER. */
     uint8_t token[GN_MSG_TOKEN_BYTES];
     struct gn_slice record; /* The encoded record, 1 to GN_MSG_RECORD_MAX bytes long. */
@@ -152,6 +158,8 @@ struct gn_msg_reply {
     bool has_next;       /* In a reply to RECORDS, more records may follow the position `next`. */
     bool from_newcomer;  /* The responder is not sure yet that it has reached the network of its bootstrap names. */
     bool from_relay;     /* The responder relays, has a public address, and accepts spare reservations. */
+    bool has_position;   /* The reply is a page of providers, and the next page starts at `position`. */
+    uint64_t position;
     struct gn_msg_place next;
     size_t contacts_len;
     /* IPv4 contacts followed by IPv6 contacts, in the sender's order. The addresses are not validated. Elements

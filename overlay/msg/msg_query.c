@@ -146,6 +146,19 @@ static void put_get(struct gn_writer *w, const struct gn_msg_query *q)
     put_tail(w, q, arguments);
 }
 
+static void put_get_providers(struct gn_writer *w, const struct gn_msg_query *q)
+{
+    const size_t arguments = q->has_position ? 2U : q->marks_len > 0;
+
+    put_head(w, q, arguments);
+    if (q->has_position && q->marks_len == 0) {
+        gn_pack_put_nil(w);
+    }
+    put_marks(w, q);
+    put_optional_uint(w, q->has_position, q->position);
+    put_tail(w, q, arguments);
+}
+
 static void put_records(struct gn_writer *w, const struct gn_msg_query *q)
 {
     size_t arguments = q->marks_len > 0 ? 3 : 1U + q->has_until;
@@ -172,10 +185,12 @@ static enum gn_err put_query(struct gn_writer *w, const struct gn_msg_query *q)
         put_tail(w, q, q->has_nonce ? 1 : 0);
         return GN_OK;
     case GN_MSG_FIND_NODE:
-    case GN_MSG_GET_PROVIDERS:
         put_head(w, q, q->marks_len > 0);
         put_marks(w, q);
         put_tail(w, q, q->marks_len > 0);
+        return GN_OK;
+    case GN_MSG_GET_PROVIDERS:
+        put_get_providers(w, q);
         return GN_OK;
     case GN_MSG_GET:
         put_get(w, q);
@@ -297,8 +312,10 @@ static bool parse_arguments(struct gn_msg_query *q, const msgpack_object_array *
         q->has_nonce = !gn_pack_is_nil(a, AT_ARGUMENTS);
         return !q->has_nonce || gn_pack_copy(q->nonce, sizeof(q->nonce), a, AT_ARGUMENTS);
     case GN_MSG_FIND_NODE:
-    case GN_MSG_GET_PROVIDERS:
         return parse_marks(q, a, AT_ARGUMENTS);
+    case GN_MSG_GET_PROVIDERS:
+        return parse_marks(q, a, AT_ARGUMENTS) &&
+               parse_optional_uint(&q->has_position, &q->position, a, AT_ARGUMENTS + 1);
     case GN_MSG_GET:
         return parse_get(q, a);
     case GN_MSG_PUT:

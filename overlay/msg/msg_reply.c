@@ -6,7 +6,7 @@
 #include "overlay/msg/pack.h"
 #include "overlay/msg/places.h"
 
-enum { AT_TXID, AT_STATUS, AT_TOKEN, AT_CONTACTS_V4, AT_CONTACTS_V6, AT_VALUE, AT_NEXT, AT_FLAGS };
+enum { AT_TXID, AT_STATUS, AT_TOKEN, AT_CONTACTS_V4, AT_CONTACTS_V6, AT_VALUE, AT_NEXT, AT_FLAGS, AT_POSITION };
 
 #define FLAG_NEWCOMER 1U
 #define FLAG_RELAY 2U
@@ -36,6 +36,9 @@ static bool has_value(const struct gn_msg_reply *r)
 /* Trailing nil elements are omitted. */
 static size_t count_elements(const struct gn_msg_reply *r, size_t v6)
 {
+    if (r->has_position) {
+        return AT_POSITION + 1;
+    }
     if (reply_flags(r)) {
         return AT_FLAGS + 1;
     }
@@ -120,8 +123,11 @@ enum gn_err gn_msg_reply_encode(uint8_t *out, size_t *out_len, size_t cap, const
     } else if (elements > AT_NEXT) {
         gn_pack_put_nil(&w);
     }
-    if (reply_flags(r)) {
+    if (elements > AT_FLAGS) {
         gn_pack_put_uint(&w, reply_flags(r));
+    }
+    if (r->has_position) {
+        gn_pack_put_uint(&w, r->position);
     }
     if (w.overflow) {
         return GN_E_LIMIT;
@@ -146,7 +152,11 @@ size_t gn_msg_reply_size(const struct gn_msg_reply *r)
         size += contacts_size(v6, GN_MSG_CONTACT_V6);
     }
     if (elements > AT_NEXT) {
-        size += (has_value(r) ? 0U : 1U) + (r->has_next ? gn_places_size(&r->next) : 1U) + (reply_flags(r) ? 1U : 0U);
+        size +=
+            (has_value(r) ? 0U : 1U) + (r->has_next ? gn_places_size(&r->next) : 1U) + (elements > AT_FLAGS ? 1U : 0U);
+    }
+    if (r->has_position) {
+        size += gn_pack_uint_size(r->position);
     }
     if (r->values_is_list) {
         size += r->values_len < 16U ? 1U : 3U;
@@ -229,6 +239,7 @@ static bool parse_reply_fields(struct gn_msg_reply *r, const msgpack_object_arra
         r->from_newcomer = (flags & FLAG_NEWCOMER) != 0;
         r->from_relay = (flags & FLAG_RELAY) != 0;
     }
+    r->has_position = gn_pack_uint(&r->position, a, AT_POSITION, UINT64_MAX);
     r->has_token = !gn_pack_is_nil(a, AT_TOKEN);
     if (r->has_token && !gn_pack_copy(r->token, sizeof(r->token), a, AT_TOKEN)) {
         return false;

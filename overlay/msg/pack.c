@@ -235,6 +235,11 @@ void gn_pack_put_nil(struct gn_writer *w)
     (void)msgpack_pack_nil(&pk);
 }
 
+size_t gn_pack_uint_size(uint64_t v)
+{
+    return v <= INT8_MAX ? 1U : v <= UINT8_MAX ? 2U : v <= UINT16_MAX ? 3U : v <= UINT32_MAX ? 5U : 9U;
+}
+
 size_t gn_pack_bin_size(size_t len)
 {
     if (len <= UINT8_MAX) {

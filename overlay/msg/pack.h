@@ -48,5 +48,7 @@ void gn_pack_put_bin(struct gn_writer *w, const void *data, size_t len);
 void gn_pack_put_nil(struct gn_writer *w);
 /* Returns the encoded size of a bin element of `len` bytes, including its header. */
 size_t gn_pack_bin_size(size_t len);
+/* Returns the encoded size of an unsigned integer. */
+size_t gn_pack_uint_size(uint64_t v);
 
 #endif

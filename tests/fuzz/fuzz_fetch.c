@@ -1,7 +1,7 @@
 /* tests/fuzz/fuzz_fetch.c - the scheduler under any sequence of news and jumps of time: bounded, and never absurd.
  *
  * Each byte is one event. Checked: a dropped provider is asked for nothing, a range that is there is asked of nobody,
- * and the list of acts ends.
+ * a page fits into the table, and the list of acts ends.
  */
 #include <string.h>
 
@@ -16,7 +16,8 @@ struct world {
     struct gn_fetch *f;
     gn_time_us now;
     bool dropped[GN_FETCH_PROVIDERS_MAX], connected[GN_FETCH_PROVIDERS_MAX], connecting[GN_FETCH_PROVIDERS_MAX];
-    uint32_t file;
+    bool was_dialled[GN_FETCH_PROVIDERS_MAX];
+    uint32_t file, paged;
     struct {
         uint32_t provider, file, range;
         bool given_up; /* its file was */
@@ -51,7 +52,7 @@ static void act_on(struct world *w, const struct gn_fetch_act *a)
 {
     if (a->type == GN_FETCH_CONNECT) {
         GN_CHECK(!w->connected[a->provider] && !w->connecting[a->provider]);
-        w->connecting[a->provider] = true;
+        w->connecting[a->provider] = w->was_dialled[a->provider] = true;
         w->dropped[a->provider] = false; /* added again after it was forgiven */
     } else if (a->type == GN_FETCH_REQUEST) {
         GN_CHECK(w->connected[a->provider] && !w->dropped[a->provider] && !gn_fetch_has(w->f, a->file, a->range));
@@ -67,6 +68,14 @@ static void act_on(struct world *w, const struct gn_fetch_act *a)
         forget_asks(w, a->provider);
     } else if (a->type == GN_FETCH_DROPPED) {
         w->dropped[a->provider] = true;
+    } else if (a->type == GN_FETCH_PAGE) {
+        for (unsigned i = 0; i < GN_FETCH_PAGE_PROVIDERS; i++) {
+            struct gn_id id = {{0xff}};
+            uint32_t number = 0;
+            gn_store_u32(id.b + 1, ++w->paged);
+            GN_CHECK(gn_fetch_provider_add(w->f, &number, &id, w->now) == GN_OK);
+            GN_CHECK(!w->connected[number] && !w->connecting[number]);
+        }
     } else if (a->type == GN_FETCH_FILE_DONE) {
         w->file = UINT32_MAX;
         for (size_t i = 0; i < w->asks_len; i++)
@@ -144,6 +153,11 @@ static void event(struct world *w, uint8_t kind, uint8_t value)
         return;
     case 8:
         w->now += (gn_time_us)value * value * value;
+        if (kind >= 128U)
+            gn_fetch_allow_page(w->f, w->now);
+        for (p = 0; kind >= 128U && p < GN_FETCH_PROVIDERS_MAX; p++)
+            if (w->was_dialled[p] && !w->connected[p] && !w->connecting[p])
+                gn_fetch_provider_is_quiet(w->f, p);
         return;
     default:
         if (value & 1U) {

@@ -4,9 +4,28 @@
 #include "base/check.h"
 #include "overlay/msg/msg.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 
 static uint8_t first[GN_MSG_QUERY_MAX];
 static uint8_t second[GN_MSG_QUERY_MAX];
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc;
+    (void)argv;
+    for (uint8_t marks = 0; marks < 2; marks++) {
+        const struct gn_msg_query page = {.method = GN_MSG_GET_PROVIDERS,
+                                          .marks_len = marks,
+                                          .has_position = true,
+                                          .position = UINT64_C(7) << 32U * marks};
+        size_t len = 0;
+
+        GN_CHECK(gn_msg_query_encode(first, &len, sizeof first, &page) == GN_OK);
+        fuzz_seed_put(first, len);
+        fuzz_seed_end();
+    }
+    return 0;
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

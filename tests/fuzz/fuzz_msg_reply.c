@@ -5,9 +5,29 @@
 #include "base/check.h"
 #include "overlay/msg/msg.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 
 static uint8_t first[GN_MSG_REPLY_MAX * 17]; /* sixteen values of the greatest length are within the format */
 static uint8_t second[sizeof(first)];
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc;
+    (void)argv;
+    for (unsigned bits = 7; bits < 64; bits += 4) {
+        const struct gn_msg_reply page = {.values = {gn_slice_str("record")},
+                                          .values_len = 1,
+                                          .values_is_list = true,
+                                          .has_position = true,
+                                          .position = UINT64_C(1) << bits};
+        size_t len = 0;
+
+        GN_CHECK(gn_msg_reply_encode(first, &len, sizeof first, &page) == GN_OK);
+        fuzz_seed_put(first, len);
+        fuzz_seed_end();
+    }
+    return 0;
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

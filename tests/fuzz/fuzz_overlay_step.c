@@ -4,6 +4,7 @@
  * bytes), queries of strangers, store answers right and wrong, table snapshots. After each step the overlay must be
  * sound; at the end every operation has told its DONE once, after enough time has passed.
  */
+#include "overlay/provider_commands.h"
 #include "tests/support/fuzz.h"
 
 #include <stdlib.h>
@@ -167,7 +168,9 @@ static void do_command(struct world *w)
         return;
     }
     c->type = (enum gn_command_type)(u8(w) % 11U);
-    c->flags = u8(w) & 0xfU;
+    const unsigned flags = u8(w);
+    c->flags = (flags & 0xfU) | (flags & 0x10U ? GN_CMDF_FILL_FROM_PAGES : 0) |
+               (flags & 0x20U ? GN_CMDF_NEXT_PAGES : 0) | (flags & 0x40U ? GN_CMDF_WITHDRAW : 0);
     c->contact = some_contact(w);
     c->target = some_id(w);
     c->kind = u8(w) % 4U;
@@ -197,7 +200,11 @@ static size_t make_reply(struct world *w, uint8_t *body, size_t cap, uint64_t tx
     size_t len = 0;
     size_t value_len = 0;
 
-    r.contacts_len = u8(w) % (GN_MSG_CONTACTS_MAX + 1U);
+    const unsigned shape = u8(w);
+
+    r.contacts_len = shape % (GN_MSG_CONTACTS_MAX + 1U);
+    r.has_position = shape >= 128U;
+    r.position = shape == 255U ? GN_MSG_POSITION_END : shape;
     for (size_t i = 0; i < r.contacts_len; i++) {
         r.contacts[i] = some_contact(w);
     }
@@ -209,6 +216,8 @@ static size_t make_reply(struct world *w, uint8_t *body, size_t cap, uint64_t tx
         record.target = some_id(w);
         if (record.kind != GN_RECORD_PROVIDER) {
             record.value = take(w, u8(w) % 64U);
+        } else if (record.seq > 0) { /* A record without addresses is a withdrawal. */
+            record.addrs[record.addrs_len++] = (struct gn_addr){.family = GN_ADDR_V4, .ip = {192, 0, 2, 1}, .port = 1};
         }
         if (gn_record_sign(&record, values, &value_len, 512, &crypto) == GN_OK) {
             r.values[0] = gn_slice_of(values, value_len);

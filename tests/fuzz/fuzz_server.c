@@ -10,9 +10,11 @@
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 
 #define REQUESTS_MAX 300U
 #define RECORD_KEPT 600U
+#define FIRST_WALL UINT64_C(1700000000)
 
 struct state {
     struct gn_reader r;
@@ -165,6 +167,48 @@ static void play(struct state *s)
     GN_CHECK(s->replies <= s->queries);
 }
 
+/* Appends a query, and `answers` responses of a store that has the latest record. */
+static void put_seed_query(const struct gn_msg_query *q, unsigned answers)
+{
+    uint8_t act[4 + 512] = {0, q->record.len > 0 ? 120 : 112}; /* The first value inserts the write token. */
+    size_t len = 0;
+
+    GN_CHECK(gn_msg_query_encode(act + 4, &len, sizeof act - 4U, q) == GN_OK);
+    gn_store_u16(act + 2, (uint16_t)len);
+    fuzz_seed_put(act, 4U + len);
+    while (answers-- > 0) {
+        fuzz_seed_put((const uint8_t[]){128, 0x42}, 2);
+    }
+}
+
+/* The seed announces a provider, reads a page, and withdraws the provider. */
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    struct gn_sodium_identity identity;
+    struct gn_crypto crypto;
+    uint8_t bytes[256];
+
+    (void)argc;
+    (void)argv;
+    gn_sodium_crypto_identity(&identity, (const uint8_t[32]){2});
+    gn_sodium_crypto_init(&crypto, &identity);
+    put_seed_query(&(struct gn_msg_query){.method = GN_MSG_FIND_NODE, .flags = GN_MSG_WANT_TOKEN}, 0);
+    for (size_t withdraws = 0; withdraws < 2; withdraws++) {
+        struct gn_record r = {.kind = GN_RECORD_PROVIDER,
+                              .owner = identity.id,
+                              .expiry = FIRST_WALL + 120U,
+                              .addrs = {{.ip = {192, 0, 2, 1}, .port = 1, .family = GN_ADDR_V4}},
+                              .addrs_len = 1U - withdraws};
+        size_t len = 0;
+
+        GN_CHECK(gn_record_sign(&r, bytes, &len, sizeof bytes, &crypto) == GN_OK);
+        put_seed_query(&(struct gn_msg_query){.method = GN_MSG_ADD_PROVIDER, .record = gn_slice_of(bytes, len)}, 3);
+        put_seed_query(&(struct gn_msg_query){.method = GN_MSG_GET_PROVIDERS, .has_position = true}, 1);
+    }
+    fuzz_seed_end();
+    return 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const uint8_t seed[32] = {1};
@@ -182,7 +226,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memset(&s, 0, sizeof(s));
     gn_reader_init(&s.r, gn_slice_of(data, size));
     s.now = GN_HOURS(1);
-    s.wall = UINT64_C(1700000000);
+    s.wall = FIRST_WALL;
     gn_sodium_crypto_identity(&identity, seed);
     gn_sodium_crypto_init(&crypto, &identity);
     gn_rng_init_test(&rng, 1, 1);

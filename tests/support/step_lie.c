@@ -29,6 +29,17 @@ static void false_contacts(struct gn_rng *rng, struct gn_msg_reply *r, const str
     r->contacts_len = GN_MSG_CONTACTS_MAX;
 }
 
+void step_lie_drop_position(uint8_t *query, size_t *len)
+{
+    struct gn_msg_query q;
+
+    if (gn_msg_query_decode(&q, NULL, gn_slice_of(query, *len)) == GN_OK && q.has_position) {
+        q.has_position = false;
+        const enum gn_err err = gn_msg_query_encode(query, len, *len, &q);
+        GN_CHECK(err == GN_OK);
+    }
+}
+
 uint8_t *step_lie(struct gn_rng *rng, enum step_net_lie how, uint8_t *body, size_t *len)
 {
     struct gn_msg_reply r;
@@ -53,7 +64,12 @@ uint8_t *step_lie(struct gn_rng *rng, enum step_net_lie how, uint8_t *body, size
         r.values[0] = gn_slice_of(wrong, 6);
         r.values_len = 1;
         r.values_is_list = false;
-    } else {
+    } else if (how == STEP_NET_ENDLESS_PAGES && r.has_position) {
+        static uint64_t pages;
+
+        r.values_len = 0;
+        r.position = ++pages << 32U;
+    } else if (how == STEP_NET_FALSE_CONTACTS || how == STEP_NET_SWAPPED) {
         false_contacts(rng, &r, r.contacts_len > 0 ? &r.contacts[0].id : &target, how == STEP_NET_SWAPPED);
     }
     enum gn_err err = gn_msg_reply_encode(out, len, 2048, &r);

@@ -10,5 +10,7 @@
 
 /* Takes `body` (from malloc) and gives another one, or the same. */
 uint8_t *step_lie(struct gn_rng *rng, enum step_net_lie how, uint8_t *body, size_t *len);
+/* Removes the position from an encoded GET_PROVIDERS. */
+void step_lie_drop_position(uint8_t *query, size_t *len);
 
 #endif

@@ -229,8 +229,12 @@ static void take_op_event(struct step_net *n, const struct gn_op_event *e)
         struct gn_record r;
 
         step_net_crypto(n, op->node, &crypto);
-        if (op->records < STEP_NET_OWNERS_MAX && gn_record_decode(&r, e->record, &crypto) == GN_OK) {
+        const bool is_valid = gn_record_decode(&r, e->record, &crypto) == GN_OK;
+        if (op->records < STEP_NET_OWNERS_MAX && is_valid) {
             op->owners[op->records] = r.owner;
+        }
+        for (unsigned i = 0; is_valid && i < n->config.nodes; i++) {
+            op->owned_by[i / 64U] |= (uint64_t)gn_id_eq(&r.owner, &n->nodes[i].contact.id) << i % 64U;
         }
         free(op->record);
         op->record = copy_bytes(e->record);
@@ -250,6 +254,7 @@ static void take_op_event(struct step_net *n, const struct gn_op_event *e)
         op->elapsed_us = e->elapsed_us;
         op->rtt_us = e->rtt_us;
         op->round = e->round;
+        op->cursor = gn_provider_cursor_of(e);
         op->closest_len = e->closest_len;
         GN_CHECK(e->closest_len <= 16);
         if (e->closest_len > 0) {
@@ -369,6 +374,9 @@ static void deliver_query(struct step_net *n, struct node *node, struct event *e
     memcpy(q->client_key, ev->from_contact.id.b, sizeof q->client_key);
     q->client_key[0] ^= ev->via == GN_VIA_STREAM ? 0U : 0xffU; /* the two paths have different keys */
     q->reply_max = ev->via == GN_VIA_STREAM ? GN_MSG_REPLY_MAX : DATAGRAM_REPLY_MAX;
+    if (node->lie == STEP_NET_WITHOUT_PAGES) {
+        step_lie_drop_position(ev->body, &ev->body_len);
+    }
     q->body = gn_slice_of(ev->body, ev->body_len);
     (void)step_net_step(n, node, &in); /* refusals are the answering side's own business */
 }

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "overlay/overlay.h"
+#include "overlay/provider_commands.h"
 
 #define STEP_NET_NODES_MAX 512
 #define STEP_NET_OPS_MAX 8192
@@ -46,6 +47,8 @@ enum step_net_lie {
     STEP_NET_FALSE_RECORDS,  /* answers every GET with a wrong record */
     STEP_NET_GARBAGE,        /* answers with random bytes */
     STEP_NET_SWAPPED,        /* gives true ids with false addresses */
+    STEP_NET_WITHOUT_PAGES,  /* The node ignores the position in GET_PROVIDERS, like release 0.7.0. */
+    STEP_NET_ENDLESS_PAGES,  /* Each page of providers is empty, and promises another. */
 };
 
 /* What an operation told. */
@@ -63,8 +66,10 @@ struct step_net_op {
     struct gn_contact closest[16];
     size_t closest_len;
     struct gn_publish_round round;
-    unsigned hops;        /* GN_OPEV_HOP events */
-    unsigned asked_twice; /* the same id at the same address, without the reason GN_HOP_RETRY */
+    struct gn_provider_cursor cursor;
+    uint64_t owned_by[STEP_NET_NODES_MAX / 64]; /* Bit n is set if node n has signed a reported record. */
+    unsigned hops;                              /* GN_OPEV_HOP events */
+    unsigned asked_twice;                       /* the same id at the same address, without the reason GN_HOP_RETRY */
     unsigned hop_status[8];
     struct gn_contact asked[128];
     unsigned asked_len;

@@ -4,12 +4,20 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "base/ratelimit.h"
 #include "overlay/files/discovery.h"
+#include "overlay/provider_commands.h"
 
 #define IN_FLIGHT_MAX 32U
 #define RECORDS_SEEN 8U
 #define STALE_PER_TICK 256U
 #define STALE_PATIENCE GN_MINUTES(2)
+#define WITHDRAWALS_MAX 65536U
+#define WITHDRAWALS_IN_FLIGHT_MAX 4U
+#define WITHDRAWALS_PER_S 4U /* A holder accepts 20 queries a second from one address, and a withdrawal needs two. */
+#define WITHDRAWALS_BURST 32U
+/* A withdrawal deletes only a record that was signed in an earlier second. */
+#define WITHDRAWAL_DELAY GN_SECONDS(1)
 
 struct announcement {
     /* The announcer that started this announcement, or NULL if this entry is unused. */
@@ -28,6 +36,10 @@ struct gn_files_announcer {
     struct gn_map stale;
     gn_time_us stale_until;
     struct announcement in_flight[IN_FLIGHT_MAX];
+    struct gn_map withdrawals; /* Maps each key whose holders must be told to the earliest time for that. */
+    uint32_t withdrawal_cursor;
+    unsigned withdrawals_in_flight;
+    struct gn_ratelimit withdrawal_rate;
 };
 
 static void start_queued(struct gn_files_announcer *a);
@@ -42,6 +54,7 @@ static void enqueue(struct gn_files_announcer *a, const struct gn_id *key)
 {
     if (a->env->is_temporary)
         return; /* The record would outlive the node, and displace the records of lasting providers. */
+    (void)gn_map_remove(&a->withdrawals, key);
     log_failure(a, key, gn_map_set(&a->queued, key, NULL));
     gn_files_tick_start(a->env);
 }
@@ -144,12 +157,52 @@ void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id 
     gn_files_tick_start(a->env);
 }
 
+/* A withdrawal reveals its key, so it is sent only for a key that this node has announced. */
+static void withdraw_from_holders(struct gn_files_announcer *a, const struct gn_id *key)
+{
+    const gn_time_us due_at = gn_time_add(gn_os_clock_now(), WITHDRAWAL_DELAY);
+    bool is_announced = has_own_record(a, key);
+    for (size_t i = 0; i < IN_FLIGHT_MAX; i++)
+        is_announced |= a->in_flight[i].announcer && gn_id_eq(&a->in_flight[i].key, key);
+    if (is_announced && gn_map_set(&a->withdrawals, key, &due_at) == GN_OK)
+        gn_files_tick_start(a->env);
+    withdraw_key(a, key);
+}
+
+static void on_holders_told(void *data, const struct gn_op_event *ev)
+{
+    struct gn_files_announcer *a = data;
+    a->withdrawals_in_flight -= ev->type == GN_OPEV_DONE;
+}
+
+static void start_withdrawals(struct gn_files_announcer *a)
+{
+    const gn_time_us now = gn_os_clock_now();
+    while (gn_map_len(&a->withdrawals) > 0 && gn_map_len(&a->queued) == 0 &&
+           a->withdrawals_in_flight < WITHDRAWALS_IN_FLIGHT_MAX) {
+        struct gn_command command = {.type = GN_CMD_PROVIDE, .flags = GN_CMDF_WITHDRAW | GN_CMDF_BACKGROUND};
+        const void *key = NULL;
+        void *due_at = NULL;
+        while (!gn_map_next(&a->withdrawals, &a->withdrawal_cursor, &key, &due_at))
+            a->withdrawal_cursor = 0;
+        if (now < *(const gn_time_us *)due_at || !gn_ratelimit_take(&a->withdrawal_rate, 1, now))
+            return;
+        memcpy(command.target.b, key, sizeof command.target.b);
+        (void)gn_map_remove(&a->withdrawals, &command.target);
+        a->withdrawals_in_flight += gn_files_op(a->env, &command, on_holders_told, a) == GN_OK;
+    }
+    if (gn_map_len(&a->withdrawals) == 0) {
+        gn_map_fini(&a->withdrawals);
+        a->withdrawal_cursor = 0;
+    }
+}
+
 void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content)
 {
     struct gn_id key;
     gn_discovery_key(&key, content);
-    withdraw_key(a, &key);
-    withdraw_key(a, content);
+    withdraw_from_holders(a, &key);
+    withdraw_from_holders(a, content);
 }
 
 static bool note_foreign_record(void *data, const struct gn_store_record *record)
@@ -186,7 +239,8 @@ bool gn_files_announcer_tick(struct gn_files_announcer *a)
 {
     start_queued(a);
     withdraw_stale(a);
-    return gn_map_len(&a->queued) > 0 || gn_map_len(&a->stale) > 0;
+    start_withdrawals(a);
+    return gn_map_len(&a->queued) > 0 || gn_map_len(&a->stale) > 0 || gn_map_len(&a->withdrawals) > 0;
 }
 
 enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env)
@@ -198,6 +252,8 @@ enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct
     a->env = env;
     gn_map_init(&a->queued, env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&a->stale, env->alloc, GN_ID_BYTES, 0, 0);
+    gn_map_init(&a->withdrawals, env->alloc, GN_ID_BYTES, sizeof(gn_time_us), WITHDRAWALS_MAX);
+    gn_ratelimit_init(&a->withdrawal_rate, WITHDRAWALS_PER_S, WITHDRAWALS_BURST, gn_os_clock_now());
     return GN_OK;
 }
 
@@ -207,5 +263,6 @@ void gn_files_announcer_free(struct gn_files_announcer *a)
         return;
     gn_map_fini(&a->queued);
     gn_map_fini(&a->stale);
+    gn_map_fini(&a->withdrawals);
     gn_alloc_free(a->env->alloc, a);
 }

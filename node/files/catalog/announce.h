@@ -3,7 +3,11 @@
  *
  * The overlay runs a limited number of operations, so announcements wait in a queue and are repeated if the overlay
  * is full. The queue has at most two keys for each item of the catalog. The overlay renews a record until it is
- * withdrawn. All functions must be called on the event loop's thread.
+ * withdrawn.
+ *
+ * The holders of a record are told when this node stops providing the content. Those withdrawals have their own queue
+ * and a low rate, so that they delay no announcement. A full queue drops them, and they are lost when the node stops.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_CATALOG_ANNOUNCE_H
 #define GN_NODE_FILES_CATALOG_ANNOUNCE_H
@@ -23,6 +27,7 @@ void gn_files_announce(struct gn_files_announcer *a, const struct gn_id *content
 /* Like gn_files_announce, but for use after a restart. It skips the records that the DHT layer already renews. It
  * also corrects the records of earlier releases, which announced every content id publicly. */
 void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id *content, bool is_public);
+/* Stops renewing the records of the content, and makes their holders delete them. */
 void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content);
 /* Returns true if this node stores another node's provider record for the id itself. The DHT then knows the id
  * already, and looking it up reveals nothing. This test sends no packet. */

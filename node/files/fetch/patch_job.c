@@ -335,6 +335,9 @@ static void do_patch_act(struct gn_files_patch_job *job, const struct gn_fetch_a
     case GN_FETCH_SEARCH:
         gn_files_providers_search(job->providers);
         return;
+    case GN_FETCH_PAGE:
+        gn_files_providers_page(job->providers);
+        return;
     case GN_FETCH_FILE_DONE:
         end_scheduled_patch(job);
         return;

@@ -11,6 +11,7 @@
 #include "node/limits/limits.h"
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
+#include "overlay/provider_commands.h"
 #include "transport/traversal/obstacle.h"
 
 /* Special file number for the INFO request that checks whether a provider knows the content id. */
@@ -18,7 +19,11 @@
 #define PROOF_TIMEOUT GN_SECONDS(15)
 #define CALL_DURATION GN_SECONDS(15) /* A call through Mainline normally succeeds within this time. */
 #define CALL_FAILURE_LASTS GN_SECONDS(60)
-#define PEER_SHOWN 8 /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
+#define PEER_SHOWN 8       /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
+#define PASS_STEPS_MAX 32U /* These steps cover the longest list that an honest holder stores. */
+#define PASS_PAUSE GN_MINUTES(5)
+
+_Static_assert(GN_PROVIDER_BATCH <= GN_FETCH_PAGE_PROVIDERS, "a step of a pass must fit into the scheduler's table");
 
 /* The reasons why a provider sends no data. A higher value is more specific, and is preferred in the status message. */
 enum stall {
@@ -45,13 +50,24 @@ struct provider {
     uint32_t stall_file; /* The scheduler's number of the file that `stall` applies to, or UINT32_MAX for all files. */
 };
 
+/* A pass through the whole list of providers. */
+struct pass {
+    struct gn_provider_cursor cursor; /* The holder's id is zero until a search has found a holder. */
+    bool has_left_start;              /* The cursor's holder has been read, so a search must not replace it. */
+    unsigned steps;
+    gn_time_us starts_at;
+};
+
 struct gn_files_providers {
     struct gn_files_providers_config config;
     struct gn_fetch *fetch; /* The transfer's scheduler, or NULL after gn_files_providers_stop. */
     /* The providers, indexed by the number that the download scheduler gives them. */
     struct provider table[GN_FETCH_PROVIDERS_MAX];
+    /* The number of each provider's channels that can still report an event. It outlasts an entry of the table. */
+    unsigned channels_of[GN_FETCH_PROVIDERS_MAX];
+    struct pass pass;
     bool exposed;      /* True if the content id is already public in the DHT, so looking it up reveals nothing. */
-    unsigned searches; /* Number of provider lookups in flight. */
+    unsigned searches; /* Number of lookups and pages in flight. */
     unsigned channels; /* Number of channels that can still report an event, including closed channels. */
     gn_time_us rtt;    /* The shortest round trip measured to any provider, or 0 if none was measured. */
 };
@@ -225,12 +241,30 @@ void gn_files_providers_add_link(struct gn_files_providers *all, const struct gn
         add_provider(all, &link->peers[i].id, &link->peers[i].addr, 1, gn_id_eq(&link->root, &all->config.link->root));
 }
 
+static bool has_holder(const struct pass *pass)
+{
+    return !gn_id_is_zero(&pass->cursor.holder.id);
+}
+
+/* A page waits for the running searches, whose results could take its room in the table. */
+static void update_page_time(struct gn_files_providers *all)
+{
+    const struct pass *pass = &all->pass;
+    if (!all->fetch || all->config.link->restricted)
+        return;
+    /* Without a holder, a finite time makes the scheduler search for one. */
+    gn_fetch_allow_page(all->fetch, all->searches > 0  ? GN_TIME_NEVER
+                                    : has_holder(pass) ? pass->starts_at
+                                                       : GN_TIME_NEVER - 1U);
+}
+
 static void on_provider_record(void *data, const struct gn_op_event *ev)
 {
     struct gn_files_providers *all = data;
     struct gn_record r;
     if (ev->type == GN_OPEV_DONE) {
         all->searches--;
+        update_page_time(all);
         all->config.wake(all->config.owner);
         return;
     }
@@ -241,29 +275,66 @@ static void on_provider_record(void *data, const struct gn_op_event *ev)
     all->config.wake(all->config.owner);
 }
 
-static void look_up_providers(struct gn_files_providers *all, const struct gn_id *key)
+static void on_search_event(void *data, const struct gn_op_event *ev)
 {
-    const struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *key};
-    const enum gn_err err = gn_files_op(all->config.env, &command, on_provider_record, all);
+    struct gn_files_providers *all = data;
+    if (ev->type == GN_OPEV_DONE && !all->pass.has_left_start)
+        all->pass.cursor = gn_provider_cursor_of(ev);
+    on_provider_record(all, ev);
+}
+
+/* After a failure, the next search finds another holder, and the pass continues with its remaining steps. */
+static void end_step(struct pass *pass, struct gn_provider_cursor rest, enum gn_err err)
+{
+    pass->cursor = err ? (struct gn_provider_cursor){0} : rest;
+    pass->has_left_start = has_holder(pass);
+    if (++pass->steps == PASS_STEPS_MAX || (!err && !has_holder(pass)))
+        *pass = (struct pass){.starts_at = gn_time_add(gn_os_clock_now(), PASS_PAUSE)};
+}
+
+static void on_page_event(void *data, const struct gn_op_event *ev)
+{
+    struct gn_files_providers *all = data;
+    if (ev->type == GN_OPEV_DONE)
+        end_step(&all->pass, gn_provider_cursor_of(ev), ev->err);
+    on_provider_record(all, ev);
+}
+
+static enum gn_err look_up_providers(struct gn_files_providers *all, struct gn_command command, gn_host_op_fn on_event)
+{
+    const enum gn_err err = gn_files_op(all->config.env, &command, on_event, all);
     all->searches += !err;
     if (err)
         GN_LOG(all->config.env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
+    return err;
+}
+
+void gn_files_providers_page(struct gn_files_providers *all)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, &all->config.link->root);
+    const enum gn_err err = look_up_providers(all, gn_provider_cursor_command(&all->pass.cursor, &key), on_page_event);
+    if (err)
+        end_step(&all->pass, (struct gn_provider_cursor){0}, err);
+    update_page_time(all);
 }
 
 /* A lookup reveals its key to every node that it queries, so the content id itself is looked up only if it is not
  * secret. */
 void gn_files_providers_search(struct gn_files_providers *all)
 {
-    struct gn_id key;
+    struct gn_command command = {.type = GN_CMD_GET_PROVIDERS};
     gn_files_providers_add_link(all, all->config.link);
     if (all->searches > 0 || all->config.link->restricted)
         return;
-    gn_discovery_key(&key, &all->config.link->root);
-    look_up_providers(all, &key);
+    gn_discovery_key(&command.target, &all->config.link->root);
+    (void)look_up_providers(all, command, on_search_event);
     all->exposed = all->exposed || all->config.link->is_public ||
                    gn_files_announce_is_exposed(all->config.env->store, &all->config.link->root);
+    command.target = all->config.link->root;
     if (all->exposed)
-        look_up_providers(all, &all->config.link->root);
+        (void)look_up_providers(all, command, on_provider_record);
+    update_page_time(all);
 }
 
 void gn_files_providers_copy(const struct gn_files_providers *all, struct gn_files_providers *other)
@@ -460,6 +531,8 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     case GN_FILES_CHANNEL_FREED:
         GN_CHECK(all->channels > 0);
         all->channels--;
+        if (--all->channels_of[ev->provider] == 0 && all->fetch)
+            gn_fetch_provider_is_quiet(all->fetch, ev->provider);
         break;
     }
     if (ev->file != PROOF_FILE)
@@ -475,6 +548,7 @@ void gn_files_providers_connect(struct gn_files_providers *all, uint32_t provide
         return;
     }
     all->channels++;
+    all->channels_of[provider]++;
     if (p->too_old)
         gn_files_channel_reveal(p->channel);
     if (gn_files_channel_up(p->channel))
@@ -529,6 +603,7 @@ enum gn_err gn_files_providers_new(struct gn_files_providers **out, const struct
         return GN_E_NO_MEMORY;
     all->config = *config;
     all->fetch = fetch;
+    update_page_time(all);
     return GN_OK;
 }
 

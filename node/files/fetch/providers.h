@@ -40,6 +40,9 @@ void gn_files_providers_tick(struct gn_files_providers *all, gn_time_us now);
 void gn_files_providers_add_link(struct gn_files_providers *all, const struct gn_file_link *link);
 /* Re-adds the providers that are named in the ghost: link, and starts a lookup in the DHT unless one is running. */
 void gn_files_providers_search(struct gn_files_providers *all);
+/* Reads the next providers from one holder's list, for GN_FETCH_PAGE. A pass through the list has at most 32 such
+ * steps, and the next pass starts five minutes later. */
+void gn_files_providers_page(struct gn_files_providers *all);
 /* Adds every provider of `all` to `other`. */
 void gn_files_providers_copy(const struct gn_files_providers *all, struct gn_files_providers *other);
 

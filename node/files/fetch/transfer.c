@@ -1155,6 +1155,9 @@ static void do_fetch_act(struct gn_files_transfer *t, const struct gn_fetch_act 
     case GN_FETCH_SEARCH:
         gn_files_providers_search(t->providers);
         return;
+    case GN_FETCH_PAGE:
+        gn_files_providers_page(t->providers);
+        return;
     case GN_FETCH_FILE_DONE:
         end_scheduled_file(t, act->file);
         return;

@@ -175,6 +175,9 @@ static enum gn_err copy_command(struct gn_kad *k, struct gn_op *op, const struct
         }
         op->why = c->type == GN_CMD_BOOTSTRAP ? GN_WHY_JOIN : GN_WHY_USER;
         err = gn_book_take(k->book, &op->single.contact, &c->contact);
+    } else if (c->type == GN_CMD_GET_PROVIDERS && (c->flags & GN_CMDF_NEXT_PAGES)) {
+        op->hooks = &gn_op_providers_page_hooks;
+        op->read.cursor = (struct gn_provider_cursor){.holder = c->contact, .position = c->cas_seq};
     } else if (c->type == GN_CMD_PUT) {
         err = gn_op_put_prepare(k, op, c->record);
     } else if (c->type == GN_CMD_GET && c->kind != GN_RECORD_IMMUTABLE && c->kind != GN_RECORD_MUTABLE) {

@@ -12,9 +12,9 @@
 
 #include "base/backoff.h"
 #include "base/timer.h"
-#include "overlay/io.h"
 #include "overlay/kad/lookup/lookup.h"
 #include "overlay/kad/lookup/sybil_lookup.h"
+#include "overlay/provider_commands.h"
 
 struct gn_kad;
 struct gn_op_hooks;
@@ -38,7 +38,7 @@ struct gn_publish_put;
 
 enum gn_op_state {
     GN_OP_LOCAL,  /* Waiting for the local store. */
-    GN_OP_SINGLE, /* Waiting for the reply to a PING or to the first query of a BOOTSTRAP. */
+    GN_OP_SINGLE, /* Waiting for the reply to a PING, to the first query of a BOOTSTRAP, or for a page of providers. */
     GN_OP_LOOKUP,
     GN_OP_STORE,  /* Waiting for the storing nodes to acknowledge the write. */
     GN_OP_REPAIR, /* A GET has reported its result, and awaits the last replies before the read repair. */
@@ -51,7 +51,7 @@ struct gn_op_provider {
     gn_wall_s expiry;
 };
 
-/* State of an operation that queries one given contact: PING, and the first step of BOOTSTRAP. */
+/* State of an operation that queries one given contact: PING, the first step of BOOTSTRAP, and pages of providers. */
 struct gn_op_single {
     gn_book_handle contact;    /* The node to query. The operation holds a reference. */
     uint32_t call;             /* Handle of the query that awaits its reply, or 0. */
@@ -66,6 +66,11 @@ struct gn_op_single {
 /* State of GET and GET_PROVIDERS. */
 struct gn_op_read {
     struct gn_op_provider *providers; /* Providers reported so far. Allocated for the first provider. */
+    /* The list that pages are read from. During the lookup, it is that of the holder with the best `holder_rank`. */
+    struct gn_provider_cursor cursor;
+    uint32_t holder_rank;
+    uint8_t pages;       /* Number of pages that have been requested. */
+    uint8_t empty_pages; /* Number of consecutive pages without a new provider. */
     uint8_t providers_len;
     bool has_local;          /* The local store has a valid copy. */
     uint32_t local_distance; /* The first 32 bits of the distance from this node to the key. */

@@ -1,15 +1,11 @@
-/* overlay/kad/op/op_get.c - the operations that read records: GET and GET_PROVIDERS. */
+/* overlay/kad/op/op_get.c - GET, and the steps that it shares with GET_PROVIDERS. */
 #include "base/check.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/op/op_state.h"
-#include "overlay/kad/providers.h"
-#include "overlay/kad/server/crowding.h"
 #include "overlay/msg/msg.h"
 #include "overlay/msg/record.h"
 
 #define LOCAL_WAIT_US GN_MS(50)
-/* Silent providers in a long local list do not fill the result beyond this position, so other nodes are queried too. */
-#define LOCAL_SILENT_MAX 48U
 
 /* ---- GET ----
  *
@@ -17,18 +13,14 @@
  * copies, reports the newest, and then repairs outdated holders in the background.
  */
 
-/* Records a read error of the local store, so that it is not reported as "not found". `answer` is NULL if the store
- * was too slow. */
-static void op_note_local(struct gn_op *op, const struct gn_store_answer *answer)
+void gn_op_get_note_local(struct gn_op *op, const struct gn_store_answer *answer)
 {
     bool failed = answer && answer->err != GN_OK && answer->err != GN_E_NOT_FOUND;
 
     op->refusal = failed ? (uint8_t)answer->err : GN_OK;
 }
 
-/* Returns the error for a read that found nothing. The result is GN_E_NOT_FOUND only if the local store and the
- * closest nodes were able to check. */
-static enum gn_err op_not_found_error(const struct gn_op *op)
+enum gn_err gn_op_get_missing_error(const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
 
@@ -141,23 +133,28 @@ static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
         op->read.has_local = accept_found_record(k, op, answer->entries[0].record, &holds) == GN_OK;
         op->read.local_distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
     }
-    op_note_local(op, answer);
+    gn_op_get_note_local(op, answer);
     gn_op_lookup_begin(k, op, GN_MSG_GET, op->kind == GN_RECORD_MUTABLE);
     gn_op_advance(k, op);
 }
 
-static enum gn_err get_start(struct gn_kad *k, struct gn_op *op)
+void gn_op_get_read_local(struct gn_kad *k, struct gn_op *op, enum gn_store_op what, uint32_t limit)
 {
-    struct gn_store_request request = {.op = GN_STORE_GET, .limit = 1};
+    struct gn_store_request request = {.op = what, .limit = limit};
 
     request.entry.kind = op->kind;
     request.entry.target = op->target;
     op->state = GN_OP_LOCAL;
     if (gn_op_request_store(k, op, &request) != GN_OK) {
-        get_local(k, op, NULL);
-        return GN_OK;
+        op->hooks->local(k, op, NULL);
+        return;
     }
     gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, LOCAL_WAIT_US));
+}
+
+static enum gn_err get_start(struct gn_kad *k, struct gn_op *op)
+{
+    gn_op_get_read_local(k, op, GN_STORE_GET, 1);
     return GN_OK;
 }
 
@@ -189,7 +186,7 @@ static void get_found(struct gn_kad *k, struct gn_op *op)
 {
     if (!op->record) {
         if (!gn_op_advance_widen(k, op)) {
-            gn_op_done(k, op, op_not_found_error(op));
+            gn_op_done(k, op, gn_op_get_missing_error(op));
         }
         return;
     }
@@ -215,139 +212,5 @@ const struct gn_op_hooks gn_op_get_hooks = {
     .found = get_found,
     .local = get_local,
     .has_result = get_has_result,
-    .has_lookup = true,
-};
-
-/* ---- GET_PROVIDERS: reports each provider as soon as it is found ---- */
-
-/* Returns the entry for a provider, or an unused entry if the provider is new. Returns NULL if the list is full or
- * memory runs out. */
-static struct gn_op_provider *provider_entry(struct gn_kad *k, struct gn_op *op, const struct gn_id *node)
-{
-    uint64_t tag = gn_load_u64(node->b);
-
-    for (unsigned i = 0; i < op->read.providers_len; i++) {
-        if (op->read.providers[i].tag == tag) {
-            return &op->read.providers[i];
-        }
-    }
-    if (!op->read.providers) {
-        op->read.providers = gn_alloc_zeroed(k->env->alloc, GN_OP_PROVIDERS_MAX, sizeof *op->read.providers);
-    }
-    if (!op->read.providers || op->read.providers_len == GN_OP_PROVIDERS_MAX) {
-        return NULL;
-    }
-    op->read.providers[op->read.providers_len] = (struct gn_op_provider){.tag = tag};
-    return &op->read.providers[op->read.providers_len];
-}
-
-/* Reports a provider record unless it is already known or has expired. Returns false if the record is invalid or is
- * for other content. */
-static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes)
-{
-    struct gn_record r;
-    struct gn_op_event event = {.type = GN_OPEV_RECORD, .record = bytes};
-
-    if (gn_record_decode(&r, bytes, k->env->crypto) != GN_OK || r.kind != GN_RECORD_PROVIDER ||
-        !gn_id_eq(&r.target, &op->target)) {
-        return false;
-    }
-    struct gn_op_provider *p = provider_entry(k, op, &r.owner);
-    if (!p || p->expiry >= r.expiry) {
-        return true; /* Skip the record before the expensive signature check. */
-    }
-    enum gn_err err = gn_record_verify(&r, k->env->crypto, k->wall);
-    if (err != GN_OK) {
-        return err == GN_E_EXPIRED;
-    }
-    if (p->expiry == 0) {
-        op->read.providers_len++;
-    }
-    p->expiry = r.expiry;
-    gn_op_emit(k, op, &event);
-    return true;
-}
-
-static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
-{
-    const struct gn_store_entry *list[GN_CROWDING_MAX];
-    size_t len = 0;
-
-    for (; answer && answer->err == GN_OK && len < answer->entries_len && len < GN_CROWDING_MAX; len++) {
-        list[len] = &answer->entries[len];
-    }
-    const size_t count = len < GN_OP_PROVIDERS_MAX ? len : GN_OP_PROVIDERS_MAX;
-    if (len > GN_MSG_VALUES_MAX) {
-        gn_providers_check(k, answer, 1);
-        gn_providers_choose(k->providers, k->env->rng, list, len, count);
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (i < LOCAL_SILENT_MAX || count == len || !gn_providers_is_silent(k->providers, list[i])) {
-            (void)accept_provider(k, op, list[i]->record); /* A corrupt local copy is ignored. */
-        }
-    }
-    op_note_local(op, answer);
-    gn_op_lookup_begin(k, op, GN_MSG_GET_PROVIDERS, false);
-    gn_op_advance(k, op);
-}
-
-static enum gn_err providers_start(struct gn_kad *k, struct gn_op *op)
-{
-    struct gn_store_request request = {.op = GN_STORE_LIST, .limit = GN_CROWDING_MAX};
-
-    op->kind = GN_RECORD_PROVIDER;
-    request.entry.kind = op->kind;
-    request.entry.target = op->target;
-    op->state = GN_OP_LOCAL;
-    if (gn_op_request_store(k, op, &request) != GN_OK) {
-        providers_local(k, op, NULL);
-        return GN_OK;
-    }
-    gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, LOCAL_WAIT_US));
-    return GN_OK;
-}
-
-static enum gn_op_value providers_value(struct gn_kad *k, struct gn_op *op, unsigned slot,
-                                        const struct gn_msg_reply *reply)
-{
-    (void)slot;
-    if (reply->status == GN_MSG_TOO_BIG) {
-        return GN_OP_VALUE_BIG;
-    }
-    for (size_t i = 0; i < reply->values_len; i++) {
-        if (!accept_provider(k, op, reply->values[i])) {
-            k->counters->records_bad++;
-            return GN_OP_VALUE_INVALID;
-        }
-    }
-    return reply->values_len > 0 ? GN_OP_VALUE_GOOD : GN_OP_VALUE_NONE;
-}
-
-static bool providers_is_enough(const struct gn_op *op)
-{
-    return op->read.providers_len == GN_OP_PROVIDERS_MAX;
-}
-
-static bool providers_has_result(const struct gn_op *op)
-{
-    return op->read.providers_len > 0;
-}
-
-static void providers_found(struct gn_kad *k, struct gn_op *op)
-{
-    if (providers_has_result(op)) {
-        gn_op_done(k, op, GN_OK);
-    } else if (!gn_op_advance_widen(k, op)) {
-        gn_op_done(k, op, op_not_found_error(op));
-    }
-}
-
-const struct gn_op_hooks gn_op_providers_hooks = {
-    .start = providers_start,
-    .value = providers_value,
-    .is_enough = providers_is_enough,
-    .found = providers_found,
-    .local = providers_local,
-    .has_result = providers_has_result,
     .has_lookup = true,
 };

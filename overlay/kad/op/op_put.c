@@ -5,7 +5,7 @@
 #include "overlay/kad/publish/publish.h"
 #include "overlay/kad/table/merge.h"
 #include "overlay/msg/msg.h"
-#include "overlay/msg/record.h"
+#include "overlay/msg/withdrawal.h"
 
 /* Content is announced until it is withdrawn, which is represented as ten years. */
 #define PROVIDE_FOR_S ((gn_wall_s)10U * 365U * 86400U)
@@ -87,6 +87,24 @@ static enum gn_err provide_prepare(struct gn_kad *k, struct gn_op *op)
     return err == GN_OK ? gn_op_set_record(k, op, gn_slice_of(a.record, a.record_len)) : err;
 }
 
+/* Creates and signs a withdrawal. Returns GN_E_EXISTS if this node provides the content again. */
+static enum gn_err withdrawal_prepare(struct gn_kad *k, struct gn_op *op)
+{
+    struct gn_record r = {.kind = GN_RECORD_PROVIDER,
+                          .target = op->target,
+                          .owner = k->table.self,
+                          .expiry = k->wall + GN_WITHDRAWAL_TTL_S};
+    uint8_t bytes[GN_PUBLISH_PROVIDER_BYTES_MAX];
+    size_t len = 0;
+
+    op->kind = GN_RECORD_PROVIDER;
+    if (gn_publish_owns(k->publish, op->kind, &op->target)) {
+        return GN_E_EXISTS;
+    }
+    const enum gn_err err = gn_record_sign(&r, bytes, &len, sizeof bytes, k->env->crypto);
+    return err == GN_OK ? gn_op_set_record(k, op, gn_slice_of(bytes, len)) : err;
+}
+
 static void find_holders(struct gn_kad *k, struct gn_op *op)
 {
     gn_op_lookup_begin(k, op, GN_MSG_FIND_NODE, true);
@@ -119,9 +137,9 @@ static void put_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
 static enum gn_err put_start(struct gn_kad *k, struct gn_op *op)
 {
     if (op->type == GN_CMD_PROVIDE) {
-        enum gn_err err = provide_prepare(k, op);
+        enum gn_err err = (op->flags & GN_CMDF_WITHDRAW) ? withdrawal_prepare(k, op) : provide_prepare(k, op);
 
-        if (err == GN_E_AGAIN) {
+        if (err == GN_E_AGAIN || err == GN_E_EXISTS) {
             gn_op_done(k, op, err);
             return GN_OK;
         }

@@ -25,6 +25,9 @@ void gn_op_report_copies(struct gn_kad *k, struct gn_op *op, bool finished)
     const bool retries =
         k->table.len > 0 && (most_missed || w->remote == 0 || gn_op_are_too_few(k, (size_t)w->remote + w->full));
 
+    if (op->flags & GN_CMDF_WITHDRAW) {
+        return;
+    }
     gn_publish_note_copies(k->publish, op->kind, &op->target, !most_missed && !gn_op_are_too_few(k, w->remote));
     if (w->remote == 0 && op->lookup.answers == 0) {
         gn_publish_await_peer(k->publish);
@@ -121,6 +124,9 @@ void gn_op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     if (op->type == GN_CMD_REPUBLISH) {
         event.round = *gn_publish_round(k->publish);
     }
+    if (op->type == GN_CMD_GET_PROVIDERS) {
+        gn_provider_cursor_store(&event, &op->read.cursor);
+    }
     gn_op_emit(k, op, &event);
     op->reported = true;
     op->id = 0;
@@ -155,7 +161,7 @@ void gn_op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
         /* If many nodes are joining, the record may have been written to the few nodes that were known. */
         (void)gn_growth_check(k);
     }
-    if (gn_op_is_write(op) && (stored > 0 || op->write.conflicts == 0)) {
+    if (gn_op_is_write(op) && !(op->flags & GN_CMDF_WITHDRAW) && (stored > 0 || op->write.conflicts == 0)) {
         gn_publish_note_spread(k->publish, op->kind, &op->target, op->write.left_lan);
     }
     /* A compare-and-set that failed has not replaced the record that the publisher owns. */

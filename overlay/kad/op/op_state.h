@@ -128,7 +128,19 @@ extern const struct gn_op_hooks gn_op_bootstrap_hooks;
 /* ---- op_get.c ---- */
 
 extern const struct gn_op_hooks gn_op_get_hooks;
+/* Records a read error of the local store, so that it is not reported as "not found". `answer` is NULL if the store
+ * was too slow. */
+void gn_op_get_note_local(struct gn_op *op, const struct gn_store_answer *answer);
+/* Returns the error for a read that found nothing. The result is GN_E_NOT_FOUND only if the local store and the
+ * closest nodes were able to check. */
+enum gn_err gn_op_get_missing_error(const struct gn_op *op);
+/* Reads the local store, and passes the response to the hook `local`, or NULL if the store is slow. */
+void gn_op_get_read_local(struct gn_kad *k, struct gn_op *op, enum gn_store_op what, uint32_t limit);
+
+/* ---- op_providers.c ---- */
+
 extern const struct gn_op_hooks gn_op_providers_hooks;
+extern const struct gn_op_hooks gn_op_providers_page_hooks; /* These hooks serve GN_CMDF_NEXT_PAGES. */
 
 /* ---- op_put.c ---- */
 

@@ -192,7 +192,7 @@ static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
     size_t len = gn_lookup_closest(l, slots, GN_KAD_K);
     uint32_t distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
 
-    if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET) {
+    if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET || (op->flags & GN_CMDF_WITHDRAW)) {
         return false;
     }
     return len < GN_KAD_K || distance < l->goal.reach ||

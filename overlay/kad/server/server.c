@@ -107,7 +107,9 @@ static bool is_servable(const struct gn_server *s, const struct gn_store_entry *
     if (e->expires_at <= wall) {
         return false;
     }
-    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK && record.expiry > wall);
+    /* Anyone could later pass this node's record without addresses off as a withdrawal. */
+    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK &&
+                         record.expiry > wall && (record.kind != GN_RECORD_PROVIDER || record.addrs_len > 0));
 }
 
 /* Returns the record as other nodes get it, or an empty slice on failure. The expiry of this node's own immutable
@@ -243,6 +245,21 @@ static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, con
     return err;
 }
 
+static enum gn_err reply_page(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
+                              const struct gn_providers *pings, const struct gn_store_entry **list, size_t len)
+{
+    const size_t found = gn_providers_page(pings, list, len, query->q.position, GN_MSG_PAGE_MAX + 1U);
+    struct gn_server_page page = {.len = found < GN_MSG_PAGE_MAX ? found : GN_MSG_PAGE_MAX};
+
+    for (size_t i = 0; i <= page.len; i++) {
+        page.positions[i] = i < found ? gn_providers_position(pings, list[i], query->q.position) : GN_MSG_POSITION_END;
+    }
+    for (size_t i = 0; i < page.len; i++) {
+        page.records[i] = list[i]->record;
+    }
+    return gn_server_reply_page(&s->context, box, query, &page);
+}
+
 static enum gn_err reply_providers(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                    const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -263,9 +280,13 @@ static enum gn_err reply_providers(struct gn_server *s, struct gn_outbox *box, c
     if (len == 0) {
         return gn_server_reply_contacts(&s->context, box, query, GN_MSG_NOT_FOUND);
     }
+    const struct gn_providers *pings =
+        view->calls->check_providers ? view->calls->check_providers(view->ctx, answer) : NULL;
+    if (query->q.has_position) {
+        return reply_page(s, box, query, pings, list, len);
+    }
     const size_t chosen = len < GN_MSG_VALUES_MAX ? len : GN_MSG_VALUES_MAX;
-    gn_providers_choose(view->calls->check_providers ? view->calls->check_providers(view->ctx, answer) : NULL,
-                        s->context.env->rng, list, len, chosen);
+    gn_providers_choose(pings, s->context.env->rng, list, len, chosen);
     for (size_t i = 0; i < chosen; i++) {
         records[i] = list[i]->record;
     }

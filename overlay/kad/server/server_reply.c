@@ -195,6 +195,25 @@ enum gn_err gn_server_reply_list(const struct gn_server_context *s, struct gn_ou
     return encode_reply(s, box, query, &r);
 }
 
+enum gn_err gn_server_reply_page(const struct gn_server_context *s, struct gn_outbox *box,
+                                 const struct gn_server_request *query, const struct gn_server_page *page)
+{
+    struct gn_msg_reply r;
+
+    begin_dht_reply(&r, query, GN_MSG_OK);
+    memcpy(r.values, page->records, sizeof page->records);
+    r.values_is_list = r.has_position = true;
+    r.values_len = page->len;
+    r.position = page->positions[r.values_len];
+    while (r.values_len > 0 && gn_msg_reply_size(&r) > query->reply_max) {
+        r.position = page->positions[--r.values_len];
+    }
+    if (r.values_len == 0 && page->len > 0) {
+        begin_dht_reply(&r, query, GN_MSG_TOO_BIG);
+    }
+    return encode_reply(s, box, query, &r);
+}
+
 enum gn_err gn_server_reply_records(const struct gn_server_context *s, struct gn_outbox *box,
                                     const struct gn_server_request *query, const struct gn_server_records *found)
 {

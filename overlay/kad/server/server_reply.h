@@ -39,6 +39,13 @@ struct gn_server_records {
     struct gn_msg_place last;
 };
 
+/* The provider records that were selected for a page. */
+struct gn_server_page {
+    struct gn_slice records[GN_MSG_PAGE_MAX];
+    uint64_t positions[GN_MSG_PAGE_MAX + 1U]; /* The position of each record, and that of the rest of the list. */
+    size_t len;
+};
+
 /* Sends a reply with neither records nor contacts. */
 enum gn_err gn_server_reply_status(const struct gn_server_context *s, struct gn_outbox *box,
                                    const struct gn_server_request *query, enum gn_msg_status status);
@@ -54,6 +61,9 @@ enum gn_err gn_server_reply_record(const struct gn_server_context *s, struct gn_
 enum gn_err gn_server_reply_list(const struct gn_server_context *s, struct gn_outbox *box,
                                  const struct gn_server_request *query, const struct gn_slice *records,
                                  size_t records_len);
+/* Sends a reply with as many records of the page as fit and the position at which to continue, but no contacts. */
+enum gn_err gn_server_reply_page(const struct gn_server_context *s, struct gn_outbox *box,
+                                 const struct gn_server_request *query, const struct gn_server_page *page);
 /* Sends the reply to a RECORDS query, with as many records as fit and the position at which to continue. */
 enum gn_err gn_server_reply_records(const struct gn_server_context *s, struct gn_outbox *box,
                                     const struct gn_server_request *query, const struct gn_server_records *found);

@@ -30,6 +30,7 @@ struct gn_server_wait {
     bool replaces; /* The write replaces an existing record. */
     size_t replaced_len;
     bool exempt;    /* The writer is exempt from the storage quotas per subnet. */
+    bool withdraws; /* The record is a withdrawal (overlay/msg/withdrawal.h). */
     bool displaces; /* The write evicts the provider record `displaced`. */
     struct gn_id displaced;
     uint8_t scans; /* Number of store requests that a RECORDS query has made. */

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/kad/unsynced.h"
-#include "overlay/msg/record.h"
+#include "overlay/msg/withdrawal.h"
 
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
 #define KEYS_DEFAULT 1000U
@@ -252,6 +252,7 @@ static enum gn_err admit_put(struct gn_server_writes *s, struct gn_outbox *box, 
     w->entry.expires_at = gn_record_expiry(record, offer->writer->wall);
     if (record->kind == GN_RECORD_PROVIDER) {
         w->entry.sub = record->owner;
+        w->withdraws = gn_withdrawal_is(record, offer->writer->wall);
     }
     if (key_is_busy(s, w)) {
         return GN_OK;
@@ -480,6 +481,27 @@ static const struct gn_store_entry *choose_victim(struct gn_server_writes *s, co
     return !found || (largest > most && largest > silent) ? crowded : found;
 }
 
+/* Deletes the signer's earlier record, and stores nothing. */
+static enum gn_err withdraw_provider(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
+                                     const struct gn_store_entry *entries, size_t len)
+{
+    struct gn_store_request request = {.op = GN_STORE_DELETE, .entry = w->entry};
+    struct gn_record held;
+
+    for (const struct gn_store_entry *e = entries; len > 0; e++, len--) {
+        if (!gn_id_eq(&e->sub, &w->entry.sub)) {
+            continue;
+        }
+        /* The entry's own expiry may have been shortened to this node's clock. */
+        const bool is_later = gn_record_decode(&held, e->record, s->context->env->crypto) == GN_OK &&
+                              !gn_withdrawal_covers(w->entry.expires_at, held.expiry);
+
+        return e->owned || is_later ? gn_server_writes_end(s, box, w, GN_MSG_STALE)
+                                    : continue_put(s, box, w, GN_SERVER_WAIT_STORED, &request);
+    }
+    return gn_server_writes_end(s, box, w, GN_MSG_OK);
+}
+
 static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
                                     const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -489,6 +511,9 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
 
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         return gn_server_writes_end(s, box, w, GN_MSG_BUSY);
+    }
+    if (w->withdraws) {
+        return withdraw_provider(s, box, w, answer->entries, len);
     }
     for (size_t i = 0; i < len; i++) {
         const struct gn_store_entry *e = &answer->entries[i];

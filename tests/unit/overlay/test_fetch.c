@@ -148,6 +148,9 @@ static void act_on(const struct gn_fetch_act *act)
         p->dropped = true;
         last_reason = act->reason;
         return;
+    case GN_FETCH_PAGE:
+        fail_msg("no page was allowed");
+        return;
     case GN_FETCH_SEARCH:
         searches++;
         return;

@@ -201,16 +201,90 @@ static void a_table_of_departed_providers_searches_again_and_dials_a_new_provide
     (void)state;
     for (uint8_t name = 1; name <= GN_FETCH_PROVIDERS_MAX; name++)
         (void)add_provider(name);
-    (void)count_dials();
-    now += GN_SECONDS(2);
+    gn_fetch_allow_page(f, now + GN_MINUTES(5));
+    for (unsigned round = 0; round < GN_FETCH_PROVIDERS_MAX / GN_FETCH_CONNECTED_MAX; round++, now += GN_SECONDS(2))
+        assert_false(next_act(GN_FETCH_SEARCH, &act));
     assert_true(next_act(GN_FETCH_SEARCH, &act));
+    for (uint32_t provider = 0; provider < GN_FETCH_PROVIDERS_MAX; provider++)
+        gn_fetch_disconnected(f, provider, now);
     const uint32_t mirror = add_provider(100);
     (void)add_provider(101);
-    now += GN_SECONDS(2);
     connect_provider(mirror, GN_MS(30));
     gn_fetch_disconnected(f, mirror, now);
     now += GN_SECONDS(1);
     connect_provider(mirror, GN_MS(30)); /* The untried providers do not delay the reconnection. */
+}
+
+/* Connects each provider, and lets it refuse. Returns the number of pages that the scheduler has asked for. */
+static unsigned refuse_all(bool is_quiet)
+{
+    struct gn_fetch_act act;
+    unsigned pages = 0;
+    while (gn_fetch_next(f, &act, now)) {
+        pages += act.type == GN_FETCH_PAGE;
+        if (act.type == GN_FETCH_CONNECT)
+            gn_fetch_connected(f, act.provider, now);
+        else if (act.type == GN_FETCH_REQUEST)
+            gn_fetch_failed(f, act.provider, act.file, act.range, GN_FETCH_F_NOT_FOUND, now);
+        else if (act.type == GN_FETCH_CLOSE && is_quiet)
+            gn_fetch_provider_is_quiet(f, act.provider);
+    }
+    return pages;
+}
+
+static void pages_replace_the_providers_that_have_refused_unless_their_data_may_follow(void **state)
+{
+    uint32_t provider = 0;
+    uint8_t name = 0;
+    (void)state;
+    gn_fetch_allow_page(f, 0);
+    assert_int_equal(refuse_all(true), 0);
+    now += GN_SECONDS(2);
+    for (unsigned page = 0; page < 8; page++) {
+        assert_int_equal(refuse_all(page < 7), 1);
+        for (unsigned i = 0; i < GN_FETCH_PAGE_PROVIDERS; i++)
+            (void)add_provider(++name);
+        gn_fetch_allow_page(f, 0);
+    }
+    assert_int_equal(refuse_all(false), 0);
+    for (unsigned i = 0; i < GN_FETCH_PROVIDERS_MAX - 2U * GN_FETCH_PAGE_PROVIDERS; i++)
+        (void)add_provider(++name);
+    assert_int_equal(gn_fetch_provider_add(f, &provider, &(struct gn_id){{++name}}, now), GN_E_FULL);
+}
+
+static void a_transfer_with_a_source_asks_for_no_page(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    const uint32_t source = add_provider(1);
+    gn_fetch_allow_page(f, 0);
+    connect_provider(source, GN_MS(30));
+    for (unsigned i = 0; i < 10; i++, now += GN_SECONDS(1)) {
+        assert_false(next_act(GN_FETCH_PAGE, &act));
+        gn_fetch_progress(f, source, 100, now);
+    }
+    gn_fetch_done(f, source, file, 0, now);
+    gn_fetch_disconnected(f, source, now);
+    assert_false(next_act(GN_FETCH_PAGE, &act));
+    now += GN_SECONDS(2);
+    assert_true(next_act(GN_FETCH_PAGE, &act));
+}
+
+static void repeated_dials_of_departed_providers_make_room_for_a_page(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    for (uint8_t name = 1; name <= GN_FETCH_PROVIDERS_MAX; name++)
+        (void)add_provider(name);
+    while (next_act(GN_FETCH_CONNECT, &act))
+        gn_fetch_disconnected(f, act.provider, now);
+    for (unsigned round = 0; round < 20; round++, now += GN_SECONDS(2))
+        (void)count_dials();
+    gn_fetch_allow_page(f, 0);
+    while (gn_fetch_next(f, &act, now) && act.type != GN_FETCH_PAGE)
+        if (act.type == GN_FETCH_CLOSE)
+            gn_fetch_provider_is_quiet(f, act.provider);
+    assert_int_equal(act.type, GN_FETCH_PAGE);
 }
 
 int main(void)
@@ -222,6 +296,9 @@ int main(void)
         T(a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take),
         T(overdue_dials_free_their_slots_without_raising_the_connection_limit),
         T(a_table_of_departed_providers_searches_again_and_dials_a_new_provider_first),
+        T(pages_replace_the_providers_that_have_refused_unless_their_data_may_follow),
+        T(a_transfer_with_a_source_asks_for_no_page),
+        T(repeated_dials_of_departed_providers_make_room_for_a_page),
         T(the_last_provider_keeps_its_stream_through_a_long_silence),
         T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
         T(requests_that_another_provider_has_served_are_cancelled),
