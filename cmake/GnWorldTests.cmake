@@ -20,6 +20,25 @@ foreach(plan IN LISTS world_plans)
     string(REPLACE "-" "_" name ${name})
     gn_register(world_plan_${name} sim 300 world replay ${plan})
 endforeach()
+
+# A change of timing can hide a plan's fault from one seed, so the plain build replays the cheap plans with ten seeds.
+# One seed of each plan in this list costs more than 0.8 CPU seconds.
+string(JOIN "|" costly_plans
+    "fleet-.*" "wait-covers-more-than-32-members" "poll-finds-moved-members" "queue-.*" "power-cut-at-every-write"
+    "folder-synced-too-early-after-two-rekeys" "relay-crashes-while-another-is-shunned" "mainline-several-unreachable-peers")
+# The limit on traffic in this plan was measured with its own seed, and other seeds exceed that limit by up to 3%.
+set(calibrated_plans "mainline-blocked-peer")
+if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
+    file(GLOB world_plans CONFIGURE_DEPENDS ${tests_dir}/world/plans/*.plan ${tests_dir}/world/reverts/*.plan)
+    foreach(plan IN LISTS world_plans)
+        cmake_path(GET plan STEM stem)
+        string(REPLACE "-" "_" name ${stem})
+        if(NOT stem MATCHES "^(${costly_plans}|${calibrated_plans})$")
+            gn_register(world_plan_${name}_ten_seeds sim 600 world replay --seeds 10 ${plan})
+        endif()
+    endforeach()
+endif()
+
 if(GN_SANITIZE)
     set(world_seeds 21-23)
 else()
@@ -33,7 +52,7 @@ gn_register(world_queue sim 300 world sweep 8 --queue) # This seed has a backlog
 gn_register(world_disks sim 300 world sweep 1-2 --disks)
 gn_register(world_fleet sim 600 world sweep 1-2 --fleet)
 
-# Each patch undoes a fix, and the plan beside the patch must then fail.
+# Each patch undoes a fix, and one of ten seeds of the plan with the same name must then fail.
 if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
     file(GLOB world_reverts CONFIGURE_DEPENDS ${tests_dir}/world/reverts/*.patch)
     foreach(patch IN LISTS world_reverts)

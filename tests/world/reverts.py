@@ -3,7 +3,8 @@
 
 Each patch in reverts/ undoes one fix. The script compiles patched copies of the source files, links them into a copy of
 the simulator, sweeps seeds until one fails only with the patch, and shrinks its plan. That plan is saved beside the patch,
-unless the saved plan still finds the bug. With --saved, the script only replays the saved plans."""
+unless the saved plan still finds the bug. With --saved, the script only replays the saved plans, each with up to ten
+consecutive seeds. A patch without a plan beside it belongs to the plan of the same name in plans/."""
 import argparse
 import json
 import pathlib
@@ -18,6 +19,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 CPU_SECONDS_MAX = 600
 BATCH = 50
+SEEDS = 10
 
 
 def cpu_seconds() -> float:
@@ -58,19 +60,27 @@ def find_failing_seed(patched: pathlib.Path, original: pathlib.Path, seed: int, 
     return None
 
 
+def plan_of(patch: pathlib.Path) -> pathlib.Path:
+    elsewhere = HERE / "plans" / f"{patch.stem}.plan"
+    return elsewhere if elsewhere.exists() else patch.with_suffix(".plan")
+
+
 def fault_of_plan(plan: pathlib.Path, patched: pathlib.Path, original: pathlib.Path) -> str:
-    """Returns an empty string if the plan violates the invariant in its first line, and does so only with the patch."""
+    """Returns an empty string if one of the plan's seeds violates the invariant in its first line, and does so only with the patch."""
     invariant = re.match(r"# ([\w-]+):", plan.read_text()) if plan.exists() else None
     if not invariant:
         return "the plan is missing, or its first line does not name an invariant"
-    if f"\n  {invariant[1]}:" not in output_of(patched, "replay", plan):
-        return f"the plan does not violate the invariant {invariant[1]} with the patch"
-    return "" if ": passed after" in output_of(original, "replay", plan) else "the plan also fails without the patch"
+    output = output_of(patched, "replay", "--first", "--seeds", SEEDS, plan)
+    if f"\n  {invariant[1]}:" not in output:
+        return f"none of {SEEDS} seeds violates the invariant {invariant[1]} first with the patch"
+    seeds = len(re.findall(r"^seed \d+: ", output, re.M))
+    passed = output_of(original, "replay", "--seeds", seeds, plan).count(": passed after")
+    return "" if passed == seeds else "the plan also fails without the patch"
 
 
 def check_saved(build: pathlib.Path, patch: pathlib.Path) -> bool:
     with tempfile.TemporaryDirectory() as name:
-        fault = fault_of_plan(patch.with_suffix(".plan"), build_patched(build, patch, pathlib.Path(name)), build / "world")
+        fault = fault_of_plan(plan_of(patch), build_patched(build, patch, pathlib.Path(name)), build / "world")
     if fault:
         print(f"{patch.stem}: {fault}. `./dev world reverts {patch.stem}` searches for a new plan.", flush=True)
     else:
@@ -94,8 +104,8 @@ def check(build: pathlib.Path, patch: pathlib.Path, first_seed: int) -> bool:
         if fault := fault_of_plan(folder / "plan", patched, build / "world"):
             print(f"{patch.stem}: {fault}", flush=True)
             return False
-        if fault_of_plan(patch.with_suffix(".plan"), patched, build / "world"):
-            patch.with_suffix(".plan").write_text((folder / "plan").read_text())
+        if fault_of_plan(plan_of(patch), patched, build / "world"):
+            plan_of(patch).write_text((folder / "plan").read_text())
         return True
 
 
