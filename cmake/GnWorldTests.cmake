@@ -22,10 +22,11 @@ foreach(plan IN LISTS world_plans)
 endforeach()
 
 # A change of timing can hide a plan's fault from one seed, so the plain build replays the cheap plans with ten seeds.
-# One seed of each plan in this list costs more than 0.8 CPU seconds.
+# One seed of most plans in this list costs from 0.6 to 10 CPU seconds.
 string(JOIN "|" costly_plans
     "fleet-.*" "wait-covers-more-than-32-members" "poll-finds-moved-members" "queue-.*" "power-cut-at-every-write"
-    "folder-synced-too-early-after-two-rekeys" "relay-crashes-while-another-is-shunned" "mainline-several-unreachable-peers")
+    "folder-synced-too-early-after-two-rekeys" "relay-crashes-while-another-is-shunned" "mainline-several-unreachable-peers"
+    "mainline-dead-volunteer" "bursts-over-unequal-lines" "burst-of-puts" "log-not-synced" "history-two-groups" "stale-after-split")
 # The limit on traffic in this plan was measured with its own seed, and other seeds exceed that limit by up to 3%.
 set(calibrated_plans "mainline-blocked-peer")
 if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
