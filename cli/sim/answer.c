@@ -71,8 +71,9 @@ static size_t describe_criterion(struct gn_answer_row *out, const struct gn_stud
                          : space[0]                                  ? 0
                                                                      : 2;
     set_cell(out, GN_ANSWER_CRITERION, gn_cli_sim_text_at(criterion, "figure"));
-    (void)snprintf(out->cells[GN_ANSWER_REQUIRED], GN_ANSWER_CELL_MAX, "at %s %.10g%s%.8s", minimum ? "least" : "most",
-                   limit, space, unit);
+    (void)snprintf(out->cells[GN_ANSWER_REQUIRED], GN_ANSWER_CELL_MAX, "at %s %.10g%s%.8s%s",
+                   minimum ? "least" : "most", limit, space, unit,
+                   json_is_true(json_object_get(criterion, "implied")) ? " (implied)" : "");
     (void)snprintf(out->cells[GN_ANSWER_WORST], GN_ANSWER_CELL_MAX, "%.*f%s%.8s", decimals, worst, space, unit);
     if (!is_measured || values.len == 0) {
         set_cell(out, GN_ANSWER_WORST, "not measured");
@@ -129,6 +130,32 @@ bool gn_answer_get_row(struct gn_answer_row *out, const struct gn_study *s, size
         (void)snprintf(out->cells[GN_ANSWER_PASSED], GN_ANSWER_CELL_MAX, "%zu of %zu", passed, seeds);
     }
     return true;
+}
+
+bool gn_answer_get_limit(struct gn_answer_limit *out, const struct gn_study *s, size_t point, size_t metric)
+{
+    const struct gn_study_point *p = &s->points[point];
+    const size_t group = metric / GN_CLI_SIM_FIGURES;
+    const char *setting = gn_study_figure(metric)->criterion;
+    char name[GN_ANSWER_CELL_MAX];
+
+    (void)snprintf(name, sizeof name, "%.31s%s%s", group > 0 ? s->groups[group - 1U] : "", group > 0 ? "." : "",
+                   setting ? setting : "");
+    for (size_t i = 0; setting && i < json_array_size(p->criteria); i++) {
+        const json_t *criterion = json_array_get(p->criteria, i), *minimum = json_object_get(criterion, "at_least");
+        if (strcmp(gn_cli_sim_text_at(criterion, "figure"), name) != 0) {
+            continue;
+        }
+        const double limit = json_number_value(minimum ? minimum : json_object_get(criterion, "at_most"));
+        const bool is_complement = metric == GN_CLI_SIM_LOST; /* The criterion counts the values that are kept. */
+        *out = (struct gn_answer_limit){.value = is_complement ? 100 - limit : limit,
+                                        .is_minimum = minimum && !is_complement};
+        for (const struct gn_cli_sim_result *r = p->runs; r < p->runs + p->len; r++) {
+            out->is_missed |= i < r->criteria_len && !r->criteria[i].is_met;
+        }
+        return out->value >= 0 && out->value < GN_CLI_SIM_NOT_MEASURED;
+    }
+    return false;
 }
 
 /* ---- The sentence ---- */

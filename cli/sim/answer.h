@@ -24,6 +24,14 @@ extern const struct gn_answer_row gn_answer_head;
 bool gn_answer_has_criteria(const struct gn_study *s);
 /* Fills `out` with row number `row` of a point. Returns false if the point has no such row. */
 bool gn_answer_get_row(struct gn_answer_row *out, const struct gn_study *s, size_t point, size_t row);
+/* The criterion that applies to one metric of one point. */
+struct gn_answer_limit {
+    double value; /* The limit in the unit of the metric. */
+    bool is_minimum;
+    bool is_missed; /* A complete run has not met the criterion. */
+};
+/* Fills `out`, and returns false if the point has no criterion for the metric. */
+bool gn_answer_get_limit(struct gn_answer_limit *out, const struct gn_study *s, size_t point, size_t metric);
 /* Returns a new JSON string that says which points pass in all seeds, or NULL if allocation fails. */
 json_t *gn_answer_sentence(const struct gn_study *s);
 

@@ -67,7 +67,13 @@ bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out);
 /* Prints an error and returns false if an option was given that only DHT scenarios support. */
 bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario);
 struct gn_cli_sim_input;
-__attribute__((format(printf, 2, 3))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...);
+/* Adds a warning about a scenario. `source` is its file or line, which is printed but not stored, or NULL. */
+__attribute__((format(printf, 3, 4))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *source,
+                                                                  const char *format, ...);
+/* Returns true if the JSON array `list` contains `text`. */
+bool gn_cli_sim_has_text(const json_t *list, const char *text);
+/* Adds the texts of the array `warnings`, which may be NULL, to the warnings of a result, unless it has them. */
+void gn_cli_sim_merge_warnings(json_t *result, const json_t *warnings);
 /* Prints the first invariant violations to stderr. */
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c);
 /* Returns a new JSON object for the "invariants" field of a result, or NULL if allocation fails. */
@@ -153,6 +159,7 @@ struct gn_cli_sim_outcome {
     bool is_debugged;                   /* A program has reached a breakpoint, so the terminal is in use. */
     bool aborted;                       /* An exception or a crash has ended a run of whole nodes. */
     const struct gn_scenario *scenario; /* The borrowed scenario with the pass criteria, or NULL for a replay. */
+    const json_t *scenario_warnings; /* The borrowed array of the warnings that were printed before the run, or NULL. */
     /* The distinct warnings of a run of whole nodes. gn_cli_sim_figures_json adds those that follow from `report`. */
     char warnings[GN_CLI_SIM_WARNINGS][GN_SIM_FAILURE_TEXT];
     size_t warnings_len;
@@ -165,9 +172,9 @@ struct gn_cli_sim_outcome {
 
 /* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on
  * a terminal. Returns -1 with the result in `out`, or prints an error and returns the exit code if setup or output
- * fails. `settings_hash` is NULL for a replay. */
+ * fails. `settings_hash` and the scenario's `warnings` are NULL for a replay. */
 int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
-                       struct gn_cli_sim_outcome *out);
+                       const json_t *warnings, struct gn_cli_sim_outcome *out);
 /* Prints why a run failed, if it did, and returns the exit code. `plan` is the path of the run's plan file, or NULL. */
 int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan);
 
@@ -189,13 +196,15 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
 /* ---- pass.c ---- */
 
 #define GN_CLI_SIM_NOT_MEASURED 1e12 /* The value of a metric without samples, which exceeds every maximum. */
-#define GN_CLI_SIM_DEMANDS (11U * GN_POPULATION_MAX)
+#define GN_CLI_SIM_DEMANDS (12U * GN_POPULATION_MAX)
+#define GN_CLI_SIM_IMPLIED ", implied by the latency limit"
 struct gn_cli_sim_demand {
     char name[GN_POPULATION_NAME_MAX + 16U]; /* A group's criterion has the form "GROUP.NAME". */
     const char *unit;
     double limit, value;
     bool at_least; /* True if `limit` is a minimum, and false if it is a maximum. */
     bool met;
+    bool is_implied; /* True for a share that the scenario does not state. Such criteria are last. */
     bool measured;   /* False if the run had nothing to measure. The criterion is then not met. */
     char counts[96]; /* Names the set of which `value` is a percentage, or is empty. */
 };
@@ -252,8 +261,9 @@ struct gn_cli_sim_input {
     /* In a study, the path of the program below inputs/, and an object that maps such paths to the files to copy. */
     char program_copy[GN_PLAN_PATH_MAX];
     json_t *program_files;
-    json_t *program_hashes; /* In a study, maps the files of the program's folder to their current hashes. */
-    json_t *warnings;       /* An object whose keys are the warnings about the scenario. May be NULL. */
+    json_t *program_hashes;  /* In a study, maps the files of the program's folder to their current hashes. */
+    json_t *warnings;        /* An object whose keys are the warnings about the scenario. May be NULL. */
+    json_t *stored_warnings; /* An array of the same warnings without paths, for the result. May be NULL. */
 };
 
 /* Returns true for the space and NAT traversal scenarios, which have their own models and no settings or plans. */

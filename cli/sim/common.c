@@ -120,16 +120,42 @@ bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenari
 
 /* ---- Warnings and violations ---- */
 
-void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...)
+void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *source, const char *format, ...)
 {
-    char text[PATH_MAX];
+    char text[PATH_MAX], line[2 * PATH_MAX];
     va_list args;
 
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    (void)snprintf(line, sizeof line, "%s%s%s", source ? source : "", source ? ": " : "", text);
     in->warnings = in->warnings ? in->warnings : json_object();
-    (void)json_object_set_new_nocheck(in->warnings, text, json_null());
+    (void)json_object_set_new_nocheck(in->warnings, line, json_null());
+    in->stored_warnings = in->stored_warnings ? in->stored_warnings : json_array();
+    (void)json_array_append_new(in->stored_warnings, gn_json_text(text));
+}
+
+bool gn_cli_sim_has_text(const json_t *list, const char *text)
+{
+    for (size_t i = 0; json_is_string(json_array_get(list, i)); i++) {
+        if (strcmp(json_string_value(json_array_get(list, i)), text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void gn_cli_sim_merge_warnings(json_t *result, const json_t *warnings)
+{
+    for (size_t i = 0; json_is_string(json_array_get(warnings, i)); i++) {
+        json_t *text = json_array_get(warnings, i);
+        if (!json_object_get(result, "warnings")) {
+            (void)json_object_set_new(result, "warnings", json_array());
+        }
+        if (!gn_cli_sim_has_text(json_object_get(result, "warnings"), json_string_value(text))) {
+            (void)json_array_append(json_object_get(result, "warnings"), text);
+        }
+    }
 }
 
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c)

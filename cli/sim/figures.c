@@ -32,6 +32,11 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
             list,
             json_string("[scenario] recover was not tested, because no lookup ran that long after the last fault"));
     }
+    if (r->has_empty_crash) {
+        (void)json_array_append_new(
+            list,
+            json_string("a crash has stopped no node, because its share of the running nodes is less than one node"));
+    }
     if (o->has_one_way_churn && r->nodes_up < r->nodes - r->nodes / 10U && !gn_cli_sim_ended_early(o)) {
         (void)json_array_append_new(
             list, json_string("the network has shrunk by more than 10%, because no node returns after its session. "
@@ -130,9 +135,7 @@ static void print_other_lookups(const struct gn_sim_report *r)
     } others[] = {{r->lookups_judged - r->lookups_succeeded - r->lookups_failed, "found the wrong node"},
                   {r->lookups_failed, "found no node"},
                   {r->lookups_died, "not scored because the node stopped"},
-                  {r->lookups_slept, "not scored because the node was asleep"},
-                  {r->lookups_alone, "not scored because the node had no peers"},
-                  {r->lookups_unjoined, "not started because the node had not joined"}};
+                  {r->lookups_unjoined, "not started during the node's first attempt to join"}};
     const char *before = "              ";
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -148,10 +151,12 @@ static void print_other_lookups(const struct gn_sim_report *r)
 
 static void print_value_groups(const struct gn_sim_report *r)
 {
-    if (r->fidelity != GN_TESTBED_WHOLE && r->gets_succeeded > 0) { /* Whole nodes list each operation. */
-        (void)printf("              puts: p50 %.0f ms, p95 %.0f ms; reads: p50 %.0f ms, p95 %.0f ms\n",
-                     (double)r->put_p50_us / 1e3, (double)r->put_p95_us / 1e3, (double)r->read_p50_us / 1e3,
-                     (double)r->read_p95_us / 1e3);
+    if (r->fidelity != GN_TESTBED_WHOLE && r->values_acknowledged > 0) { /* Whole nodes list each operation. */
+        (void)printf("              puts: p50 %.0f ms, p95 %.0f ms", (double)r->put_p50_us / 1e3,
+                     (double)r->put_p95_us / 1e3);
+        (void)(r->gets_succeeded > 0 ? printf("; reads: p50 %.0f ms, p95 %.0f ms\n", (double)r->read_p50_us / 1e3,
+                                              (double)r->read_p95_us / 1e3)
+                                     : puts(""));
     }
     if (r->stops > 0 && r->values_before_crash > 0) {
         (void)printf("              %" PRIu64 " of the %" PRIu64
@@ -423,12 +428,13 @@ static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
     json_t *lookups = json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "wrong",
                                 (json_int_t)(r->lookups_judged - r->lookups_succeeded - r->lookups_failed), "failed",
                                 (json_int_t)r->lookups_failed, "node_died", (json_int_t)r->lookups_died, "node_slept",
-                                (json_int_t)r->lookups_slept, "alone", (json_int_t)r->lookups_alone, "not_joined",
-                                (json_int_t)r->lookups_unjoined, "warm_up", (json_int_t)r->lookups_early);
-    json_t *values = json_pack("{s:I,s:I,s:I,s:I,s:f,s:f}", "reads_node_died", (json_int_t)r->gets_died, "before_crash",
-                               (json_int_t)r->values_before_crash, "before_crash_lost",
-                               (json_int_t)r->values_before_crash_gone, "expired", (json_int_t)r->values_expired,
-                               "put_p50_ms", (double)r->put_p50_us / 1e3, "put_p95_ms", (double)r->put_p95_us / 1e3);
+                                (json_int_t)0, "alone", (json_int_t)0, "not_joined", (json_int_t)r->lookups_unjoined,
+                                "warm_up", (json_int_t)r->lookups_early);
+    json_t *values =
+        json_pack("{s:I,s:I,s:I,s:I,s:I,s:f,s:f}", "reads_node_died", (json_int_t)r->gets_died, "puts_node_died",
+                  (json_int_t)r->puts_died, "before_crash", (json_int_t)r->values_before_crash, "before_crash_lost",
+                  (json_int_t)r->values_before_crash_gone, "expired", (json_int_t)r->values_expired, "put_p50_ms",
+                  (double)r->put_p50_us / 1e3, "put_p95_ms", (double)r->put_p95_us / 1e3);
     bool added = lookups && values && json_object_update(json_object_get(doc, "lookups"), lookups) == 0 &&
                  json_object_update(json_object_get(doc, "values"), values) == 0;
 

@@ -111,6 +111,11 @@ const char *gn_grid_settings_hash(const struct gn_grid *g, uint64_t run)
     return gn_cli_sim_text_at(json_array_get(g->points, gn_grid_point(g, run)), "settings_hash");
 }
 
+json_t *gn_grid_warnings(const struct gn_grid *g, uint64_t run)
+{
+    return json_object_get(json_object_get(g->manifest, "warnings"), gn_grid_settings_hash(g, run));
+}
+
 json_t *gn_grid_identify(const struct gn_grid *g, uint64_t run)
 {
     json_t *set = gn_grid_set(g, run);
@@ -135,6 +140,9 @@ int gn_grid_add_points(const struct gn_grid *g, struct gn_study *study)
     GN_CHECK(study->len == 0);
     for (uint64_t run = 0; code < 0 && run < g->runs; run += g->seeds) {
         code = gn_study_add_point(study, gn_grid_set(g, run));
+        if (code < 0 && g->scenario) {
+            study->points[study->len - 1U].printed_warnings = json_incref(gn_grid_warnings(g, run));
+        }
         for (size_t j = 0; code < 0 && j < json_array_size(g->programs); j++) {
             const struct gn_study_point *p = &study->points[study->len - 1U];
             const json_t *program = json_array_get(g->programs, j);
@@ -163,7 +171,7 @@ struct maker {
     const struct gn_cli *cli;
     struct gn_grid *grid;
     json_t *lists; /* For each --set option, an array with one NAME=VALUE string per value. */
-    json_t *options, *points, *warnings;
+    json_t *options, *points, *warnings, *stored_warnings;
     size_t len; /* The number of points. */
     uint64_t first_seed, last_seed;
     struct gn_cli_sim_setup setup; /* The settings of the latest point. */
@@ -287,6 +295,7 @@ static int add_point(struct maker *m, size_t point)
     (void)json_object_set_new(m->grid->texts, file, json_string(setup->settings));
     (void)json_array_append_new(m->points, json_pack("{s:o,s:s}", "set", set, "settings_hash", setup->hash));
     (void)json_object_update(m->warnings, setup->input.warnings);
+    (void)json_object_set(m->stored_warnings, setup->hash, setup->input.stored_warnings);
     gn_cli_sim_free_input(&setup->input);
     return code;
 }
@@ -296,9 +305,9 @@ static json_t *make_manifest(const struct maker *m)
     const struct gn_scenario *s = &m->setup.input.scenario;
     const char *model = !m->setup.model ? "dht" : s->is_topic ? "topic" : s->name;
 
-    return json_pack("{s:i,s:s,s:s,s:s,s:O,s:[II],s:O}", "format", GN_GRID_FORMAT, "build", gn_cli_sim_build(),
+    return json_pack("{s:i,s:s,s:s,s:s,s:O,s:[II],s:O,s:O}", "format", GN_GRID_FORMAT, "build", gn_cli_sim_build(),
                      "scenario", s->name, "model", model, "options", m->options, "seeds", (json_int_t)m->first_seed,
-                     (json_int_t)m->last_seed, "points", m->points);
+                     (json_int_t)m->last_seed, "points", m->points, "warnings", m->stored_warnings);
 }
 
 int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenario)
@@ -308,7 +317,8 @@ int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenar
                       .lists = json_array(),
                       .options = json_object(),
                       .points = json_array(),
-                      .warnings = json_object()};
+                      .warnings = json_object(),
+                      .stored_warnings = json_object()};
     int code = parse_seeds(&m);
 
     *g = (struct gn_grid){
@@ -331,5 +341,6 @@ int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenar
     json_decref(m.options);
     json_decref(m.points);
     json_decref(m.warnings);
+    json_decref(m.stored_warnings);
     return code;
 }

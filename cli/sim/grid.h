@@ -54,6 +54,9 @@ static inline uint64_t gn_grid_seed(const struct gn_grid *g, uint64_t run)
 }
 json_t *gn_grid_set(const struct gn_grid *g, uint64_t run);
 const char *gn_grid_settings_hash(const struct gn_grid *g, uint64_t run);
+/* Returns the array of the warnings about a run's scenario, or NULL. A resolved scenario no longer causes all of them.
+ */
+json_t *gn_grid_warnings(const struct gn_grid *g, uint64_t run);
 /* Returns a new object with the fields that identify a run in its result, or NULL if allocation fails. */
 json_t *gn_grid_identify(const struct gn_grid *g, uint64_t run);
 /* Returns true if `doc` is a result with the build, the settings and the seed of a run. */

@@ -45,7 +45,7 @@ static json_t *group_json(const struct gn_group_result *g, bool is_whole)
         json_t *object = json_object_get(doc, kinds[op].object);
         (void)json_object_set_new(object, kinds[op].count, gn_json_u64(m->count));
         (void)json_object_set_new(object, kinds[op].ok, gn_json_u64(m->ok));
-        if (m->timed > 0) {
+        if (m->timed > 0 || op == GN_GROUP_GET) { /* Scripts rely on the fields of the reads. */
             (void)json_object_set_new(object, kinds[op].p50, json_real((double)m->p50_us / 1e3));
             (void)json_object_set_new(object, kinds[op].p95, json_real((double)m->p95_us / 1e3));
         }

@@ -45,6 +45,7 @@ static int print_json(const struct gn_cli *cli, const struct gn_cli_sim_model_op
         (json_int_t)r->traffic_bytes_per_node_s, "values", "acknowledged", (json_int_t)r->acknowledged, "lost", 0,
         "build", gn_cli_sim_build(), "churn", "up", (json_int_t)r->nodes_up);
     const bool is_complete = doc && r->fields && json_object_update(doc, r->fields) == 0;
+    gn_cli_sim_merge_warnings(doc, o->warnings);
     gn_cli_sim_label_result(doc, cli, o->settings_hash, is_over ? NULL : "interrupted");
     const int code = gn_cli_sim_put_json(is_complete ? doc : NULL);
     json_decref(doc);

@@ -8,6 +8,7 @@
 
 struct gn_cli_sim_model_options {
     const char *name, *settings_hash;
+    const json_t *warnings;                 /* The array of the warnings about the scenario, or NULL. */
     const struct gn_gtrial_scenario *topic; /* The scenario of the gossip model. NULL for the other models. */
     uint32_t nodes;                         /* The number of nodes, or 0 for the default. */
     gn_time_us duration;                    /* The virtual duration, or 0 for the default. */

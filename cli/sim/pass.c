@@ -30,7 +30,7 @@ static void add_demand(struct gn_cli_sim_demands *d, const char *name, double li
 static void add_share_demand(struct gn_cli_sim_demands *d, const char *name, uint32_t limit_ppm, uint64_t part,
                              uint64_t whole, const char *items)
 {
-    if (limit_ppm > 0) {
+    if (limit_ppm > 0 && limit_ppm != GN_SCENARIO_WAIVED) {
         char *counts = d->list[d->len].counts;
         add_demand(d, name, limit_ppm / 1e4, share_of(part, whole), "%", true);
         d->list[d->len - 1U].measured = whole > 0;
@@ -57,6 +57,8 @@ static void add_network_demands(struct gn_cli_sim_demands *d, const struct gn_sc
     add_share_demand(d, "reads_found", p->reads_found, r->gets_succeeded, r->gets_started - r->gets_died,
                      "reads whose node stayed up");
     add_latency_demand(d, "read_p95", p->read_p95, r->read_p95_us, r->gets_succeeded);
+    add_share_demand(d, "puts_ok", p->puts_ok, r->values_acknowledged, r->puts_started - r->puts_died,
+                     "puts whose node stayed up");
     add_latency_demand(d, "put_p95", p->put_p95, r->put_p95_us, r->values_acknowledged);
     add_share_demand(d, "values_kept", p->values_kept, r->values_acknowledged - gone, r->values_acknowledged,
                      "values acknowledged during the whole run");
@@ -67,10 +69,9 @@ static void add_network_demands(struct gn_cli_sim_demands *d, const struct gn_sc
                r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : GN_CLI_SIM_NOT_MEASURED, "ms", false);
 }
 
-static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_group *group,
+static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scenario_pass *p, const char *group,
                               const struct gn_group_results *results)
 {
-    const struct gn_scenario_pass *p = &group->pass;
     const size_t first = d->len;
     struct gn_group_result g = {0};
     const struct gn_group_metric *lookups = &g.ops[GN_GROUP_LOOKUP], *gets = &g.ops[GN_GROUP_GET],
@@ -78,32 +79,63 @@ static void add_group_demands(struct gn_cli_sim_demands *d, const struct gn_scen
     char name[sizeof d->list[0].name];
 
     for (size_t i = 0; i < results->len; i++) {
-        g = strcmp(results->list[i].name, group->name) == 0 ? results->list[i] : g;
+        g = strcmp(results->list[i].name, group) == 0 ? results->list[i] : g;
     }
     add_share_demand(d, "lookups_right", p->lookups_right, lookups->ok, lookups->count, "scored lookups");
     add_latency_demand(d, "lookup_p50", p->lookup_p50, lookups->p50_us, lookups->timed);
     add_latency_demand(d, "lookup_p95", p->lookup_p95, lookups->p95_us, lookups->timed);
     add_share_demand(d, "reads_found", p->reads_found, gets->ok, gets->count, "reads whose node stayed up");
     add_latency_demand(d, "read_p95", p->read_p95, gets->p95_us, gets->timed);
+    add_share_demand(d, "puts_ok", p->puts_ok, stores->ok, stores->count, "puts whose node stayed up");
     add_latency_demand(d, "put_p95", p->put_p95, stores->p95_us, stores->timed);
     add_demand(d, "traffic", (double)p->traffic,
                g.node_seconds > 0 ? (double)gn_group_stats_traffic(&g) : GN_CLI_SIM_NOT_MEASURED, "B/s", false);
     add_share_demand(d, "operations_ok", p->operations_ok, measured->ok, measured->count, "operations");
     add_latency_demand(d, "operation_p95", p->operation_p95, measured->p95_us, measured->timed);
     for (size_t i = first; i < d->len; i++) {
-        (void)snprintf(name, sizeof name, "%.31s.%.15s", group->name, d->list[i].name);
+        (void)snprintf(name, sizeof name, "%.31s.%.15s", group, d->list[i].name);
         memcpy(d->list[i].name, name, sizeof name);
+    }
+}
+
+static uint32_t imply_share(uint32_t stated, gn_time_us limit)
+{
+    return stated == 0 && limit > 0 ? GN_SCENARIO_IMPLIED_PPM : 0;
+}
+
+/* A percentile covers only some operations, so a latency limit alone would pass a run in which most of them fail. */
+static struct gn_scenario_pass imply_shares(const struct gn_scenario_pass *p)
+{
+    return (struct gn_scenario_pass){.lookups_right =
+                                         imply_share(p->lookups_right, gn_time_max(p->lookup_p50, p->lookup_p95)),
+                                     .reads_found = imply_share(p->reads_found, p->read_p95),
+                                     .puts_ok = imply_share(p->puts_ok, p->put_p95),
+                                     .operations_ok = imply_share(p->operations_ok, p->operation_p95)};
+}
+
+static void add_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o, bool are_implied)
+{
+    const struct gn_scenario *s = o->scenario;
+    struct gn_scenario_pass p = are_implied ? imply_shares(&s->pass) : s->pass;
+
+    add_network_demands(d, &p, &o->report);
+    for (const struct gn_scenario_group *g = s->groups; g < s->groups + s->groups_len; g++) {
+        p = are_implied ? imply_shares(&g->pass) : g->pass;
+        add_group_demands(d, &p, g->name, &o->report.groups);
     }
 }
 
 void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o)
 {
     d->len = 0;
-    if (o->scenario) {
-        add_network_demands(d, &o->scenario->pass, &o->report);
-        for (uint32_t i = 0; i < o->scenario->groups_len; i++) {
-            add_group_demands(d, &o->scenario->groups[i], &o->report.groups);
-        }
+    if (!o->scenario) {
+        return;
+    }
+    add_demands(d, o, false);
+    const size_t stated = d->len;
+    add_demands(d, o, true);
+    for (size_t i = stated; i < d->len; i++) {
+        d->list[i].is_implied = true;
     }
 }
 
@@ -123,10 +155,11 @@ json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d)
 
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b,s:s*}", "figure", one->name,
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b,s:s*,s:o*}", "figure", one->name,
                                                     one->at_least ? "at_least" : "at_most", one->limit, "value",
                                                     one->value, "unit", one->unit, "met", (int)one->met, "counts",
-                                                    one->counts[0] ? one->counts : NULL));
+                                                    one->counts[0] ? one->counts : NULL, "implied",
+                                                    one->is_implied ? json_true() : NULL));
     }
     return list;
 }
@@ -141,7 +174,8 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
             const bool is_narrow = !one->met && fabs(one->value - one->limit) < 0.01;
             (void)snprintf(value, sizeof value, "%.*f %s", is_narrow ? 6 : 2, one->value, one->unit);
         }
-        (void)printf("  %-11s %s: %s (required: %s %g)%s%s\n", one->met ? "pass" : "FAIL", one->name, value,
-                     one->at_least ? "at least" : "at most", one->limit, one->counts[0] ? ", " : "", one->counts);
+        (void)printf("  %-11s %s: %s (required: %s %g%s)%s%s\n", one->met ? "pass" : "FAIL", one->name, value,
+                     one->at_least ? "at least" : "at most", one->limit, one->is_implied ? GN_CLI_SIM_IMPLIED : "",
+                     one->counts[0] ? ", " : "", one->counts);
     }
 }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "cli/sim/answer.h"
 
 /* The width of a picture, and the edges of its plotting area. The legend is below that area. */
 #define WIDTH 560.0
@@ -23,6 +24,7 @@
     50.0 /* An axis is logarithmic if its largest value is at least this many times its smallest value. \
           */
 #define NUMBER_MAX 1e15
+#define LIMITS_MAX 8U /* A plot omits further limits. */
 
 static const char *join_label(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric,
                               const char *separator)
@@ -75,6 +77,25 @@ size_t gn_plot_list_lines(size_t out[GN_PLOT_LINES_MAX], const struct gn_study *
         out[len++] = figure;
     }
     return len;
+}
+
+/* The only line of a figure stands for the whole network too, so the network's criterion also applies to that line. */
+static bool get_limit(struct gn_answer_limit *out, const struct gn_study *s, size_t point, size_t metric,
+                      bool is_only_line)
+{
+    return gn_answer_get_limit(out, s, point, metric) ||
+           (is_only_line && gn_answer_get_limit(out, s, point, metric % GN_CLI_SIM_FIGURES));
+}
+
+bool gn_plot_has_limit(const struct gn_study *s, size_t metric)
+{
+    struct gn_answer_limit limit;
+    bool found = false;
+
+    for (size_t i = 0; i < s->len && !found; i++) {
+        found = gn_answer_get_limit(&limit, s, i, metric);
+    }
+    return found;
 }
 
 /* ---- Axes ---- */
@@ -295,6 +316,12 @@ struct picture {
     size_t series_len;
     size_t metrics[GN_PLOT_LINES_MAX]; /* Each of these metrics has `series_len` lines. */
     size_t metrics_len;
+    bool has_one_group; /* The only metric is that of the only group which has measured the figure. */
+    struct limit_line {
+        size_t metric;
+        struct gn_answer_limit limit;
+    } limits[LIMITS_MAX];
+    size_t limits_len;
 };
 
 void gn_plot_put_escaped(FILE *file, const char *text)
@@ -411,6 +438,36 @@ static void put_cross(FILE *file, double x, double y)
                   x - 6, y - 6);
 }
 
+/* A cross marks the line of a criterion that was missed, and every line of a point with incomplete runs. Without a
+ * criterion, the whole network's line shows the failed runs, and a group's line does not. */
+static bool has_cross(const struct picture *p, size_t point, size_t metric)
+{
+    const struct gn_study_counts c = gn_study_count(&p->study->points[point], 1);
+    struct gn_answer_limit limit;
+
+    return c.complete < c.runs || (get_limit(&limit, p->study, point, metric, p->has_one_group)
+                                       ? limit.is_missed
+                                       : metric < GN_CLI_SIM_FIGURES && p->metrics_len == 1U && c.failed > 0);
+}
+
+/* Draws the limits across the plot, and lists them from height `y` on. */
+static void put_limits(const struct picture *p, double y)
+{
+    static const char style[] = "class=\"failed\" stroke=\"#c00\" stroke-dasharray=\"4 4\"";
+    char text[GN_PLOT_NAME_MAX + 64U];
+
+    for (size_t i = 0; i < p->limits_len; i++) {
+        const struct limit_line *l = &p->limits[i];
+        const char *unit = gn_study_figure(l->metric)->unit;
+        const double at = position_of(&p->y, l->limit.value), row = y + LINE_HEIGHT * (double)i;
+        put_line(p->file, LEFT, at, RIGHT, at, style);
+        put_line(p->file, LEFT, row - 4, LEFT + 30, row - 4, style);
+        (void)snprintf(text, sizeof text, "Required for %s: at %s %.10g%s%s", gn_plot_group(p->study, l->metric),
+                       l->limit.is_minimum ? "least" : "most", l->limit.value, unit[0] == '%' ? "" : " ", unit);
+        put_text(p->file, LEFT + 38, row, "start", text);
+    }
+}
+
 static void put_dot(const struct picture *p, size_t point, double x, double y)
 {
     const struct estimate *across = &p->x.of[point], *up = &p->y.of[point];
@@ -481,7 +538,6 @@ static void put_series(const struct picture *p, size_t line)
         const bool has_x = p->x.of[i].is_known, has_dot = has_x && p->y.of[i].is_known;
         const double x = has_x ? position_of(&p->x, p->x.of[i].mean) : 0,
                      y = has_dot ? position_of(&p->y, p->y.of[i].mean) : BOTTOM;
-        struct gn_study_counts counts = gn_study_count(&p->study->points[i], 1);
         if (has_dot && has_last) {
             put_line(p->file, last_x, last_y, x, y, style);
         }
@@ -489,7 +545,7 @@ static void put_series(const struct picture *p, size_t line)
             put_dot(p, i, x, y);
             put_dot_label(p, &last_label, i, x, y);
         }
-        if (has_x && counts.failed + counts.missing > 0) {
+        if (has_x && has_cross(p, i, p->metrics[line / p->series_len])) {
             put_cross(p->file, x, y);
         }
         gn_study_label(p->study, label, &p->study->points[i], 1);
@@ -529,18 +585,39 @@ static void arrange_points(struct picture *p)
     }
 }
 
+/* Collects the distinct limits of a metric, and extends the y axis to them. */
+static void add_limits(struct picture *p, size_t metric)
+{
+    for (size_t i = 0; i < p->study->len && p->limits_len < LIMITS_MAX; i++) {
+        struct limit_line l = {.metric = metric};
+        bool is_new = get_limit(&l.limit, p->study, i, metric, p->has_one_group);
+        for (const struct limit_line *old = p->limits; is_new && old < p->limits + p->limits_len; old++) {
+            is_new = old->metric != metric || old->limit.value < l.limit.value || old->limit.value > l.limit.value;
+        }
+        if (is_new) {
+            p->limits[p->limits_len++] = l;
+            gn_cli_sim_add_sample(&p->y.ends, l.limit.value);
+            gn_cli_sim_add_sample(&p->y.means, l.limit.value);
+        }
+    }
+}
+
 /* Selects the metrics of the lines, and fits both axes to the data. */
 static void measure_picture(struct picture *p)
 {
     const struct gn_study *s = p->study;
 
     p->metrics_len = p->plot.by_group ? gn_plot_list_lines(p->metrics, s, p->plot.y) : 0;
+    p->has_one_group = p->metrics_len == 1U;
     if (p->metrics_len == 0) {
         p->metrics[p->metrics_len++] = p->plot.y;
     }
     p->plot.y = p->metrics_len == 1U ? p->metrics[0] : p->plot.y;
     for (size_t i = 0; i < p->metrics_len; i++) {
         measure_metric(&p->y, s, p->metrics[i]);
+        if (gn_study_has(s, p->metrics[i])) {
+            add_limits(p, p->metrics[i]);
+        }
         fit_axis(&p->y, s->len);
     }
     measure_setting(&p->x, s, p->words);
@@ -552,6 +629,32 @@ static void measure_picture(struct picture *p)
     }
 }
 
+/* Draws the lines that have a criterion last, so that no other line hides them. */
+static void put_all_series(struct picture *p)
+{
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t m = p->metrics_len; m-- > 0;) {
+            if (gn_plot_has_limit(p->study, p->metrics[m]) != (pass == 1)) {
+                continue;
+            }
+            measure_metric(&p->y, p->study, p->metrics[m]);
+            for (size_t i = 0; i < p->series_len; i++) {
+                put_series(p, m * p->series_len + i);
+            }
+        }
+    }
+}
+
+static bool has_any_cross(const struct picture *p)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < p->study->len * p->metrics_len && !found; i++) {
+        found = has_cross(p, i / p->metrics_len, p->metrics[i % p->metrics_len]);
+    }
+    return found;
+}
+
 void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot)
 {
     struct picture p = {.file = file,
@@ -561,8 +664,7 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
                         .x = {.from = LEFT + PADDING, .to = RIGHT - PADDING},
                         .y = {.from = BOTTOM - PADDING, .to = TOP + PADDING}};
     const struct gn_study_counts counts = gn_study_count(s->points, s->len);
-    const bool has_crosses = counts.failed + counts.missing > 0,
-               has_labels = plot.x != GN_PLOT_SETTING && s->varied_len > 0;
+    const bool has_labels = plot.x != GN_PLOT_SETTING && s->varied_len > 0;
     char setting[GN_STUDY_LABEL_MAX] = "scenario", text[GN_STUDY_LABEL_MAX + 96U];
 
     if (s->varied_len > 0) {
@@ -570,7 +672,9 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     }
     measure_picture(&p);
     const size_t lines = p.series_len * p.metrics_len;
-    const double names = LEGEND + (lines > 1U ? LINE_HEIGHT * (double)lines : 0),
+    const bool has_crosses = has_any_cross(&p);
+    const double limits = LEGEND + (lines > 1U ? LINE_HEIGHT * (double)lines : 0),
+                 names = limits + LINE_HEIGHT * (double)p.limits_len,
                  notes = names + LINE_HEIGHT * (double)(p.x.numbered + has_labels),
                  height = notes + (has_crosses ? LINE_HEIGHT : 0) + 10;
     (void)fprintf(
@@ -581,12 +685,8 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         WIDTH, height, WIDTH, height, gn_plot_label(text, s, plot.y));
     put_axes(&p, setting);
     put_category_names(&p, names);
-    for (size_t i = 0; i < lines; i++) {
-        if (i % p.series_len == 0) {
-            measure_metric(&p.y, s, p.metrics[i / p.series_len]);
-        }
-        put_series(&p, i);
-    }
+    put_limits(&p, limits);
+    put_all_series(&p);
     if (has_labels) {
         (void)snprintf(text, sizeof text, "Labels show %s", setting);
         put_text(file, LEFT, names, "start", text);
@@ -597,6 +697,9 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     if (has_crosses) {
         (void)snprintf(text, sizeof text, "Of %zu runs, %zu failed and %zu are missing", counts.runs, counts.failed,
                        counts.missing);
+        if (p.limits_len > 0 && counts.complete == counts.runs) {
+            (void)snprintf(text, sizeof text, "At least one seed has missed the requirement");
+        }
         put_cross(file, LEFT + 15, notes + LINE_HEIGHT - 4);
         put_text(file, LEFT + 38, notes + LINE_HEIGHT, "start", text);
     }

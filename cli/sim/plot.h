@@ -18,6 +18,8 @@ struct gn_plot {
 /* Writes the metrics with which the whole network and the groups have measured one of gn_cli_sim_figures, and returns
  * their number. If only one group has the figure, the whole network is omitted, because its values are the same. */
 size_t gn_plot_list_lines(size_t out[GN_PLOT_LINES_MAX], const struct gn_study *s, size_t figure);
+/* Returns true if any point has a criterion for the metric. */
+bool gn_plot_has_limit(const struct gn_study *s, size_t metric);
 /* Returns the name of a metric's group, or "all nodes". */
 const char *gn_plot_group(const struct gn_study *s, size_t metric);
 /* Writes text for HTML or SVG. */

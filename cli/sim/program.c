@@ -196,7 +196,7 @@ static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file
     if (!files) {
         s.only_python = true;
         files = search_files(s);
-        gn_cli_sim_add_warning(in, "the folder of %s exceeds %u MiB or %u files, so the study copies only %s",
+        gn_cli_sim_add_warning(in, NULL, "the folder of %s exceeds %u MiB or %u files, so the study copies only %s",
                                s.program, MIB_MAX, FILES_MAX, files ? "its Python files" : "the program");
     }
     files = files ? files : json_array();
@@ -209,7 +209,7 @@ static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file
         if (!exists) {
             add_program_file(in, hash, s.root, name);
         } else if (!is_report_or_plan(name) && strcmp(current, hash_file(copied, copy, name)) != 0) {
-            gn_cli_sim_add_warning(in, "the study's copy of the program's folder lacks the current %s", name);
+            gn_cli_sim_add_warning(in, NULL, "the study's copy of the program's folder lacks the current %s", name);
         }
     }
     add_program_file(in, hash, s.root, s.program); /* The program is copied last, and so marks a complete copy. */

@@ -162,7 +162,7 @@ int gn_cli_sim_replay(struct gn_cli *cli)
     if (plan.head.net.fidelity == GN_TESTBED_WHOLE) {
         gn_cli_say(cli, "a replay repeats the checks, but does not apply the scenario's [pass] criteria");
     }
-    code = gn_cli_sim_execute(cli, &options, NULL, &outcome);
+    code = gn_cli_sim_execute(cli, &options, NULL, NULL, &outcome);
     gn_latency_matrix_free(&matrix);
     if (code < 0) {
         code = gn_cli_sim_report_end(&outcome, cli->args[0]);

@@ -155,6 +155,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     }
     json_t *document = gn_cli_sim_figures_json(out);
     (void)json_object_set(document, "program_hashes", out->program_hashes);
+    gn_cli_sim_merge_warnings(document, out->scenario_warnings);
     gn_cli_sim_label_result(document, cli, settings_hash, gn_cli_sim_ended_early(out));
     if (cli->json) {
         code = gn_cli_sim_put_json(document);
@@ -179,7 +180,7 @@ static bool has_one_way_churn(const struct gn_scenario *s)
 }
 
 int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
-                       struct gn_cli_sim_outcome *out)
+                       const json_t *warnings, struct gn_cli_sim_outcome *out)
 {
     struct gn_sim_options watched = *options;
     struct gn_cli_sim_digest digest;
@@ -188,6 +189,7 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
 
     memset(out, 0, sizeof *out);
     out->scenario = options->plan ? NULL : options->scenario;
+    out->scenario_warnings = warnings;
     out->has_one_way_churn = !options->plan && has_one_way_churn(options->scenario);
     const uint32_t groups = options->plan ? options->plan->head.population.len : options->scenario->groups_len;
     int code = gn_cli_sim_report_open(&report, cli);
@@ -243,7 +245,8 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
         return gn_cli_fail(GN_EXIT_FAILED,
                            "the [pass] criterion %s was not met, because the run had nothing to measure", d->name);
     }
-    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %g %s, required %s %g", d->name,
-                           d->value, d->unit, d->at_least ? "at least" : "at most", d->limit)
+    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %g %s, required %s %g%s", d->name,
+                           d->value, d->unit, d->at_least ? "at least" : "at most", d->limit,
+                           d->is_implied ? GN_CLI_SIM_IMPLIED : "")
              : GN_EXIT_DONE;
 }

@@ -217,6 +217,7 @@ static int finish_run(struct runner *r, const struct gn_child_end *end)
     if (json_object_update_missing_new(doc, gn_grid_identify(g, run)) != 0 || !add_outcome(doc, &result, end)) {
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     }
+    gn_cli_sim_merge_warnings(doc, gn_grid_warnings(g, run));
     if (result.state == GN_CLI_SIM_MISSING) {
         interrupt_runs(r);
         return -1;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/os_file.h"
 #include "cli/sim/cli_sim.h"
 #include "cli/sim/program.h"
@@ -143,9 +144,8 @@ static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool
 {
     struct gn_scenario *s = &in->scenario;
     struct gn_churn_trace *t = &in->trace;
-    uint64_t nodes = has_nodes || (t->numbered && s->nodes > t->places) ? s->nodes
-                     : t->places > gn_sim_nodes_min(s)                  ? t->places
-                                                                        : gn_sim_nodes_min(s);
+    const uint32_t least = s->net.fidelity == GN_TESTBED_WHOLE ? GN_SIM_WHOLE_NODES_MIN : GN_SIM_NODES_MIN;
+    uint64_t nodes = has_nodes ? s->nodes : gn_max(gn_max(t->places, least), t->numbered ? s->nodes : 0);
 
     if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, gn_sim_nodes_min(s), GN_TESTBED_PLACES_MAX)) {
         return GN_EXIT_USAGE;
@@ -158,6 +158,9 @@ static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool
     }
     if (s->trace_from > 0 && (t->len == 0 || t->steps[t->len - 1U].at < s->trace_from)) {
         return gn_cli_fail(GN_EXIT_USAGE, "[churn] trace_from is after the last event of the trace %s", s->trace_file);
+    }
+    if (t->places == 0) {
+        gn_cli_sim_add_warning(in, s->trace_file, "[churn] trace lists no node, so no node leaves or returns");
     }
     s->nodes = (uint32_t)nodes;
     gn_churn_trace_skip(t, s->trace_from);
@@ -211,12 +214,14 @@ struct warning_source {
 static void add_scenario_warning(void *ctx, const struct gn_text_error *w)
 {
     const struct warning_source *from = ctx;
+    char source[PATH_MAX];
 
     if (w->line > 0) {
-        gn_cli_sim_add_warning(from->in, "%s:%u: %s", from->path, w->line, w->why);
+        (void)snprintf(source, sizeof source, "%s:%u", from->path, w->line);
     } else {
-        gn_cli_sim_add_warning(from->in, "%s with --set: %s", from->path, w->why);
+        (void)snprintf(source, sizeof source, "%s with --set", from->path);
     }
+    gn_cli_sim_add_warning(from->in, source, "%s", w->why);
 }
 
 static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path, struct gn_slice text)
@@ -293,6 +298,7 @@ void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
     gn_latency_matrix_free(&in->matrix);
     gn_churn_trace_free(&in->trace);
     json_decref(in->warnings);
+    json_decref(in->stored_warnings);
     json_decref(in->program_files);
     json_decref(in->program_hashes);
 }

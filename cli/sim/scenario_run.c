@@ -109,8 +109,34 @@ static void warn_of_empty_crashes(struct gn_cli_sim_input *in, const char *name)
         const uint32_t group = gn_group_find(s, gn_slice_str(p.names[i]));
         const uint32_t percent = group < s->groups_len ? s->groups[group].own.crash_percent : 0;
         if (percent > 0 && gn_draw_share(gn_population_size(&p, i, s->nodes), percent) == 0) {
-            gn_cli_sim_add_warning(in, "%s: [group %s] churn.crash is less than one node", name, p.names[i]);
+            gn_cli_sim_add_warning(in, name, "[group %s] churn.crash is less than one node", p.names[i]);
         }
+    }
+}
+
+static void warn_if_unfinished(struct gn_cli_sim_input *in, const char *name, const char *group, const char *setting,
+                               const struct gn_scenario_time *at, gn_time_us span)
+{
+    const struct gn_scenario *s = &in->scenario;
+
+    /* The faults of a program end with the measurement. */
+    if (span > s->duration - gn_scenario_when(at, s->duration) && !s->workload.program[0]) {
+        gn_cli_sim_add_warning(
+            in, name, "[%s%s%s%s lasts beyond the measurement, so the run does not test the recovery%s",
+            group ? "group " : "regions] ", group ? group : "", group ? "] regions." : "", setting,
+            gn_scenario_has_values(s) ? ", and values that cannot be read at the end count as lost" : "");
+    }
+}
+
+static void warn_of_unfinished_outages(struct gn_cli_sim_input *in, const char *name)
+{
+    const struct gn_scenario *s = &in->scenario;
+
+    warn_if_unfinished(in, name, NULL, "gone_for", &s->gone_at, s->gone_region > 0 ? s->gone_for : 0);
+    warn_if_unfinished(in, name, NULL, "cut_for", &s->severed_at, s->severed_region > 0 ? s->severed_for : 0);
+    for (const struct gn_scenario_group *g = s->groups; g < s->groups + s->groups_len; g++) {
+        warn_if_unfinished(in, name, g->name, "gone_for", &g->own.gone_at, g->own.gone_for);
+        warn_if_unfinished(in, name, g->name, "cut_for", &g->own.cut_at, g->own.cut_for);
     }
 }
 
@@ -145,18 +171,18 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
     for (size_t i = 0; i < len; i++) {
         const char *option = gn_cli_sim_overriding_option(cli, changes[i]);
         if (option) {
-            gn_cli_sim_add_warning(in, "--set %s has no effect together with --%s", changes[i], option);
+            gn_cli_sim_add_warning(in, NULL, "--set %s has no effect together with --%s", changes[i], option);
         }
     }
     if (cut < s->cut_for && (len > 0 || !gn_scenario_find(name))) {
-        gn_cli_sim_add_warning(in, "%s: [partition] for is shortened to %g s, so that the run includes the recovery",
-                               name, (double)cut / 1e6);
+        gn_cli_sim_add_warning(in, name, "[partition] for is shortened to %g s, so that the run includes the recovery",
+                               (double)cut / 1e6);
     }
     if (s->groups_len > 0 && keeps_nodes_public(s)) {
-        gn_cli_sim_add_warning(in, "%s: every group has NATs, so one node in 16, and at least 4, are kept public",
-                               name);
+        gn_cli_sim_add_warning(in, name, "every group has NATs, so one node in 16, and at least 4, are kept public");
     }
     warn_of_empty_crashes(in, name);
+    warn_of_unfinished_outages(in, name);
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
     }
@@ -164,7 +190,7 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
     if (demands.len > 0) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s: %s, so the [pass] criteria would not test that event", name, late.why);
     }
-    gn_cli_sim_add_warning(in, "%s: %s. The event is moved to the end, and is not tested", name, late.why);
+    gn_cli_sim_add_warning(in, name, "%s. The event is moved to the end, and is not tested", late.why);
     return -1;
 }
 
@@ -301,7 +327,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_cli_sim_setup 
     struct gn_cli_sim_outcome outcome = {0};
     bool only_plan = gn_cli_value(cli, "only-plan") != NULL;
     char kept[PATH_MAX];
-    int code = only_plan ? -1 : gn_cli_sim_execute(cli, options, setup->hash, &outcome);
+    int code = only_plan ? -1 : gn_cli_sim_execute(cli, options, setup->hash, setup->input.stored_warnings, &outcome);
 
     if (code >= 0) {
         return code;
@@ -347,6 +373,7 @@ int gn_cli_sim_run(struct gn_cli *cli)
 
     gn_cli_sim_print_warnings(setup.input.warnings);
     if (code < 0 && setup.model) {
+        setup.other.warnings = setup.input.stored_warnings;
         code = gn_cli_sim_run_model(cli, setup.model, setup.other);
     } else if (code < 0) {
         print_notes(cli, &setup.dht);

@@ -9,30 +9,40 @@
 #define METRIC_MAX 1e15 /* No run produces a larger or a negative value. */
 
 const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
-    [GN_CLI_SIM_CORRECT] = {"lookups right", "correct lookups", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE},
-    {"lookup, median", "lookup latency p50", "lookups", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    [GN_CLI_SIM_P95] = {"lookup, 95 of 100", "lookup latency p95", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"hops of a lookup", "hops per lookup", "lookups", "mean_hops", NULL, "", GN_CLI_SIM_LESS},
-    {"traffic of a node", "traffic per node", NULL, "traffic_bytes_per_node_s", NULL, "B/s", GN_CLI_SIM_LESS},
-    {"reads that found", "successful reads", "values", "reads_found", "reads", "%", GN_CLI_SIM_MORE},
-    {"read, median", "read latency p50", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    [GN_CLI_SIM_LOST] = {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
-    {"stale reads", "stale reads", "keys", "stale", "reads", "%", GN_CLI_SIM_LESS},
-    {"members in time", "delivered in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE},
-    {"last member has it", "time to last member", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"superfluous copies", "redundant copies", NULL, "rmr", NULL, "%", GN_CLI_SIM_LESS},
-    {"writes acknowledged", "writes acknowledged", "values", "acknowledged", "writes", "%", GN_CLI_SIM_MORE},
-    {"files served", "files served", NULL, "served", "fetches", "%", GN_CLI_SIM_MORE},
-    {"first byte, median", "first byte p50", NULL, "first_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    [GN_CLI_SIM_OK] = {"operations ok", "operations ok", "workload", "ok", "count", "%", GN_CLI_SIM_MORE},
-    {"operation p50", "operation p50", "workload", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    [GN_CLI_SIM_OK_P95] = {"operation p95", "operation p95", "workload", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
+    [GN_CLI_SIM_CORRECT] = {"lookups right", "correct lookups", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE,
+                            "lookups_right"},
+    {"lookup, median", "lookup latency p50", "lookups", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS, "lookup_p50"},
+    [GN_CLI_SIM_P95] = {"lookup, 95 of 100", "lookup latency p95", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS,
+                        "lookup_p95"},
+    {"hops of a lookup", "hops per lookup", "lookups", "mean_hops", NULL, "", GN_CLI_SIM_LESS, NULL},
+    {"traffic of a node", "traffic per node", NULL, "traffic_bytes_per_node_s", NULL, "B/s", GN_CLI_SIM_LESS,
+     "traffic"},
+    [GN_CLI_SIM_FOUND] = {"reads that found", "successful reads", "values", "reads_found", "reads", "%",
+                          GN_CLI_SIM_MORE, "reads_found"},
+    [GN_CLI_SIM_READ_P50] = {"read, median", "read latency p50", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS,
+                             NULL},
+    [GN_CLI_SIM_LOST] = {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS,
+                         "values_kept"},
+    {"stale reads", "stale reads", "keys", "stale", "reads", "%", GN_CLI_SIM_LESS, NULL},
+    {"members in time", "delivered in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE, NULL},
+    {"last member has it", "time to last member", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS, NULL},
+    {"superfluous copies", "redundant copies", NULL, "rmr", NULL, "%", GN_CLI_SIM_LESS, NULL},
+    {"writes acknowledged", "writes acknowledged", "values", "acknowledged", "writes", "%", GN_CLI_SIM_MORE, NULL},
+    {"files served", "files served", NULL, "served", "fetches", "%", GN_CLI_SIM_MORE, NULL},
+    {"first byte, median", "first byte p50", NULL, "first_p50_ms", NULL, "ms", GN_CLI_SIM_LESS, NULL},
+    [GN_CLI_SIM_OK] = {"operations ok", "operations ok", "workload", "ok", "count", "%", GN_CLI_SIM_MORE,
+                       "operations_ok"},
+    {"operation p50", "operation p50", "workload", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS, NULL},
+    [GN_CLI_SIM_OK_P95] = {"operation p95", "operation p95", "workload", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS,
+                           "operation_p95"},
+    {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS, NULL},
     [GN_CLI_SIM_VIOLATED] = {"invariants violated", "invariants violated", "invariants", "violated", NULL, "",
-                             GN_CLI_SIM_NONE},
-    {"nodes at the end", "nodes at the end", "churn", "up", NULL, "", GN_CLI_SIM_NONE},
-    {"read p95", "read latency p95", "values", "read_p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"put p95", "put latency p95", "values", "put_p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
+                             GN_CLI_SIM_NONE, NULL},
+    {"nodes at the end", "nodes at the end", "churn", "up", NULL, "", GN_CLI_SIM_NONE, NULL},
+    [GN_CLI_SIM_READ_P95] = {"read p95", "read latency p95", "values", "read_p95_ms", NULL, "ms", GN_CLI_SIM_LESS,
+                             "read_p95"},
+    {"put p95", "put latency p95", "values", "put_p95_ms", NULL, "ms", GN_CLI_SIM_LESS, "put_p95"},
+    {"puts ok", "acknowledged puts", "values", "acknowledged", "puts", "%", GN_CLI_SIM_MORE, "puts_ok"},
 };
 
 static bool get_number(const json_t *at, const char *name, double *out)
@@ -55,15 +65,15 @@ static bool get_lost_values(const json_t *values, double *out)
     return known;
 }
 
-/* Gets the denominator for a metric that is a percentage. Reads whose node stopped are excluded from it. Returns
+/* Gets the denominator for a metric that is a percentage. Operations whose node stopped are excluded from it. Returns
  * false unless the denominator is positive. */
 static bool get_denominator(const json_t *at, const char *name, double *out)
 {
     double died = 0;
     bool known = get_number(at, name, out);
 
-    if (strcmp(name, "reads") == 0) {
-        (void)get_number(at, "reads_node_died", &died);
+    if (strcmp(name, "reads") == 0 || strcmp(name, "puts") == 0) {
+        (void)get_number(at, name[0] == 'r' ? "reads_node_died" : "puts_node_died", &died);
     }
     *out -= died;
     return known && *out > 0;
@@ -172,6 +182,7 @@ void gn_cli_sim_read_result(struct gn_cli_sim_result *out, const json_t *doc)
         return;
     }
     (void)snprintf(out->trace_hash, sizeof out->trace_hash, "%s", gn_cli_sim_text_at(doc, "trace_hash"));
+    out->is_whole = json_object_get(doc, "workload") != NULL;
     (void)get_number(doc, "events", &out->events);
     (void)get_number(doc, "wall_s", &out->wall_s);
     (void)get_number(json_object_get(doc, "churn"), "up", &out->up);

@@ -19,19 +19,26 @@ struct gn_cli_sim_figure {
     const char *whole;
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
+    const char *criterion; /* The setting of [pass] that limits the metric, or NULL. */
 };
-#define GN_CLI_SIM_FIGURES 23U
-#define GN_CLI_SIM_FIRST_COLUMNS 21U /* In a table, the remaining metrics follow the groups' first columns. */
-#define GN_CLI_SIM_COMPARED 20U      /* `sim compare` does not judge the remaining metrics. */
+#define GN_CLI_SIM_FIGURES 24U
+/* A table has the metrics below the first bound for the network and all groups, then those below the second bound, and
+ * then the rest. */
+#define GN_CLI_SIM_FIRST_COLUMNS 21U
+#define GN_CLI_SIM_SECOND_COLUMNS 23U
+#define GN_CLI_SIM_COMPARED 20U /* `sim compare` does not judge the remaining metrics. */
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* The indexes of the metrics that the table of seeds and the answer of a study show. */
 enum {
     GN_CLI_SIM_CORRECT = 0,
     GN_CLI_SIM_P95 = 2,
+    GN_CLI_SIM_FOUND = 5,
+    GN_CLI_SIM_READ_P50 = 6,
     GN_CLI_SIM_LOST = 7,
     GN_CLI_SIM_OK = 15,
     GN_CLI_SIM_OK_P95 = 17,
-    GN_CLI_SIM_VIOLATED = 19
+    GN_CLI_SIM_VIOLATED = 19,
+    GN_CLI_SIM_READ_P95 = 21
 };
 
 enum gn_cli_sim_state {
@@ -58,6 +65,7 @@ struct gn_cli_sim_result {
     uint64_t seed;
     enum gn_cli_sim_state state;
     bool is_aborted; /* A violation, such as an exception, has ended a run of whole nodes early. */
+    bool is_whole;
     char outcome[48];
     char trace_hash[GN_CLI_SIM_HASH_MAX];
     bool has[GN_CLI_SIM_FIGURES]; /* True for each metric that the run measured. */

@@ -32,6 +32,7 @@ void gn_study_fini(struct gn_study *s)
         json_decref(p->set);
         json_decref(p->settings);
         json_decref(p->criteria);
+        json_decref(p->printed_warnings);
     }
     gn_alloc_free(gn_alloc_default(), s->points);
     *s = (struct gn_study){0};
@@ -460,13 +461,16 @@ bool gn_study_name_failures(const struct gn_study *s, const char *source, const 
     return found;
 }
 
-json_t *gn_study_warnings(const struct gn_study_point *p)
+static json_t *list_warnings_except(const struct gn_study_point *p, const json_t *omitted)
 {
     json_t *seeds_by_text = json_object(), *list = json_array();
 
     for (size_t i = 0; i < p->len; i++) {
         for (size_t j = 0; json_is_string(json_array_get(p->runs[i].warnings, j)); j++) {
             const char *text = json_string_value(json_array_get(p->runs[i].warnings, j));
+            if (gn_cli_sim_has_text(omitted, text)) {
+                continue;
+            }
             if (!json_object_get(seeds_by_text, text)) {
                 (void)json_object_set_new(seeds_by_text, text, json_array());
             }
@@ -484,13 +488,18 @@ json_t *gn_study_warnings(const struct gn_study_point *p)
     return list;
 }
 
+json_t *gn_study_warnings(const struct gn_study_point *p)
+{
+    return list_warnings_except(p, NULL);
+}
+
 void gn_study_print_warnings(const struct gn_study *s, const char *source)
 {
     char label[GN_STUDY_LABEL_MAX];
 
     (void)fflush(stdout);
     for (size_t i = 0; i < s->len; i++) {
-        json_t *list = gn_study_warnings(&s->points[i]);
+        json_t *list = list_warnings_except(&s->points[i], s->points[i].printed_warnings);
         gn_study_label(s, label, &s->points[i], 0);
         for (size_t j = 0; j < json_array_size(list); j++) {
             gn_cli_warn("%s%s%s%s%s", source, colon_after(source), label, colon_after(label),

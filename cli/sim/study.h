@@ -16,6 +16,7 @@ struct gn_study_point {
     json_t *settings; /* The fields that all results of the point must share, such as "build". */
     json_t
         *criteria; /* The field "pass" of the first complete result, which has the names and the limits. May be NULL. */
+    json_t *printed_warnings; /* The array of the warnings that were printed before the runs, or NULL. */
     struct gn_cli_sim_result *runs;
     size_t len, cap;
     uint64_t first_seed, last_seed; /* The range of seeds that the sweeps of these results were to run. */
@@ -85,7 +86,7 @@ bool gn_study_has(const struct gn_study *s, size_t metric);
 bool gn_study_name_failures(const struct gn_study *s, const char *source, const char *advice);
 /* Returns a new array with each distinct warning of the point's runs, and the number of runs that gave it. */
 json_t *gn_study_warnings(const struct gn_study_point *p);
-/* Prints those warnings for all points. They name `source`, which may be empty. */
+/* Prints those warnings for all points, except `printed_warnings`. They name `source`, which may be empty. */
 void gn_study_print_warnings(const struct gn_study *s, const char *source);
 /* Warns about the points and seeds that the sorted study lacks. The warnings name `source`, which may be empty. */
 void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli, const char *source);

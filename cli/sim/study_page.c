@@ -27,7 +27,6 @@ static void put_row_start(FILE *file, const struct gn_study *s, size_t point)
 
 static void put_header(FILE *file, const struct gn_study *s)
 {
-    const struct gn_study_counts c = gn_study_count(s->points, s->len);
     const char *scenario = gn_cli_sim_text_at(s->points[0].settings, "scenario");
     json_t *sentence = gn_answer_sentence(s);
 
@@ -42,11 +41,7 @@ static void put_header(FILE *file, const struct gn_study *s)
                 scenario[0] ? scenario : "Sweep", "</h1>\n");
     put_between(file, "<p class=\"answer\">", sentence ? json_string_value(sentence) : "", "</p>\n");
     json_decref(sentence);
-    (void)fprintf(file, "<p class=\"verdict %s\">Of %zu runs, %zu failed and %zu are missing</p></header>\n",
-                  c.failed > 0    ? "no"
-                  : c.missing > 0 ? "early"
-                                  : "yes",
-                  c.runs, c.failed, c.missing);
+    (void)fputs("</header>\n", file);
 }
 
 static void put_answer_row(FILE *file, const struct gn_answer_row *row)
@@ -54,11 +49,13 @@ static void put_answer_row(FILE *file, const struct gn_answer_row *row)
     for (size_t c = 0; c < GN_ANSWER_CELLS; c++) {
         const bool is_count = c == GN_ANSWER_PASSED || c == GN_ANSWER_MET;
         const bool is_good = c == GN_ANSWER_PASSED ? row->has_passed : row->is_met;
+        /* A narrow screen has no header row, and shows the label beside the value. */
+        put_between(file, "<td data-label=\"", gn_answer_head.cells[c], "\">");
         if (is_count && row->cells[c][0]) {
-            put_between(file, is_good ? "<td><b class=\"yes\">&#10003; " : "<td><b class=\"no\">&#10007; ",
-                        row->cells[c], "</b>");
+            put_between(file, is_good ? "<b class=\"yes\">&#10003; " : "<b class=\"no\">&#10007; ", row->cells[c],
+                        "</b>");
         } else {
-            put_between(file, "<td>", row->cells[c], "");
+            gn_plot_put_escaped(file, row->cells[c]);
         }
     }
 }
@@ -80,7 +77,9 @@ static void put_answer(FILE *file, const struct gn_study *s)
         for (size_t n = 0; gn_answer_get_row(&row, s, i, n); n++) {
             (void)fputs(n == 0 ? "\n<tbody><tr>" : "\n<tr>", file);
             for (size_t v = 0; v < s->varied_len; v++) {
-                put_between(file, n == 0 ? "<th>" : "<td>", n == 0 ? gn_study_value(s, &s->points[i], v) : "", "");
+                gn_study_name(s, name, v);
+                put_between(file, n == 0 ? "<th data-label=\"" : "<td data-label=\"", name, "\">");
+                gn_plot_put_escaped(file, n == 0 ? gn_study_value(s, &s->points[i], v) : "");
             }
             put_answer_row(file, &row);
         }
@@ -176,17 +175,32 @@ static bool needs_plot(const struct gn_study *s, const size_t *metrics, size_t l
     return varies;
 }
 
+/* Returns true if a criterion limits the figure for the whole network or for a group. */
+static bool is_decisive(const struct gn_study *s, size_t figure)
+{
+    bool found = false;
+
+    for (size_t metric = figure; metric < gn_study_metrics(s); metric += GN_CLI_SIM_FIGURES) {
+        found |= gn_plot_has_limit(s, metric);
+    }
+    return found;
+}
+
+/* The requested plots are first, and are followed by those with a criterion, and then by the other plots. */
 static void put_plots(FILE *file, const struct gn_study *s, const struct gn_plot *plots, size_t plots_len)
 {
     const char *start = "<section id=\"plots\"><h2>Metrics</h2><div class=\"cards\">\n";
     size_t metrics[GN_PLOT_LINES_MAX];
 
-    for (size_t i = 0; i < plots_len + GN_CLI_SIM_FIGURES; i++) {
+    for (size_t i = 0; i < plots_len + 2U * GN_CLI_SIM_FIGURES; i++) {
         const struct gn_plot plot =
-            i < plots_len ? plots[i] : (struct gn_plot){.y = i - plots_len, .x = GN_PLOT_SETTING, .by_group = true};
+            i < plots_len
+                ? plots[i]
+                : (struct gn_plot){.y = (i - plots_len) % GN_CLI_SIM_FIGURES, .x = GN_PLOT_SETTING, .by_group = true};
         metrics[0] = plot.y;
         const size_t len = plot.by_group ? gn_plot_list_lines(metrics, s, plot.y) : 1U;
-        if (!plot.by_group || needs_plot(s, metrics, len)) {
+        if (!plot.by_group ||
+            (is_decisive(s, plot.y) == (i < plots_len + GN_CLI_SIM_FIGURES) && needs_plot(s, metrics, len))) {
             (void)fputs(start, file);
             start = "";
             put_card(file, s, plot, metrics, len);
@@ -219,9 +233,13 @@ static void put_constants(FILE *file, const struct gn_study *s)
 /* Writes a table with the settings of each point, and with the numbers of its failed and missing runs. */
 static void put_points(FILE *file, const struct gn_study *s)
 {
-    (void)fputs("<section id=\"runs\"><h2>Runs</h2><div class=\"card wide\">" TABLE_START(
-                    "Runs") "<th>settings<th>runs<th>failed<th>missing<th>options<tbody>",
-                file);
+    const struct gn_study_counts all = gn_study_count(s->points, s->len);
+
+    (void)fprintf(file, "<section id=\"runs\"><h2>Runs</h2><p>Of %zu runs, %zu failed and %zu are missing.</p>",
+                  all.runs, all.failed, all.missing);
+    (void)fputs(
+        "<div class=\"card wide\">" TABLE_START("Runs") "<th>settings<th>runs<th>failed<th>missing<th>options<tbody>",
+        file);
     for (size_t i = 0; i < s->len; i++) {
         const struct gn_study_point *p = &s->points[i];
         const double nodes = json_number_value(json_object_get(p->settings, "nodes"));

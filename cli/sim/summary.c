@@ -97,15 +97,35 @@ void gn_summary_print_ranges(const struct gn_study *s, const struct gn_study_poi
     free(values);
 }
 
-/* Writes the indexes of the metrics that any run has measured, and returns their number. The order keeps the
- * positions of the released CSV columns, on which scripts rely. */
-static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_study *s)
+/* Returns true for a metric of reads if the DHT simulator has stored values. Such a column exists even without reads.
+ */
+static bool is_fixed_column(const struct gn_study *s, size_t metric)
+{
+    const size_t figure = metric % GN_CLI_SIM_FIGURES;
+    bool has_values = false;
+
+    if (figure != GN_CLI_SIM_FOUND && figure != GN_CLI_SIM_READ_P50 && figure != GN_CLI_SIM_READ_P95) {
+        return false;
+    }
+    for (const struct gn_study_point *p = s->points; p < s->points + s->len; p++) {
+        for (size_t i = 0; i < p->len; i++) {
+            has_values |= p->runs[i].has[GN_CLI_SIM_LOST] && !p->runs[i].is_whole;
+        }
+    }
+    return has_values;
+}
+
+/* Writes the indexes of the metrics that any run has measured, and returns their number. The order, and the columns
+ * that `for_runs` adds, keep the positions of the released CSV columns, on which scripts rely. */
+static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_study *s, bool for_runs)
 {
     size_t len = 0;
 
-    for (unsigned pass = 0; pass < 2U; pass++) {
+    for (int pass = 0; pass < 3; pass++) {
         for (size_t m = 0; m < gn_study_metrics(s); m++) {
-            if ((m % GN_CLI_SIM_FIGURES < GN_CLI_SIM_FIRST_COLUMNS) == (pass == 0) && gn_study_has(s, m)) {
+            const size_t figure = m % GN_CLI_SIM_FIGURES;
+            if ((figure >= GN_CLI_SIM_FIRST_COLUMNS) + (figure >= GN_CLI_SIM_SECOND_COLUMNS) == pass &&
+                (gn_study_has(s, m) || (for_runs && is_fixed_column(s, m)))) {
                 out[len++] = m;
             }
         }
@@ -182,7 +202,7 @@ static void print_mean(struct gn_cli_sim_samples samples, size_t runs, int width
 
 void gn_summary_print_means(const struct gn_study *s)
 {
-    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s, false);
     char title[GN_PLOT_NAME_MAX];
     const int width = 24 + width_of_groups(s);
 
@@ -250,7 +270,7 @@ static void write_point(FILE *file, const struct gn_study *s, const struct gn_st
 /* Writes one row per run, with a column for each metric that any run has measured. */
 static void write_runs(FILE *file, const struct gn_summary_files *f, const struct gn_study *s)
 {
-    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s, true);
     char title[GN_PLOT_NAME_MAX];
 
     write_point_names(file, s);
@@ -278,7 +298,7 @@ static void write_runs(FILE *file, const struct gn_summary_files *f, const struc
 /* Writes one row for each point and metric. */
 static void write_means(FILE *file, const struct gn_summary_files *f, const struct gn_study *s)
 {
-    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s);
+    size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s, false);
     char name[GN_PLOT_NAME_MAX];
 
     write_point_names(file, s);

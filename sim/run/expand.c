@@ -18,8 +18,7 @@
 #define SETTLE_WARM GN_SECONDS(29)
 /* Extra time at the end of a run for the last operations to finish. An operation takes at most 10 s. */
 #define TAIL GN_SECONDS(20)
-#define TAIL_VALUES GN_SECONDS(150) /* Time to read every value at the end, with up to three attempts. */
-#define WINDOW GN_SECONDS(8)        /* Length of the time window whose entries are sorted together. */
+#define WINDOW GN_SECONDS(8) /* Length of the time window whose entries are sorted together. */
 
 /* The progress of one plan entry generator for one simulated node. */
 struct cursor {
@@ -51,6 +50,9 @@ struct gn_expand {
     bool *running;
     /* A crash hits the running nodes whose gn_generator_crash_order is lower. */
     uint64_t crash_below[GN_GENERATOR_CRASHES];
+    bool has_empty_crash;
+    /* For each node, whether it would be running without outages and rolling restarts. NULL if there are none. */
+    bool *scheduled;
 };
 
 /* ---- Sorting entries ---- */
@@ -208,11 +210,14 @@ static uint32_t count_running_below(const struct gn_expand *x, const struct cras
 }
 
 /* Finds by bisection the order below which exactly the crash's share of the running nodes is. */
-static uint64_t choose_crash_victims(const struct gn_expand *x, const struct crash *c)
+static uint64_t choose_crash_victims(struct gn_expand *x, const struct crash *c)
 {
     uint32_t wanted = gn_draw_share(count_running_below(x, c, UINT64_MAX), c->percent), count = 0;
     uint64_t below = 0;
 
+    /* A group that is too small for its crash gets a warning before the run. */
+    x->has_empty_crash |=
+        wanted == 0 && (c->kind == GN_GENERATOR_MASS_CRASH || gn_draw_share(c->end - c->first, c->percent) > 0);
     for (uint64_t bit = UINT64_C(1) << 63U; bit != 0 && count != wanted; bit >>= 1U) {
         count = count_running_below(x, c, below | bit);
         below |= count <= wanted ? bit : 0;
@@ -242,6 +247,36 @@ static bool track_running(struct gn_expand *x, const struct due *d)
     return true;
 }
 
+bool gn_expand_has_empty_crash(const struct gn_expand *x)
+{
+    return x->has_empty_crash;
+}
+
+/* ---- Outages and rolling restarts ---- */
+
+/* Returns false for a start during the outage of the node's group, and for the end of an interruption of a node that
+ * would be off anyway. */
+static bool may_start(struct gn_expand *x, const struct due *d)
+{
+    const struct gn_plan_entry *e = &d->entry;
+
+    if (e->act != GN_ACTION_START || !x->scheduled) {
+        return true;
+    }
+    x->scheduled[e->place] |= !gn_generators[d->source].interrupts;
+    return x->scheduled[e->place] && !gn_generator_is_group_gone(&x->view, e->place, e->at);
+}
+
+static void track_stop(struct gn_expand *x, const struct due *d)
+{
+    const uint16_t act = d->entry.act;
+
+    if (x->scheduled && !gn_generators[d->source].interrupts &&
+        (act == GN_ACTION_CRASH || act == GN_ACTION_LEAVE || act == GN_ACTION_QUEUE_END)) {
+        x->scheduled[d->entry.place] = false;
+    }
+}
+
 /* ---- Iterating ---- */
 
 enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
@@ -255,9 +290,8 @@ enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
         }
         const struct due *d = &x->due[x->due_next++];
         *out = d->entry;
-        const bool lacks_power =
-            out->act == GN_ACTION_START && gn_generator_is_group_gone(&x->view, out->place, out->at);
-        if (!lacks_power && number_values(x, out) && (!x->running || track_running(x, d))) {
+        if (number_values(x, out) && may_start(x, d) && (!x->running || track_running(x, d))) {
+            track_stop(x, d);
             GN_CHECK(gn_action_is_valid(out, x->view.head.nodes));
             return GN_OK;
         }
@@ -286,7 +320,7 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
     (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
     gn_group_populate(&out->population, scenario, nodes);
     out->work_end = out->begin + duration;
-    out->end = out->work_end + (gn_scenario_has_values(scenario) ? TAIL_VALUES : TAIL);
+    out->end = out->work_end + (gn_scenario_has_values(scenario) ? GN_SIM_VERDICT_SPAN : TAIL);
     if (scenario->net.fidelity == GN_TESTBED_WHOLE) {
         out->concurrency = 0;
         out->workload = scenario->workload;
@@ -296,7 +330,8 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
                 memcpy(out->group_options[i], scenario->groups[found].own.options, sizeof out->group_options[i]);
             }
         }
-        out->workload.settle = gn_time_max(out->workload.settle, gn_scenario_has_values(scenario) ? TAIL_VALUES : 0);
+        out->workload.settle =
+            gn_time_max(out->workload.settle, gn_scenario_has_values(scenario) ? GN_SIM_VERDICT_SPAN : 0);
         out->end = out->workload.program[0] ? out->work_end + out->workload.settle : out->end;
     }
 }
@@ -329,7 +364,10 @@ static enum gn_err open_source(struct gn_expand *x, size_t source)
         return GN_OK;
     }
     x->cursors[source] = gn_alloc_zeroed(x->alloc, places, sizeof **x->cursors);
-    if (!x->cursors[source]) {
+    if (gn_generators[source].interrupts && !x->scheduled) {
+        x->scheduled = gn_alloc_zeroed(x->alloc, places, sizeof *x->scheduled);
+    }
+    if (!x->cursors[source] || (gn_generators[source].interrupts && !x->scheduled)) {
         return GN_E_NO_MEMORY;
     }
     for (uint32_t place = 0; place < places; place++) {
@@ -384,6 +422,7 @@ void gn_expand_free(struct gn_expand *x)
     }
     gn_alloc_free(alloc, x->cursors);
     gn_alloc_free(alloc, x->running);
+    gn_alloc_free(alloc, x->scheduled);
     gn_alloc_free(alloc, x->due);
     gn_alloc_free(alloc, x);
 }

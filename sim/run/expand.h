@@ -29,6 +29,8 @@ void gn_expand_free(struct gn_expand *x);
 /* Writes the next entry to `out`. Returns GN_E_NOT_FOUND after the last entry. The call may be repeated after
  * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out);
+/* Returns true if a crash among the entries so far has selected no node. */
+bool gn_expand_has_empty_crash(const struct gn_expand *x);
 /* Expands the complete plan into `out`, which must be empty. After GN_E_NO_MEMORY, `out` is still empty. */
 GN_MUST_CHECK enum gn_err gn_expand_all(struct gn_plan *out, const struct gn_plan_head *head,
                                         const struct gn_scenario *scenario, const struct gn_churn_trace *trace);

@@ -335,6 +335,7 @@ static bool next_group_crash(const struct gn_generator_view *v, struct gn_plan_e
 
     e->at = plan_time(v, &own->crash_at);
     e->act = GN_ACTION_CRASH;
+    e->args[0] = v->head.workload.program[0] ? GN_CRASH_LASTING : 0;
     return number == 0 && own->crash_percent > 0;
 }
 
@@ -665,7 +666,7 @@ const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_life},
     {.next = next_mass_crash, .crash = GN_GENERATOR_MASS_CRASH},
     {.next = next_trace, .worldwide = true},
-    {.next = next_restart},
+    {.next = next_restart, .interrupts = true},
     {.next = next_cut, .worldwide = true},
     {.next = next_drift},
     {.next = next_jump},
@@ -678,15 +679,15 @@ const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_get},
     {.next = next_read_all, .worldwide = true},
     {.next = next_hostile},
-    {.next = next_region_gone},
+    {.next = next_region_gone, .interrupts = true},
     {.next = next_region_severed, .worldwide = true},
     {.next = next_burst_put, .worldwide = true},
     {.next = next_burst_get, .worldwide = true},
     {.next = next_key_write, .worldwide = true},
     {.next = next_key_update, .worldwide = true},
     {.next = next_key_read, .worldwide = true},
-    {.next = next_group_restart},
-    {.next = next_group_gone},
+    {.next = next_group_restart, .interrupts = true},
+    {.next = next_group_gone, .interrupts = true},
     {.next = next_group_severed},
     {.next = next_group_crash, .crash = GN_GENERATOR_GROUP_CRASH},
 };

@@ -33,6 +33,8 @@ enum gn_generator_crash {
  * is no such entry. On input, e->place is the node's index and e->at is the time of the previous entry. */
 struct gn_generator {
     bool worldwide; /* If true, `next` is called only for node 0, but may return entries for any node. */
+    /* If true, the entries stop a node temporarily, and the start is omitted if the node would be off anyway. */
+    bool interrupts;
     enum gn_generator_crash crash;
     bool (*next)(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number);
 };

@@ -68,9 +68,6 @@ static const char *score_read(struct gn_sim *s, const struct gn_sim_op *op, enum
     bool is_deleted = op->version_found == 0 && err == GN_E_NOT_FOUND && s->keys[op->value].deleted >= op->version;
     bool is_fresh = is_deleted || op->version_found >= op->version, is_stale = !is_fresh && op->version_found > 0;
 
-    if (op->excused && op->version_found == 0) {
-        return "not scored";
-    }
     s->key_counts.reads++;
     s->key_counts.fresh += is_fresh;
     s->key_counts.stale += is_stale;

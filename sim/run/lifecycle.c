@@ -42,6 +42,7 @@ static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
     struct gn_sim_place *p = &s->places[place];
     GN_CHECK(gn_testbed_is_up(s->testbed, place));
 
+    p->has_tried = true;
     if (err == GN_OK) {
         s->joined += !p->joined;
         p->joined = true;
@@ -186,10 +187,12 @@ enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life)
 {
     const struct gn_sim_place *p = &s->places[place];
 
-    return life == p->life && gn_testbed_is_up(s->testbed, place) && gn_testbed_is_awake(s->testbed, place) &&
-                   !p->joined
+    if (life != p->life || !gn_testbed_is_up(s->testbed, place) || p->joined || p->asleep) {
+        return GN_OK;
+    }
+    return gn_testbed_is_awake(s->testbed, place)
                ? bootstrap_node(s, place)
-               : GN_OK;
+               : gn_sim_alarm(s, gn_testbed_now(s->testbed) + RETRY_JOIN_AFTER, place, GN_SIM_RETRY_JOIN, life);
 }
 
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
@@ -216,7 +219,7 @@ static void withdraw_node(struct gn_sim *s, uint32_t place)
 static void forget_node(struct gn_sim *s, uint32_t place)
 {
     withdraw_node(s, place);
-    s->places[place].asleep = false;
+    s->places[place].asleep = s->places[place].has_tried = false;
     gn_sim_op_forget(s, place);
     gn_sim_orphan_values(s, place);
     s->crashed_at = gn_testbed_now(s->testbed);

@@ -249,7 +249,7 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
         found += there;
         late += !there && was_asked(op, id);
     }
-    s->lookups_exact += found == len;
+    s->lookups_exact += found == len && (len > 0 || event->err == GN_OK);
     if (is_required) {
         (void)gn_sim_holds(s, found + late == len, "lookup.true_k",
                            "node %u never learned of %zu of the %zu closest nodes", op->place, len - found - late, len);
@@ -305,22 +305,19 @@ static bool is_alone(struct gn_sim *s, const struct gn_sim_op *op)
 bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     bool right = is_right(s, op, event);
-    bool calm = op->strict && gn_sim_is_calm(s);
+    const gn_time_us took = gn_testbed_now(s->testbed) - op->began; /* The node's own clock omits a suspend. */
+    bool calm = op->strict && !op->excused && gn_sim_is_calm(s) && !is_alone(s, op);
 
     if (!op->counted) {
         return right;
     }
-    if (is_alone(s, op)) {
-        s->lookups_alone++;
-        return right;
-    }
     s->lookups_judged++;
-    GN_CHECK(s->lookups_judged + s->lookups_alone + s->lookups_died + s->lookups_slept <= s->lookups_started);
+    GN_CHECK(s->lookups_judged + s->lookups_died <= s->lookups_started);
     s->lookups_succeeded += right;
     s->lookups_failed += event->err != GN_OK;
-    gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));
+    gn_sim_record_lookup(s, took, count_hops(s, op, event));
     gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_LOOKUP, right);
-    gn_sim_keep_time(s, op, event->elapsed_us);
+    gn_sim_keep_time(s, op, took);
     if (calm) {
         s->is_recovery_checked = true;
         (void)gn_sim_holds(s, right, "lookup.right",

@@ -78,14 +78,14 @@ enum gn_err gn_sim_run_queue(struct gn_sim *s, uint32_t place)
     if (is_queue_abandoned(s, place)) {
         q->next = q->len;
     }
-    while (err == GN_OK && q->next < q->len && q->running < workers && s->places[place].joined) {
+    while (err == GN_OK && q->next < q->len && q->running < workers && gn_sim_is_ready(s, place)) {
         err = start_queued(s, &q->entries[q->next]);
         q->next += err == GN_OK;
     }
     if (err != GN_OK && err != GN_E_AGAIN) {
         return err;
     }
-    return q->next < q->len ? arm_queue(s, place, s->places[place].joined ? POLL : POLL_ABSENT) : GN_OK;
+    return q->next < q->len ? arm_queue(s, place, gn_sim_is_ready(s, place) ? POLL : POLL_ABSENT) : GN_OK;
 }
 
 void gn_sim_free_queues(struct gn_sim *s)

@@ -73,7 +73,7 @@ void gn_sim_record_op(struct gn_sim *s, const struct gn_sim_op *op, const struct
         entry.method = (uint8_t)op->type;
         entry.error = end ? (uint8_t)end->err : 0;
         gn_trail_add(&s->recorder->trail, &entry);
-        if (end && op->type == GN_SIM_OP_GET) {
+        if (end && op->type == GN_SIM_OP_GET && !op->is_probe) {
             gn_recorder_count(s->recorder, GN_SERIES_READS_ENDED, time_since_origin(s), 1);
             gn_recorder_count(s->recorder, GN_SERIES_READS_FOUND, time_since_origin(s), op->found);
         }

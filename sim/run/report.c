@@ -56,6 +56,7 @@ static void report_settings(const struct gn_sim *s, struct gn_sim_report *out)
     out->warm = s->head.warm;
     out->net = s->head.net;
     out->warm_up_us = s->head.warm_up;
+    out->has_empty_crash = s->expand && gn_expand_has_empty_crash(s->expand);
 }
 
 /* Copies the lookup counts for each outcome into the report. */
@@ -67,12 +68,11 @@ static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
     out->lookups_exact = s->lookups_exact;
     out->lookups_failed = s->lookups_failed;
     out->lookups_died = s->lookups_died;
-    out->lookups_slept = s->lookups_slept;
-    out->lookups_alone = s->lookups_alone;
     out->lookups_unjoined = s->lookups_unjoined;
     out->lookups_early = s->lookups_early;
     out->is_recovery_untested = !s->head.calm && s->head.recover != GN_TIME_NEVER && !s->is_recovery_checked;
     out->gets_died = s->gets_died;
+    out->puts_died = s->puts_died;
 }
 
 /* Counts the acknowledged values by their time and their fate. */

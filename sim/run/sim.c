@@ -60,8 +60,6 @@ static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_
         return on_tick(s);
     case GN_SIM_WAKE:
         return gn_sim_wake(s, place, argument);
-    case GN_SIM_RECHECK:
-        return gn_sim_recheck(s, argument);
     case GN_SIM_PROBE:
         return gn_sim_probe(s, argument);
     }

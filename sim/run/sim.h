@@ -26,13 +26,18 @@ struct gn_recorder;
 #define GN_SIM_NODES_MIN 20U
 /* If every group has NATs, this many nodes, and at least 1/16 of all nodes, are kept public. */
 #define GN_SIM_PUBLIC_NODES_MIN 4U
-#define GN_SIM_WHOLE_NODES_MIN 2U
+#define GN_SIM_WHOLE_NODES_MIN 2U /* This minimum also applies to a scenario with groups. */
 #define GN_SIM_WHOLE_NODES_MAX 1000U
 #define GN_SIM_NAMES_MAX \
     32U /* The number of different operations, and of different checks, in a run of whole nodes. \
          */
 #define GN_SIM_DURATION_MIN GN_MINUTES(1)
 #define GN_SIM_DURATION_MAX GN_HOURS(24 * 31)
+/* A value is lost if this many reads by well-connected nodes fail. After the measurement, the first reads of all values
+ * are spread over one interval, and each read is repeated after that interval. */
+#define GN_SIM_PROBES 4U
+#define GN_SIM_PROBE_INTERVAL GN_SECONDS(30)
+#define GN_SIM_VERDICT_SPAN ((GN_SIM_PROBES + 1U) * GN_SIM_PROBE_INTERVAL)
 #define GN_SIM_VALUE_NONE UINT32_MAX /* Value number for a hostile node that attacks no particular value. */
 #define GN_SIM_VALUE_MAX 5000U       /* Largest value in bytes. A value of this size is sent over a stream. */
 
@@ -40,7 +45,7 @@ struct gn_sim_options {
     const struct gn_scenario *scenario;
     const struct gn_churn_trace *trace;     /* Borrowed churn trace, if the scenario uses one. */
     const struct gn_latency_matrix *matrix; /* Borrowed latency table, if the scenario or plan needs one. */
-    /* Number of nodes, from GN_SIM_NODES_MIN to GN_TESTBED_PLACES_MAX, or 0 for the scenario's default. */
+    /* Number of nodes, from gn_sim_nodes_min to GN_TESTBED_PLACES_MAX, or 0 for the scenario's default. */
     uint32_t nodes;
     uint64_t seed;
     gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
@@ -91,15 +96,16 @@ struct gn_sim_report {
     uint64_t bytes_per_node; /* Peak memory of the whole simulation, divided by the number of nodes. */
     struct gn_sim_claims claims;
     /* Counts of lookups during the measurement. `lookups_judged` counts those whose result was checked. A lookup is
-     * not checked if its node stopped, slept or had no peers, or if the run ended first. A checked lookup that
+     * not checked if its node stopped, or if the run ended first. A checked lookup that
      * neither succeeded nor failed returned the wrong node. */
     uint64_t lookups_started, lookups_succeeded, lookups_judged;
     uint64_t lookups_failed; /* Checked lookups that ended with an error, such as a timeout. */
-    uint64_t lookups_died, lookups_slept, lookups_alone;
-    uint64_t lookups_unjoined; /* Lookups that were skipped because the node had not joined yet. */
+    uint64_t lookups_died;
+    uint64_t lookups_unjoined; /* Lookups that were skipped during their node's first attempt to join. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
     uint64_t lookups_exact;    /* Lookups that returned all 16 closest nodes. */
     bool is_recovery_untested; /* The plan sets `recover`, but no lookup was checked after the latest fault. */
+    bool has_empty_crash;      /* A crash has selected none of the running nodes. */
     gn_time_us p50_us, p95_us;
     /* Median and p95 of the time that a read took to receive the first copy of its value. */
     gn_time_us read_p50_us, read_p95_us;
@@ -108,7 +114,7 @@ struct gn_sim_report {
     uint64_t traffic_bytes_per_node_s; /* Bytes sent per node per second during the measurement. */
     uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */
     uint64_t puts_started, gets_started, gets_succeeded;
-    uint64_t gets_died;   /* Reads that were abandoned because the node stopped or slept. */
+    uint64_t puts_died, gets_died; /* Operations whose node stopped before the result. */
     uint64_t not_started; /* Queued operations that never started, because their node stopped or the time ran out. */
     struct gn_sim_key_counts keys;
     struct gn_sim_heals heals;
@@ -144,7 +150,7 @@ struct gn_sim;
 
 static inline uint32_t gn_sim_nodes_min(const struct gn_scenario *s)
 {
-    return s->net.fidelity == GN_TESTBED_WHOLE ? GN_SIM_WHOLE_NODES_MIN : GN_SIM_NODES_MIN;
+    return s->net.fidelity == GN_TESTBED_WHOLE || s->groups_len > 0 ? GN_SIM_WHOLE_NODES_MIN : GN_SIM_NODES_MIN;
 }
 
 /* Computes the plan header for these options. Returns GN_E_INVALID if the node count or the duration is out of

@@ -40,10 +40,9 @@ enum gn_sim_alarm_kind {
     GN_SIM_BEGIN,           /* Starts the measurement. */
     GN_SIM_TICK,            /* Runs the checks that are due every virtual second. */
     GN_SIM_WAKE,            /* Ends a node's freeze or suspend. */
-    GN_SIM_RECHECK,         /* Reads a value again from a random node. */
     GN_SIM_CHECK_BOOTSTRAP, /* Joins again if the node has few peers and has lost its bootstrap node. */
     GN_SIM_RUN_QUEUE,       /* Starts the next operations in a node's queue. */
-    GN_SIM_PROBE,           /* Reads a value that other reads have missed from a well-connected node. */
+    GN_SIM_PROBE,           /* Reads a value from a well-connected node, to decide whether the value is lost. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
@@ -67,11 +66,11 @@ struct gn_sim;
 struct gn_sim_op {
     enum gn_sim_op_type type;
     bool running;
-    bool excused;  /* True if the node slept or its clock changed, so the operation may finish late or fail. */
+    bool excused;  /* True if the node slept or its clock changed, so a late or wrong result violates no invariant. */
     bool counted;  /* True if the operation started during the measurement. */
     bool strict;   /* True if the operation started outside the grace period of any fault. */
     bool found;    /* True if a get has received the value. */
-    bool is_probe; /* True if the operation is a get that GN_SIM_PROBE has started. */
+    bool is_probe; /* True for a get of GN_SIM_PROBE, which is not a user's operation. */
     bool queued;   /* True if the operation is from the node's queue. */
     uint32_t place;
     uint32_t number;
@@ -102,14 +101,12 @@ struct gn_sim_value {
     bool before_crash; /* True if the put was acknowledged before any node stopped during the measurement. */
     /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
     bool orphaned;
-    /* The consecutive reads that did not find the value, and those among them that were probes. */
-    uint8_t misses, failed_probes;
-    /* True if a read has made the third consecutive miss of the stored value, or could reach no server with a copy. */
-    bool is_suspect;
-    bool is_probed;  /* True while GN_SIM_PROBE alarms read the value. */
+    uint8_t misses;  /* The probes since `probed_from` that did not find the value. */
+    bool is_suspect; /* True if the latest read could reach no server with a copy. */
     bool had_copies; /* True if the observer's previous count found a copy. */
     gn_wall_s expires_at;
     gn_time_us acknowledged_at;
+    gn_time_us probed_from, probe_at; /* The times of the first and of the next probe, or 0 if none is planned. */
 };
 
 struct gn_sim_key {
@@ -137,6 +134,7 @@ struct gn_sim_place {
     uint32_t via;      /* Index of the node's latest bootstrap node. */
     uint32_t via_hash; /* The lower bits of gn_sim_id_hash for that bootstrap node. */
     bool joined;
+    bool has_tried; /* True once the node's first attempt to join has ended, even without success. */
     /* True if lookups are expected to find the node, because it has joined, is awake and is a DHT server. */
     bool listed;
     bool asleep;      /* True if the node had joined and is now frozen or suspended. */
@@ -241,7 +239,7 @@ struct gn_sim {
     bool has_work_ended;
     enum gn_err err; /* First error inside a callback. gn_sim_run returns it after the step. */
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
-    uint64_t lookups_failed, lookups_died, lookups_slept, lookups_alone, lookups_unjoined, lookups_early, gets_died;
+    uint64_t lookups_failed, lookups_died, lookups_unjoined, lookups_early, gets_died, puts_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
     /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
      * that should exist. */
@@ -255,7 +253,9 @@ enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum g
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
 /* Records that a fault has just occurred, which restarts the grace period in which lookups may fail. */
 void gn_sim_disturbed(struct gn_sim *s);
-/* Returns the index of a random node that has joined, other than `except`. With `listed`, the node must also be
+/* Returns true if the node is running and awake, and its first attempt to join has ended. Such a node has users. */
+bool gn_sim_is_ready(const struct gn_sim *s, uint32_t place);
+/* Returns the index of a random ready node other than `except`. With `listed`, the node must also have joined and be
  * reachable. Returns `except` if there is no such node. */
 uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 
@@ -263,7 +263,7 @@ uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 /* Starts a node at the unoccupied index `place` and lets it join. With `fresh`, the node gets a new identity and an
  * empty disk. */
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
-/* Retries a node's join. Does nothing if the node has joined or is asleep. Also does nothing if it has stopped or
+/* Retries a node's join. Does nothing if the node has joined. Also does nothing if it has stopped or
  * restarted since the retry was scheduled, which `life` (its start count at that time) reveals. */
 enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life);
 /* Handles GN_SIM_CHECK_BOOTSTRAP, unless the node has stopped or restarted since start number `life`. */
@@ -317,7 +317,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
 /* Sends the command to the operation's node. If the node rejects the command, the operation is released. For a
  * queued operation, GN_E_AGAIN means that the node is busy. */
 enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command);
-/* Exempts a node's running operations from the checks on their deadline and result. */
+/* Exempts a node's running operations from the invariants on their deadline and result. */
 void gn_sim_op_excuse(struct gn_sim *s, uint32_t place);
 /* Releases the running operations of a node that has stopped. */
 void gn_sim_op_forget(struct gn_sim *s, uint32_t place);
@@ -325,7 +325,7 @@ void gn_sim_op_forget(struct gn_sim *s, uint32_t place);
 void gn_sim_op_report_unfinished(struct gn_sim *s);
 void gn_sim_op_overdue(struct gn_sim *s);
 
-/* ---- workload.c: user requests, which are skipped if the node has not joined ---- */
+/* ---- workload.c: user requests, which are skipped if the node is not ready ---- */
 enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target);
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len);
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number);
@@ -343,7 +343,6 @@ enum gn_err gn_sim_read_all(struct gn_sim *s);
 /* Starts a hostile node whose id is closer to value `number` than any honest node. With GN_SIM_VALUE_NONE, the id is
  * random. */
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number);
-enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
 /* Counts the values that are still suspect at the end of a run as lost. A plan can end before its final reads. */
 void gn_sim_judge_suspects(struct gn_sim *s);
 /* Handles GN_SIM_PROBE. */

@@ -35,9 +35,16 @@ size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket)
 
 #define TRIES 64U
 
-static bool is_node_there(const struct gn_sim_place *p, bool listed)
+bool gn_sim_is_ready(const struct gn_sim *s, uint32_t place)
 {
-    return listed ? p->listed : p->joined;
+    const struct gn_sim_place *p = &s->places[place];
+
+    return p->joined || (p->has_tried && gn_testbed_is_awake(s->testbed, place));
+}
+
+static bool is_node_there(const struct gn_sim *s, uint32_t place, bool listed)
+{
+    return listed ? s->places[place].listed : gn_sim_is_ready(s, place);
 }
 
 uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed)
@@ -46,13 +53,13 @@ uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed)
 
     for (unsigned i = 0; i < TRIES; i++) {
         place = gn_draw_below(gn_sim_draw(s, except), s->head.nodes);
-        if (is_node_there(&s->places[place], listed) && place != except) {
+        if (is_node_there(s, place, listed) && place != except) {
             return place;
         }
     }
     for (uint32_t i = 0; i < s->head.nodes; i++) {
         place = place + 1U < s->head.nodes ? place + 1U : 0;
-        if (is_node_there(&s->places[place], listed) && place != except) {
+        if (is_node_there(s, place, listed) && place != except) {
             return place;
         }
     }

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/slice.h"
 #include "overlay/msg/record.h"
 #include "sim/engine/draw.h"
@@ -94,7 +95,7 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
         gn_testbed_name_region(s->testbed, region, op->place);
         s->observer.op(s->observer.ctx, &(struct gn_observer_op){.began = op->began - s->origin,
                                                                  .took = gn_testbed_now(s->testbed) - op->began,
-                                                                 .name = names[op->type],
+                                                                 .name = op->is_probe ? "probe" : names[op->type],
                                                                  .result = result,
                                                                  .region = region,
                                                                  .group = group,
@@ -110,11 +111,20 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
     }
 }
 
+/* Counts a user's operation that has ended without a result, although its node is still running. */
+static void count_failure(struct gn_sim *s, const struct gn_sim_op *op)
+{
+    if (op->type == GN_SIM_OP_PUT || (op->type == GN_SIM_OP_GET && !op->is_probe)) {
+        gn_group_stats_add_op(&s->groups, op->place, op->type == GN_SIM_OP_GET ? GN_GROUP_GET : GN_GROUP_PUT, false);
+    }
+}
+
 void gn_sim_op_report_unfinished(struct gn_sim *s)
 {
     for (uint32_t i = 0; i < s->ops_len; i++) {
         if (s->ops[i]->running) {
             observe_op(s, s->ops[i], "unfinished", NULL);
+            count_failure(s, s->ops[i]);
         }
     }
 }
@@ -140,11 +150,15 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
         return GN_E_AGAIN;
     }
     observe_op(s, op, gn_err_text(err), NULL);
-    if (op->type == GN_SIM_OP_GET || op->type == GN_SIM_OP_PUT) {
-        gn_group_stats_add_op(&s->groups, op->place, op->type == GN_SIM_OP_GET ? GN_GROUP_GET : GN_GROUP_PUT, false);
+    count_failure(s, op);
+    s->key_counts.reads += op->type == GN_SIM_OP_READ_KEY;
+    if (op->type == GN_SIM_OP_LOOKUP && op->counted) {
+        s->lookups_judged++;
+        s->lookups_failed++;
+        gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_LOOKUP, false);
     }
-    (void)gn_sim_holds(s, err == GN_E_FULL && has_bursts(s, op->place), "op.accepted", "node %u rejected a command: %s",
-                       op->place, gn_err_text(err));
+    (void)gn_sim_holds(s, err == GN_E_FULL && (op->is_probe || has_bursts(s, op->place)), "op.accepted",
+                       "node %u rejected a command: %s", op->place, gn_err_text(err));
     return s->err;
 }
 
@@ -153,7 +167,8 @@ void gn_sim_op_forget(struct gn_sim *s, uint32_t place)
     for (uint32_t i = 0; i < s->ops_len; i++) {
         if (s->ops[i]->running && s->ops[i]->place == place) {
             s->lookups_died += s->ops[i]->type == GN_SIM_OP_LOOKUP && s->ops[i]->counted;
-            s->gets_died += s->ops[i]->type == GN_SIM_OP_GET;
+            s->gets_died += s->ops[i]->type == GN_SIM_OP_GET && !s->ops[i]->is_probe;
+            s->puts_died += s->ops[i]->type == GN_SIM_OP_PUT;
             observe_op(s, s->ops[i], "node stopped", NULL);
             release_op(s, s->ops[i]);
         }
@@ -220,22 +235,15 @@ static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_e
         op->on_joined(s, op->place, event->err);
         break;
     case GN_SIM_OP_LOOKUP:
-        if (op->excused) {
-            result = "not scored";
-        } else if (!gn_sim_judge(s, op, event) && event->err == GN_OK) {
+        if (!gn_sim_judge(s, op, event) && event->err == GN_OK) {
             result = "wrong node";
         }
-        s->lookups_slept += op->excused && op->counted;
         break;
     case GN_SIM_OP_PUT:
         gn_sim_put_done(s, op, event);
         break;
     case GN_SIM_OP_GET:
-        if (!op->excused || op->found) {
-            gn_sim_get_done(s, op, event);
-        } else {
-            s->gets_died++;
-        }
+        gn_sim_get_done(s, op, event);
         result = op->found ? "ok" : event->err == GN_OK ? gn_err_text(GN_E_NOT_FOUND) : NULL;
         break;
     case GN_SIM_OP_WRITE_KEY:
@@ -264,7 +272,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
     case GN_OPEV_RECORD:
         if (op->type == GN_SIM_OP_READ_KEY) {
             (void)op->on_key_event(s, op, event);
-        } else if (!op->found && op->type == GN_SIM_OP_GET) {
+        } else if (!op->found && op->type == GN_SIM_OP_GET && !op->is_probe) {
             gn_sim_keep_time(s, op, gn_testbed_now(s->testbed) - op->began);
         }
         op->found = true;
@@ -280,18 +288,15 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 
 /* ---- Workload ---- */
 
-#define RECHECK_AFTER GN_SECONDS(30)
-#define UNSURE_AFTER GN_SECONDS(5)
-#define PROBE_EVERY GN_SECONDS(3)
-#define LAST_PROBES_SPAN GN_SECONDS(20) /* The probes of a suspect value start this long before it may expire. */
-#define RECHECKS 3U
+#define PROBE_INTERVAL_MIN GN_SECONDS(3) /* The probes of a value that expires soon are this close. */
+#define LAST_PROBES_SPAN GN_SECONDS(25)  /* The probes of a suspect value start this long before it may expire. */
+#define PROBER_CANDIDATES 64U            /* The search for a prober considers this many suitable nodes of each group. */
 #define VALUE_DRAWS 64U /* Random attempts to find a readable value, after which all values are scanned. */
 /* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
  * jumps in the built-in scenarios. */
 #define EXPIRY_SPARE UINT64_C(14400)
 #define EXPIRY_SPARE_SHORT \
-    UINT64_C(30)                 /* The margin for a scenario with its own lifetime, while no clock has jumped. */
-#define READ_SPAN GN_SECONDS(30) /* The final reads of all values are spread over this time. */
+    UINT64_C(30) /* The margin for a scenario with its own lifetime, while no clock has jumped. */
 
 /* ---- Lookups ---- */
 
@@ -310,7 +315,7 @@ enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target)
 {
     struct gn_command c = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN};
 
-    if (!s->places[place].joined) {
+    if (!gn_sim_is_ready(s, place)) {
         s->lookups_unjoined +=
             s->measuring && gn_testbed_is_up(s->testbed, place) && gn_testbed_is_awake(s->testbed, place);
         return GN_OK;
@@ -431,7 +436,7 @@ static enum gn_err put_value(struct gn_sim *s, uint32_t place, struct gn_sim_val
 
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
 {
-    if (!s->places[place].joined) {
+    if (!gn_sim_is_ready(s, place)) {
         return GN_OK;
     }
     enum gn_err err = gn_sim_add_value(s, number);
@@ -541,9 +546,10 @@ static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, 
     }
     op->queued = kind == READ_QUEUED;
     op->is_probe = kind == READ_PROBE;
+    op->counted &= !op->is_probe;
     op->value = value;
     enum gn_err err = gn_sim_op_start(s, op, &c);
-    s->gets_started += err != GN_E_AGAIN;
+    s->gets_started += err != GN_E_AGAIN && kind != READ_PROBE;
     return err;
 }
 
@@ -575,7 +581,7 @@ enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
 {
     const struct gn_sim_value *v = find_value(s, number);
 
-    if (!s->places[place].joined) {
+    if (!gn_sim_is_ready(s, place)) {
         return GN_OK;
     }
     /* A plan cannot know which puts succeed, and omitting the read would lower the rate of the workload. */
@@ -610,16 +616,12 @@ enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_k
     return gn_adversary_add(s->adversary, place, kind, &id);
 }
 
-enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
-{
-    uint32_t reader = gn_sim_random_node(s, value % s->head.nodes, false);
-    const struct gn_sim_value *v = &s->values[value];
-
-    if (!v->acknowledged || v->lost || has_value_expired(s, v) || !s->places[reader].joined) {
-        return GN_OK;
-    }
-    return read_value(s, reader, value, READ_PLAIN);
-}
+/* ---- The verdict on values ----
+ *
+ * A user's read never decides that a value is lost. Probes do: well-connected nodes read the value until one of them
+ * finds it, or until GN_SIM_PROBES of them have failed. All values are probed after the measurement. A user's miss
+ * starts the probes earlier only if the network cannot explain the miss, or if the value would expire before that time.
+ */
 
 static bool has_good_link(const struct gn_sim *s, uint32_t place)
 {
@@ -628,39 +630,107 @@ static bool has_good_link(const struct gn_sim *s, uint32_t place)
     return gn_testbed_net_is_good(p->len > 0 ? &p->nets[gn_population_find(p, place)] : &s->head.net);
 }
 
-/* Returns a random node among those that can best test a value, or NO_PLACE if no node has joined. A node that is not
- * cut off is preferred, then a node with a good link, and then a node that cannot read the value from its own disk.
- * A client with a copy is the last choice, because no other node can read that copy. */
+/* Returns true if the node stores the value, but is not a server, so that no other node can read that copy. */
+static bool has_private_copy(const struct gn_sim *s, uint32_t place, const struct gn_sim_value *v)
+{
+    return !s->places[place].listed && holds_value(s, place, v);
+}
+
+/* Returns a random node among those that can best test a value, or NO_PLACE if no node can. A node that has joined is
+ * preferred, then a node that is not cut off, then a node with a good link, and then a node without a copy. */
 static uint32_t choose_prober(struct gn_sim *s, const struct gn_sim_value *v)
 {
-    const uint32_t first = gn_draw_below(gn_sim_draw(s, v->number % s->head.nodes), s->head.nodes);
+    const struct gn_population *p = &s->head.population;
+    const uint64_t draw = gn_sim_draw(s, v->number % s->head.nodes);
+    const uint32_t groups = (uint32_t)gn_max(p->len, 1U), first = gn_draw_below(draw, s->head.nodes);
     uint32_t best = NO_PLACE;
     unsigned least = UINT_MAX;
 
-    for (uint32_t i = 0; i < s->head.nodes && least > 0; i++) {
-        const uint32_t place = (first + i) % s->head.nodes;
-        const unsigned copy = !holds_value(s, place, v) ? 0U : s->places[place].listed ? 1U : 8U;
-        const unsigned flaws =
-            copy + 4U * gn_population_is_in(&s->head.population, s->isolated, place) + 2U * !has_good_link(s, place);
-        if (s->places[place].joined && flaws < least) {
-            least = flaws;
-            best = place;
+    for (uint32_t g = 0; g < groups; g++) {
+        const uint32_t group = (gn_population_find(p, first) + g) % groups, from = p->first[group];
+        const uint32_t size = gn_population_size(p, group, s->head.nodes);
+        const unsigned shared =
+            size == 0 ? UINT_MAX : 4U * gn_population_is_in(p, s->isolated, from) + 2U * !has_good_link(s, from);
+        for (uint32_t i = 0, seen = 0; i < size && seen < PROBER_CANDIDATES && shared < least; i++) {
+            const uint32_t place = from + (first + i) % size;
+            if (gn_sim_is_ready(s, place) && !has_private_copy(s, place, v)) {
+                const unsigned flaws = 8U * !s->places[place].joined + shared + holds_value(s, place, v);
+                best = flaws < least ? place : best;
+                least = flaws < least ? flaws : least;
+                seen++;
+            }
         }
     }
     return best;
+}
+
+static void schedule_probe(struct gn_sim *s, struct gn_sim_value *v, gn_time_us after)
+{
+    v->probe_at = gn_testbed_now(s->testbed) + after;
+    const enum gn_err err = gn_sim_alarm(s, v->probe_at, 0, GN_SIM_PROBE, (uint32_t)(v - s->values));
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+/* Replaces the planned probes. Those that are in flight no longer count. */
+static void start_probes(struct gn_sim *s, struct gn_sim_value *v, gn_time_us after)
+{
+    schedule_probe(s, v, after);
+    v->probed_from = v->probe_at;
+    v->misses = 0;
+}
+
+static gn_time_us time_until_last_probes(const struct gn_sim *s, const struct gn_sim_value *v)
+{
+    return gn_time_sub(time_until_expiry(s, v->expires_at), LAST_PROBES_SPAN);
+}
+
+static void stop_probes(struct gn_sim_value *v)
+{
+    v->probed_from = v->probe_at = 0;
+}
+
+/* Records that a value has no holder, or that its holders cannot be read. */
+static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
+{
+    uint32_t holders = 0;
+
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        holders += holds_value(s, i, v);
+    }
+    GN_CHECK(v->acknowledged && !v->lost);
+    v->lost = true;
+    s->values_lost++;
+    (void)gn_sim_holds(s, s->head.once, holders > 0 ? "value.readable" : "value.kept",
+                       "value %u was acknowledged, but well-connected nodes cannot read it; %u nodes store it",
+                       v->number, holders);
+}
+
+static void count_miss(struct gn_sim *s, struct gn_sim_value *v)
+{
+    if (++v->misses < GN_SIM_PROBES) {
+        return;
+    }
+    stop_probes(v);
+    if (!v->orphaned) {
+        count_lost(s, v);
+    }
 }
 
 enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value)
 {
     struct gn_sim_value *v = &s->values[value];
 
-    v->is_probed = v->misses > 0 && v->failed_probes < RECHECKS && !v->lost && !has_value_expired(s, v);
-    if (!v->is_probed) {
+    if (v->probe_at != gn_testbed_now(s->testbed) || has_value_expired(s, v)) {
         return GN_OK;
     }
+    const gn_time_us interval = time_until_expiry(s, v->expires_at) / (GN_SIM_PROBES + 2U);
     const uint32_t reader = choose_prober(s, v);
-    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + PROBE_EVERY, 0, GN_SIM_PROBE, value);
-    return err == GN_OK && reader != NO_PLACE ? read_value(s, reader, value, READ_PROBE) : err;
+    schedule_probe(s, v, gn_time_min(gn_time_max(interval, PROBE_INTERVAL_MIN), GN_SIM_PROBE_INTERVAL));
+    if (reader == NO_PLACE) {
+        count_miss(s, v);
+        return s->err;
+    }
+    return read_value(s, reader, value, READ_PROBE);
 }
 
 /* Counts how many of the k nodes closest to a value store it. Kang et al. (2009) measured 18% in Kad. */
@@ -677,46 +747,29 @@ static void count_replicas(struct gn_sim *s, const struct gn_sim_value *v)
 
 enum gn_err gn_sim_read_all(struct gn_sim *s)
 {
-    enum gn_err err = GN_OK;
-
     s->has_read_all = true;
     for (uint32_t i = 0; i < s->values_len; i++) {
-        s->values[i].is_suspect = false;
-        if (s->values[i].acknowledged && !has_value_expired(s, &s->values[i])) {
-            count_replicas(s, &s->values[i]);
+        struct gn_sim_value *v = &s->values[i];
+        v->is_suspect = false;
+        if (is_value_readable(s, v)) {
+            count_replicas(s, v);
+        }
+        if (is_value_readable(s, v) && !v->lost) {
+            start_probes(s, v, gn_time_min(GN_SIM_PROBE_INTERVAL * i / s->values_len, time_until_last_probes(s, v)));
         }
     }
-    for (uint32_t i = 0; err == GN_OK && i < s->values_len; i++) {
-        err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + READ_SPAN * i / s->values_len, 0, GN_SIM_RECHECK, i);
-    }
-    return err;
+    return s->err;
 }
 
-/* ---- Judging the reads ---- */
-
-/* Records that a value has no holder, or that its holders cannot be read. */
-static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
+/* Returns true if a miss shows nothing about the value, because of a partition, the reader's clock or a disk error.
+ * With a high disk error rate, several consecutive reads could otherwise miss a stored value by chance. */
+static bool is_unsure(const struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
-    uint32_t holders = 0;
+    const struct gn_sim_value *v = &s->values[op->value];
 
-    for (uint32_t i = 0; i < s->head.nodes; i++) {
-        holders += holds_value(s, i, v);
-    }
-    GN_CHECK(v->acknowledged && !v->lost);
-    v->lost = true;
-    s->values_lost++;
-    (void)gn_sim_holds(s, s->head.once, holders > 0 ? "value.readable" : "value.kept",
-                       "value %u was acknowledged, but %u consecutive reads did not find it; %u nodes store it",
-                       v->number, (unsigned)v->misses, holders);
-}
-
-/* Returns true if a read failed because of a disk error and some running node still stores the value. Such a read is
- * retried and does not count as a miss. With a high disk error rate, three consecutive reads could otherwise miss a
- * stored value by chance. */
-static bool is_unsure(const struct gn_sim *s, const struct gn_sim_value *v, const struct gn_op_event *event)
-{
-    return s->head.net.disk_error_ppm > 0 && (event->err == GN_E_AGAIN || event->err == GN_E_IO) &&
-           find_holder(s, v, NO_PLACE) != NO_PLACE;
+    return s->is_partitioned || op->excused || gn_testbed_wall_of(s->testbed, op->place) >= v->expires_at ||
+           (s->head.net.disk_error_ppm > 0 && (event->err == GN_E_AGAIN || event->err == GN_E_IO) &&
+            find_holder(s, v, NO_PLACE) != NO_PLACE);
 }
 
 /* Returns true if a DHT server stores the value, and the reader can reach that server. NO_PLACE reaches all servers. */
@@ -733,14 +786,7 @@ static bool is_served(const struct gn_sim *s, const struct gn_sim_value *v, uint
     return false;
 }
 
-static void schedule_read(struct gn_sim *s, enum gn_sim_alarm_kind what, uint32_t value, gn_time_us after)
-{
-    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, 0, what, value);
-
-    s->err = s->err != GN_OK ? s->err : err;
-}
-
-/* Returns true if every read is as conclusive as a probe, because all nodes are alike and no link can be overloaded. */
+/* Returns true if all nodes are alike and no link can be overloaded, so that a served value must be found. */
 static bool is_network_plain(const struct gn_sim *s)
 {
     const struct gn_testbed_net *net = &s->head.net;
@@ -748,76 +794,62 @@ static bool is_network_plain(const struct gn_sim *s)
     return s->head.population.len == 0 && gn_testbed_net_is_good(net) && net->up_kbit == 0 && net->down_kbit == 0;
 }
 
-/* Marks a value as suspect, unless the reader is worse connected than other nodes may be. A value that expires before
- * the final reads can judge it is probed at the end of its lifetime. */
-static void suspect_value(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op)
+/* Handles a miss before the final reads. A bad link, an overload or an outage can explain such a miss. */
+static void judge_early_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op)
 {
-    const struct gn_population *p = &s->head.population;
-    const gn_time_us after = gn_time_sub(time_until_expiry(s, v->expires_at), LAST_PROBES_SPAN);
+    const gn_time_us until_last = time_until_last_probes(s, v);
+    const bool has_server = is_served(s, v, op->place);
+    const bool is_evidence =
+        has_server ? is_network_plain(s) : until_last == 0 || find_holder(s, v, NO_PLACE) == NO_PLACE;
 
-    if (v->is_suspect || gn_population_is_in(p, s->isolated, op->place) ||
-        (p->len > 0 && !has_good_link(s, op->place))) {
+    v->is_suspect = !has_server;
+    if (op->is_probe && is_evidence) {
+        count_miss(s, v);
         return;
     }
-    v->is_suspect = true;
-    if (gn_sim_now(s) + after < s->head.work_end + READ_SPAN + RECHECKS * RECHECK_AFTER) {
-        schedule_read(s, GN_SIM_PROBE, op->value, after);
+    if (op->is_probe) {
+        stop_probes(v);
+    }
+    if (is_evidence && (v->probe_at == 0 || v->probed_from > gn_testbed_now(s->testbed))) {
+        start_probes(s, v, 0);
+    } else if (!has_server && v->probe_at == 0 && gn_sim_now(s) + until_last < s->head.work_end) {
+        start_probes(s, v, until_last);
     }
 }
 
-/* A random node repeats a read that has missed. After RECHECKS misses, the value is lost if no node stores it. A stored
- * value can be missed because of a bad link, an overload or an outage, so such a value needs RECHECKS failed probes. */
-static void judge_miss(struct gn_sim *s, struct gn_sim_value *v, const struct gn_sim_op *op,
-                       const struct gn_op_event *event)
+static void confirm_value(struct gn_sim *s, struct gn_sim_value *v)
 {
-    const bool unsure = is_unsure(s, v, event), is_stored = find_holder(s, v, NO_PLACE) != NO_PLACE;
-
-    if (unsure || s->is_partitioned || gn_testbed_wall_of(s->testbed, op->place) >= v->expires_at) {
-        if (!op->is_probe) {
-            schedule_read(s, GN_SIM_RECHECK, op->value, unsure ? UNSURE_AFTER : RECHECK_AFTER);
-        }
-        return;
+    if (v->orphaned) { /* The value was presumed lost, but a node that stores it has restarted. */
+        v->orphaned = false;
+        GN_CHECK(s->values_orphaned > 0);
+        s->values_orphaned--;
     }
-    const bool has_server = is_served(s, v, op->place), is_probe = op->is_probe || (has_server && is_network_plain(s));
-    v->misses = (uint8_t)(v->misses + (v->misses < RECHECKS));
-    v->failed_probes = (uint8_t)(v->failed_probes + (is_probe && v->failed_probes < RECHECKS));
-    if (is_stored && (v->misses == RECHECKS || !has_server)) {
-        suspect_value(s, v, op);
-    }
-    if (v->misses < RECHECKS) {
-        /* During an outage or a cut, repetitions would only multiply the failed reads. */
-        if (s->has_read_all || !is_stored || has_server) {
-            schedule_read(s, GN_SIM_RECHECK, op->value, RECHECK_AFTER);
-        }
-    } else if (!is_stored || v->failed_probes == RECHECKS) {
-        if (!v->orphaned) {
-            count_lost(s, v);
-        }
-    } else if (s->has_read_all && !v->is_probed) {
-        v->is_probed = true;
-        schedule_read(s, GN_SIM_PROBE, op->value, 0);
-    }
+    v->is_suspect = false;
+    stop_probes(v);
+    (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
 }
 
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     struct gn_sim_value *v = &s->values[op->value];
 
-    s->gets_succeeded += op->found;
-    gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_GET, op->found);
-    if (op->found && v->orphaned) { /* The value was presumed lost, but a node that stores it has restarted. */
-        v->orphaned = false;
-        GN_CHECK(s->values_orphaned > 0);
-        s->values_orphaned--;
+    if (!op->is_probe) {
+        s->gets_succeeded += op->found;
+        gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_GET, op->found);
     }
-    /* The final reads give an orphaned value the same chances as any other value, if one of its holders is back. */
-    const bool stays_orphaned = v->orphaned && !(s->has_read_all && find_holder(s, v, NO_PLACE) != NO_PLACE);
-    if (op->found || v->lost || stays_orphaned || has_value_expired(s, v)) {
-        (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
-        v->misses = v->failed_probes = 0;
-        v->is_suspect = false;
+    if (v->lost || (op->is_probe ? v->probe_at == 0 || op->began < v->probed_from : s->has_read_all)) {
+        return;
+    }
+    if (op->found && (op->is_probe || !has_private_copy(s, op->place, v))) {
+        confirm_value(s, v);
+    } else if (op->found || has_value_expired(s, v) || is_unsure(s, op, event)) {
+        return;
+    } else if (s->has_read_all) {
+        count_miss(s, v);
+    } else if (v->orphaned) {
+        stop_probes(v);
     } else {
-        judge_miss(s, v, op, event);
+        judge_early_miss(s, v, op);
     }
 }
 
@@ -825,8 +857,7 @@ void gn_sim_judge_suspects(struct gn_sim *s)
 {
     for (uint32_t i = 0; i < s->values_len; i++) {
         struct gn_sim_value *v = &s->values[i];
-        if (v->is_suspect && !v->lost && !v->orphaned && !has_value_expired(s, v) &&
-            (v->misses == RECHECKS || !is_served(s, v, NO_PLACE))) {
+        if (v->is_suspect && !v->lost && !v->orphaned && !has_value_expired(s, v) && !is_served(s, v, NO_PLACE)) {
             count_lost(s, v);
         }
     }

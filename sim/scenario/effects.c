@@ -174,7 +174,7 @@ bool gn_scenario_is_per_group(const struct gn_param *k)
         {"users", " lookup_every put_every get_every size ", false, ""},
         {"churn", " model rate session offline core graceful new_identity day ", false, ""},
         {"nat", " full_cone address_restricted port_restricted symmetric carrier blocked unsure ", false, ""},
-        {"pass", " lookups_right lookup_p50 lookup_p95 reads_found read_p95 put_p95 ", false, ""},
+        {"pass", " lookups_right lookup_p50 lookup_p95 reads_found read_p95 puts_ok put_p95 ", false, ""},
         {"pass", " traffic operations_ok operation_p95 ", false, ""},
     };
     const size_t net = offsetof(struct gn_scenario, net);

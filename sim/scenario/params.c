@@ -194,6 +194,7 @@ const struct gn_param gn_params[] = {
     {"pass", "lookup_p95", GN_PARAM_TIME, AT(pass.lookup_p95), 0, GN_MINUTES(1), NULL},
     {"pass", "reads_found", GN_PARAM_SHARE, AT(pass.reads_found), 0, MILLION, NULL},
     {"pass", "read_p95", GN_PARAM_TIME, AT(pass.read_p95), 0, GN_MINUTES(10), NULL},
+    {"pass", "puts_ok", GN_PARAM_SHARE, AT(pass.puts_ok), 0, MILLION, NULL},
     {"pass", "put_p95", GN_PARAM_TIME, AT(pass.put_p95), 0, GN_MINUTES(10), NULL},
     {"pass", "values_kept", GN_PARAM_SHARE, AT(pass.values_kept), 0, MILLION, NULL},
     {"pass", "reads_fresh", GN_PARAM_SHARE, AT(pass.reads_fresh), 0, MILLION, NULL},

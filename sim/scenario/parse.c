@@ -207,13 +207,19 @@ static bool is_site(struct gn_slice name)
  * unknown. */
 static uint32_t find_city(struct gn_slice name)
 {
+    uint8_t joined[CITY_NAME_MAX]; /* The table has "NewYork" for "New York". */
+    size_t len = 0;
     uint32_t city = 0;
     uint64_t row = 0;
 
     if (is_site(name) && gn_text_decimal(&row, gn_slice_of(name.data + 4, name.len - 4U), 0) == GN_OK) {
         return row >= 1 && row <= GN_CITIES ? (uint32_t)row - 1U : GN_CITIES;
     }
-    while (city < GN_CITIES && !gn_text_is_keyword(name, gn_cities_names[city])) {
+    for (size_t i = 0; i < name.len && len < sizeof joined; i++) {
+        joined[len] = name.data[i];
+        len += name.data[i] != ' ';
+    }
+    while (city < GN_CITIES && !gn_text_is_keyword(gn_slice_of(joined, len), gn_cities_names[city])) {
         city++;
     }
     return city;
@@ -261,10 +267,15 @@ static bool parse_location(struct reader *r, uint32_t *out, struct gn_slice name
 /* Parses one region such as "Frankfurt 30%". On failure, returns false and may set r->cause. */
 static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
-    struct gn_slice name = {0}, share = {0}, more;
+    struct gn_slice share = {0};
     uint64_t percent = 0;
 
-    if (!gn_text_word(&name, &piece) || !gn_text_word(&share, &piece) || gn_text_word(&more, &piece)) {
+    for (struct gn_slice rest = piece, word; gn_text_word(&word, &rest);) {
+        share = word;
+    }
+    const struct gn_slice name =
+        gn_text_trim(gn_slice_of(piece.data, share.data ? (size_t)(share.data - piece.data) : 0));
+    if (name.len == 0) {
         return false;
     }
     if (find_city(name) == GN_CITIES) {
@@ -850,6 +861,8 @@ static enum gn_err check_demands(struct reader *r)
             ? "[pass] read_p95 requires [burst] gets or [users] get_every"
         : s->pass.put_p95 > 0 && !gn_scenario_has_values(s)
             ? "[pass] put_p95 requires [burst] puts or [users] put_every"
+        : s->pass.puts_ok > 0 && !gn_scenario_has_values(s)
+            ? "[pass] puts_ok requires [burst] puts or [users] put_every"
         : s->pass.reads_fresh > 0 && s->keys.count == 0 ? "[pass] reads_fresh requires [keys] count"
         : s->pass.values_kept > 0 && !gn_scenario_has_values(s)
             ? "[pass] values_kept requires [burst] puts or [users] put_every"
@@ -858,6 +871,26 @@ static enum gn_err check_demands(struct reader *r)
             : NULL;
 
     return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s, which is not set", missing) : GN_OK;
+}
+
+/* Marks the shares that the scenario sets to 0% beside a latency limit, which would otherwise imply a share. */
+static void mark_waived_shares(const struct reader *r)
+{
+    struct gn_scenario_pass *p = &r->s->pass;
+    const struct {
+        const char *name;
+        uint32_t *share;
+        gn_time_us limit;
+    } shares[] = {{"lookups_right", &p->lookups_right, gn_time_max(p->lookup_p50, p->lookup_p95)},
+                  {"reads_found", &p->reads_found, p->read_p95},
+                  {"puts_ok", &p->puts_ok, p->put_p95},
+                  {"operations_ok", &p->operations_ok, p->operation_p95}};
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(shares); i++) {
+        if (shares[i].limit > 0 && *shares[i].share == 0 && line_of(r, "pass", shares[i].name) != 0) {
+            *shares[i].share = GN_SCENARIO_WAIVED;
+        }
+    }
 }
 
 /* Rejects a maximum of zero for whole nodes, because the value zero switches a criterion off. */
@@ -1115,33 +1148,32 @@ static enum gn_err read_group(const struct reader *scenario, struct gn_scenario_
         return gn_text_fail(scenario->e, err, e.line > 0 ? e.line : g->line, "in [group %s]: %s", g->name, e.why);
     }
     reset_unused(&members);
+    mark_waived_shares(&r);
     gn_group_copy_settings(g, &members);
     return GN_OK;
 }
 
 /* Derives the size of a scenario that does not state its size. An inherited size, and the default size to which
  * percentages refer, can only grow. */
-static void fit_size_to_groups(struct gn_scenario *s, const struct gn_scenario_changes *changes, bool is_inherited)
+static enum gn_err fit_size_to_groups(const struct reader *r, const struct gn_scenario_changes *changes)
 {
-    const uint32_t least = gn_sim_nodes_min(s);
-    bool can_shrink = !is_inherited;
+    struct gn_scenario *s = r->s;
+    bool can_shrink = r->given[LIKE_PARAM] == 0;
     uint32_t sum = 0;
-    struct gn_text_error warning;
 
     for (uint32_t i = 0; i < s->groups_len; i++) {
         sum += s->groups[i].nodes;
         can_shrink &= s->groups[i].nodes_ppm == 0;
     }
+    if (can_shrink && sum < gn_sim_nodes_min(s) && !changes->overrides_nodes && !s->trace_file[0]) {
+        return gn_text_fail(r->e, GN_E_INVALID, s->groups[0].line,
+                            "the groups are too small: expected at least %" PRIu32 " nodes in total, got %" PRIu32,
+                            gn_sim_nodes_min(s), sum);
+    }
     if (sum <= GN_TESTBED_PLACES_MAX) {
-        s->nodes = (uint32_t)gn_max(sum, can_shrink ? least : s->nodes);
+        s->nodes = (uint32_t)gn_max(sum, can_shrink ? gn_sim_nodes_min(s) : s->nodes);
     }
-    if (can_shrink && sum < least && !changes->overrides_nodes && changes->warn) {
-        (void)gn_text_fail(&warning, GN_E_INVALID, s->groups[0].line,
-                           "the groups have %" PRIu32 " nodes, but a run needs at least %" PRIu32 ", so %" PRIu32
-                           " are added as the group '" GN_SCENARIO_OTHER "'. Those nodes also store and serve values",
-                           sum, least, least - sum);
-        changes->warn(changes->ctx, &warning);
-    }
+    return GN_OK;
 }
 
 static enum gn_err read_groups(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
@@ -1159,7 +1191,7 @@ static enum gn_err read_groups(struct reader *r, struct gn_slice text, const str
         }
     }
     if (err == GN_OK && s->groups_len > 0 && line_of(r, "scenario", "nodes") == 0) {
-        fit_size_to_groups(s, changes, r->given[LIKE_PARAM] != 0);
+        err = fit_size_to_groups(r, changes);
     }
     return err;
 }
@@ -1172,7 +1204,7 @@ static enum gn_err finish_scenario(struct reader *r, struct gn_slice text, const
     if (!changes->overrides_nodes && r->s->nodes < gn_sim_nodes_min(r->s)) {
         return gn_text_fail(r->e, GN_E_INVALID, line_of(r, "scenario", "nodes"),
                             "invalid nodes '%" PRIu32 "': expected a number from %u to %" PRIu32
-                            ", or --fidelity whole",
+                            ", or groups, or --fidelity whole",
                             r->s->nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX);
     }
     enum gn_err err = read_groups(r, text, changes);
@@ -1185,6 +1217,7 @@ static enum gn_err finish_scenario(struct reader *r, struct gn_slice text, const
     }
     if (err == GN_OK) {
         reset_unused(r->s);
+        mark_waived_shares(r);
         correct_description(r->s);
     }
     if (err == GN_OK && gn_scenario_print(&(char){0}, 1, r->s) > PRINTED_MAX) {

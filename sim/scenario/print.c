@@ -165,7 +165,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_SHARE:
     case GN_PARAM_SHARE_PER_MIN:
-        put_share(p, u32_of(at));
+        put_share(p, u32_of(at) == GN_SCENARIO_WAIVED ? 0 : u32_of(at));
         put(p, "%s", k->shape == GN_PARAM_SHARE ? "" : "/min");
         break;
     case GN_PARAM_RATE:
@@ -222,6 +222,12 @@ void gn_scenario_print_param(char out[GN_SCENARIO_PATH_MAX], const struct gn_sce
     put_value(&(struct printer){.out = out, .cap = GN_SCENARIO_PATH_MAX}, s, k);
 }
 
+/* Returns true for a share of 0% that differs from the default only by being stated. */
+static bool is_waived(const struct gn_scenario *s, const struct gn_param *k)
+{
+    return k->shape == GN_PARAM_SHARE && u32_of(gn_params_at(s, k)) == GN_SCENARIO_WAIVED;
+}
+
 /* Prints a group's size, and the settings that the group does not inherit. */
 static void put_group(struct printer *p, const struct gn_scenario *s, const struct gn_scenario_group *g)
 {
@@ -240,7 +246,7 @@ static void put_group(struct printer *p, const struct gn_scenario *s, const stru
     for (const struct gn_param *k = gn_params; k < gn_params + gn_params_len; k++) {
         gn_scenario_print_param(one, &members, k);
         gn_scenario_print_param(other, &inherited, k);
-        if (gn_scenario_is_per_group(k) && strcmp(one, other) != 0) {
+        if (gn_scenario_is_per_group(k) && (strcmp(one, other) != 0 || is_waived(&members, k))) {
             put(p, "%s = %s\n", gn_params_name_in_group(name, k), one);
         }
     }
@@ -260,7 +266,7 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
         gn_scenario_print_param(other, &empty, k);
         bool is_always_shown = strcmp(k->section, "scenario") == 0 || strcmp(k->section, "topic") == 0;
         if (k->shape == GN_PARAM_PRESET || k->shape == GN_PARAM_LIKE ||
-            (strcmp(one, other) == 0 && (!is_always_shown || gn_scenario_why_unused(s, k)))) {
+            (strcmp(one, other) == 0 && !is_waived(s, k) && (!is_always_shown || gn_scenario_why_unused(s, k)))) {
             continue;
         }
         if (!p.section || strcmp(p.section, k->section) != 0) {

@@ -26,10 +26,15 @@ struct gn_scenario_time {
     gn_time_us at;    /* Time since the start of the measurement. */
 };
 
+/* The share that a latency limit implies for its operations, and the value of a share of 0% that waives this rule. */
+#define GN_SCENARIO_IMPLIED_PPM 950000U
+#define GN_SCENARIO_WAIVED UINT32_MAX
+
 /* The criteria that a run must meet to pass. A criterion of 0 is not checked. */
 struct gn_scenario_pass {
-    uint32_t lookups_right; /* This field and the next three are minimum success rates, in parts per million. */
+    uint32_t lookups_right; /* This field and the next four are minimum success rates, in parts per million. */
     uint32_t reads_found;
+    uint32_t puts_ok;
     uint32_t values_kept;
     uint32_t reads_fresh;
     gn_time_us lookup_p50; /* Upper limits for the median and the p95 of the lookup latency. */

@@ -135,7 +135,7 @@ def member(path: str) -> Callable[[Doc], float]:
 
 
 def right(doc: Doc) -> float:
-    """Of all lookups that were asked for: also those whose node had not joined."""
+    """Of all lookups that were asked for: also those whose node was making its first attempt to join."""
     asked = doc["lookups"]["judged"] + doc["lookups"]["not_joined"]
     return 100.0 * doc["lookups"]["succeeded"] / max(asked, 1)
 

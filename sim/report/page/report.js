@@ -277,8 +277,8 @@ function whatBroke() {
 }
 
 // Describes the lookups that are not included in the success rate.
-function others({ node_died: died, node_slept: slept, not_joined: unjoined }) {
-  const named = [[died, "whose node stopped"], [slept, "whose node was asleep"], [unjoined, "whose node had not joined"]];
+function others({ node_died: died, not_joined: unjoined }) {
+  const named = [[died, "whose node stopped"], [unjoined, "whose node was making its first attempt to join"]];
   const some = named.filter(([n]) => n > 0).map(([n, what]) => `${count(n)} ${what}`);
   return some.length > 0 ? `; not counted: ${some.join(", ")}` : "";
 }
@@ -607,7 +607,7 @@ function groups() {
   const kinds = [["lookups", ({ lookups: l }) => [l.judged, l.succeeded, l.p50_ms, l.p95_ms]],
     ["reads", ({ values: v }) => [v.reads, v.reads_found, v.read_p50_ms, v.read_p95_ms]],
     ["operations", ({ workload: w = {} }) => [w.count, w.ok, w.p50_ms, w.p95_ms]]].filter(([, of]) => all.some(([, g]) => of(g)[0] > 0));
-  const cells = ([n, ok, ...times]) => [count(n), n > 0 ? percent(ok / n) : dash, ...times.map((ms) => (ms === undefined ? dash : latency(ms)))];
+  const cells = ([n, ok, ...times]) => [count(n), n > 0 ? percent(ok / n) : dash, ...times.map((ms) => (ms === undefined || (ok === 0 && ms === 0) ? dash : latency(ms)))];
   const rows = all.map(([name, g]) => [name, count(g.nodes), count(g.churn.crashes), words.rate(g.traffic_bytes_per_node_s), ...kinds.flatMap(([, of]) => cells(of(g)))]);
   // Returns one trace for each group. `compute` receives a function that reads the group's series.
   const traces = (compute) => all.map(([name], i) =>

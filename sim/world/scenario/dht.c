@@ -15,10 +15,6 @@
 #include "sim/world/scenario/links.h"
 #include "sim/world/scenario/results.h"
 
-/* A value is lost if this many reads at the end fail to find it, and then as many reads by well-connected nodes. */
-#define FINAL_READS 3U
-#define FINAL_READS_WITHIN GN_SECONDS(30)
-
 struct operation {
     struct event retry;
     gn_time_us began;
@@ -48,10 +44,16 @@ void dht_note_fault(void)
     results_report()->is_recovery_untested = !dht.head->calm && dht.head->recover != GN_TIME_NEVER;
 }
 
+/* A node that shuts down may still respond with an error. */
+static bool has_node_stopped(const struct response *r)
+{
+    return r->status == 0 || (r->status >= 300 && !nodes_is_up(r->node));
+}
+
 /* Records the operation, unless its node has stopped, and frees it. */
 static void end_operation(struct operation *o, const struct response *r, const char *name, bool is_ok)
 {
-    if (r->status != 0 && o->began >= dht.head->begin)
+    if (!has_node_stopped(r) && o->began >= dht.head->begin)
         results_add_operation(r->node, name, scheduler_now() - o->began,
                               is_ok             ? "ok"
                               : r->status < 300 ? "wrong"
@@ -87,7 +89,7 @@ static void on_found(void *context, const struct response *r)
     const bool is_ok = !is_closer(&o->target, nodes_id(o->closest), found) ||
                        !is_closer(&o->target, nodes_id(find_closest(&o->target, r->node)), found);
     char detail[64];
-    if (o->began >= dht.head->begin && r->status != 0) {
+    if (o->began >= dht.head->begin && !has_node_stopped(r)) {
         dht.hops += number_field(r->json, "depth");
         report->mean_hops_milli = dht.hops * 1000 / ++report->lookups_judged;
         report->lookups_succeeded += is_ok;
@@ -98,7 +100,7 @@ static void on_found(void *context, const struct response *r)
             report->is_recovery_untested = false;
         }
     }
-    report->lookups_died += o->began >= dht.head->begin && r->status == 0;
+    report->lookups_died += o->began >= dht.head->begin && has_node_stopped(r);
     end_operation(o, r, "dht.lookup", is_ok);
 }
 
@@ -109,61 +111,66 @@ static void on_put(void *context, const struct response *r)
     const bool is_ok = strlen(key) == GN_ID_TEXT_LEN;
     GN_CHECK(!is_ok || gn_map_set(&dht.keys, &o->value, key) == GN_OK);
     results_report()->values_acknowledged += is_ok;
+    results_report()->puts_died += has_node_stopped(r);
     end_operation(o, r, "dht.put", is_ok);
 }
 
 static void on_got(void *context, const struct response *r)
 {
     results_report()->gets_succeeded += r->status == 200;
-    results_report()->gets_died += r->status == 0;
+    results_report()->gets_died += has_node_stopped(r);
     end_operation(context, r, "dht.get", r->status == 200);
 }
 
-static void on_final_read(void *context, const struct response *r)
+static void end_final_read(struct operation *o, bool is_found)
 {
-    struct operation *o = context;
-    results_report()->values_lost -= r->status == 200;
-    if (r->status != 200 && ++o->attempts < 2 * FINAL_READS)
-        scheduler_add(&o->retry, scheduler_now() + GN_SECONDS(o->attempts < FINAL_READS ? 10 : 1));
+    results_report()->values_lost -= is_found;
+    if (!is_found && ++o->attempts < GN_SIM_PROBES)
+        scheduler_add(&o->retry, gn_time_max(o->began + GN_SIM_PROBE_INTERVAL, scheduler_now()));
     else
         free(o);
 }
 
-/* Advances to the next ready node, and returns false if there is none. If `absent` is not NULL, the node must not store
- * the value with that key. `allows_server` exempts the nodes without NAT from that condition. */
-static bool choose_reader(bool needs_good_link, const struct gn_id *absent, bool allows_server)
+static void on_final_read(void *context, const struct response *r)
+{
+    end_final_read(context, r->status == 200);
+}
+
+/* Advances to the next ready node that does not store the value, and returns false if there is none. `allows_server`
+ * exempts the nodes without NAT from that condition. */
+static bool choose_reader(const struct gn_id *key, bool needs_good_link, bool allows_server)
 {
     for (unsigned i = 0; i < dht.head->nodes; i++) {
         dht.reader = (dht.reader + 1) % dht.head->nodes;
         if (!nodes_is_ready(dht.reader) || (needs_good_link && !links_are_good(dht.reader)))
             continue;
-        if (!absent || !nodes_stores_value(dht.reader, absent) ||
-            (allows_server && network_uplink(dht.reader)->nat == GN_NAT_NONE))
+        if (!nodes_stores_value(dht.reader, key) || (allows_server && network_uplink(dht.reader)->nat == GN_NAT_NONE))
             return true;
     }
     return false;
 }
 
 /* A read from a node's own disk shows nothing about the network, so a well-connected node without a copy is preferred.
- * A node behind NAT with a copy is the last choice, because no other node can read that copy. */
-static void choose_prober(const char *text)
+ * A node behind NAT with a copy is never chosen, because no other node can read that copy. */
+static bool choose_prober(const char *text)
 {
     struct gn_id key;
     GN_CHECK(gn_id_parse(&key, text, strlen(text)) == GN_OK);
-    if (!choose_reader(true, &key, false) && !choose_reader(true, &key, true) && !choose_reader(false, &key, false))
-        (void)choose_reader(false, NULL, false);
+    return choose_reader(&key, true, false) || choose_reader(&key, true, true) || choose_reader(&key, false, false) ||
+           choose_reader(&key, false, true);
 }
 
 static void start_final_read(struct event *e)
 {
     struct operation *o = GN_CONTAINER_OF(e, struct operation, retry);
-    if (o->attempts < FINAL_READS)
-        (void)choose_reader(false, NULL, false);
-    else
-        choose_prober(gn_map_get(&dht.keys, &o->value));
+    const char *key = gn_map_get(&dht.keys, &o->value);
+    o->began = scheduler_now();
     results_report()->values_lost += o->attempts == 0; /* The value counts as lost until it is found. */
-    client_send(&(struct call){.node = dht.reader, .is_detached = true, .on_done = on_final_read, .context = o},
-                "GET /v1/records/%s", (const char *)gn_map_get(&dht.keys, &o->value));
+    if (choose_prober(key))
+        client_send(&(struct call){.node = dht.reader, .is_detached = true, .on_done = on_final_read, .context = o},
+                    "GET /v1/records/%s", key);
+    else
+        end_final_read(o, false);
 }
 
 static void read_all(void)
@@ -173,7 +180,7 @@ static void read_all(void)
         struct operation *o = world_alloc(sizeof *o);
         memcpy(&o->value, key, sizeof o->value);
         o->retry.run = start_final_read;
-        scheduler_add(&o->retry, scheduler_now() + FINAL_READS_WITHIN * i / gn_map_len(&dht.keys));
+        scheduler_add(&o->retry, scheduler_now() + GN_SIM_PROBE_INTERVAL * i / gn_map_len(&dht.keys));
     }
 }
 

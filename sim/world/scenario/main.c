@@ -44,6 +44,8 @@ static struct {
         gn_time_us restart_at;
     } crashes[MACHINES_MAX]; /* The crashes that programs have requested. */
     bool is_fresh[MACHINES_MAX];
+    bool is_lost[MACHINES_MAX]; /* True from a lasting crash until the plan starts the machine again. */
+    bool has_final_reads;
 } run;
 
 /* ---- The nodes' settings ---- */
@@ -122,6 +124,7 @@ static void run_start(const struct gn_plan_entry *e)
 {
     if (run.is_on[e->place])
         return;
+    run.is_lost[e->place] = false;
     run.is_fresh[e->place] |= e->word == GN_START_FRESH || !nodes_was_started(e->place);
     run.restarts[e->place].run = on_restart;
     on_restart(&run.restarts[e->place]);
@@ -131,6 +134,7 @@ static void run_stop(const struct gn_plan_entry *e)
 {
     const bool is_crash = e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended;
     scheduler_cancel(&run.restarts[e->place]);
+    run.is_lost[e->place] |= e->args[0] == GN_CRASH_LASTING;
     if (run.is_on[e->place]) {
         results_add_life(e->place, false);
         results_add_event(GN_WHOLE_STATE, e->place, is_crash ? "crash" : "shutdown", "");
@@ -203,6 +207,7 @@ static void execute(const struct gn_plan_entry *e)
     world_trace("== %u %s", e->place, gn_actions[e->act].name);
     if (gn_actions[e->act].kind != GN_ACTION_WORK)
         dht_note_fault();
+    run.has_final_reads |= e->act == GN_ACTION_READ_ALL;
     actions[e->act](e);
 }
 
@@ -284,6 +289,34 @@ static void send_last_tick(void)
     send_tick(true);
 }
 
+/* Starts the stopped machines whose `is_lost` has this value, and returns the number of the last one plus 1. */
+static unsigned restart_machines(bool are_lost)
+{
+    unsigned end = 0;
+    for (unsigned i = 0; i < run.job.head.nodes; i++) {
+        if (nodes_was_started(i) && !run.is_on[i] && run.is_lost[i] == are_lost) {
+            execute(&(struct gn_plan_entry){.act = GN_ACTION_START, .place = i, .word = GN_START_AGAIN});
+            end = i + 1;
+        }
+    }
+    return end;
+}
+
+/* A user's `finish` receives every machine running, so the lost machines start after the verdict on values.
+ * Returns the time at which the last machine has started. */
+static gn_time_us restart_lost_machines(const struct gn_plan_head *head)
+{
+    if (programs_are_built_in() || !memchr(run.is_lost, true, head->nodes))
+        return head->work_end;
+    const gn_time_us at = head->work_end + (run.has_final_reads ? GN_SIM_VERDICT_SPAN : 0);
+    scheduler_run_until(at);
+    const unsigned end = restart_machines(true);
+    if (end > 0)
+        results_add_warning(end - 1, "the machines that a group's churn.crash had stopped were started again for the "
+                                     "program's final checks, so those checks do not test the loss of their data");
+    return at;
+}
+
 /* Ends the faults, and runs the program's final checks unless the plan ends earlier. */
 static void finish(const struct gn_plan_head *head)
 {
@@ -293,13 +326,11 @@ static void finish(const struct gn_plan_head *head)
         links_isolate_group(group, false);
     for (unsigned i = 0; i < head->nodes; i++)
         machine_at(i)->wall_offset_s = 0;
-    for (unsigned i = 0; i < head->nodes; i++)
-        if (nodes_was_started(i) && !run.is_on[i])
-            execute(&(struct gn_plan_entry){.act = GN_ACTION_START, .place = i, .word = GN_START_AGAIN});
+    restart_machines(false);
     if (head->end >= head->work_end + head->workload.settle) {
-        scheduler_run_until(head->work_end + head->workload.settle);
+        scheduler_run_until(restart_lost_machines(head) + head->workload.settle);
         for (unsigned i = 0; i < head->nodes; i++)
-            while (nodes_was_started(i) && !run.is_on[i])
+            while (nodes_was_started(i) && !run.is_on[i] && !run.is_lost[i])
                 scheduler_run_until(scheduler_now() + RESTART_POLL);
         programs_finish();
         scheduler_run_until(GN_TIME_NEVER);

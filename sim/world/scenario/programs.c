@@ -213,20 +213,23 @@ static void await_previous_exit(const struct program *p)
 static void launch(struct program *p, unsigned number)
 {
     const struct gn_plan_head *h = programs.head;
-    json_t *machines = json_array(), *groups = json_array();
+    json_t *machines = json_array(), *groups = json_array(), *stopped = json_array();
     int ends[2];
     p->starts++;
     for (unsigned i = 0; i < h->nodes; i++)
         if (i == number || (number == FINISHER && programs.list[i].starts > 0))
             json_array_append_new(machines, json_pack("[ii]", i, programs.list[i].starts));
+    for (unsigned i = 0; number == FINISHER && i < h->nodes; i++)
+        if (!nodes_is_running(i))
+            json_array_append_new(stopped, json_integer(i));
     for (unsigned i = 0; i < h->population.len; i++)
         json_array_append_new(groups, json_pack("[is]", h->population.first[i], h->population.names[i]));
     await_previous_exit(p);
     open_pair(ends);
     send_message(programs.launchers[(number + p->starts) % LAUNCHERS],
-                 json_pack("{sososbsisIsIsI}", "machines", machines, "groups", groups, "finish", number == FINISHER,
-                           "count", h->nodes, "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end",
-                           (json_int_t)h->work_end),
+                 json_pack("{sosososbsisIsIsI}", "machines", machines, "stopped", stopped, "groups", groups, "finish",
+                           number == FINISHER, "count", h->nodes, "seed", (json_int_t)h->seed, "begin",
+                           (json_int_t)h->begin, "end", (json_int_t)h->work_end),
                  ends[1]);
     close(ends[1]);
     p->fd = ends[0];
@@ -268,7 +271,7 @@ static void on_turn(struct event *e)
     struct program *p = GN_CONTAINER_OF(e, struct program, bridges.turn);
     const unsigned number = (unsigned)(p - programs.list), node = node_of(p);
     const bool is_stopping = p->kill_at > 0;
-    if (p->fd == 0 && !nodes_is_ready(node)) {
+    if (p->fd == 0 && !nodes_is_ready(node) && (number != FINISHER || nodes_is_running(node))) {
         scheduler_add(e, scheduler_now() + READY_POLL);
         return;
     }
@@ -378,6 +381,11 @@ void programs_stop(unsigned node)
         programs_kill(node);
         nodes_stop(node);
     }
+}
+
+bool programs_are_built_in(void)
+{
+    return !strchr(programs.head->workload.program, '.');
 }
 
 void programs_finish(void)

@@ -20,6 +20,8 @@ void programs_stop(unsigned node);
 void programs_kill(unsigned node);
 /* Continues the program of a machine that was suspended. */
 void programs_resume(unsigned node);
+/* Returns true unless the program is a user's file. */
+bool programs_are_built_in(void);
 /* Starts the program's final checks, and ends the run when they have returned. */
 void programs_finish(void);
 /* Returns the bytes of memory that this process and the programs use. */

@@ -4,6 +4,7 @@ import pathlib
 import random
 import sys
 import warnings
+from collections.abc import Sequence
 
 from ghostnet import aio, sim
 
@@ -43,13 +44,14 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
         await asyncio.sleep(1)
 
 
-async def finish(machines: list[sim.Machine]) -> None:
+async def finish(machines: list[sim.Machine], crashed: Sequence[sim.Machine] = ()) -> None:
+    """Only a built-in workload receives `crashed`, the machines that a group's crash has stopped."""
     everything = {file.name for machine in machines for file in (*files_of(machine), *machine.folder.glob("*.data"))}
-    written = {name for name in machines[0].shared if name != "ticket"}
+    written = {name for name in [*machines, *crashed][0].shared if name != "ticket"}
     if not written:
         warnings.warn("no file was written")
     if written - everything:
-        warnings.warn("files were lost everywhere, because all machines that had them returned with a new identity")
+        warnings.warn("files were lost everywhere, because all machines that had them returned with a new identity, or crashed with their group")
     for machine in machines:
         intact = {file.name for file in files_of(machine) if file.read_bytes() == content_of(file.name)}
         machine.check("converged", intact == everything, f"the folder has {len(intact)} of {len(everything)} files")

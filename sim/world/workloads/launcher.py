@@ -116,7 +116,9 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
         loop.run_program(program.main(machines[0].node, machines[0]))
     elif hasattr(program, "finish"):
         loop.call_later(FINISH_SECONDS, simulator.refusal(f"finish has not returned within {FINISH_SECONDS} virtual seconds", "program.unfinished"))
-        loop.run_program(program.finish(machines))
+        crashed = [machine for machine in machines if machine.number in order["stopped"]] if path.parent == HERE else []
+        running = [machine for machine in machines if machine not in crashed]
+        loop.run_program(program.finish(running, crashed) if crashed else program.finish(machines))
 
 
 def clean_up() -> None:

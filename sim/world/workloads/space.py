@@ -2,6 +2,7 @@
 import asyncio
 import sys
 import warnings
+from collections.abc import Sequence
 
 from ghostnet import Incomplete, aio, sim
 
@@ -41,12 +42,14 @@ async def keys_of(machine: sim.Machine) -> set[str]:
         return set()
 
 
-async def finish(machines: list[sim.Machine]) -> None:
-    acknowledged = {f"{machine.number}/{path.name}" for machine in machines for path in machine.folder.iterdir()}
+async def finish(machines: list[sim.Machine], crashed: Sequence[sim.Machine] = ()) -> None:
+    """Only a built-in workload receives `crashed`, the machines that a group's crash has stopped."""
+    writers = [*machines, *crashed]
+    acknowledged = {f"{machine.number}/{path.name}" for machine in writers for path in machine.folder.iterdir()}
     replicas = [await keys_of(machine) for machine in machines]
     everything = set().union(*replicas)
-    machines[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
-    written = everything | {key for key in machines[0].shared if key != "ticket"}
+    writers[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
+    written = everything | {key for key in writers[0].shared if key != "ticket"}
     if not written:
         warnings.warn("no key was written")
     if written - everything - acknowledged:

@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""verdict.py [COUNT] - recomputes the pass criteria of generated scenarios from their plans and their operations' CSV files."""
+import collections
+import csv
+import json
+import os
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+
+PROGRAM = pathlib.Path(os.environ["GN_PROGRAM"]).absolute()
+HAS_WHOLE_NODES = (PROGRAM.parent / "libexec/ghostnet/ghostnet-world").exists()
+SHARES = {"lookup": "lookups_right", "get": "reads_found", "put": "puts_ok"}
+LATENCIES = {"lookup": "lookup_p95", "get": "read_p95", "put": "put_p95"}
+SECOND = 1000000
+NEVER = 10 ** 18
+seen = collections.Counter()
+
+
+def generate(rng, is_whole):
+    """Returns the text of a scenario, and its criteria as {name: limit}."""
+    criteria = {}
+
+    def add_criteria(group, prefix):
+        lines = []
+        for operation, share in SHARES.items():
+            if rng.random() < 0.6:
+                criteria[group + share] = rng.choice([0, 50, 90, 99])
+                lines.append(f"{prefix}{share} = {criteria[group + share]}%")
+            if rng.random() < 0.4:
+                criteria[group + LATENCIES[operation]] = rng.choice([500, 20000])
+                lines.append(f"{prefix}{LATENCIES[operation]} = {criteria[group + LATENCIES[operation]]}ms")
+        return lines
+
+    def add_events():
+        at = rng.randrange(60)
+        return rng.sample([f"regions.gone_at = {at}s\nregions.gone_for = {rng.randrange(5, 50)}s",
+                           f"regions.cut_at = {rng.randrange(60)}s\nregions.cut_for = {rng.randrange(5, 60)}s",
+                           f"churn.crash = 100%\nchurn.crash_at = {rng.randrange(60, 120)}s",
+                           "churn.restart_within = 1m\nchurn.restart_down = 4s\nchurn.graceful = 50%"], rng.choice([0, 1, 1, 2]))
+
+    lines = ["[scenario]", "duration = 2m", "[users]", "lookup_every = 20s", "get_every = 10s", "put_every = 40s", "[pass]", *add_criteria("", "")]
+    if is_whole:
+        lines += ["[network]", "fidelity = whole"]
+    elif rng.random() < 0.3:
+        lines += ["[clock]", "suspend_every = 40s", "suspend_for = 8s"]
+    lines += ["[group servers]", f"nodes = {rng.randint(1, 3)}", *add_events(), *add_criteria("servers.", "pass.")]
+    for name in ["laptops", "jobs"][:rng.randint(1, 2)]:
+        lines += [f"[group {name}]", f"nodes = {rng.randint(1, 2 if is_whole else 5)}", f"nat.port_restricted = {rng.choice([0, 100, 100])}%",
+                  f"network.loss = {rng.choice([0, 0, 5])}%", *add_events(), *add_criteria(name + ".", "pass.")]
+        if name == "jobs":
+            lines += ["churn.session = exponential mean 30s", "churn.offline = exponential mean 15s", "churn.new_identity = 100%"]
+    return "\n".join(lines) + "\n", criteria
+
+
+def microseconds(text, unit=SECOND):
+    return round(float(text) * unit)
+
+
+def read_plan():
+    """Returns the measured operations that the plan gives to running, awake nodes, each with its node's start and stop."""
+    head, entries = pathlib.Path("p.plan").read_text().split("entries\n")
+    fields = [line.split() for line in head.splitlines()]
+    begin = next(microseconds(words[1]) for words in fields if words[0] == "begin")
+    groups = [(int(words[2]), words[1]) for words in fields if words[0] == "group"]
+    lives, operations = {}, []
+    for at, node, action, *rest in (line.split() for line in entries.splitlines()[:-1]):
+        at, life = microseconds(at), lives.get(node)
+        if action == "start" and not life:
+            lives[node] = {"start": at, "stop": NEVER, "wake": 0}
+        elif action in ("crash", "leave") and life:
+            lives.pop(node)["stop"] = at
+        elif action == "suspend" and life and at >= life["wake"]:
+            life["wake"] = at + microseconds(rest[0].split("=")[1])
+        elif action in SHARES and life and at >= max(begin, life["wake"]):
+            operations.append((at, node, action, life, [name for first, name in groups if first <= int(node)][-1]))
+    return operations
+
+
+def collect_results(is_whole):
+    """Returns the durations of the users' operations, by group and kind, with a flag for success."""
+    rows = {}
+    for row in csv.DictReader(pathlib.Path("o.csv").read_text().splitlines()):
+        row["took"] = microseconds(row["duration_ms"], 1000)
+        rows[microseconds(row["start_s"]), row["node"], row["operation"].removeprefix("dht.")] = row
+    first_value = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] == "ok"), default=NEVER)
+    results = collections.defaultdict(list)
+    for at, node, kind, life, group in read_plan():
+        row, join = rows.get((at, node, kind)), rows.get((life["start"], node, "join"))
+        if is_whole:  # The CSV file has neither the joins nor the operations of a node that has stopped.
+            is_joining = not row and (at < life["start"] + 20 * SECOND or at > life["stop"] - 20 * SECOND)
+        else:
+            is_joining = join and at < life["start"] + join["took"]
+        if is_joining or (kind == "get" and at < first_value):
+            assert not row, row
+            continue
+        assert row, f"the {kind} of node {node} at {at / SECOND} s is missing"
+        if row["result"] == "node stopped":
+            assert life["stop"] == at + row["took"], row
+            seen["stopped"] += 1
+            continue
+        seen["after a failed join"] += bool(join and join["result"] != "ok" and row["result"] != "ok")
+        for prefix in "", group + ".":
+            results[prefix, kind].append((row["took"], row["result"] == "ok"))
+    return results
+
+
+def check_share(criterion, limit, results):
+    ok = sum(is_ok for _, is_ok in results)
+    assert criterion["counts"].startswith(f"{ok} of the {len(results)} ") and criterion["at_least"] == limit, (criterion, ok, len(results))
+    return len(results) > 0 and ok * 100 >= limit * len(results)
+
+
+def check_latency(criterion, limit, kind, results, is_whole):
+    times = sorted(took for took, is_ok in results if is_ok or (kind == "lookup" and not is_whole))
+    if not times:
+        return False
+    p95 = times[(len(times) * 95 + 99) // 100 - 1] / 1000
+    if kind == "get" and not is_whole:  # A read is timed until its first copy arrives, and its row lasts until the read ends.
+        assert criterion["value"] <= p95 + 0.001, (criterion, p95)
+        return criterion["value"] <= limit
+    assert abs(criterion["value"] - p95) < 0.002, (criterion, p95)
+    return p95 <= limit
+
+
+def check_scenario(seed, is_whole):
+    text, criteria = generate(random.Random(seed), is_whole)
+    pathlib.Path("s.ini").write_text(text)
+    done = subprocess.run([PROGRAM, "sim", "run", "s.ini", "--seed", str(seed), "--json", "--record", "p.plan", "--operations", "o.csv"],
+                          capture_output=True, text=True, timeout=300)
+    assert done.stdout, done
+    doc, results = json.loads(done.stdout), collect_results(is_whole)
+    reported, expected = {one["figure"]: one for one in doc["pass"]}, {}
+    for prefix in ["", *(name + "." for name in doc["groups"])]:
+        for kind in SHARES:
+            share, latency = prefix + SHARES[kind], prefix + LATENCIES[kind]
+            if limit := criteria.get(share, 95 if latency in criteria else 0):
+                expected[share] = check_share(reported[share], limit, results[prefix, kind])
+            if latency in criteria:
+                expected[latency] = check_latency(reported[latency], criteria[latency], kind, results[prefix, kind], is_whole)
+    assert {name: one["met"] for name, one in reported.items()} == expected, (reported, expected)
+    assert done.returncode == (0 if all(expected.values()) and doc["invariants"]["violated"] == 0 else 1), done
+    seen["passed" if done.returncode == 0 else "failed"] += 1
+
+
+count = int(sys.argv[1]) if sys.argv[1:] else 200
+with tempfile.TemporaryDirectory(prefix="gn-verdict-") as folder:
+    os.chdir(folder)
+    for seed, is_whole in [(seed, False) for seed in range(count)] + [(seed, True) for seed in range(count // 25)] * HAS_WHOLE_NODES:
+        try:
+            check_scenario(seed, is_whole)
+        except (AssertionError, KeyError):
+            print(f"seed {seed}:\n{pathlib.Path('s.ini').read_text()}", file=sys.stderr)
+            raise
+assert all(seen[what] > 0 for what in ("passed", "failed", "stopped", "after a failed join")), seen
+print(f"ok      {dict(seen)}")
