@@ -20,7 +20,8 @@ const STATES = {
   held: ["warn", "Deletions are held"], blocked: ["warn", "Some paths cannot be synced"], missing: ["warn", "The directory is missing"],
 };
 const ROLES = { owner: "Owner", writer: "Read and write", reader: "Read only" };
-export const folderState = (folder) => (folder.blocked_by ? ["warn", "A member is not in sync"] : STATES[folder.state] ?? ["ok", folder.state]);
+export const folderState = (folder) => (folder.blocked_by ? ["warn", "A member is not in sync"]
+  : folder.state === "alone" && folder.members.length === 0 ? ["ok", "No other member yet"] : STATES[folder.state] ?? ["ok", folder.state]);
 export const folderUrl = (folder) => `#/folders?id=${folder.id}`;
 export const folderName = (folder) => baseName(folder.path);
 

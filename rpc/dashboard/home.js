@@ -10,7 +10,7 @@ import { bytes, clock, count, ms, padded, short } from "./format.js";
 import { nameOf } from "./names.js";
 import { offerList } from "./offers.js";
 import { addressToShare, trafficChart } from "./overview.js";
-import { PeerRing, isResponsive, wordOf } from "./peers.js";
+import { PeerRing, countPeers, isResponsive, wordOf } from "./peers.js";
 import { ROLES } from "./spaces.js";
 import { state, watch, poll, repeat, loadSpaces, loadUploads } from "./state.js";
 
@@ -107,7 +107,7 @@ const isUnused = (devices) => state.peers.size + state.transfers.size === 0 && [
 // Returns the status, the heading and the sentence under the heading.
 function headlineOf(problems, devices) {
   const folders = state.folders ?? [], online = devices.filter((device) => device.status === "ok").length;
-  const lead = `This node knows ${count(state.peers.size, "peer")}${devices.length ? `, and is connected to ${online} of ${count(devices.length, "device")}` : ""}.`;
+  const lead = `This node knows ${count(countPeers(), "peer")}${devices.length ? `, and is connected to ${online} of ${count(devices.length, "device")}` : ""}.`;
   if (state.live === false)
     return ["gone", "The node does not respond", `This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`];
   if (problems.length > 0)

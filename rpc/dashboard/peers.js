@@ -15,6 +15,8 @@ const STATES = {
 const kindOf = (peer) => (isReplaced(peer.id) ? "replaced" : peer.connected ? "connected" : peer.state);
 export const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
 export const isResponsive = (peer) => ["connected", "good"].includes(kindOf(peer));
+// A swarm's replaced nodes stay in the routing table for a while, but are known to be gone.
+export const countPeers = () => [...state.peers.keys()].filter((id) => !isReplaced(id)).length;
 const roundTripOf = (peer) => (isReplaced(peer.id) ? null : peer.rtt_ms);
 
 const pathOf = (peer) => (kindOf(peer) !== "connected" ? "–" : peer.relay ? `relayed by ${nameOf(peer.relay.id)}` : peer.path);
@@ -34,8 +36,8 @@ export class PeerRing extends Ring {
     this.setOwn(state.node.id);
     this.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(roundTripOf(p))}` })), onPoint);
     this.setBows(peers.filter((p) => isResponsive(p) && (peers.length <= 80 ? p.state === "good" : p.connected)));
-    text(total, peers.length.toLocaleString("en"));
-    text(unit, peers.length === 1 ? "peer" : "peers");
+    text(total, countPeers().toLocaleString("en"));
+    text(unit, countPeers() === 1 ? "peer" : "peers");
   }
 }
 

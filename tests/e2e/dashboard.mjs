@@ -399,7 +399,7 @@ async function aSpaceIsRenamed() {
 
 async function aSyncedFolderIsControlled() {
   await open("Folders");
-  await row("<b>notes").getByText("No member is reachable").waitFor();
+  await row("<b>notes").getByText("No other member yet").waitFor();
   await row("<i>pipe").waitFor();
   await sees("<u>plan.conflict-");
   await button("Keep this version").click();

@@ -32,6 +32,8 @@ await page.waitForFunction(([{ nameOf }, id]) => nameOf(id) === "former node 2",
 await link(region("Peers"), "node 2").waitFor();
 assert.equal(await region("Peers").locator("li[data-status=ok]", { hasText: "former" }).count(), 0);
 assert.doesNotMatch(await region("Peers").locator("li").first().textContent(), /former/);
+await page.getByText("This node knows 2 peers.").waitFor();
+assert.equal(await region("Peers").locator("strong").textContent(), "2");
 await region("Devices").getByText("No device is paired yet.").waitFor();
 await region("Traffic").getByText("logarithmic scale").waitFor();
 
@@ -67,6 +69,7 @@ mkdirSync(`${process.argv[2]}/notes`);
 swarm("exec", "1", "folder", "add", `${process.argv[2]}/notes`);
 await page.goto(swarm("exec", "1", "dashboard"));
 await link(region("Folders"), "notes").waitFor();
+await region("Folders").getByText("No other member yet").waitFor();
 assert.deepEqual(await order(), ["Folders", "Peers", "Devices"]);
 await page.setViewportSize({ width: 1280, height: 800 });
 await page.locator(".thirds").getByRole("region", { name: "Folders" }).waitFor();
