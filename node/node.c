@@ -260,6 +260,21 @@ static enum gn_err rebind_host(struct gn_node *n, struct gn_addr *failed, struct
     return is_bound ? GN_OK : bind_host(n, failed, config, listen);
 }
 
+static enum gn_err open_udp_pool(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    enum gn_err err = gn_uv_udp_pool_new(&n->pool, &n->loop, gn_alloc_default());
+    if (err)
+        return gn_why_fail(why, err, "cannot set up", "UDP",
+                           "check the free memory and the limit on open files (ulimit -n)");
+    err = gn_os_swarm_sides_join(&n->swarm);
+    if (err)
+        return gn_why_fail(why, err, "cannot use the file in", GN_SWARM_SIDES_VARIABLE,
+                           "only 'ghostnet swarm' may set that variable");
+    if (n->swarm.file)
+        gn_uv_udp_pool_set_filter(n->pool, &n->swarm.filter);
+    return GN_OK;
+}
+
 static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX], const struct gn_addr previous[2])
 {
     struct gn_addr listen[2], announce[2], failed = {0};
@@ -294,10 +309,9 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX], const stru
     if (err)
         return err;
     config.journal = n->journal;
-    err = gn_uv_udp_pool_new(&n->pool, &n->loop, gn_alloc_default());
+    err = open_udp_pool(n, why);
     if (err)
-        return gn_why_fail(why, err, "cannot set up", "UDP",
-                           "check the free memory and the limit on open files (ulimit -n)");
+        return err;
     config.pool = n->pool;
     err = gn_budget_new(&n->budget, gn_alloc_default());
     if (err)
@@ -1117,6 +1131,7 @@ void gn_node_free(struct gn_node *n)
     GN_CHECK_SLOW(busy == 0);
     (void)busy;
     gn_host_journal_close(n->journal);
+    gn_os_swarm_sides_unmap(n->swarm.file);
     free(n->peer_history);
     free(n->health);
     gn_budget_free(n->budget);

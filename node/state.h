@@ -23,6 +23,7 @@
 #include "node/observe/disk_health.h"
 #include "node/spaces/spaces.h"
 #include "node/system/os_datadir.h"
+#include "node/system/os_swarm_sides.h"
 #include "overlay/sodium_crypto.h"
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
@@ -52,6 +53,7 @@ struct gn_node {
     struct gn_store *store;
     struct gn_disk_health disk;
     struct gn_uv_udp_pool *pool;
+    struct gn_swarm_member swarm;    /* The filter of `pool`, if `ghostnet swarm` has started the node. */
     struct gn_host_journal *journal; /* The journal, or NULL unless the node records its inputs for replay. */
     struct gn_budget *budget;        /* The bandwidth budget that all connections share. */
     struct gn_memory *memory;        /* The allocator that enforces the memory limit, or NULL if no limit is set. */

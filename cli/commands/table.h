@@ -110,6 +110,8 @@
     X(swarm_churn) \
     X(swarm_restart) \
     X(swarm_grow) \
+    X(swarm_cut) \
+    X(swarm_heal) \
     X(swarm_down) \
     X(pair) \
     X(secrets) \

@@ -54,9 +54,9 @@ void gn_process_exec_self(char *const argv[])
 /* Replaces the forked child with `ghostnet run`. */
 static _Noreturn void exec_node(const struct gn_process_config *config, int out)
 {
-    char log[PATH_MAX], data[PATH_MAX + 16], network[128], bootstrap[GN_CONTACT_TEXT_MAX + 16];
+    char log[PATH_MAX], data[PATH_MAX + 16], network[128], bootstrap[2][GN_CONTACT_TEXT_MAX + 16];
     char words[][24] = {"ghostnet", "run", "--listen=127.0.0.1:0", "--no-mdns", "--no-portmap"};
-    char *argv[] = {words[0], words[1], data, words[2], words[3], words[4], network, NULL, NULL};
+    char *argv[] = {words[0], words[1], data, words[2], words[3], words[4], network, NULL, NULL, NULL};
 
     /* The log is outside the data folder, because a node rejects a folder that contains unrelated files. */
     (void)snprintf(log, sizeof log, "%s.log", config->dir);
@@ -65,9 +65,11 @@ static _Noreturn void exec_node(const struct gn_process_config *config, int out)
         _exit(127);
     (void)snprintf(data, sizeof data, "--data-dir=%s", config->dir);
     (void)snprintf(network, sizeof network, "--network=%s", config->network);
-    if (config->bootstrap) {
-        (void)snprintf(bootstrap, sizeof bootstrap, "--bootstrap=%s", config->bootstrap);
-        argv[7] = bootstrap;
+    for (size_t i = 0, len = 7; i < 2; i++) {
+        if (config->bootstrap[i] && *config->bootstrap[i]) {
+            (void)snprintf(bootstrap[i], sizeof bootstrap[i], "--bootstrap=%s", config->bootstrap[i]);
+            argv[len++] = bootstrap[i];
+        }
     }
     mask_signals(SIG_UNBLOCK);
     gn_process_exec_self(argv);

@@ -15,7 +15,7 @@
 struct gn_process_config {
     const char *dir; /* The node's data folder. The node writes its log to DIR.log. */
     const char *network;
-    const char *bootstrap; /* The node to join through, as ID@HOST:PORT, or NULL. */
+    const char *bootstrap[2]; /* The nodes to join through, as ID@HOST:PORT. NULL and empty strings are skipped. */
     /* Runs in the child process before the node starts. If it returns false, the child exits. */
     bool (*prepare)(const void *data);
     const void *data;

@@ -54,7 +54,7 @@ static enum gn_err spawn_node(struct gn_swarm *s)
         return fail_swarm(s, GN_E_LIMIT, "cannot start a node", "the path of its folder is too long");
     memcpy(node->dir, dir, sizeof dir);
     (void)snprintf(first, sizeof first, "%s@%s", s->nodes[0].process.id, s->nodes[0].process.listen);
-    const struct gn_process_config config = {dir, "ghostnet-demo", s->len ? first : NULL, die_with_parent, &parent};
+    const struct gn_process_config config = {dir, "ghostnet-demo", {s->len ? first : NULL}, die_with_parent, &parent};
     if (!gn_process_spawn(&node->process, &config))
         return fail_swarm(s, gn_err_from_errno(errno), "cannot start a node", strerror(errno));
     s->len++;

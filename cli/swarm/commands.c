@@ -1,4 +1,4 @@
-/* cli/swarm/commands.c - the commands `swarm up`, `status`, `exec`, `churn`, `restart`, `grow` and `down`. */
+/* cli/swarm/commands.c - the subcommands of `ghostnet swarm`. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -13,6 +13,7 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 #include "cli/swarm/nodes.h"
+#include "cli/swarm/sides.h"
 
 #define CHURN_ROUNDS_MAX 1000000U
 #define CHURN_INTERVAL GN_SECONDS(10)
@@ -27,6 +28,7 @@ struct swarm_command {
     struct gn_cli *cli;
     struct gn_swarm_folder folder;
     unsigned nodes[GN_SWARM_RECORD_NODES_MAX]; /* The node numbers, initially in ascending order. */
+    uint8_t sides[GN_SWARM_RECORD_NODES_MAX];  /* The side of each node, as gn_swarm_sides_read has last found it. */
 };
 
 static int with_swarm(struct gn_cli *cli, int (*run)(struct swarm_command *s))
@@ -94,7 +96,7 @@ static int swarm_up(struct swarm_command *s)
         return code;
     if (!s->cli->json)
         gn_cli_say(s->cli, "starting %u node%s in %s", count, gn_cli_plural(count), s->folder.path);
-    code = gn_swarm_nodes_start(&s->folder, s->nodes, count, NULL);
+    code = gn_swarm_nodes_start(&s->folder, s->nodes, count, "", "");
     if (!code && gn_process_interrupted())
         code = GN_EXIT_INTERRUPTED;
     if (code) {
@@ -134,9 +136,12 @@ const struct gn_cli_command gn_cli_cmd_swarm_up = {
 
 /* ---- status ---- */
 
-static void print_member(const json_t *node)
+static void print_member(const json_t *node, bool is_cut)
 {
-    (void)printf("%5.0f  %-12s", gn_cli_number(node, "node"), gn_cli_text(node, "state"));
+    (void)printf("%5.0f", gn_cli_number(node, "node"));
+    if (is_cut)
+        (void)printf("  %4.0f", gn_cli_number(node, "side"));
+    (void)printf("  %-12s", gn_cli_text(node, "state"));
     if (json_is_number(json_object_get(node, "pid")))
         (void)printf("  %7.0f", gn_cli_number(node, "pid"));
     if (*gn_cli_text(node, "id"))
@@ -148,23 +153,29 @@ static void print_member(const json_t *node)
 static int swarm_status(struct swarm_command *s)
 {
     const struct gn_swarm_folder *f = &s->folder;
-    const int code = gn_swarm_folder_open(&s->folder, false);
-    int running = 0;
+    int code = gn_swarm_folder_open(&s->folder, false), running = 0;
+    bool is_cut = false;
 
+    if (!code)
+        code = gn_swarm_sides_read(s->sides, f);
     if (code)
         return code;
+    for (unsigned i = 0; i < f->record.nodes; i++)
+        is_cut |= s->sides[i] != 0;
     json_t *nodes = json_array();
     if (!s->cli->json)
-        (void)printf("%5s  %-12s  %7s  %5s  %s\n", "node", "state", "pid", "peers", "address");
+        (void)printf("%5s%s  %-12s  %7s  %5s  %s\n", "node", is_cut ? "  side" : "", "state", "pid", "peers",
+                     "address");
     for (unsigned i = 0; i < f->record.nodes; i++) {
         json_t *node = gn_swarm_nodes_describe(f, i);
-        if (json_array_append_new(nodes, node) != 0) {
+        if (json_array_append_new(nodes, node) != 0 ||
+            json_object_set_new(node, "side", json_integer(s->sides[i])) != 0) {
             json_decref(nodes);
             return gn_cli_fail(GN_EXIT_FAILED, "cannot list the nodes: out of memory");
         }
         running += strcmp(gn_cli_text(node, "state"), "running") == 0;
         if (!s->cli->json)
-            print_member(node);
+            print_member(node, is_cut);
     }
     if (s->cli->json)
         return print_swarm_json(json_pack("{s:s,s:s,s:i,s:i,s:o}", "dir", f->path, "network", f->record.network, "size",
@@ -185,7 +196,7 @@ const struct gn_cli_command gn_cli_cmd_swarm_status = {
     .summary = "list the nodes of the swarm",
     .help = "Prints the state, process id, number of peers and address of each node. The state is running,\n"
             "stopped, or unresponsive if the process exists but does not respond within 3 seconds.\n"
-            "Exits with 4 if there is no swarm.",
+            "After 'swarm cut', also prints each node's side. Exits with 4 if there is no swarm.",
     .options = dir_options,
     .run = cmd_swarm_status,
 };
@@ -294,11 +305,15 @@ static void choose_leavers(struct swarm_command *s, const struct churn_plan *pla
     }
 }
 
-/* Finds a responsive node among the first `count` entries of s->nodes, or leaves `contact` empty. */
-static void find_contact(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
+/* Finds a responsive node among the first `count` entries of s->nodes, or leaves `contact` empty. The node must be on
+ * `side` if `is_same` is true, and on another side otherwise. */
+static void find_contact(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count,
+                         unsigned side, bool is_same)
 {
     *contact = '\0';
     for (unsigned i = 0; i < count && !*contact; i++) {
+        if ((s->sides[s->nodes[i]] == side) != is_same)
+            continue;
         json_t *node = gn_swarm_nodes_describe(&s->folder, s->nodes[i]);
         if (*gn_cli_text(node, "id"))
             (void)snprintf(contact, GN_CONTACT_TEXT_MAX, "%s@%s", gn_cli_text(node, "id"),
@@ -307,9 +322,34 @@ static void find_contact(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_c
     }
 }
 
-static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
+/* Starts stopped nodes, one side after another. Each node also gets a contact on another side, because a side whose
+ * nodes were all replaced would otherwise never find the other sides again. */
+static int start_members(struct swarm_command *s, const unsigned *nodes, unsigned count)
 {
-    find_contact(contact, s, count);
+    char contact[GN_CONTACT_TEXT_MAX], beyond_cut[GN_CONTACT_TEXT_MAX];
+    unsigned batch[GN_SWARM_RECORD_NODES_MAX];
+    int code = gn_swarm_sides_read(s->sides, &s->folder);
+
+    for (unsigned side = 0; side <= UINT8_MAX && !code; side++) {
+        unsigned len = 0;
+        for (unsigned i = 0; i < count; i++)
+            if (s->sides[nodes[i]] == side)
+                batch[len++] = nodes[i];
+        if (len == 0)
+            continue;
+        find_contact(contact, s, s->folder.record.nodes, side, true);
+        find_contact(beyond_cut, s, s->folder.record.nodes, side, false);
+        code = gn_swarm_nodes_start(&s->folder, batch, len, contact, beyond_cut);
+    }
+    return code;
+}
+
+/* Checks that one of the first `count` entries of s->nodes responds. Returns an exit code. */
+static int check_survivors(const struct swarm_command *s, unsigned count)
+{
+    char contact[GN_CONTACT_TEXT_MAX];
+
+    find_contact(contact, s, count, UINT8_MAX + 1U, false);
     return *contact ? GN_EXIT_DONE
                     : gn_cli_fail(GN_EXIT_NO_NODE,
                                   "no running node would remain for new nodes to join. Start again "
@@ -321,17 +361,16 @@ static int churn_round(struct swarm_command *s, const struct churn_plan *plan, u
 {
     const unsigned staying = s->folder.record.nodes - plan->count, *leavers = s->nodes + staying;
     const gn_time_us began = gn_os_clock_now();
-    char contact[GN_CONTACT_TEXT_MAX];
 
     choose_leavers(s, plan);
-    int code = find_bootstrap(contact, s, staying);
+    int code = check_survivors(s, staying);
     if (!code)
         code =
             gn_swarm_nodes_stop(&s->folder, leavers, plan->count, gn_cli_value(s->cli, "graceful") ? SIGTERM : SIGKILL);
     for (unsigned i = 0; i < plan->count && !code; i++)
         code = gn_swarm_folder_remove_node(&s->folder, leavers[i]);
     if (!code)
-        code = gn_swarm_nodes_start(&s->folder, leavers, plan->count, contact);
+        code = start_members(s, leavers, plan->count);
     if (code)
         return code;
     if (!s->cli->json) {
@@ -402,10 +441,8 @@ const struct gn_cli_command gn_cli_cmd_swarm_churn = {
 /* Starts `count` stopped nodes from the number `first` on. If no node is running, they found the network again. */
 static int start_range(struct swarm_command *s, unsigned first, unsigned count)
 {
-    char contact[GN_CONTACT_TEXT_MAX];
+    const int code = start_members(s, s->nodes + first, count);
 
-    find_contact(contact, s, s->folder.record.nodes);
-    const int code = gn_swarm_nodes_start(&s->folder, s->nodes + first, count, contact);
     if (!code && s->cli->json)
         return print_swarm_json(json_pack("{s:i,s:i}", "size", (int)s->folder.record.nodes, "started", (int)count));
     if (!code)
@@ -477,6 +514,99 @@ const struct gn_cli_command gn_cli_cmd_swarm_grow = {
     .args_min = 1,
     .args_max = 1,
     .run = cmd_swarm_grow,
+};
+
+/* ---- cut and heal ---- */
+
+/* Marks the nodes of a list such as "1,3-5" in `is_listed`. Returns an exit code. */
+static int parse_node_list(bool *is_listed, const char *text, unsigned size)
+{
+    for (const char *item = text; item; item = strchr(item, ',') ? strchr(item, ',') + 1 : NULL) {
+        const size_t len = strcspn(item, ","), first_len = strcspn(item, ",-");
+        const size_t last_at = first_len < len ? first_len + 1U : 0;
+        uint64_t first = 0, last = 0;
+        if (gn_http_number(&first, gn_slice_of(item, first_len)) ||
+            gn_http_number(&last, gn_slice_of(item + last_at, len - last_at)) || first > last || last >= size)
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "invalid nodes '%.40s': expected numbers from 0 to %u, or ascending ranges such as 0-%u",
+                               text, size - 1U, size - 1U);
+        while (first <= last)
+            is_listed[first++] = true;
+    }
+    return GN_EXIT_DONE;
+}
+
+static int swarm_cut(struct swarm_command *s)
+{
+    bool is_listed[GN_SWARM_RECORD_NODES_MAX] = {false};
+    unsigned side = 0, count = 0;
+
+    int code = gn_swarm_folder_open(&s->folder, false);
+    const unsigned size = s->folder.record.nodes;
+    if (!code && size == 0)
+        code = gn_cli_fail(GN_EXIT_NO_NODE, "the swarm has no nodes");
+    for (int i = 0; i < s->cli->args_len && !code; i++)
+        code = parse_node_list(is_listed, s->cli->args[i], size);
+    if (!code)
+        code = gn_swarm_sides_cut(&s->folder, &side, is_listed);
+    if (code)
+        return code;
+    for (unsigned i = 0; i < size; i++)
+        count += is_listed[i];
+    if (s->cli->json)
+        return print_swarm_json(json_pack("{s:i,s:i}", "side", (int)side, "moved", (int)count));
+    (void)printf("moved %u of %u node%s to side %u\n", count, size, gn_cli_plural(size), side);
+    return GN_EXIT_DONE;
+}
+
+static int cmd_swarm_cut(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_cut);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_cut = {
+    .name = "swarm cut",
+    .args = "NODES...",
+    .summary = "cut some nodes off from the rest of the swarm",
+    .help = "Moves the listed nodes to a new side, so that they reach only each other. NODES are numbers and\n"
+            "ranges, such as 3-5 or 1,7. Datagrams between sides vanish without an error, and the nodes notice\n"
+            "the cut through their timeouts. Their APIs and dashboards keep working.\n\n"
+            "A side belongs to a node's number, so it survives 'swarm restart' and 'swarm churn'. All other\n"
+            "nodes are on side 0. 'ghostnet swarm heal' ends all cuts.",
+    .options = dir_options,
+    .args_min = 1,
+    .args_max = -1,
+    .run = cmd_swarm_cut,
+};
+
+static int swarm_heal(struct swarm_command *s)
+{
+    unsigned moved = 0;
+
+    int code = gn_swarm_folder_open(&s->folder, false);
+    if (!code)
+        code = gn_swarm_sides_heal(&s->folder, &moved);
+    if (code)
+        return code;
+    if (s->cli->json)
+        return print_swarm_json(json_pack("{s:i,s:i}", "side", 0, "moved", (int)moved));
+    (void)printf("moved %u node%s back to side 0\n", moved, gn_cli_plural(moved));
+    return GN_EXIT_DONE;
+}
+
+static int cmd_swarm_heal(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_heal);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_heal = {
+    .name = "swarm heal",
+    .args = "",
+    .summary = "end all cuts of the swarm",
+    .help = "Moves every node back to side 0. The command does not wait until the nodes have found each other\n"
+            "again, and does not help them.",
+    .options = dir_options,
+    .run = cmd_swarm_heal,
 };
 
 /* ---- down ---- */

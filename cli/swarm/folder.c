@@ -17,6 +17,7 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 #include "node/system/os_datadir.h"
+#include "node/system/os_swarm_sides.h"
 #include "rpc/server/os_swarm_ids.h"
 
 static bool lock_swarm_file(int fd)
@@ -294,35 +295,53 @@ pid_t gn_swarm_folder_pid(const struct gn_swarm_folder *f, unsigned node)
     return pid;
 }
 
-static int remove_node_files(const struct gn_swarm_folder *f, unsigned node)
+static int remove_swarm_path(const char *path)
+{
+    return gn_process_remove_files(path)
+               ? GN_EXIT_DONE
+               : gn_cli_fail(GN_EXIT_FAILED,
+                             "cannot delete %s. Check its permissions, and that nothing is mounted in it", path);
+}
+
+/* Empties node0/, except for the files of the whole swarm. The other nodes have mapped one of those files. */
+static int empty_first_folder(const char *folder)
+{
+    static const char *const kept[] = {".", "..", GN_SWARM_IDS_FILE, GN_SWARM_SIDES_FILE};
+    char path[GN_SWARM_FOLDER_PATH_MAX + NAME_MAX + 1];
+    DIR *dir = opendir(folder);
+    int code = GN_EXIT_DONE;
+
+    if (!dir)
+        return remove_swarm_path(folder);
+    for (const struct dirent *e; !code && (e = readdir(dir)) != NULL;) {
+        bool is_kept = false;
+        for (size_t i = 0; i < GN_ARRAY_LEN(kept); i++)
+            is_kept |= strcmp(e->d_name, kept[i]) == 0;
+        (void)snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
+        code = is_kept ? GN_EXIT_DONE : remove_swarm_path(path);
+    }
+    (void)closedir(dir);
+    return code;
+}
+
+static int remove_node_files(const struct gn_swarm_folder *f, unsigned node, bool keeps_shared_files)
 {
     static const char *const suffixes[] = {"", ".log", ".lock"};
     char path[GN_SWARM_FOLDER_PATH_MAX];
+    struct stat st;
+    int code = GN_EXIT_DONE;
 
-    for (size_t i = 0; i < GN_ARRAY_LEN(suffixes); i++) {
+    for (size_t i = 0; i < GN_ARRAY_LEN(suffixes) && !code; i++) {
         gn_swarm_folder_path(path, f, node, suffixes[i]);
-        if (!gn_process_remove_files(path))
-            return gn_cli_fail(GN_EXIT_FAILED,
-                               "cannot delete %s. Check its permissions, and that nothing is mounted in it", path);
+        const bool is_emptied = keeps_shared_files && lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
+        code = is_emptied ? empty_first_folder(path) : remove_swarm_path(path);
     }
-    return GN_EXIT_DONE;
+    return code;
 }
 
 int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
 {
-    char path[GN_SWARM_FOLDER_PATH_MAX], data_dir[GN_SWARM_FOLDER_PATH_MAX];
-    uint8_t *ids = NULL;
-    size_t len = 0;
-
-    gn_swarm_folder_ids_path(path, f);
-    gn_swarm_folder_path(data_dir, f, node, "");
-    const bool has_ids = node == 0 && !gn_os_file_read(gn_alloc_default(), &ids, &len, path, GN_SWARM_IDS_FILE_MAX);
-    const int code = remove_node_files(f, node);
-    enum gn_err err = has_ids ? gn_os_file_mkdirs(data_dir, 0700) : GN_OK;
-    if (has_ids && !err)
-        err = gn_os_file_write(path, ids, len, 0600);
-    gn_alloc_free(gn_alloc_default(), ids);
-    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err)) : code;
+    return remove_node_files(f, node, node == 0);
 }
 
 int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
@@ -330,7 +349,7 @@ int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
     char path[GN_SWARM_FOLDER_PATH_MAX];
 
     for (unsigned node = 0; node < f->record.nodes; node++) {
-        const int code = remove_node_files(f, node);
+        const int code = remove_node_files(f, node, false);
         if (code)
             return code;
     }

@@ -2,8 +2,8 @@
  *
  *   swarm       One line with the number of nodes and the network name (record.h). A command that changes the swarm
  *               locks this file.
- *   nodeN/      The data folder of node N, counted from 0. The ids of all nodes (rpc/server/os_swarm_ids.h) are stored
- *               in node0/, so that `swarm down` of version 0.5.0 deletes them too.
+ *   nodeN/      The data folder of node N, counted from 0. The ids of all nodes (rpc/server/os_swarm_ids.h) and their
+ *               sides (sides.h) are stored in node0/, so that `swarm down` of older versions deletes them too.
  *   nodeN.log   The node's log.
  *   nodeN.lock  An empty file on which the node's process holds a POSIX write lock.
  *
@@ -59,7 +59,8 @@ bool gn_swarm_folder_claim(const struct gn_swarm_folder *f, unsigned node);
 /* Returns the node's process id, or 0 if the node is not running. Returns -1 if the process cannot be identified, for
  * example because it runs in another container. */
 pid_t gn_swarm_folder_pid(const struct gn_swarm_folder *f, unsigned node);
-/* Deletes the files of a node that is not running, but keeps the file with the ids. Returns an exit code. */
+/* Deletes the files of a node that is not running, but keeps the files with the ids and the sides. Returns an exit
+ * code. */
 int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node);
 
 #endif

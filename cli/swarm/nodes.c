@@ -18,6 +18,7 @@
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
+#include "cli/swarm/sides.h"
 #include "node/loop/loop.h"
 #include "rpc/server/os_swarm_ids.h"
 
@@ -101,6 +102,7 @@ int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count)
 
 struct swarm_member {
     const struct gn_swarm_folder *folder;
+    struct gn_swarm_sides *sides;
     unsigned node;
     pid_t parent;
 };
@@ -137,7 +139,7 @@ static bool detach_member(const void *data)
         (void)setenv("UV_THREADPOOL_SIZE", "4", 1);
     (void)unsetenv("NOTIFY_SOCKET");
     /* If the command was killed before this claim, `swarm down` may already have looked for the node. */
-    if (detached && gn_swarm_folder_claim(m->folder, m->node))
+    if (detached && gn_swarm_sides_enrol(m->sides, m->folder, m->node) && gn_swarm_folder_claim(m->folder, m->node))
         return getppid() == m->parent;
     perror("cannot detach the node");
     return false;
@@ -178,8 +180,8 @@ static void record_member_id(const struct gn_swarm_folder *f, unsigned node, con
 }
 
 /* Starts up to BATCH_MAX nodes. If `contact` is empty, they found the network, and `contact` is set to the first. */
-static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count,
-                       char contact[GN_CONTACT_TEXT_MAX])
+static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *sides, const unsigned *nodes,
+                       unsigned count, char contact[GN_CONTACT_TEXT_MAX], const char *beyond_cut)
 {
     struct gn_process batch[BATCH_MAX] = {{0}};
     const gn_time_us until = gn_os_clock_now() + JOIN_TIMEOUT;
@@ -187,9 +189,8 @@ static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, u
 
     for (unsigned i = 0; i < count && !code; i++) {
         char dir[GN_SWARM_FOLDER_PATH_MAX];
-        const struct swarm_member member = {f, nodes[i], getpid()};
-        const struct gn_process_config config = {dir, f->record.network, *contact ? contact : NULL, detach_member,
-                                                 &member};
+        const struct swarm_member member = {f, sides, nodes[i], getpid()};
+        const struct gn_process_config config = {dir, f->record.network, {contact, beyond_cut}, detach_member, &member};
         gn_swarm_folder_path(dir, f, nodes[i], "");
         if (!gn_process_spawn(&batch[i], &config))
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot start node %u: %s", nodes[i],
@@ -210,17 +211,20 @@ static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, u
     return code;
 }
 
-int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap)
+int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap,
+                         const char *beyond_cut)
 {
     char contact[GN_CONTACT_TEXT_MAX];
-    int code = GN_EXIT_DONE;
+    struct gn_swarm_sides *sides = NULL;
+    int code = gn_swarm_sides_prepare(&sides, f, nodes, count);
 
-    (void)snprintf(contact, sizeof contact, "%s", bootstrap ? bootstrap : "");
+    (void)snprintf(contact, sizeof contact, "%s", bootstrap);
     for (unsigned done = 0, len = 0; done < count && !code; done += len) {
         const unsigned len_max = *contact ? BATCH_MAX : 1U;
         len = count - done < len_max ? count - done : len_max;
-        code = start_batch(f, nodes + done, len, contact);
+        code = start_batch(f, sides, nodes + done, len, contact, beyond_cut);
     }
+    gn_os_swarm_sides_unmap(sides);
     return code;
 }
 

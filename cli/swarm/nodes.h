@@ -13,9 +13,11 @@
 /* Checks that the machine's memory, disk, process and descriptor limits allow `count` nodes. Returns an exit code. */
 int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count);
 /* Starts the listed nodes and waits until they have joined through `bootstrap` (ID@HOST:PORT). If `bootstrap` is
- * NULL, the first listed node founds the network. Returns an exit code, which is GN_EXIT_INTERRUPTED after SIGINT or
- * SIGTERM. After an error, the nodes that had already joined keep running. */
-int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap);
+ * empty, the first listed node takes its place. Unless `beyond_cut` is empty, the nodes also try that contact. Returns
+ * an exit code, which is GN_EXIT_INTERRUPTED after SIGINT or SIGTERM. After an error, the nodes that had already joined
+ * keep running. */
+int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap,
+                         const char *beyond_cut);
 /* Sends `signal` to the listed nodes and waits until they have exited. A node that is still running after ten seconds
  * is killed. Returns an exit code. */
 int gn_swarm_nodes_stop(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, int signal);

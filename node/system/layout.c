@@ -36,6 +36,7 @@ static const struct gn_layout_entry layout[] = {
     {"spaces.used", GN_LAYOUT_FILE, .is_disposable = true},
     {"topics.unsent", GN_LAYOUT_FILE, .is_disposable = true},
     {".ids-v1", GN_LAYOUT_FILE, .is_disposable = true},      /* Only node 0 of a swarm has this file. */
+    {".sides-v1", GN_LAYOUT_FILE, .is_disposable = true},    /* Only node 0 of a swarm has this file. */
     {".shared-gate", GN_LAYOUT_FILE, .is_disposable = true}, /* cli/shared_peer.h describes these four files. */
     {".shared-node", GN_LAYOUT_FILE, .is_disposable = true},
     {".shared-service", GN_LAYOUT_FILE, .is_disposable = true},

@@ -272,7 +272,7 @@ size_t gn_plan_text_action(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_acti
     }
     put_arg(&o, &a->args[0], e->args[0]);
     put_arg(&o, &a->args[1], e->args[1]);
-    if (a->options && (a != &gn_actions[GN_ACTION_CRASH] || e->args[0] != 0)) { /* An ordinary crash is just `crash`. */
+    if (a->options) {
         put_options(&o, a, e);
     }
     put(&o, "\n");

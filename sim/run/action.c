@@ -31,7 +31,6 @@ static const char *const nat_words[] = {"none",    "full-cone", "address", "port
                                         "carrier", "blocked",   "open",    NULL};
 static const char *const key_words[] = {[GN_KEY_WRITE] = "write", [GN_KEY_DELETE] = "delete", NULL};
 static const char *const end_words[] = {[GN_END_LEAVE] = "leave", [GN_END_CRASH] = "crash", NULL};
-static const struct gn_action_option crash_options[] = {{"lasting", GN_CRASH_LASTING, NULL}, {0}};
 static const char *const disk_words[] = {[GN_DISK_FULL] = "full", [GN_DISK_FREE] = "free", NULL};
 
 _Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "every kind must have a name");
@@ -196,8 +195,7 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_START] = {"start",
                          "starts a new node, or restarts the previous node with this number from its saved data",
                          GN_ACTION_NODE, .words = start_words, .run = run_start},
-    [GN_ACTION_CRASH] = {"crash", "crashes the node without notifying its peers", GN_ACTION_FAULT,
-                         .options = crash_options, .run = run_crash},
+    [GN_ACTION_CRASH] = {"crash", "crashes the node without notifying its peers", GN_ACTION_FAULT, .run = run_crash},
     [GN_ACTION_CUT] = {"cut", "partitions the network into two halves", GN_ACTION_FAULT, .worldwide = true,
                        .run = run_cut},
     [GN_ACTION_HEAL] = {"heal", "ends the partition", GN_ACTION_FAULT, .worldwide = true, .run = run_cut},
@@ -345,6 +343,5 @@ bool gn_action_is_valid(const struct gn_plan_entry *e, uint32_t nodes)
         words++;
     }
     return (a->words ? e->word < words : e->word == 0) && !(a->worldwide && e->place != 0) &&
-           (a->options ? e->args[0] <= a->options[0].most : arg_fits(&a->args[0], e->args[0])) &&
-           arg_fits(&a->args[1], e->args[1]);
+           arg_fits(&a->args[0], e->args[0]) && arg_fits(&a->args[1], e->args[1]);
 }

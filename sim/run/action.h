@@ -92,8 +92,6 @@ struct gn_action {
 };
 
 enum gn_action_start_word { GN_START_FRESH, GN_START_AGAIN };
-/* The argument of a crash after which a whole node does not start again at the end of the measurement. */
-#define GN_CRASH_LASTING 1U
 enum gn_action_key_word { GN_KEY_WRITE, GN_KEY_DELETE };
 enum gn_action_end_word { GN_END_LEAVE, GN_END_CRASH };
 enum gn_action_disk_word { GN_DISK_FULL, GN_DISK_FREE };

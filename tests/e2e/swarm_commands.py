@@ -9,10 +9,11 @@ import re
 import resource
 import shlex
 import signal
+import struct
 import subprocess
 import tempfile
 
-from libswarm import PATIENCE, PROGRAM, Unix, check, extended, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, Swarm, Unix, check, extended, main, run, wait_for
 
 
 def processes_of(folder):
@@ -114,6 +115,91 @@ def the_ids_outlive_node_0_and_need_no_further_entry_in_the_folder() -> None:
         check(set(os.listdir(folder)) == known, "version 0.5.0 could not empty the folder")
         swarm(folder, "down")
         check_removed(folder)
+
+
+def contact_of(folder, node):
+    entry = swarm(folder, "status")["nodes"][node]
+    return f"{entry['id']}@{entry['address']}"
+
+
+def reaches(folder, node, contact, seconds):
+    return run("--timeout", f"{seconds}s", *command(folder, "exec", str(node), "ping", contact)[1:]).returncode == 0
+
+
+def sides_of(folder):
+    return [node["side"] for node in swarm(folder, "status")["nodes"]]
+
+
+def both_sides_of_a_cut_write_and_merge_after_heal():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "3")
+        swarm(folder, "exec", "0", "kv", "space", "new", "--name", "app")
+        ticket = swarm(folder, "exec", "0", "kv", "space", "invite", "app", "--write")["ticket"]
+        for node in "12":
+            swarm(folder, "exec", node, "kv", "space", "join", ticket)
+        swarm(folder, "exec", "0", "kv", "put", "app/colour", "white", "--wait", "3")
+        for nodes in "3", "2-1", "1,", "1-", "1-2-2", "x":
+            check("expected numbers from 0 to 2" in swarm(folder, "cut", "1", nodes, code=2), f"'{nodes}' is not explained")
+        check(sides_of(folder) == [0, 0, 0] and b"side" not in run("swarm", "status", "--dir", folder).stdout, "a refused cut has moved a node")
+        check(swarm(folder, "cut", "1-2") == {"side": 1, "moved": 2} and b"side" in run("swarm", "status", "--dir", folder).stdout, "the cut is not shown")
+        swarm(folder, "exec", "0", "kv", "put", "app/colour", "red")
+        swarm(folder, "exec", "1", "kv", "put", "app/colour", "blue", "--wait", "2")
+
+        def colours():
+            return [run(*command(folder, "exec", node, "kv", "export", "app")[1:]).stdout.count(b"blue") for node in "012"]
+        check(colours() == [0, 1, 1], "a write has crossed the cut")
+        check(swarm(folder, "heal")["moved"] == 2, "heal has not moved both nodes")
+        wait_for("the merge", lambda: colours() == [1, 1, 1], 60)
+        wait_for("the conflict", lambda: b"red" in run("swarm", "exec", "--dir", folder, "0", "kv", "conflicts", "app").stdout)
+
+
+@extended
+def sides_survive_restarts_and_churn_and_rejoin_after_heal():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "3")
+        swarm(folder, "cut", "0", "1")
+        swarm(folder, "cut", "1,2")
+        swarm(folder, "restart", "1")
+        for node in swarm(folder, "status")["nodes"][:2]:
+            os.kill(node["pid"], signal.SIGKILL)
+        wait_for("the crashes", lambda: swarm(folder, "status")["running"] == 1)
+        check(sorted(swarm(folder, "churn", "--nodes", "2", "--protect", "0")["replaced"]) == [0, 1], "other nodes were replaced")
+        swarm(folder, "grow", "1")
+        check(sides_of(folder) == [1, 2, 2, 0], f"wrong sides: {sides_of(folder)}")
+        check(reaches(folder, 1, contact_of(folder, 2), 20), "the nodes of one side do not reach each other")
+        check(not any(reaches(folder, node, contact_of(folder, 2), 1) for node in (0, 3)), "a new node has escaped the cut")
+        owners = struct.unpack_from("=65536H", pathlib.Path(f"{folder}/node0/.sides-v1").read_bytes())
+        bound = {int(line.split()[1].split(":")[1], 16) for line in pathlib.Path("/proc/net/udp").read_text().splitlines()[1:]}
+        check({port for port, owner in enumerate(owners) if owner} <= bound, "the ports of a killed node are still recorded")
+        swarm(folder, "heal")
+        wait_for("one network", lambda: all(node["peers"] >= 3 for node in swarm(folder, "status")["nodes"]), 90)
+
+
+@extended
+def a_node_outside_the_swarm_is_on_side_0():
+    with swarm_folder() as folder, Swarm() as others:
+        network = swarm(folder, "up", "2")["network"]
+        contact = others.start(1, ["--network", network, "--bootstrap", contact_of(folder, 0), "--no-mdns", "--no-portmap"])[0].address
+        swarm(folder, "cut", "1")
+        check(reaches(folder, 0, contact, 20) and not reaches(folder, 1, contact, 1), "the outside node is on the wrong side")
+
+
+@extended
+def cut_works_during_churn_and_refuses_a_node_of_an_older_version():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "2")
+        with subprocess.Popen(command(folder, "churn", "--rounds", "2", "--every", "1h"), stdout=subprocess.PIPE) as churn:
+            churn.stdout.readline()
+            try:
+                check(swarm(folder, "cut", "1")["side"] == 1 and swarm(folder, "heal")["moved"] == 1, "the sides have not changed")
+            finally:
+                churn.terminate()
+        os.remove(f"{folder}/node0/.sides-v1")  # Version 0.7.0 creates no such file.
+        check(sides_of(folder) == [0, 0] and swarm(folder, "heal")["moved"] == 0, "a swarm without the file has sides")
+        for node in "01":
+            check(f"swarm restart --dir {folder} {node}" in swarm(folder, "cut", "1", code=6), "the old node is not named")
+            swarm(folder, "restart", node)
+        check(sides_of(folder) == [0, 0] and swarm(folder, "cut", "1")["side"] == 1, "a refused cut has moved a node")
 
 
 def one_crawl_runs_at_a_time_and_can_be_cancelled():
@@ -240,6 +326,8 @@ def nodes_release_the_callers_descriptors_and_churn_stops_without_a_reader():
 if __name__ == "__main__":
     main(a_swarm_outlives_up_and_can_be_crawled_churned_and_removed, one_crawl_runs_at_a_time_and_can_be_cancelled,
          the_ids_outlive_node_0_and_need_no_further_entry_in_the_folder,
+         both_sides_of_a_cut_write_and_merge_after_heal, sides_survive_restarts_and_churn_and_rejoin_after_heal,
+         a_node_outside_the_swarm_is_on_side_0, cut_works_during_churn_and_refuses_a_node_of_an_older_version,
          down_spares_a_process_with_a_reused_id_and_unrelated_files,
          an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low,
          a_damaged_swarm_file_is_reported_with_its_repair, suggested_commands_name_the_swarm,

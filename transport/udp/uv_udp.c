@@ -25,6 +25,7 @@ struct gn_uv_udp_pool {
     struct gn_os_udp_out staged[GN_OS_UDP_SEND_BATCH];
     struct port_socket *staged_for[GN_OS_UDP_SEND_BATCH];
     size_t staged_count;
+    const struct gn_uv_udp_filter *filter;
     bool flushing;
 };
 
@@ -39,6 +40,7 @@ struct port_socket {
     uv_poll_t poll;
     struct gn_os_udp os;
     struct gn_uv_udp *port;
+    const struct gn_uv_udp_filter *filter; /* The pool's filter, or NULL. */
     struct gn_list backlog;
     size_t backlog_bytes;
     /* Remembers which local address each peer contacted. It is used only if the socket is bound to a wildcard
@@ -88,6 +90,18 @@ static bool is_stranded(const struct gn_uv_udp *u, const struct gn_addr *source)
         }
     }
     return false;
+}
+
+static bool is_filtered(const struct port_socket *s, const struct gn_addr *remote)
+{
+    return s->filter && !s->filter->allows(s->filter->data, remote);
+}
+
+static void announce_port(const struct port_socket *s, bool is_open)
+{
+    if (s->filter) {
+        s->filter->on_port(s->filter->data, &s->os.bound, is_open);
+    }
 }
 
 /* Returns the source address for an outgoing datagram that does not specify one, or NULL if the kernel should
@@ -144,6 +158,11 @@ void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool)
 {
     release_pages(pool->received, GN_OS_UDP_RECV_BYTES);
     release_pages(pool->stage + pool->stage_len, STAGE_BYTES - pool->stage_len);
+}
+
+void gn_uv_udp_pool_set_filter(struct gn_uv_udp_pool *pool, const struct gn_uv_udp_filter *filter)
+{
+    pool->filter = filter;
 }
 
 static void on_pool_closed(uv_handle_t *handle)
@@ -222,6 +241,7 @@ static void retire_socket(struct port_socket *s)
     gn_os_udp_counters_add(&u->retired, &s->os.counters);
     drop_backlog(s);
     (void)uv_poll_stop(&s->poll);
+    announce_port(s, false);
     gn_os_udp_close(&s->os);
     uv_close((uv_handle_t *)&s->poll, on_socket_closed);
     if (u->v4 == s) {
@@ -249,6 +269,7 @@ static enum gn_err start_socket(struct gn_uv_udp *u, struct port_socket **out, c
         return GN_E_NO_MEMORY;
     }
     s->port = u;
+    s->filter = u->config.pool->filter;
     s->wildcard = is_unspecified(addr);
     gn_list_init(&s->backlog);
     gn_os_sources_init(&s->sources, u->config.alloc, loop_time(u));
@@ -299,6 +320,7 @@ enum gn_err gn_uv_udp_open(struct gn_uv_udp *u, const struct gn_addr *addr)
         retire_socket(*slot);
     }
     *slot = fresh;
+    announce_port(fresh, true);
     GN_LOG(u->config.log, GN_LOG_INFO, "udp.open", GN_F_ADDR("addr", &fresh->os.bound), GN_F_BOOL("gso", fresh->os.gso),
            GN_F_BOOL("gro", fresh->os.gro));
     return GN_OK;
@@ -401,7 +423,7 @@ static void send_staged(struct port_socket *s, struct gn_os_udp_out *outs, size_
     size_t done = 0, left = 0;
 
     for (size_t i = 0; i < count; i++) {
-        if (!give_to_outlet(s->port, &outs[i])) {
+        if (!give_to_outlet(s->port, &outs[i]) && !is_filtered(s, &outs[i].train.remote)) {
             outs[left++] = outs[i];
         }
     }
@@ -544,7 +566,7 @@ void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uin
 {
     const struct port_socket *s = to->family == GN_ADDR_V6 ? u->v6 : u->v4;
 
-    if (s && !u->closing) {
+    if (s && !u->closing && !is_filtered(s, to)) {
         const struct gn_addr *source = source_for(s, to);
 
         gn_os_udp_send_now_from(&s->os, to, is_stranded(u, source) ? NULL : source, ttl, data, len);
@@ -587,6 +609,9 @@ static bool on_datagram(void *data, const struct gn_udp_packet *packet)
 {
     struct port_socket *s = data;
 
+    if (is_filtered(s, &packet->remote)) {
+        return true;
+    }
     if (s->wildcard) {
         gn_os_sources_record(&s->sources, &packet->remote, &packet->local, loop_time(s->port));
         s->arriving = packet;
@@ -633,9 +658,10 @@ static void send_backlog(struct port_socket *s)
         struct gn_list_node *n = gn_list_first(&s->backlog);
         struct waiting *w = GN_CONTAINER_OF(n, struct waiting, node);
         const size_t before = w->out.train.len;
-        const size_t done = gn_os_udp_send(&s->os, &w->out, 1);
+        const bool is_dropped = is_filtered(s, &w->out.train.remote);
+        const size_t done = is_dropped ? 1U : gn_os_udp_send(&s->os, &w->out, 1);
 
-        s->backlog_bytes -= before - w->out.train.len;
+        s->backlog_bytes -= is_dropped ? before : before - w->out.train.len;
         if (done == 0) {
             return;
         }

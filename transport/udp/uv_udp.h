@@ -38,6 +38,17 @@ void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool);
 /* Frees the pool asynchronously. All its ports must be closed first. `pool` may be NULL. */
 void gn_uv_udp_pool_close(struct gn_uv_udp_pool *pool);
 
+/* Drops datagrams without an error, as a broken network would. The callbacks must not call into the pool. */
+struct gn_uv_udp_filter {
+    /* Called after a socket was bound, and before a socket is closed. */
+    void (*on_port)(void *data, const struct gn_addr *bound, bool is_open);
+    /* Returns false to drop a datagram that a socket is about to send to `remote`, or has received from there. */
+    bool (*allows)(void *data, const struct gn_addr *remote);
+    void *data;
+};
+/* Borrows `filter` for the sockets that are opened afterwards. */
+void gn_uv_udp_pool_set_filter(struct gn_uv_udp_pool *pool, const struct gn_uv_udp_filter *filter);
+
 struct gn_uv_udp_config {
     struct gn_uv_udp_pool *pool; /* The buffer pool, which must outlive the port. */
     const struct gn_alloc *alloc;

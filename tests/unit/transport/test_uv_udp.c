@@ -279,6 +279,63 @@ static void a_full_kernel_makes_a_bounded_backlog_that_leaves_in_order(void **st
     end(&w);
 }
 
+struct sieve {
+    struct gn_uv_udp_filter filter;
+    bool is_shut;
+    unsigned dropped, open_ports;
+};
+
+static void count_port(void *data, const struct gn_addr *bound, bool is_open)
+{
+    struct sieve *s = data;
+
+    assert_int_not_equal(bound->port, 0);
+    s->open_ports = is_open ? s->open_ports + 1 : s->open_ports - 1;
+}
+
+static bool is_sieve_open(void *data, const struct gn_addr *remote)
+{
+    struct sieve *s = data;
+
+    (void)remote;
+    s->dropped += s->is_shut;
+    return !s->is_shut;
+}
+
+static void a_filter_drops_received_staged_waiting_and_immediate_datagrams(void **state)
+{
+    struct gate g = {.calls = {.sendmmsg = gated_send, .recvmmsg = plain_receive, .ctx = &g}, .shut = true};
+    struct sieve s = {.filter = {.on_port = count_port, .allows = is_sieve_open, .data = &s}};
+    struct world w;
+    struct port *a = &w.port[0], *b = &w.port[1];
+
+    (void)state;
+    begin(&w, &g.calls, 1000);
+    gn_uv_udp_pool_set_filter(w.pool, &s.filter);
+    assert_int_equal(gn_uv_udp_open(a->udp, &v4), GN_OK);
+    assert_int_equal(gn_uv_udp_bound(a->udp, &a->addr, GN_ADDR_V4), GN_OK);
+    assert_int_equal(s.open_ports, 1);
+    assert_int_equal(gn_uv_udp_send_one(a->udp, &b->addr, NULL, bytes, 600), GN_OK);
+    gn_uv_udp_flush(a->udp);
+    assert_true(gn_uv_udp_blocked(a->udp));
+    s.is_shut = true;
+    g.shut = false;
+    assert_int_equal(gn_uv_udp_send_one(a->udp, &b->addr, NULL, bytes, 100), GN_OK);
+    gn_uv_udp_send_now(a->udp, &b->addr, 0, bytes, 10);
+    assert_int_equal(gn_uv_udp_send_one(b->udp, &a->addr, NULL, bytes, 1), GN_OK);
+    gn_uv_udp_flush(a->udp);
+    run_until(&w, &s.dropped, 4);
+    s.is_shut = false;
+    assert_int_equal(gn_uv_udp_send_one(a->udp, &b->addr, NULL, bytes, 1000), GN_OK); /* The backlog is empty again. */
+    assert_int_equal(gn_uv_udp_send_one(b->udp, &a->addr, NULL, bytes, 2), GN_OK);
+    run_until(&w, &a->got, 1);
+    run_until(&w, &b->got, 1);
+    assert_int_equal(a->bytes, 2);
+    assert_int_equal(b->bytes, 1000);
+    end(&w);
+    assert_int_equal(s.open_ports, 0);
+}
+
 static void a_port_may_be_closed_while_it_has_a_backlog(void **state)
 {
     struct gate g = {.calls = {.sendmmsg = gated_send, .recvmmsg = plain_receive, .ctx = &g}, .shut = true};
@@ -398,6 +455,7 @@ int main(void)
         cmocka_unit_test(a_train_of_small_datagrams_does_not_melt_into_the_one_before),
         cmocka_unit_test(what_cannot_be_sent_is_refused_at_once),
         cmocka_unit_test(a_full_kernel_makes_a_bounded_backlog_that_leaves_in_order),
+        cmocka_unit_test(a_filter_drops_received_staged_waiting_and_immediate_datagrams),
         cmocka_unit_test(a_port_may_be_closed_while_it_has_a_backlog),
         cmocka_unit_test(a_port_may_close_itself_in_the_middle_of_a_batch),
         cmocka_unit_test(rebinding_takes_a_new_port_or_keeps_the_old_one_as_asked),
