@@ -367,6 +367,12 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
     if (arg->shape == GN_SHAPE_NONE) {
         return GN_OK;
     }
+    if (arg->shape == GN_SHAPE_FLAG) {
+        struct gn_slice rest = in->line;
+        *out = gn_text_word(&word, &rest) && gn_text_is(word, arg->name);
+        in->line = *out ? rest : in->line;
+        return GN_OK;
+    }
     if (!gn_text_word(&word, &in->line)) {
         return FAIL(in, "%s requires the argument %s=", a->name, arg->name);
     }
@@ -380,6 +386,7 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
     }
     switch (arg->shape) {
     case GN_SHAPE_NONE:
+    case GN_SHAPE_FLAG:
         break;
     case GN_SHAPE_NUMBER:
         return read_number(in, out, value, arg->name, limits);

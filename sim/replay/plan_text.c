@@ -215,7 +215,7 @@ size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *
 
 static void put_arg(struct out *o, const struct gn_action_arg *arg, uint64_t value)
 {
-    if (arg->shape != GN_SHAPE_NONE) {
+    if (arg->shape != GN_SHAPE_NONE && arg->shape != GN_SHAPE_FLAG) {
         put(o, " %s=", arg->name);
     }
     switch (arg->shape) {
@@ -226,6 +226,9 @@ static void put_arg(struct out *o, const struct gn_action_arg *arg, uint64_t val
         break;
     case GN_SHAPE_SIGNED:
         put(o, "%s%" PRIu64, value >> 63U ? "-" : "", value >> 63U ? 0 - value : value);
+        break;
+    case GN_SHAPE_FLAG:
+        put(o, "%s%s", value ? " " : "", value ? arg->name : "");
         break;
     case GN_SHAPE_HEX:
         put(o, "%016" PRIx64, value);

@@ -195,7 +195,8 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_START] = {"start",
                          "starts a new node, or restarts the previous node with this number from its saved data",
                          GN_ACTION_NODE, .words = start_words, .run = run_start},
-    [GN_ACTION_CRASH] = {"crash", "crashes the node without notifying its peers", GN_ACTION_FAULT, .run = run_crash},
+    [GN_ACTION_CRASH] = {"crash", "crashes the node without notifying its peers", GN_ACTION_FAULT,
+                         .args = {[GN_CRASH_LASTING] = {"lasting", GN_SHAPE_FLAG, 0, 1}}, .run = run_crash},
     [GN_ACTION_CUT] = {"cut", "partitions the network into two halves", GN_ACTION_FAULT, .worldwide = true,
                        .run = run_cut},
     [GN_ACTION_HEAL] = {"heal", "ends the partition", GN_ACTION_FAULT, .worldwide = true, .run = run_cut},
@@ -321,6 +322,7 @@ static bool arg_fits(const struct gn_action_arg *arg, uint64_t value)
     case GN_SHAPE_NONE:
         return value == 0;
     case GN_SHAPE_NUMBER:
+    case GN_SHAPE_FLAG:
     case GN_SHAPE_TIME:
         return value >= arg->least && value <= arg->most;
     case GN_SHAPE_SIGNED:

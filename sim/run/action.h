@@ -63,6 +63,7 @@ enum gn_action_shape {
     GN_SHAPE_NUMBER, /* A decimal number from `least` to `most`. */
     GN_SHAPE_SIGNED, /* A decimal number from -`most` to `most`, stored in two's complement. */
     GN_SHAPE_HEX,    /* Any 16 hexadecimal digits. */
+    GN_SHAPE_FLAG,   /* The argument's name alone stands for 1, and its absence for 0. It must be the last word. */
     GN_SHAPE_TIME,   /* Seconds with six decimal places. `least` and `most` are in microseconds. */
 };
 
@@ -92,6 +93,8 @@ struct gn_action {
 };
 
 enum gn_action_start_word { GN_START_FRESH, GN_START_AGAIN };
+/* The argument of `crash` that keeps a whole node off when the other stopped machines start after the measurement. */
+#define GN_CRASH_LASTING 1U
 enum gn_action_key_word { GN_KEY_WRITE, GN_KEY_DELETE };
 enum gn_action_end_word { GN_END_LEAVE, GN_END_CRASH };
 enum gn_action_disk_word { GN_DISK_FULL, GN_DISK_FREE };

@@ -335,7 +335,7 @@ static bool next_group_crash(const struct gn_generator_view *v, struct gn_plan_e
 
     e->at = plan_time(v, &own->crash_at);
     e->act = GN_ACTION_CRASH;
-    e->args[0] = v->head.workload.program[0] ? GN_CRASH_LASTING : 0;
+    e->args[GN_CRASH_LASTING] = v->head.workload.program[0] != '\0';
     return number == 0 && own->crash_percent > 0;
 }
 

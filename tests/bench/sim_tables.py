@@ -207,7 +207,7 @@ row("40 nodes, two days of a public network (`week`): traffic", of(traffic, "wee
 # 2% of its nodes are where UDP is blocked; the way out over TCP is not simulated
 NAT = ("nat", "--nodes", "200", "--duration", "40m")
 row("half of 200 nodes behind NAT: successful lookups", of(right_of_begun, *NAT), "%", least=99)
-row("half of 200 nodes behind NAT: successful lookups, counting nodes without UDP", of(right, *NAT), "%")
+row("half of 200 nodes behind NAT: successful lookups, if no node lacks UDP", of(right, like("nat", nat="blocked = 0%"), *NAT[1:]), "%")
 for nodes, figure, unit in (("1000", "p50", "ms"), ("1000", "p95", "ms"), ("1000", "holders in the end", ""), ("300", "packets a put", ""), ("300", "bytes a put", "B")):
     row(f"put, {int(nodes):,} nodes, 1% loss: {figure.replace(' a ', ' per ')}", told(figure, "put", nodes, "0"), unit)
 row("1,000 keys republished, 1,000 nodes: lookups per key", told("lookups a key", "sweep", "1000", "1000", "0"), "", most=0.05)  # kubo: -97%

@@ -71,15 +71,20 @@ def groups_determine_the_size_unless_the_scenario_has_one():
         pathlib.Path("s.ini").write_text("[scenario]\n" + text + "[group z]\nnodes = 0\n")
         shown = sim("show", "s.ini", *options)
         assert re.search(r"nodes = (\d+)", shown.stdout)[1] == str(nodes) and not shown.stderr, shown
-    padded = sim("run", scenario("[group a]\nnodes = 5\n"), "--json")
-    assert json.loads(padded.stdout)["groups"]["other"]["nodes"] == 15 and "s.ini:3: the groups have 5 nodes" in padded.stderr
-    assert not sim("run", "s.ini", "--nodes", 25).stderr
+    small = run(scenario("[users]\nput_every = 20s\nget_every = 10s\n[pass]\nreads_found = 100%\n[group a]\nnodes = 2\n"))
+    assert small["nodes"] == 2 and list(small["groups"]) == ["a"] and not small["warnings"]
+    assert run("s.ini", "--nodes", 25)["groups"]["other"]["nodes"] == 23
+    assert "s.ini:8: the groups are too small" in sim("run", "s.ini", "--set", "group.a.nodes=1", code=1).stderr
+    assert "from 20" in sim("run", scenario("nodes = 19\n"), code=1).stderr
+    pathlib.Path("t.csv").write_text("a,0,50\n")
+    assert run(scenario("[churn]\ntrace = t.csv\n[group a]\nnodes = 2\n"))["nodes"] == 20
 
 
 def a_network_without_servers_fails():
     scenario("[group servers]\nnodes = 2\n" + LAPTOPS + "pass.reads_found = 99%\n")
     assert run("s.ini")["nodes"] == 22
-    assert not run("s.ini", "--set", "group.servers.nodes=0", code=1)["pass"][0]["met"]
+    for laptops in 20, 6:
+        assert not run("s.ini", "--set", "group.servers.nodes=0", "--set", f"group.laptops.nodes={laptops}", code=1)["pass"][0]["met"]
 
 
 def bad_links_and_outages_lose_no_stored_value():
@@ -93,10 +98,10 @@ def bad_links_and_outages_lose_no_stored_value():
 def values_that_no_node_can_read_fail_the_run():
     """Only the publishers, which are behind NAT, still store the values."""
     doc = run(scenario("[group servers]\nnodes = 2\nchurn.crash = 100%\nchurn.crash_at = 90%\n" + LAPTOPS), code=1)
-    assert doc["values"]["lost"] > doc["values"]["acknowledged"] / 2 and doc["invariants"]["failures"][0]["invariant"] == "value.readable"
+    assert doc["values"]["lost"] == doc["values"]["acknowledged"] and doc["invariants"]["failures"][0]["invariant"] == "value.readable"
     if HAS_WHOLE_NODES:
         values = run("s.ini", *WHOLE, "--set", "group.laptops.nodes=8", "--set", "pass.values_kept=100%", code=1)["values"]
-        assert values["lost"] >= values["acknowledged"] / 4, values
+        assert values["lost"] == values["acknowledged"], values
 
 
 def unreadable_values_fail_the_run_although_they_expire():
@@ -176,6 +181,8 @@ def a_place_determines_the_latency_and_the_region():
     for options in [()] + [(*WHOLE, "--set", "group.a.nodes=3", "--set", "group.b.nodes=1")] * HAS_WHOLE_NODES:
         assert run("s.ini", *options)["groups"]["b"]["lookups"]["p50_ms"] > 250, options
     assert run("s.ini", "--set", "group.b.place=Frankfurt")["groups"]["b"]["lookups"]["p50_ms"] < 100
+    shown = sim("show", "s.ini", "--set", "group.b.place=New York", "--set", "regions.places=hong kong 20%, Paris 5%").stdout
+    assert "place = NewYork\n" in shown and "places = HongKong 20%, Paris 5%\n" in shown
     entries = plan("s.ini", "--set", "regions.places=Paris 50%", "--set", "regions.gone=Paris", "--set", "regions.gone_for=1s")
     assert [node for _, node, words in entries if words == "crash"] == list(range(18))
     pathlib.Path("s.ini").write_text(read("s.ini").replace("frankfurt", "site1").replace("Sydney", "site2") + "[network]\nlatency = t.csv\n")
@@ -223,8 +230,9 @@ def sizes_and_latency_limits_apply():
     assert len({words.split("=")[-1] for _, node, words in plan("s.ini", "--set", "group.laptops.users.size=mixed") if words.startswith("put")}) > 5
     for options in [()] + [(*WHOLE, "--set", "group.laptops.nodes=3")] * HAS_WHOLE_NODES:
         doc = run("s.ini", *options, code=1)
-        assert {one["figure"]: one["met"] for one in doc["pass"]} == {"read_p95": True, "put_p95": False, "laptops.read_p95": False, "laptops.put_p95": True}
-        assert [one["value"] for one in doc["pass"]] == [values[f"{op}_p95_ms"] for values in (doc["values"], doc["groups"]["laptops"]["values"]) for op in ("read", "put")]
+        assert {one["figure"]: one["met"] for one in doc["pass"]} == {"read_p95": True, "put_p95": False, "laptops.read_p95": False, "laptops.put_p95": True,
+                                                                      "reads_found": True, "puts_ok": True, "laptops.reads_found": True, "laptops.puts_ok": True}
+        assert [one["value"] for one in doc["pass"][:4]] == [values[f"{op}_p95_ms"] for values in (doc["values"], doc["groups"]["laptops"]["values"]) for op in ("read", "put")]
 
 
 def errors_name_their_line_and_cause():
@@ -269,11 +277,89 @@ def a_sweep_logs_its_progress_and_appends_new_columns():
     scenario("[group servers]\nnodes = 2\n" + LAPTOPS, "1m")
     sweep = ("sweep", "s.ini", "--seeds", 1, "--set", "overlay.alpha=2,4", "--csv", "runs.csv")
     assert sim(*sweep).stderr.startswith("1 of 2 runs have finished, 0 failed\n") and "runs have finished" not in sim(*sweep, "-q").stderr
-    is_new = ["read latency p95" in name or "put latency p95" in name for name in read("runs.csv").splitlines()[0].split(",")]
-    assert is_new == sorted(is_new) and sum(is_new) >= 4
+    names = read("runs.csv").splitlines()[0].split(",")
+    ages = [2 if "acknowledged puts" in name else "read latency p95" in name or "put latency p95" in name for name in names]
+    assert ages == sorted(ages) and ages.count(1) >= 4 and ages.count(2) == 2
+    assert {row["servers: read latency p50 (ms)"] for row in csv.DictReader(read("runs.csv").splitlines())} == {""}
+    values = run("s.ini")["groups"]["servers"]["values"]
+    assert values["reads"] == values["read_p50_ms"] == values["read_p95_ms"] == 0
 
 
-for test in (unreadable_values_fail_the_run_although_they_expire, the_publisher_does_not_vouch_for_its_own_copy,
+def an_overload_at_the_end_loses_no_value():
+    scenario("[group servers]\nnodes = 3\nnetwork.up = 128kbit\nusers.put_every = 8s\n[group readers]\nnodes = 70\nnat.port_restricted = 100%\nusers.get_every = 1s\n", "90s")
+    for seed in "12":  # The overload also extends some reads beyond their timeout, so the exit code varies.
+        values = json.loads(subprocess.run([PROGRAM, "sim", "run", "s.ini", "--seed", seed, "--json"], capture_output=True, timeout=300).stdout)["values"]
+        assert values["lost"] == 0 < values["acknowledged"] and values["reads_found"] < values["reads"] * 0.9, values
+
+
+def a_latency_limit_implies_a_share_unless_the_scenario_sets_one():
+    scenario("[pass]\nput_p95 = 9s\n[group servers]\nnodes = 2\nregions.gone_at = 10s\nregions.gone_for = 1m\n" + LAPTOPS, "3m")
+    assert "puts_ok was not met" in (error := sim("run", "s.ini", code=1).stderr) and "at least 95, implied by the latency limit" in error
+    assert [one["figure"] for one in run("s.ini", "--set", "pass.puts_ok=10%")["pass"]] == ["puts_ok", "put_p95"]
+    waived = ("--set", "pass.puts_ok=0%", "--set", "group.laptops.pass.read_p95=9s", "--set", "group.laptops.pass.reads_found=0%")
+    pathlib.Path("shown.ini").write_text(sim("show", "s.ini", *waived).stdout)
+    assert [one["figure"] for one in run("shown.ini")["pass"]] == ["put_p95", "laptops.read_p95"]
+
+
+def an_interruption_starts_only_the_nodes_that_would_run():
+    def running(more):
+        sim("run", scenario(f"[churn]\nwarm_up = 1m\n[group a]\nnodes = 60\nchurn.session = exponential mean 5m\nchurn.offline = exponential mean 10m\n{more}", "10m"),
+            "--only-plan", "--record", "p.plan")
+        states = {line.split()[1]: " start " in line for line in read("p.plan").splitlines() if line[0].isdigit()}
+        return sum(states.values())
+    usual = running("")
+    for event in ("regions.gone_at = 8m\nregions.gone_for = 30s", "churn.restart_at = 8m\nchurn.restart_within = 1m", "[churn]\nrestart_at = 8m\nrestart_within = 1m"):
+        assert abs(running(event) - usual) <= 2 < usual < 40, (event, usual)
+    pathlib.Path("t.csv").write_text("stays,0,900\nleaves,0,40\nreturns,40,900\nlater,800,900\n")
+    entries = plan(scenario("nodes = 4\n[churn]\ntrace = t.csv\n[group a]\nnodes = 4\nregions.gone_for = 20s\n"))
+    assert len(times(entries, "start", range(4))) == 2 and min(times(entries, "start", range(4))) >= 50, entries
+
+
+def a_crashed_site_stays_off_for_the_verdict():
+    if not HAS_WHOLE_NODES:
+        return
+    scenario("[workload]\nprogram = space\narguments = 4\nsettle = 30s\n[group first]\nnodes = 2\nregions.cut_at = 10s\nregions.cut_for = 50s\n"
+             "churn.crash = 100%\nchurn.crash_at = 50s\n[group second]\nnodes = 1\n", "1m")
+    doc = run("s.ini", *WHOLE, "--record", "p.plan", code=1)
+    assert [failure["invariant"] for failure in doc["invariants"]["failures"]] == ["durable"] and doc["groups"]["first"]["churn"]["up"] == 0
+    assert json.loads(sim("replay", "p.plan", "--json", code=1).stdout)["trace_hash"] == doc["trace_hash"]
+    assert run("s.ini", *WHOLE, "--set", "group.first.regions.cut_for=1s")["groups"]["first"]["churn"]["up"] == 0
+    assert run("s.ini", *WHOLE, "--set", "group.second.churn.crash=100%", "--set", "workload.program=folder")["churn"]["up"] == 0
+    pathlib.Path("own.py").write_text("async def main(node, machine):\n    pass\nasync def finish(machines):\n"
+                                      "    machines[0].check('all', len([await machine.node.spaces() for machine in machines]) == 3)\n")
+    doc = run(scenario("[workload]\nprogram = own.py\n[group server]\nnodes = 1\nchurn.crash = 100%\nchurn.crash_at = 90%\n" + LAPTOPS, "1m"), *WHOLE,
+              "--set", "group.laptops.nodes=2", "--set", "group.laptops.users.put_every=20s")
+    assert doc["workload"]["checks"]["all"]["ok"] == 1 and doc["values"]["lost"] == doc["values"]["acknowledged"] > 0, doc
+    assert any("churn.crash had stopped were started again" in warning for warning in doc["warnings"])
+
+
+def warnings_are_stored_and_printed_once():
+    pathlib.Path("t.csv").write_text("")
+    for lines, warning in (("churn.crash = 1%", "less than one node"), ("[churn]\ncrash = 1%", "a crash has stopped no node"), ("[churn]\ntrace = t.csv", "lists no node"),
+                           ("regions.gone_at = 1m", "no effect without"), ("regions.gone_for = 1h", "[group a] regions.gone_for lasts beyond the measurement")):
+        scenario(f"[group a]\nnodes = 3\n{lines}\n[group b]\nnodes = 2\n", "1m")
+        with tempfile.TemporaryDirectory(dir=".") as study:
+            for done in sim("run", "s.ini"), sim("sweep", "s.ini", "--seeds", "1..2", "--out", study), sim("report", study):
+                assert (done.stdout + done.stderr).count(warning) == 1, done
+            for doc in run("s.ini"), json.loads(read(f"{study}/runs/1-2.json")):
+                assert sum(warning in text for text in doc["warnings"]) == 1, doc["warnings"]
+
+
+def a_report_draws_the_limit_and_marks_only_the_group_that_misses_it():
+    scenario("[group servers]\nnodes = 2\nusers.get_every = 10s\nusers.put_every = 10s\n" + LAPTOPS + "pass.reads_found = 99%\nregions.cut_for = 0s\n", "1m")
+    sim("sweep", "s.ini", "--set", "group.laptops.regions.cut_for=0s,20s", "--seeds", "1..2", "--out", "d", code=1)
+    sim("report", "d", code=1)
+    page = read("d/report.html")
+    assert re.search("<h3>([^<]*)", page)[1] == "successful reads (%)" and "failed" not in page.split("<header>")[1].split("</header>")[0]
+    plot = ElementTree.parse("d/plots/successful-reads-by-group.svg")
+    lines = [(line.find("{*}text").text, len(line.findall("{*}path[@class='failed']"))) for line in plot.findall("{*}g[@class]")]
+    assert lines == [("all nodes", 0), ("servers", 0), ("laptops", 1)], lines
+    assert "Required for laptops: at least 99%" in [text.text for text in plot.findall("{*}text")]
+
+
+for test in (an_overload_at_the_end_loses_no_value, a_latency_limit_implies_a_share_unless_the_scenario_sets_one,
+             an_interruption_starts_only_the_nodes_that_would_run, a_crashed_site_stays_off_for_the_verdict, warnings_are_stored_and_printed_once,
+             a_report_draws_the_limit_and_marks_only_the_group_that_misses_it, unreadable_values_fail_the_run_although_they_expire, the_publisher_does_not_vouch_for_its_own_copy,
              a_plan_that_ends_before_the_probes_still_fails, a_sweep_logs_its_progress_and_appends_new_columns,
              groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
              values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,

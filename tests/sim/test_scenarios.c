@@ -147,17 +147,55 @@ static void the_network_is_whole_again_after_a_crash_and_after_a_partition(void 
     }
 }
 
+static void run_options(struct gn_sim_report *r, const struct gn_sim_options *o)
+{
+    struct gn_sim *s = NULL;
+
+    assert_int_equal(gn_sim_new(&s, o), GN_OK);
+    assert_int_equal(gn_sim_run(s, GN_HOURS(400)), GN_OK);
+    gn_sim_report(s, r);
+    gn_sim_free(s);
+    sim_print_violations(o->scenario->name, o->seed, &r->claims);
+    assert_int_equal(r->claims.violated, 0);
+}
+
+#define NAT_NODES 150U
+
+/* The lookups of the nodes that have joined. The scenario `nat` also has nodes without UDP, whose lookups all fail. */
+struct joined_lookups {
+    bool has_joined[NAT_NODES];
+    uint64_t count, ok;
+};
+
+static void count_joined_lookup(void *ctx, const struct gn_observer_op *op)
+{
+    struct joined_lookups *l = ctx;
+    const bool is_ok = strcmp(op->result, "ok") == 0;
+
+    l->has_joined[op->place] |= is_ok && strcmp(op->name, "join") == 0;
+    if (l->has_joined[op->place] && strcmp(op->name, "lookup") == 0) {
+        l->count++;
+        l->ok += is_ok;
+    }
+}
+
 /* Seed 3 had a node behind a NAT that took the PING of an old acquaintance for that of a stranger, and became a server.
  */
 static void nodes_behind_nats_are_in_nobodys_table(void **state)
 {
+    struct joined_lookups joined = {0};
+    struct gn_sim_options o = {.scenario = gn_scenario_find("nat"),
+                               .nodes = NAT_NODES,
+                               .seed = 3,
+                               .duration = GN_MINUTES(40),
+                               .observer = {.ctx = &joined, .op = count_joined_lookup}};
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "nat", 150, 3, GN_MINUTES(40), GN_TESTBED_MODEL);
+    run_options(&r, &o);
     assert_int_equal(r.claims.violated, 0);
     assert_int_equal(r.values_lost, 0);
-    assert_true(r.lookups_judged > 500 && r.lookups_succeeded * 100U >= r.lookups_judged * 99U);
+    assert_true(joined.count > 500 && joined.ok * 100U >= joined.count * 99U);
 }
 
 /* A record ends by the clock of who made it, as in the program, so that no node is given one that has expired. */
@@ -179,18 +217,6 @@ static void clocks_that_are_days_off_are_no_fault_of_the_overlay(void **state)
         assert_int_equal(r.claims.violated, 0);
         assert_true(r.values_acknowledged > 0);
     }
-}
-
-static void run_options(struct gn_sim_report *r, const struct gn_sim_options *o)
-{
-    struct gn_sim *s = NULL;
-
-    assert_int_equal(gn_sim_new(&s, o), GN_OK);
-    assert_int_equal(gn_sim_run(s, GN_HOURS(400)), GN_OK);
-    gn_sim_report(s, r);
-    gn_sim_free(s);
-    sim_print_violations(o->scenario->name, o->seed, &r->claims);
-    assert_int_equal(r->claims.violated, 0);
 }
 
 static void a_short_run_with_churn_shows_what_a_long_one_shows(void **state)

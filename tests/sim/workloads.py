@@ -77,7 +77,7 @@ def a_burst_follows_its_settings():
     check(collections.Counter(row["node"] for row in puts) == {"0": 30, "1": 30}, "the writers share the puts, and survive a mass crash")
     check(most_concurrent([row for row in puts if row["node"] == "0"]) == 5, "a writer runs as many puts as `concurrency` allows")
     check(doc["churn"]["up"] == 13 and {row["result"] for row in puts} == {"ok"}, "the writers crash after their last put")
-    check(len(gets) == doc["values"]["reads"] == 90 + 60, "every read has one row")
+    check(len(gets) == doc["values"]["reads"] == 90 and len(rows("o.csv", "probe")) == 60, "every read and every probe has one row")
     check(run(path)["trace_hash"] == run(path, "--threads", "2")["trace_hash"] == doc["trace_hash"], "threads and CSV files do not change a run")
     sim("replay", "p.plan", "--operations", "again.csv")
     check(rows("again.csv") == rows("o.csv"), "a plan repeats a burst")

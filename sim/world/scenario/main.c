@@ -134,7 +134,7 @@ static void run_stop(const struct gn_plan_entry *e)
 {
     const bool is_crash = e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended;
     scheduler_cancel(&run.restarts[e->place]);
-    run.is_lost[e->place] |= e->args[0] == GN_CRASH_LASTING;
+    run.is_lost[e->place] |= e->args[GN_CRASH_LASTING] != 0;
     if (run.is_on[e->place]) {
         results_add_life(e->place, false);
         results_add_event(GN_WHOLE_STATE, e->place, is_crash ? "crash" : "shutdown", "");
