@@ -192,7 +192,7 @@ static void put_plots(FILE *file, const struct gn_study *s, const struct gn_plot
     const char *start = "<section id=\"plots\"><h2>Metrics</h2><div class=\"cards\">\n";
     size_t metrics[GN_PLOT_LINES_MAX];
 
-    for (size_t i = 0; i < plots_len + 2U * GN_CLI_SIM_FIGURES; i++) {
+    for (size_t i = 0; i < plots_len + (size_t)2 * GN_CLI_SIM_FIGURES; i++) {
         const struct gn_plot plot =
             i < plots_len
                 ? plots[i]

@@ -720,7 +720,7 @@ enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value)
 {
     struct gn_sim_value *v = &s->values[value];
 
-    if (v->probe_at != gn_testbed_now(s->testbed) || has_value_expired(s, v)) {
+    if (v->probe_at != gn_testbed_now(s->testbed) || !is_value_readable(s, v)) {
         return GN_OK;
     }
     const gn_time_us interval = time_until_expiry(s, v->expires_at) / (GN_SIM_PROBES + 2U);
@@ -754,7 +754,7 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
         if (is_value_readable(s, v)) {
             count_replicas(s, v);
         }
-        if (is_value_readable(s, v) && !v->lost) {
+        if (!v->lost) { /* A put that is still in flight has ended before the value's first probe. */
             start_probes(s, v, gn_time_min(GN_SIM_PROBE_INTERVAL * i / s->values_len, time_until_last_probes(s, v)));
         }
     }
@@ -812,6 +812,7 @@ static void judge_early_miss(struct gn_sim *s, struct gn_sim_value *v, const str
     }
     if (is_evidence && (v->probe_at == 0 || v->probed_from > gn_testbed_now(s->testbed))) {
         start_probes(s, v, 0);
+        count_miss(s, v);
     } else if (!has_server && v->probe_at == 0 && gn_sim_now(s) + until_last < s->head.work_end) {
         start_probes(s, v, until_last);
     }

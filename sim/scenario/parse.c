@@ -267,17 +267,17 @@ static bool parse_location(struct reader *r, uint32_t *out, struct gn_slice name
 /* Parses one region such as "Frankfurt 30%". On failure, returns false and may set r->cause. */
 static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
-    struct gn_slice share = {0};
     uint64_t percent = 0;
+    size_t at = piece.len;
 
-    for (struct gn_slice rest = piece, word; gn_text_word(&word, &rest);) {
-        share = word;
+    while (at > 0 && piece.data[at - 1U] != ' ' && piece.data[at - 1U] != '\t') {
+        at--;
     }
-    const struct gn_slice name =
-        gn_text_trim(gn_slice_of(piece.data, share.data ? (size_t)(share.data - piece.data) : 0));
-    if (name.len == 0) {
+    if (at == 0) {
         return false;
     }
+    const struct gn_slice name = gn_text_trim(gn_slice_of(piece.data, at)),
+                          share = gn_slice_of(piece.data + at, piece.len - at);
     if (find_city(name) == GN_CITIES) {
         (void)snprintf(r->cause, sizeof r->cause, "unknown city '%.*s'; ", (int)(name.len < 40 ? name.len : 40),
                        (const char *)name.data);

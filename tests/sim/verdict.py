@@ -79,12 +79,15 @@ def read_plan():
     return operations
 
 
-def collect_results(is_whole):
+def collect_results(doc, is_whole):
     """Returns the durations of the users' operations, by group and kind, with a flag for success."""
-    rows = {}
+    rows, stored, found = {}, set(), set()
     for row in csv.DictReader(pathlib.Path("o.csv").read_text().splitlines()):
         row["took"] = microseconds(row["duration_ms"], 1000)
         rows[microseconds(row["start_s"]), row["node"], row["operation"].removeprefix("dht.")] = row
+        if row["result"] == "ok" and row["operation"] in ("put", "probe"):
+            (stored if row["operation"] == "put" else found).add(row["item"])
+    assert is_whole or len(stored - found) <= doc["values"]["lost"] + doc["values"]["orphaned"], "a value counts as kept without a probe"
     first_value = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] == "ok"), default=NEVER)
     results = collections.defaultdict(list)
     for at, node, kind, life, group in read_plan():
@@ -131,7 +134,8 @@ def check_scenario(seed, is_whole):
     done = subprocess.run([PROGRAM, "sim", "run", "s.ini", "--seed", str(seed), "--json", "--record", "p.plan", "--operations", "o.csv"],
                           capture_output=True, text=True, timeout=300)
     assert done.stdout, done
-    doc, results = json.loads(done.stdout), collect_results(is_whole)
+    doc = json.loads(done.stdout)
+    results = collect_results(doc, is_whole)
     reported, expected = {one["figure"]: one for one in doc["pass"]}, {}
     for prefix in ["", *(name + "." for name in doc["groups"])]:
         for kind in SHARES:
