@@ -720,7 +720,8 @@ enum gn_err gn_sim_probe(struct gn_sim *s, uint32_t value)
 {
     struct gn_sim_value *v = &s->values[value];
 
-    if (v->probe_at != gn_testbed_now(s->testbed) || !is_value_readable(s, v)) {
+    /* The alarms of replaced probes still fire, and an alarm without a delay can fire slightly late. */
+    if (v->probe_at == 0 || v->probe_at > gn_testbed_now(s->testbed) || !is_value_readable(s, v)) {
         return GN_OK;
     }
     const gn_time_us interval = time_until_expiry(s, v->expires_at) / (GN_SIM_PROBES + 2U);
