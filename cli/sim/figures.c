@@ -135,6 +135,7 @@ static void print_other_lookups(const struct gn_sim_report *r)
     } others[] = {{r->lookups_judged - r->lookups_succeeded - r->lookups_failed, "found the wrong node"},
                   {r->lookups_failed, "found no node"},
                   {r->lookups_died, "not scored because the node stopped"},
+                  {r->lookups_alone, "not scored because the node was the only server"},
                   {r->lookups_unjoined, "not started during the node's first attempt to join"}};
     const char *before = "              ";
 
@@ -428,8 +429,8 @@ static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
     json_t *lookups = json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "wrong",
                                 (json_int_t)(r->lookups_judged - r->lookups_succeeded - r->lookups_failed), "failed",
                                 (json_int_t)r->lookups_failed, "node_died", (json_int_t)r->lookups_died, "node_slept",
-                                (json_int_t)0, "alone", (json_int_t)0, "not_joined", (json_int_t)r->lookups_unjoined,
-                                "warm_up", (json_int_t)r->lookups_early);
+                                (json_int_t)0, "alone", (json_int_t)r->lookups_alone, "not_joined",
+                                (json_int_t)r->lookups_unjoined, "warm_up", (json_int_t)r->lookups_early);
     json_t *values =
         json_pack("{s:I,s:I,s:I,s:I,s:I,s:f,s:f}", "reads_node_died", (json_int_t)r->gets_died, "puts_node_died",
                   (json_int_t)r->puts_died, "before_crash", (json_int_t)r->values_before_crash, "before_crash_lost",

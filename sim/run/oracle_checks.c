@@ -302,6 +302,11 @@ static bool is_alone(struct gn_sim *s, const struct gn_sim_op *op)
     return gn_id_is_zero(&op->nearest) && gn_id_is_zero(&nearest);
 }
 
+bool gn_sim_is_only_server(struct gn_sim *s, const struct gn_sim_op *op)
+{
+    return s->oracle.len == 1U && s->places[op->place].listed && is_alone(s, op);
+}
+
 bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     bool right = is_right(s, op, event);

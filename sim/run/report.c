@@ -68,6 +68,7 @@ static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
     out->lookups_exact = s->lookups_exact;
     out->lookups_failed = s->lookups_failed;
     out->lookups_died = s->lookups_died;
+    out->lookups_alone = s->lookups_alone;
     out->lookups_unjoined = s->lookups_unjoined;
     out->lookups_early = s->lookups_early;
     out->is_recovery_untested = !s->head.calm && s->head.recover != GN_TIME_NEVER && !s->is_recovery_checked;

@@ -96,11 +96,11 @@ struct gn_sim_report {
     uint64_t bytes_per_node; /* Peak memory of the whole simulation, divided by the number of nodes. */
     struct gn_sim_claims claims;
     /* Counts of lookups during the measurement. `lookups_judged` counts those whose result was checked. A lookup is
-     * not checked if its node stopped, or if the run ended first. A checked lookup that
+     * not checked if its node stopped or was the only server, or if the run ended first. A checked lookup that
      * neither succeeded nor failed returned the wrong node. */
     uint64_t lookups_started, lookups_succeeded, lookups_judged;
     uint64_t lookups_failed; /* Checked lookups that ended with an error, such as a timeout. */
-    uint64_t lookups_died;
+    uint64_t lookups_died, lookups_alone;
     uint64_t lookups_unjoined; /* Lookups that were skipped during their node's first attempt to join. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
     uint64_t lookups_exact;    /* Lookups that returned all 16 closest nodes. */

@@ -239,7 +239,7 @@ struct gn_sim {
     bool has_work_ended;
     enum gn_err err; /* First error inside a callback. gn_sim_run returns it after the step. */
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
-    uint64_t lookups_failed, lookups_died, lookups_unjoined, lookups_early, gets_died, puts_died;
+    uint64_t lookups_failed, lookups_died, lookups_alone, lookups_unjoined, lookups_early, gets_died, puts_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
     /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
      * that should exist. */
@@ -362,6 +362,8 @@ bool gn_sim_is_calm(const struct gn_sim *s);
 void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
 /* Keeps the duration of a lookup, a get or a put. Sets s->err if allocation fails, which ends the run. */
 void gn_sim_keep_time(struct gn_sim *s, const struct gn_sim_op *op, gn_time_us elapsed);
+/* Returns true if a lookup has no node to find, because its own node is the only server that is running. */
+bool gn_sim_is_only_server(struct gn_sim *s, const struct gn_sim_op *op);
 /* Scores a finished lookup, and returns true if it found the closest node. */
 bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 

@@ -235,7 +235,10 @@ static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_e
         op->on_joined(s, op->place, event->err);
         break;
     case GN_SIM_OP_LOOKUP:
-        if (!gn_sim_judge(s, op, event) && event->err == GN_OK) {
+        if (gn_sim_is_only_server(s, op)) {
+            result = "not scored";
+            s->lookups_alone += op->counted;
+        } else if (!gn_sim_judge(s, op, event) && event->err == GN_OK) {
             result = "wrong node";
         }
         break;

@@ -87,6 +87,15 @@ def a_network_without_servers_fails():
         assert not run("s.ini", "--set", "group.servers.nodes=0", "--set", f"group.laptops.nodes={laptops}", code=1)["pass"][0]["met"]
 
 
+def only_the_lookups_of_the_only_server_are_not_scored():
+    scenario("[users]\nlookup_every = 10s\n[pass]\nlookups_right = 100%\n[group server]\nnodes = 1\n[group second]\nnodes = 0\nregions.cut_for = 0s\n"
+             "[group laptops]\nnodes = 4\nnat.port_restricted = 100%\n", "1m")
+    assert run("s.ini")["lookups"]["alone"] > 0
+    for changes in ("group.server.nodes=0",), ("group.second.nodes=1", "group.second.regions.cut_for=20s"):
+        lookups = run("s.ini", *(word for change in changes for word in ("--set", change)), code=1)["lookups"]
+        assert lookups["alone"] == 0 < lookups["failed"], lookups
+
+
 def bad_links_and_outages_lose_no_stored_value():
     sensors = "[group sensors]\nnodes = 20\nnat.port_restricted = 100%\nnetwork.burst_gap = 1m\nnetwork.burst_length = 1m\nnetwork.burst_loss = 100%\nusers.get_every = 10s\n"
     scenario("[group servers]\nnodes = 3\nusers.put_every = 20s\n" + sensors)
@@ -361,7 +370,8 @@ for test in (an_overload_at_the_end_loses_no_value, a_latency_limit_implies_a_sh
              an_interruption_starts_only_the_nodes_that_would_run, a_crashed_site_stays_off_for_the_verdict, warnings_are_stored_and_printed_once,
              a_report_draws_the_limit_and_marks_only_the_group_that_misses_it, unreadable_values_fail_the_run_although_they_expire, the_publisher_does_not_vouch_for_its_own_copy,
              a_plan_that_ends_before_the_probes_still_fails, a_sweep_logs_its_progress_and_appends_new_columns,
-             groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails, bad_links_and_outages_lose_no_stored_value,
+             groups_determine_the_size_unless_the_scenario_has_one, a_network_without_servers_fails,
+             only_the_lookups_of_the_only_server_are_not_scored, bad_links_and_outages_lose_no_stored_value,
              values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,
              an_own_rate_inherits_only_stated_churn, hostile_nodes_are_not_behind_nat, events_hit_only_their_group,
              a_place_determines_the_latency_and_the_region, events_are_replayed_printed_and_sharded, the_shrinker_keeps_the_cut_that_causes_a_failure,

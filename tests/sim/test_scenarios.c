@@ -293,8 +293,8 @@ static void fewer_replicas_and_fewer_queries_at_once_cost_less(void **state)
     assert_true(few.traffic_bytes_per_node_s * 4U < usual.traffic_bytes_per_node_s * 3U);
 }
 
-/* One of two nodes crashes: the other node's lookup then fails for its user, but violates no invariant. */
-static void a_lone_survivor_violates_no_invariant(void **state)
+/* One of two nodes crashes: what the other one looks up afterwards cannot be found, and that is no fault. */
+static void a_lone_survivor_is_not_judged(void **state)
 {
     struct gn_plan_entry entries[] = {{.at = 0, .place = 0, .act = GN_ACTION_START},
                                       {.at = 0, .place = 1, .act = GN_ACTION_START},
@@ -310,9 +310,8 @@ static void a_lone_survivor_violates_no_invariant(void **state)
     (void)state;
     plan.head.work_end = plan.head.end;
     run_options(&r, &o);
-    assert_int_equal(r.claims.violated, 0);
-    assert_int_equal(r.lookups_judged, 1);
-    assert_int_equal(r.lookups_failed, 1);
+    assert_int_equal(r.lookups_alone, 1);
+    assert_int_equal(r.lookups_judged, 0);
 }
 
 static void sizes_outside_of_the_limits_are_refused(void **state)
@@ -363,7 +362,7 @@ int main(void)
         cmocka_unit_test(a_grown_network_has_its_usual_traffic_from_the_beginning),
         cmocka_unit_test(a_region_may_be_gone_or_cut_off_and_alive),
         cmocka_unit_test(fewer_replicas_and_fewer_queries_at_once_cost_less),
-        cmocka_unit_test(a_lone_survivor_violates_no_invariant),
+        cmocka_unit_test(a_lone_survivor_is_not_judged),
         cmocka_unit_test(sizes_outside_of_the_limits_are_refused),
         cmocka_unit_test(a_memory_limit_ends_the_run_cleanly),
     };

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -89,6 +90,7 @@ def collect_results(doc, is_whole):
             (stored if row["operation"] == "put" else found).add(row["item"])
     assert is_whole or len(stored - found) <= doc["values"]["lost"] + doc["values"]["orphaned"], "a value counts as kept without a probe"
     first_value = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] == "ok"), default=NEVER)
+    behind_nat = re.findall(r"\[group (\w+)]\nnodes = \d+\nnat.port_restricted = 100%", pathlib.Path("s.ini").read_text())
     results = collections.defaultdict(list)
     for at, node, kind, life, group in read_plan():
         row, join = rows.get((at, node, kind)), rows.get((life["start"], node, "join"))
@@ -103,6 +105,10 @@ def collect_results(doc, is_whole):
         if row["result"] == "node stopped":
             assert life["stop"] == at + row["took"], row
             seen["stopped"] += 1
+            continue
+        if row["result"] == "not scored":
+            assert kind == "lookup" and group not in behind_nat, row
+            seen["only server"] += 1
             continue
         seen["after a failed join"] += bool(join and join["result"] != "ok" and row["result"] != "ok")
         for prefix in "", group + ".":
@@ -158,5 +164,5 @@ with tempfile.TemporaryDirectory(prefix="gn-verdict-") as folder:
         except (AssertionError, KeyError):
             print(f"seed {seed}:\n{pathlib.Path('s.ini').read_text()}", file=sys.stderr)
             raise
-assert all(seen[what] > 0 for what in ("passed", "failed", "stopped", "after a failed join")), seen
+assert all(seen[what] > 0 for what in ("passed", "failed", "stopped", "only server", "after a failed join")), seen
 print(f"ok      {dict(seen)}")

@@ -277,8 +277,8 @@ function whatBroke() {
 }
 
 // Describes the lookups that are not included in the success rate.
-function others({ node_died: died, not_joined: unjoined }) {
-  const named = [[died, "whose node stopped"], [unjoined, "whose node was making its first attempt to join"]];
+function others({ node_died: died, alone, not_joined: unjoined }) {
+  const named = [[died, "whose node stopped"], [alone, "whose node was the only server"], [unjoined, "whose node was making its first attempt to join"]];
   const some = named.filter(([n]) => n > 0).map(([n, what]) => `${count(n)} ${what}`);
   return some.length > 0 ? `; not counted: ${some.join(", ")}` : "";
 }
