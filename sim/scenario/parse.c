@@ -1153,6 +1153,38 @@ static enum gn_err read_group(const struct reader *scenario, struct gn_scenario_
     return GN_OK;
 }
 
+static bool has_criterion(const struct gn_scenario_pass *p)
+{
+    return (p->lookups_right | p->reads_found | p->puts_ok | p->values_kept | p->reads_fresh | p->operations_ok |
+            p->lookup_p50 | p->lookup_p95 | p->read_p95 | p->put_p95 | p->operation_p95 | p->traffic) != 0;
+}
+
+/* Groups that cannot form a network get additional nodes, unless those nodes could make a criterion pass. */
+static enum gn_err report_small_groups(const struct reader *r, const struct gn_scenario_changes *changes, uint32_t sum)
+{
+    const struct gn_scenario *s = r->s;
+    bool has_criteria = has_criterion(&s->pass);
+    struct gn_text_error warning;
+
+    for (uint32_t i = 0; i < s->groups_len; i++) {
+        has_criteria |= has_criterion(&s->groups[i].pass);
+    }
+    if (has_criteria) {
+        return gn_text_fail(r->e, GN_E_INVALID, s->groups[0].line,
+                            "the groups are too small to test the [pass] criteria: expected at least %" PRIu32
+                            " nodes in total, got %" PRIu32,
+                            gn_sim_nodes_min(s), sum);
+    }
+    if (changes->warn) {
+        (void)gn_text_fail(&warning, GN_E_INVALID, s->groups[0].line,
+                           "a run needs at least %" PRIu32 " nodes, and the groups have %" PRIu32
+                           ", so the rest is added as the group '" GN_SCENARIO_OTHER "'",
+                           gn_sim_nodes_min(s), sum);
+        changes->warn(changes->ctx, &warning);
+    }
+    return GN_OK;
+}
+
 /* Derives the size of a scenario that does not state its size. An inherited size, and the default size to which
  * percentages refer, can only grow. */
 static enum gn_err fit_size_to_groups(const struct reader *r, const struct gn_scenario_changes *changes)
@@ -1165,15 +1197,11 @@ static enum gn_err fit_size_to_groups(const struct reader *r, const struct gn_sc
         sum += s->groups[i].nodes;
         can_shrink &= s->groups[i].nodes_ppm == 0;
     }
-    if (can_shrink && sum < gn_sim_nodes_min(s) && !changes->overrides_nodes && !s->trace_file[0]) {
-        return gn_text_fail(r->e, GN_E_INVALID, s->groups[0].line,
-                            "the groups are too small: expected at least %" PRIu32 " nodes in total, got %" PRIu32,
-                            gn_sim_nodes_min(s), sum);
-    }
     if (sum <= GN_TESTBED_PLACES_MAX) {
         s->nodes = (uint32_t)gn_max(sum, can_shrink ? gn_sim_nodes_min(s) : s->nodes);
     }
-    return GN_OK;
+    const bool is_too_small = can_shrink && sum < gn_sim_nodes_min(s) && !changes->overrides_nodes && !s->trace_file[0];
+    return is_too_small ? report_small_groups(r, changes, sum) : GN_OK;
 }
 
 static enum gn_err read_groups(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)

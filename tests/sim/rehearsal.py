@@ -75,6 +75,9 @@ def groups_determine_the_size_unless_the_scenario_has_one():
     assert small["nodes"] == 2 and list(small["groups"]) == ["a"] and not small["warnings"]
     assert run("s.ini", "--nodes", 25)["groups"]["other"]["nodes"] == 23
     assert "s.ini:8: the groups are too small" in sim("run", "s.ini", "--set", "group.a.nodes=1", code=1).stderr
+    single = run(scenario("[group a]\nnodes = 1\n"))
+    assert single["groups"]["other"]["nodes"] == 1 and "a run needs at least 2 nodes" in single["warnings"][0]
+    assert "too small" in sim("run", "s.ini", "--set", "group.a.pass.traffic=1000", code=1).stderr
     assert "from 20" in sim("run", scenario("nodes = 19\n"), code=1).stderr
     pathlib.Path("t.csv").write_text("a,0,50\n")
     assert run(scenario("[churn]\ntrace = t.csv\n[group a]\nnodes = 2\n"))["nodes"] == 20
