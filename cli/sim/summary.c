@@ -472,7 +472,8 @@ static int save_plots(const struct gn_summary_files *f, const struct gn_study *s
     for (size_t y = 0; code < 0 && y < gn_study_metrics(s); y++) {
         size_t lines[GN_PLOT_LINES_MAX];
         const bool has_metric = gn_study_has(s, y);
-        const bool has_groups = y < GN_CLI_SIM_FIGURES && gn_plot_list_lines(lines, s, y) > 1U;
+        const bool has_groups =
+            y < GN_CLI_SIM_FIGURES && gn_plot_list_lines(lines, s, y) > 0 && lines[0] >= GN_CLI_SIM_FIGURES;
         if (has_metric || f->in_study_folder) {
             code = save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING}, !has_metric);
         }

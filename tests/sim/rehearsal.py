@@ -96,7 +96,7 @@ def only_the_lookups_of_the_only_server_are_not_scored():
     assert run("s.ini")["lookups"]["alone"] > 0
     for changes in ("group.server.nodes=0",), ("group.second.nodes=1", "group.second.regions.cut_for=20s"):
         lookups = run("s.ini", *(word for change in changes for word in ("--set", change)), code=1)["lookups"]
-        assert lookups["alone"] == 0 < lookups["failed"], lookups
+        assert lookups["alone"] == 0 and lookups["succeeded"] < lookups["judged"], lookups
 
 
 def bad_links_and_outages_lose_no_stored_value():
@@ -274,6 +274,7 @@ def a_sweep_starts_with_its_answer():
     assert "<h3>stale reads" not in page and "<h3>invariants" not in page and "<th>invariants violated<td>0" in page
     plot = ElementTree.parse("d/plots/traffic-per-node-by-group.svg")
     assert {"servers", "laptops", "all nodes"} <= {text.text for text in plot.findall(".//{*}text")} and len(plot.findall(".//{*}circle")) == 6
+    assert "laptops" in read("d/plots/successful-reads-by-group.svg") and not os.path.exists("d/plots/memory-per-node-by-group.svg")
     os.remove("d/runs/3-2.json")
     answer = sim("report", "d", code=1).stdout
     assert answer.startswith("The scenario passes in all 2 seeds with group.servers.nodes = 2. Some runs are missing.") and re.search("complete run +missing +1 of 2", answer)
