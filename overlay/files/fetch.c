@@ -1556,6 +1556,8 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
 static bool wants_providers(const struct gn_fetch *f)
 {
     uint32_t usable = 0;
+    if (f->has_paged && f->page_at == GN_TIME_NEVER)
+        return false; /* No search can start while a page is in flight, so the search keeps its turn. */
     for (uint32_t i = 0; i < f->providers_len; i++)
         usable += f->providers[i].state != GN_FETCH_P_FREE && f->providers[i].state != GN_FETCH_P_DROPPED;
     return usable < (f->in_swarm ? PROVIDERS_ENOUGH_SWARM : PROVIDERS_ENOUGH);

@@ -287,6 +287,21 @@ static void repeated_dials_of_departed_providers_make_room_for_a_page(void **sta
     assert_int_equal(act.type, GN_FETCH_PAGE);
 }
 
+static void a_search_that_is_due_during_a_slow_page_precedes_the_next_page(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    gn_fetch_allow_page(f, 0);
+    assert_true(next_act(GN_FETCH_SEARCH, &act));
+    now += GN_SECONDS(2);
+    assert_true(gn_fetch_next(f, &act, now) && act.type == GN_FETCH_PAGE);
+    now += GN_SECONDS(9);
+    assert_false(gn_fetch_next(f, &act, now)); /* The caller would ignore a search now. */
+    assert_true(gn_fetch_deadline(f) > now);
+    gn_fetch_allow_page(f, 0);
+    assert_true(gn_fetch_next(f, &act, now) && act.type == GN_FETCH_SEARCH);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -298,6 +313,7 @@ int main(void)
         T(a_table_of_departed_providers_searches_again_and_dials_a_new_provider_first),
         T(pages_replace_the_providers_that_have_refused_unless_their_data_may_follow),
         T(a_transfer_with_a_source_asks_for_no_page),
+        T(a_search_that_is_due_during_a_slow_page_precedes_the_next_page),
         T(repeated_dials_of_departed_providers_make_room_for_a_page),
         T(the_last_provider_keeps_its_stream_through_a_long_silence),
         T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
