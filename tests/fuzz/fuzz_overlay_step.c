@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "overlay/msg/msg.h"
-#include "overlay/msg/record.h"
+#include "overlay/msg/withdrawal.h"
 #include "overlay/overlay.h"
 
 #define ASKED_MAX 64U
@@ -216,7 +216,9 @@ static size_t make_reply(struct world *w, uint8_t *body, size_t cap, uint64_t tx
         record.target = some_id(w);
         if (record.kind != GN_RECORD_PROVIDER) {
             record.value = take(w, u8(w) % 64U);
-        } else if (record.seq > 0) { /* A record without addresses is a withdrawal. */
+        } else if (record.seq == 1) {
+            gn_withdrawal_mark(&record);
+        } else if (record.seq > 0) {
             record.addrs[record.addrs_len++] = (struct gn_addr){.family = GN_ADDR_V4, .ip = {192, 0, 2, 1}, .port = 1};
         }
         if (gn_record_sign(&record, values, &value_len, 512, &crypto) == GN_OK) {

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "overlay/kad/server/server.h"
-#include "overlay/msg/record.h"
+#include "overlay/msg/withdrawal.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/fuzz.h"
 #include "tests/support/fuzz_seeds.h"
@@ -198,9 +198,12 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
                               .owner = identity.id,
                               .expiry = FIRST_WALL + 120U,
                               .addrs = {{.ip = {192, 0, 2, 1}, .port = 1, .family = GN_ADDR_V4}},
-                              .addrs_len = 1U - withdraws};
+                              .addrs_len = 1};
         size_t len = 0;
 
+        if (withdraws) {
+            gn_withdrawal_mark(&r);
+        }
         GN_CHECK(gn_record_sign(&r, bytes, &len, sizeof bytes, &crypto) == GN_OK);
         put_seed_query(&(struct gn_msg_query){.method = GN_MSG_ADD_PROVIDER, .record = gn_slice_of(bytes, len)}, 3);
         put_seed_query(&(struct gn_msg_query){.method = GN_MSG_GET_PROVIDERS, .has_position = true}, 1);

@@ -48,7 +48,7 @@ static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice 
         return false;
     }
     struct gn_op_provider *p = provider_entry(k, op, &r.owner);
-    if (!p || p->expiry >= r.expiry || gn_withdrawal_is(&r, k->wall)) {
+    if (!p || p->expiry >= r.expiry || gn_withdrawal_is(&r)) {
         return true; /* Skip the record before the expensive signature check. */
     }
     enum gn_err err = gn_record_verify(&r, k->env->crypto, k->wall);

@@ -101,6 +101,7 @@ static enum gn_err withdrawal_prepare(struct gn_kad *k, struct gn_op *op)
     if (gn_publish_owns(k->publish, op->kind, &op->target)) {
         return GN_E_EXISTS;
     }
+    gn_withdrawal_mark(&r);
     const enum gn_err err = gn_record_sign(&r, bytes, &len, sizeof bytes, k->env->crypto);
     return err == GN_OK ? gn_op_set_record(k, op, gn_slice_of(bytes, len)) : err;
 }

@@ -107,9 +107,7 @@ static bool is_servable(const struct gn_server *s, const struct gn_store_entry *
     if (e->expires_at <= wall) {
         return false;
     }
-    /* Anyone could later pass this node's record without addresses off as a withdrawal. */
-    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK &&
-                         record.expiry > wall && (record.kind != GN_RECORD_PROVIDER || record.addrs_len > 0));
+    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK && record.expiry > wall);
 }
 
 /* Returns the record as other nodes get it, or an empty slice on failure. The expiry of this node's own immutable

@@ -252,7 +252,7 @@ static enum gn_err admit_put(struct gn_server_writes *s, struct gn_outbox *box, 
     w->entry.expires_at = gn_record_expiry(record, offer->writer->wall);
     if (record->kind == GN_RECORD_PROVIDER) {
         w->entry.sub = record->owner;
-        w->withdraws = gn_withdrawal_is(record, offer->writer->wall);
+        w->withdraws = gn_withdrawal_is(record);
     }
     if (key_is_busy(s, w)) {
         return GN_OK;

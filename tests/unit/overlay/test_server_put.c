@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/msg/withdrawal.h"
 #include "tests/unit/overlay/server_world.h"
 
 /* ---- PUT ---- */
@@ -631,11 +632,12 @@ static void more_providers_per_key_than_can_be_counted_are_not_promised(void **s
     end(&w);
 }
 
-static void sign_without_addresses(struct test_record *t, const struct test_peer *signer, const struct gn_id *owner,
-                                   gn_wall_s expiry)
+static void sign_withdrawal(struct test_record *t, const struct test_peer *signer, const struct gn_id *owner,
+                            gn_wall_s expiry)
 {
     struct gn_record r = {.kind = GN_RECORD_PROVIDER, .target = test_id(9), .owner = *owner, .expiry = expiry};
 
+    gn_withdrawal_mark(&r);
     test_record_finish(t, &r, signer);
 }
 
@@ -651,14 +653,14 @@ static void a_withdrawal_deletes_only_an_earlier_record_of_its_signer(void **sta
     test_peer_init(&other, 2);
     test_provider(&announcement, &w.peer, &content, TEST_WALL + GN_RECORD_TTL_PROVIDER);
     assert_int_equal(put(&w, &announcement), GN_MSG_OK);
-    sign_without_addresses(&withdrawal, &other, &w.peer.identity.id, TEST_WALL + 121);
+    sign_withdrawal(&withdrawal, &other, &w.peer.identity.id, TEST_WALL + 121);
     assert_int_equal(put(&w, &withdrawal), GN_MSG_REFUSED);
-    sign_without_addresses(&withdrawal, &other, &other.identity.id, TEST_WALL + 121);
+    sign_withdrawal(&withdrawal, &other, &other.identity.id, TEST_WALL + 121);
     assert_int_equal(put(&w, &withdrawal), GN_MSG_OK);
-    sign_without_addresses(&withdrawal, &w.peer, &w.peer.identity.id, TEST_WALL + 120);
+    sign_withdrawal(&withdrawal, &w.peer, &w.peer.identity.id, TEST_WALL + 120);
     assert_int_equal(put(&w, &withdrawal), GN_MSG_STALE);
     assert_int_equal(w.store.len, 1);
-    sign_without_addresses(&withdrawal, &w.peer, &w.peer.identity.id, TEST_WALL + 121);
+    sign_withdrawal(&withdrawal, &w.peer, &w.peer.identity.id, TEST_WALL + 121);
     struct gn_msg_query q = write_of(&w, &withdrawal);
     assert_int_equal(send(&w, &q), GN_OK);
     run_store(&w);
@@ -666,22 +668,21 @@ static void a_withdrawal_deletes_only_an_earlier_record_of_its_signer(void **sta
     end(&w);
 }
 
-static void an_own_record_without_addresses_is_not_served(void **state)
+/* A server signs and serves such a record before it knows its addresses. */
+static void a_replayed_record_without_addresses_withdraws_nothing(void **state)
 {
     struct world w;
-    struct test_record own;
+    struct test_record announcement, replayed;
 
     (void)state;
     begin(&w);
-    sign_without_addresses(&own, &w.peer, &w.peer.identity.id, TEST_WALL + GN_RECORD_TTL_PROVIDER);
-    fake_store_put(&w.store, &(struct gn_store_entry){.kind = GN_RECORD_PROVIDER,
-                                                      .owned = true,
-                                                      .target = own.r.target,
-                                                      .sub = w.peer.identity.id,
-                                                      .expires_at = UINT64_MAX,
-                                                      .record = test_record_slice(&own)});
-    assert_int_equal(ask(&w, &(struct gn_msg_query){.method = GN_MSG_GET_PROVIDERS, .target = own.r.target}),
-                     GN_MSG_NOT_FOUND);
+    struct gn_record r = {
+        .kind = GN_RECORD_PROVIDER, .target = test_id(9), .owner = w.peer.identity.id, .expiry = TEST_WALL + 121};
+    test_provider(&announcement, &w.peer, &r.target, TEST_WALL + GN_RECORD_TTL_PROVIDER);
+    assert_int_equal(put(&w, &announcement), GN_MSG_OK);
+    test_record_finish(&replayed, &r, &w.peer);
+    assert_int_equal(put(&w, &replayed), GN_MSG_STALE);
+    assert_int_equal(w.store.len, 1);
     end(&w);
 }
 
@@ -707,7 +708,7 @@ int main(void)
         cmocka_unit_test(private_writers_have_no_quota_of_keys_when_the_network_is_private),
         cmocka_unit_test(one_network_does_not_fill_the_store),
         cmocka_unit_test(a_withdrawal_deletes_only_an_earlier_record_of_its_signer),
-        cmocka_unit_test(an_own_record_without_addresses_is_not_served),
+        cmocka_unit_test(a_replayed_record_without_addresses_withdraws_nothing),
         cmocka_unit_test(many_providers_are_kept_but_not_too_many),
         cmocka_unit_test(one_network_does_not_keep_other_providers_out),
         cmocka_unit_test(eight_networks_do_not_keep_other_providers_out),
