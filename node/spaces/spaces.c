@@ -472,7 +472,8 @@ void gn_spaces_watch_keys(struct gn_spaces *s, struct gn_api_call *call, const s
 
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change)
 {
-    gn_announce_own(s->announce, change);
+    if (s)
+        gn_announce_own(s->announce, change);
 }
 
 /* ---- Topics ---- */

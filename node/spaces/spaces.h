@@ -101,7 +101,7 @@ size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, boo
 
 /* Reports a change in the node's own space to the watches on that space. That space consists of DHT records and
  * has no replica, so the module that writes it must call this function. `change` is borrowed, and its `at_ms` and
- * `cursor` fields are ignored. */
+ * `cursor` fields are ignored. `s` is NULL for a node without spaces, which has no watches. */
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change);
 
 /* Finishes `call` with a struct gn_api_spaces that describes all of this node's spaces. */
