@@ -529,7 +529,7 @@ static bool node_has_capacity(const struct gn_bridges *all, bool inbound, size_t
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound)
 {
     const size_t per_peer = GN_BRIDGES_PER_PEER + (inbound ? INBOUND_SLACK : 0);
-    const size_t node_reserve = gn_min(GN_BRIDGES_RESERVE, all->max / 8U);
+    const size_t node_reserve = (size_t)gn_min(GN_BRIDGES_RESERVE, all->max / 8U);
     size_t same_peer = 0, same_service = 0, all_callers = 0, opening = 0;
     if (!node_has_capacity(all, inbound, node_reserve))
         return false;
