@@ -3,12 +3,15 @@
 # If GN_QUIC_SOURCES is set, ngtcp2 and nghttp3 are compiled from that folder into the library gn_quic_library. Otherwise,
 # the system's libraries are used. CMake never downloads anything.
 
-set(GN_QUIC_SOURCES "" CACHE PATH "The folder of scripts/quic_sources.sh. If empty, the system's ngtcp2 and nghttp3 are used")
-
 if(NOT GN_NODE)
     gn_third(gn_quic)
     gn_third(gn_nghttp3)
-elseif(NOT GN_QUIC_SOURCES)
+    target_link_libraries(gn_quic INTERFACE gn_gnutls)
+    return()
+endif()
+
+set(GN_QUIC_SOURCES "" CACHE PATH "The folder of scripts/quic_sources.sh. If empty, the system's ngtcp2 and nghttp3 are used")
+if(NOT GN_QUIC_SOURCES)
     gn_third(gn_quic libngtcp2>=0.12.1 libngtcp2_crypto_gnutls>=0.12.1)
     if(GN_HTTP3)
         gn_third(gn_nghttp3 libnghttp3>=0.8)
