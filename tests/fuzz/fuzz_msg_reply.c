@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "overlay/msg/msg.h"
+#include "overlay/msg/pack.h"
 #include "tests/support/fuzz.h"
 #include "tests/support/fuzz_seeds.h"
 
@@ -29,6 +30,18 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     return 0;
 }
 
+/* Compares a reply with its new encoding of the same length. The decoder ignores the flags that it does not know. */
+static bool has_same_encoding(const struct gn_msg_reply *r, const uint8_t *data, size_t size)
+{
+    if (!r->has_position && !r->from_newcomer && !r->from_relay)
+        return memcmp(first, data, size) == 0;
+    const size_t at = size - 1U - (r->has_position ? gn_pack_uint_size(r->position) : 0U);
+    const unsigned known_flags = data[at] <= INT8_MAX ? data[at] & 3U : 0U;
+
+    return memcmp(first, data, at) == 0 && first[at] == known_flags &&
+           memcmp(first + at + 1U, data + at + 1U, size - at - 1U) == 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct gn_msg_reply zero;
@@ -42,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(r.contacts_len <= GN_MSG_CONTACTS_MAX && r.values_len <= GN_MSG_VALUES_MAX);
     GN_CHECK(gn_msg_reply_encode(first, &first_len, sizeof(first), &r) == GN_OK);
     GN_CHECK(gn_msg_reply_size(&r) == first_len);
-    GN_CHECK(first_len <= size && (first_len < size || memcmp(first, data, size) == 0));
+    GN_CHECK(first_len <= size && (first_len < size || has_same_encoding(&r, data, size)));
     GN_CHECK(gn_msg_reply_decode(&again, gn_slice_of(first, first_len)) == GN_OK);
     GN_CHECK(gn_msg_reply_encode(second, &second_len, sizeof(second), &again) == GN_OK);
     GN_CHECK(second_len == first_len && memcmp(first, second, first_len) == 0);
