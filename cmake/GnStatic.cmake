@@ -24,11 +24,6 @@ string(REGEX MATCHALL "p11_kit_[a-z0-9_]+" pkcs11 "${symbols}")
 list(REMOVE_DUPLICATES pkcs11)
 list(TRANSFORM pkcs11 REPLACE ".+" "LINKER:--defsym=\\0=gn_static_no_pkcs11")
 
-# GnuTLS has only weak references to the thread functions, and silently omits its locks unless those functions are linked.
-string(REGEX MATCHALL "(pthread|thrd)_[a-z_]+" threads "${symbols}")
-list(REMOVE_DUPLICATES threads)
-list(TRANSFORM threads PREPEND "LINKER:--undefined=")
-
 # The folders are linked as files, because their targets would add the shared libraries.
 list(TRANSFORM GN_FOLDERS REPLACE ".+" "$<TARGET_FILE:gn_\\0>" OUTPUT_VARIABLE folders)
 list(REVERSE folders)
@@ -43,6 +38,6 @@ target_link_libraries(ghostnet-static PRIVATE gn_flags ${folders} $<TARGET_FILE:
 # With -B, the compiler prefers these archives and startup files to those of the build machine. CMake must not add -pie.
 set_property(TARGET ghostnet-static PROPERTY POSITION_INDEPENDENT_CODE)
 target_compile_options(ghostnet-static PRIVATE -fPIE)
-target_link_options(ghostnet-static PRIVATE -static-pie -B${archives} ${pkcs11} ${threads}
+target_link_options(ghostnet-static PRIVATE -static-pie -B${archives} ${pkcs11}
     LINKER:--gc-sections,-Map=ghostnet-static.map)
 gn_link_options_if_supported(ghostnet-static PRIVATE -Wl,-z,pack-relative-relocs) # This option saves 350 kB on amd64.

@@ -56,9 +56,10 @@ def the_files_are_small_hardened_and_described() -> str:
         check(bytes(SOURCE) + b"/build" not in program.read_bytes(), f"{program.name} contains the build's path")
         elf = run("readelf", "-Wlds", SOURCE / f"build/static-{program.name[-5:]}/ghostnet-static")
         check("INTERP " not in elf and "(NEEDED)" not in elf, f"{program.name} is not static")
-        # GnuTLS uses locks only if pthread_mutexattr_gettype is defined.
-        for pattern in ("GNU_RELRO", r"GNU_STACK.* RW +0x", "NOW PIE", "__stack_chk_fail", "__snprintf_chk",
-                        r"\d pthread_mutexattr_gettype"):
+        # With weak references to the thread functions, a static GnuTLS would silently omit its locks.
+        references = run("nm", "-u", *SOURCE.glob(f"build/sysroot/{program.name[-5:]}-trixie/usr/lib/*/libgnutls.a"))
+        check(" U pthread_mutex_lock" in references and " w pthread_" not in references, "GnuTLS may run without locks")
+        for pattern in ("GNU_RELRO", r"GNU_STACK.* RW +0x", "NOW PIE", "__stack_chk_fail", "__snprintf_chk"):
             check(re.search(pattern, elf), f"{program.name} lacks {pattern}")
         names = {package["name"] for package in json.loads(Path(f"{program}.spdx.json").read_text())["packages"]}
         check(names >= {"libc6-dev", "libgnutls28-dev", "libqrencode-dev", "libunistring-dev", "ngtcp2", "nghttp3"}, f"the bill has only {names}")
