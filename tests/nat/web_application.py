@@ -106,6 +106,15 @@ def two_machines(python_bin):
                     machine.switch_off()
 
 
+def has_ended(pid):
+    """A zombie's other threads can still hold its sockets."""
+    try:
+        status = pathlib.Path(f"/proc/{pid}/status").read_text()
+        return "\nState:\tZ" in status and "\nThreads:\t1\n" in status
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 def reload(machine, command, is_serving):
     node, workers, began = machine.node_pid(), machine.workers(), time.monotonic()
     machine.run(command)
@@ -187,7 +196,7 @@ def djangos_users_stay_logged_in_through_a_reload_a_crash_and_the_loss_of_each_m
         for off, on in (web1, web2), (web2, web1):
             wait_for_sync()
             os.kill(killed := off.node_pid(), signal.SIGKILL)
-            wait_for("the node's death", lambda: not off.run("ghostnet kv space list --data-dir data", False))
+            wait_for("the node's death", lambda: has_ended(killed))  # A worker can restart the node before any request fails.
             log_in(off)
             check(off.node_pid() != killed, "no worker has restarted the node")
             wait_for_sync()
