@@ -13,6 +13,7 @@ from _lint import FOLDERS, ROOT, finish, must_accept, must_refuse, text
 PROGRAM = os.environ.get("GN_PROGRAM", str(ROOT / "build" / "dev" / "ghostnet"))
 SKIP = {".git", "build", "__pycache__"}
 GLOBAL = {"data-dir", "json", "timeout", "quiet", "verbose", "help", "q", "v", "h"}
+LEVELS = {"Errors": "ERROR", "Warnings": "WARN", "Informational events": "INFO", "Debug events": "DEBUG"}
 SPAN = re.compile(r"`([^`\n]+)`")
 
 
@@ -126,6 +127,27 @@ def differences(path: str, what: str, documented: set[str], real: set[str]) -> l
            [f"{path}: {what} {n} is missing" for n in sorted(real - documented)]
 
 
+def logged_levels(code: str) -> dict[str, set[str]]:
+    """Returns the levels of each event, from the calls that name both the level and the event."""
+    levels: dict[str, set[str]] = {}
+    for call in re.finditer(r"\b(?:GN_LOG(?:_PLAIN)?|write_event)\(([^;]*?\"[a-z]+\.[a-z0-9_.]+\"(?:\s*:\s*\"[a-z0-9_.]+\")?)", code):
+        for event in re.findall(r'"([a-z]+(?:\.[a-z0-9_]+)+)"', call[1]):
+            levels.setdefault(event, set()).update(re.findall(r"\bGN_LOG_(ERROR|WARN|INFO|DEBUG)\b", call[1]))
+    return levels
+
+
+def level_problems(page: str, code: str) -> list[str]:
+    """An event with several levels may be listed under any of them."""
+    levels, problems = logged_levels(code), []
+    for section in page.split("\n### ")[1:]:
+        heading, _, body = section.partition("\n")
+        if level := LEVELS.get(heading):
+            listed = re.findall(r"^\|([^|]*)", body, re.M) if level in ("ERROR", "WARN") else [body]
+            problems += [f"metrics-and-logs.md: log event {event} is under {heading}, but has the level {'/'.join(sorted(levels[event]))}"
+                         for event in SPAN.findall("\n".join(listed)) if levels.get(event) and level not in levels[event]]
+    return problems
+
+
 def tables(known: Known) -> list[str]:
     page = text("docs/reference/metrics-and-logs.md")
     spans = set(SPAN.findall(page))
@@ -138,7 +160,7 @@ def tables(known: Known) -> list[str]:
               for name in re.findall(r'"([a-z]+(?:\.[a-z0-9_]+)+)"', code[at.end():at.end() + 200].split(";")[0])}
     problems += differences("metrics-and-logs.md", "log event", {e for e in events if f'"{e}"' not in code}, set())
     problems += differences("metrics-and-logs.md", "log event", events & logged, logged)
-    return problems
+    return problems + level_problems(page, code)
 
 
 def main() -> None:
@@ -154,6 +176,7 @@ def main() -> None:
     must_refuse(names_in("x", "`./dev nothing`", known), "a command of ./dev that does not exist")
     must_refuse(names_in("x", "`gn_nothing_at_all`", known), "a function that does not exist")
     must_refuse(mentions_in("x.c", '/* docs/protocol/README.md, "Nothing" */', known), "a heading that does not exist")
+    must_refuse(level_problems("\n### Errors\n| `a.b` | x |", 'GN_LOG(log, GN_LOG_WARN, "a.b", x);'), "an event with another level")
     must_accept(names_in("x", "`ghostnet kv put --ttl 5m x y | cat`", known), "a command")
     problems, checked = tables(known), 0
     for name in names:
