@@ -21,6 +21,9 @@
 #define NODES_DEFAULT 10U
 #define NODES_MIN 8U
 #define FILE_BYTES (UINT64_C(256) << 20)
+#define PHOTO_BYTES ((3U << 20) + 17)
+#define LETTER_BYTES 1000U
+#define HOPS_SHOWN 4U
 
 /* The indexes of the nodes that play each role. */
 enum { WRITER = 1, READER = 7, SHARER = 2, FIRST_FETCHER = 4, SECOND_FETCHER = 6, SEARCHER = 3 };
@@ -84,6 +87,11 @@ static double number_of(const json_t *object, const char *name)
     return json_number_value(json_object_get(object, name));
 }
 
+static uint64_t folder_bytes(const struct demo *d)
+{
+    return d->file_bytes + PHOTO_BYTES + LETTER_BYTES;
+}
+
 /* Returns the index of the node with this id, or -1. */
 static int node_of(const struct demo *d, const char *id)
 {
@@ -127,7 +135,9 @@ static void print_lookup_hop(const struct demo *d, const json_t *hop)
     const json_t *rtt = json_object_get(hop, "rtt_ms");
     int node = node_of(d, text_of(hop, "id"));
     char named[64] = "no new contacts";
-    if (number_of(hop, "learned") > 0)
+    if (node == READER)
+        (void)snprintf(named, sizeof named, "this is the target");
+    else if (number_of(hop, "learned") > 0)
         (void)snprintf(named, sizeof named, "%.0f new contact%s", number_of(hop, "learned"),
                        number_of(hop, "learned") == 1 ? "" : "s");
     print_detail("  hop %.0f: node %d, prefix match %3.0f/256, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
@@ -148,7 +158,7 @@ static enum gn_err find_from_node(struct demo *d, size_t searcher, const char *t
         return err;
     json_array_foreach(json_object_get(found, "hops"), i, hop)
     {
-        if (i < 4)
+        if (i < HOPS_SHOWN || strcmp(text_of(hop, "id"), target) == 0)
             print_lookup_hop(d, hop);
     }
     *answered = (size_t)number_of(found, "answered");
@@ -253,9 +263,9 @@ static enum gn_err make_folder(struct demo *d)
     if (!err)
         err = write_file(d, "film.mkv", d->file_bytes);
     if (!err)
-        err = write_file(d, "photo.jpg", (3U << 20) + 17);
+        err = write_file(d, "photo.jpg", PHOTO_BYTES);
     if (!err)
-        err = write_file(d, "letters/one.txt", 1000);
+        err = write_file(d, "letters/one.txt", LETTER_BYTES);
     return err ? err : write_file(d, "empty", 0);
 }
 
@@ -266,7 +276,7 @@ static enum gn_err step_share(struct demo *d)
     enum gn_err err = make_folder(d);
     if (err)
         return err;
-    gn_units_show_size(size, d->file_bytes + (3U << 20) + 1017);
+    gn_units_show_size(size, folder_bytes(d));
     print_step(d, "Node %d shares a folder with 4 files (%s), without copying it", SHARER, size);
     int n = snprintf(body, sizeof body, "{\"path\":\"%s\"}", d->folder);
     struct gn_rpc_request share = {.method = "POST",
@@ -376,7 +386,7 @@ static enum gn_err fetch_and_compare(struct demo *d, size_t node, const char *na
         return err;
     double seconds = ms_since(began) / 1000;
     err = check_same_folder(d, to);
-    gn_units_show_size(rate, (uint64_t)((double)d->file_bytes / seconds));
+    gn_units_show_size(rate, (uint64_t)((double)folder_bytes(d) / seconds));
     if (!err)
         print_detail("node %zu downloaded an identical copy in %.0f ms (%s/s, every 16 KiB block verified)", node,
                      seconds * 1000, rate);
@@ -396,7 +406,7 @@ static enum gn_err step_fetch(struct demo *d)
     err = fetch_and_compare(d, SECOND_FETCHER, "copy-of-third");
     char have[GN_UNITS_TEXT_MAX], size[GN_UNITS_TEXT_MAX];
     gn_units_show_size(have, d->have_at_kill);
-    gn_units_show_size(size, d->file_bytes);
+    gn_units_show_size(size, folder_bytes(d));
     if (!err && d->killed)
         print_detail("node %d was killed after %s of %s had arrived; node %d served the rest", SHARER, have, size,
                      FIRST_FETCHER);

@@ -50,6 +50,8 @@ def a_demo_tells_its_story_and_leaves_nothing():
         out = process.communicate(timeout=60 * PATIENCE)[0].decode()
         check(process.returncode == 0, f"exit {process.returncode}: {out[-2000:]}")
         check([int(n) for n in re.findall(r"^(\d)\. ", out, re.M)] == list(range(1, 9)), f"its steps: {out}")
+        check(re.search(r"hop \d: node 7, .* this is the target", out), f"the lookup lacks its target: {out}")
+        check(re.search(r"4 files \((.*?)\)", out)[1] == re.search(r" of (.*?) had arrived", out)[1], f"the sizes differ: {out}")
         check("\x1b" not in out and "Done in" in out, out)
         check_nothing_is_left(folder)
 
