@@ -1,6 +1,6 @@
 /* tests/unit/transport/test_quic_patched.c - the known ways to crash ngtcp2 cost at most the connection.
  *
- * The first four cases need transport/quic/patches/ngtcp2.patch, and the
+ * The first five cases need transport/quic/patches/ngtcp2.patch, and the
  * others crash ngtcp2 0.12. A system's library therefore skips all cases. */
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_walk.h"
@@ -46,6 +46,24 @@ static void expect_closed(const struct quic_walk *w, unsigned closed)
     quic_walk_wait(GN_SECONDS(1));
     assert_int_equal(w->victim->events[GN_QUIC_CLOSED], closed);
     quic_walk_end();
+}
+
+/* With a 32-bit size_t, the header's size plus such a length wraps, so that ngtcp2 consumes no byte of the datagram. */
+static void a_long_header_with_a_length_near_4_gib_is_malformed(void **state)
+{
+    /* The 0-RTT packet has two empty connection ids, and a length field of 8 bytes. */
+    enum { HEADER_BYTES = 15 };
+    uint8_t packet[NGTCP2_MAX_UDP_PAYLOAD_SIZE] = {0xd0, 0, 0, 0, 1, 0, 0, 0xc0};
+    ngtcp2_pkt_hd hd;
+
+    (void)state;
+    if (!GN_COMPAT_BUILT_IN)
+        skip();
+    gn_store_u32(packet + HEADER_BYTES - 4, sizeof packet - HEADER_BYTES);
+    assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), HEADER_BYTES);
+    assert_int_equal(hd.len, sizeof packet - HEADER_BYTES);
+    gn_store_u32(packet + HEADER_BYTES - 4, UINT32_MAX - HEADER_BYTES + 1U);
+    assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), NGTCP2_ERR_INVALID_ARGUMENT);
 }
 
 static void handshake_done_before_the_clients_finished_message_closes_the_connection(void **state)
@@ -168,6 +186,7 @@ static void initial_packets_in_reverse_order_are_harmless(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_long_header_with_a_length_near_4_gib_is_malformed),
         cmocka_unit_test(handshake_done_before_the_clients_finished_message_closes_the_connection),
         cmocka_unit_test(a_move_with_too_many_unacknowledged_retirements_closes_the_connection),
         cmocka_unit_test(a_probe_with_too_many_unacknowledged_retirements_closes_the_connection),
