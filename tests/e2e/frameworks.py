@@ -260,6 +260,12 @@ def a_full_cache_leaves_room_for_logins_while_a_machine_is_off():
             wait_for("caching after clear", lambda: not cache.set_many({"new": 1}))
 
 
+def expire_values(space):
+    """A cache that is filled with short timeouts would never become full on a slow machine."""
+    for entry in space.entries():
+        space.put(entry.key, entry.value, ttl=1)
+
+
 @needs("django")
 def the_cache_resumes_when_its_values_have_expired():
     """The second round has a machine that is off, which blocks purges."""
@@ -271,9 +277,9 @@ def the_cache_resumes_when_its_values_have_expired():
                 wait_equal([node, other], space.id)
                 if state == "off":
                     other.kill()
-                wait_for("a full cache", lambda: fill_cache(cache, 3), 60)
-                wait_for(f"free room with the other machine {state}", lambda: share_used(node) < 0.6, 40)
-                wait_for("caching", lambda: not cache.set_many({"new": 1}))
+                check(fill_cache(cache, 3600), "the cache has skipped nothing")
+                expire_values(space)
+                wait_for(f"caching and free room with the other machine {state}", lambda: not cache.set_many({"new": 1}) and share_used(node) < 0.6, 40)
 
 
 @needs("cachelib", "flask_caching")
@@ -284,9 +290,9 @@ def the_cache_resumes_with_a_token_for_its_space():
         with ghostnet.Client(url=node.api, token=token) as limited, logged_warnings():
             cache = flask_site(limited.space(space.id))[1]
             pages = {f"page{i}": PAGE for i in range(ROOM // len(PAGE))}
-            wait_for("a full cache", lambda: len(cache.set_many(pages, 3)) < len(pages), 60)
-            wait_for("free room", lambda: share_used(node) < 0.6, 40)
-            wait_for("caching", lambda: cache.set("new", 1))
+            check(len(cache.set_many(pages, 3600)) < len(pages), "the cache has skipped nothing")
+            expire_values(space)
+            wait_for("caching and free room", lambda: cache.set("new", 1) and share_used(node) < 0.6, 40)
 
 
 @needs("django", "cachelib", "flask_caching")
