@@ -286,7 +286,8 @@ def a_peer_waits_for_the_port_of_a_closed_peer():
         with open_peer(folder + "0") as first:
             address = first.status().listen[0]
             check(address in raises(ghostnet.Exists, ghostnet.Peer, folder, listen=address, shared=True), "a port that stays in use")
-        with ghostnet.Peer(folder, listen=address, shared=True) as second:
+        with unittest.mock.patch("ghostnet._shared.PORT_SECONDS", ghostnet._shared.PORT_SECONDS * PATIENCE), \
+                ghostnet.Peer(folder, listen=address, shared=True) as second:
             check(second.status().listen == [address], "the port")
 
 

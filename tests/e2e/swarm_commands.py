@@ -130,6 +130,13 @@ def sides_of(folder):
     return [node["side"] for node in swarm(folder, "status")["nodes"]]
 
 
+def are_recorded_ports_bound(folder):
+    """One reading can be wrong, because the kernel's list can omit entries while any process opens or closes sockets."""
+    owners = struct.unpack_from("=65536H", pathlib.Path(f"{folder}/node0/.sides-v1").read_bytes())
+    bound = {int(line.split()[1].split(":")[1], 16) for line in pathlib.Path("/proc/net/udp").read_text().splitlines()[1:]}
+    return {port for port, owner in enumerate(owners) if owner} <= bound
+
+
 def both_sides_of_a_cut_write_and_merge_after_heal():
     with swarm_folder() as folder:
         swarm(folder, "up", "3")
@@ -168,9 +175,7 @@ def sides_survive_restarts_and_churn_and_rejoin_after_heal():
         check(sides_of(folder) == [1, 2, 2, 0], f"wrong sides: {sides_of(folder)}")
         check(reaches(folder, 1, contact_of(folder, 2), 20), "the nodes of one side do not reach each other")
         check(not any(reaches(folder, node, contact_of(folder, 2), 1) for node in (0, 3)), "a new node has escaped the cut")
-        owners = struct.unpack_from("=65536H", pathlib.Path(f"{folder}/node0/.sides-v1").read_bytes())
-        bound = {int(line.split()[1].split(":")[1], 16) for line in pathlib.Path("/proc/net/udp").read_text().splitlines()[1:]}
-        check({port for port, owner in enumerate(owners) if owner} <= bound, "the ports of a killed node are still recorded")
+        wait_for("the removal of the killed nodes' ports", lambda: are_recorded_ports_bound(folder))
         swarm(folder, "heal")
         wait_for("one network", lambda: all(node["peers"] >= 3 for node in swarm(folder, "status")["nodes"]), 90)
 
