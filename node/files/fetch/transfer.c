@@ -57,21 +57,14 @@ struct gn_files_transfer {
     char *reuse;        /* A folder or file that may be an older version, or NULL. */
     bool reuses_target; /* Blocks may be taken from the files that are being replaced. */
     struct gn_files_anchor anchor;
-    char *only;        /* The patterns that select a part of the folder, or NULL. */
-    bool list;         /* Only the folder's manifest is fetched. */
-    bool link_is_file; /* The link of a partial transfer describes a single file. */
-    bool lacks_kind;   /* The link as it was given has no kind=folder. */
-    bool shows_file;   /* The result of gn_files_target_shows_file for the link as it was given. */
-    bool is_chosen;    /* `path` is the target of an earlier transfer, and its file name may come from the link. */
-    bool keeps_name;   /* `is_chosen` is set, but the file name comes from the user. */
-    bool overwrite;    /* The user allows different files at the target to be replaced. */
-    bool prunes;       /* Entries at the target that the folder does not list are deleted. */
+    char *only; /* The patterns that select a part of the folder, or NULL. */
+    bool list;  /* Only the folder's manifest is fetched. */
+    struct gn_files_placement placement;
+    bool overwrite; /* The user allows different files at the target to be replaced. */
+    bool prunes;    /* Entries at the target that the folder does not list are deleted. */
     bool is_attached;
     bool may_be_refused; /* Existing files may still make the transfer fail, so it does not cancel other transfers. */
-    /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
-     * link. */
-    bool kind_known;
-    bool announced; /* This node is announced in the DHT as a provider of the content. */
+    bool announced;      /* This node is announced in the DHT as a provider of the content. */
     struct gn_merkle_hash root;
     uint64_t length;     /* Length of the content. The content of a folder is its manifest. */
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
@@ -104,6 +97,33 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void pump_transfer(struct gn_files_transfer *t);
 static bool start_patch(struct gn_files_transfer *t);
+
+/* ---- phases ---- */
+
+static bool may_enter(enum transfer_phase from, enum transfer_phase to)
+{
+    static const unsigned successors[] = {
+        [PHASE_INFO] = 1U << PHASE_MANIFEST | 1U << PHASE_ADMISSION,
+        /* A supposed manifest can turn out to be a single file, which then needs admission. */
+        [PHASE_MANIFEST] = 1U << PHASE_BITMAP | 1U << PHASE_READING | 1U << PHASE_ADMISSION,
+        [PHASE_BITMAP] = 1U << PHASE_READING,
+        [PHASE_READING] = 1U << PHASE_ADMISSION,
+        [PHASE_ADMISSION] = 1U << PHASE_ADMISSION | 1U << PHASE_PATCH | 1U << PHASE_FILES | 1U << PHASE_LAST_FILES,
+        [PHASE_PATCH] = 1U << PHASE_FILES,
+        [PHASE_FILES] = 1U << PHASE_LAST_FILES,
+        /* A supposed single file can turn out to be a manifest. */
+        [PHASE_LAST_FILES] = 1U << PHASE_SYNCING | 1U << PHASE_MANIFEST,
+        [PHASE_SYNCING] = 1U << PHASE_SYNCED,
+        [PHASE_SYNCED] = 1U << PHASE_FILES, /* The folder job can request another pass. */
+    };
+    return (successors[from] & 1U << to) != 0;
+}
+
+static void enter_phase(struct gn_files_transfer *t, enum transfer_phase phase)
+{
+    GN_CHECK_SLOW(may_enter(t->phase, phase));
+    t->phase = phase;
+}
 
 /* ---- open files and progress ---- */
 
@@ -207,7 +227,7 @@ static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const ch
 static enum gn_os_part_kind part_kind_of(const struct gn_files_transfer *t, const struct gn_blob_state *what)
 {
     if (t->phase < PHASE_FILES)
-        return t->phase == PHASE_MANIFEST && !t->kind_known ? GN_PART_MAYBE_MANIFEST : GN_PART_FILE;
+        return t->phase == PHASE_MANIFEST && !t->placement.is_kind_known ? GN_PART_MAYBE_MANIFEST : GN_PART_FILE;
     if (!t->link.folder)
         return GN_PART_SINGLE;
     return what->length <= GN_FILES_QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
@@ -286,7 +306,7 @@ static bool has_space(const struct gn_files_transfer *t)
 /* Returns true if the files may start now. Otherwise the transfer waits in PHASE_ADMISSION, or has failed. */
 static bool request_admission(struct gn_files_transfer *t)
 {
-    t->phase = PHASE_ADMISSION;
+    enter_phase(t, PHASE_ADMISSION);
     if (t->total > space_limit(t)) {
         gn_files_transfer_refuse(t);
         return false;
@@ -309,7 +329,7 @@ static enum gn_err add_single(struct gn_files_transfer *t)
     if (t->link.executable)
         what.flags |= GN_BLOB_EXECUTABLE;
     t->total = t->length;
-    t->phase = PHASE_LAST_FILES;
+    enter_phase(t, PHASE_LAST_FILES);
     if (t->target)
         (void)snprintf(what.target, sizeof what.target, "%s", t->target);
     else
@@ -319,7 +339,7 @@ static enum gn_err add_single(struct gn_files_transfer *t)
 
 static enum gn_err add_manifest(struct gn_files_transfer *t)
 {
-    t->phase = PHASE_MANIFEST;
+    enter_phase(t, PHASE_MANIFEST);
     struct gn_blob_state what = {.id = t->link.root,
                                  .root = t->root,
                                  .length = t->length,
@@ -341,7 +361,7 @@ static void start_bitmap(struct gn_files_transfer *t)
 {
     struct gn_blob_state what;
     enum gn_err err = describe_bitmap(t, &what);
-    t->phase = PHASE_BITMAP;
+    enter_phase(t, PHASE_BITMAP);
     t->is_bitmap_new = !gn_files_item_get(t->shared->catalog, &what.id);
     t->status.progress_at = gn_os_clock_now();
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
@@ -391,7 +411,7 @@ static void begin_folder_files(struct gn_files_transfer *t)
     gn_files_folder_job_begin_files(t->job);
     if (start_patch(t))
         return;
-    t->phase = PHASE_FILES;
+    enter_phase(t, PHASE_FILES);
     fill_files(t);
     pump_transfer(t);
 }
@@ -413,7 +433,7 @@ static void complete_partial(struct gn_files_transfer *t)
 static void on_manifest_read(void *owner, const struct gn_files_folder_read *result)
 {
     struct gn_files_transfer *t = owner;
-    t->phase = PHASE_ADMISSION;
+    enter_phase(t, PHASE_ADMISSION);
     gn_files_folder_job_set_overwrite(t->job, t->overwrite); /* Another transfer may have changed the permission. */
     if (t->link.bitmap.length > 0)
         keep_bitmap(t, result->has_bitmap);
@@ -438,7 +458,7 @@ static void on_manifest_read(void *owner, const struct gn_files_folder_read *res
 static void start_reading_manifest(struct gn_files_transfer *t)
 {
     GN_CHECK(t->fetch && (t->phase == PHASE_MANIFEST || t->phase == PHASE_BITMAP) && t->active.len == 0);
-    t->phase = PHASE_READING;
+    enter_phase(t, PHASE_READING);
     gn_files_folder_job_set_overwrite(t->job, t->overwrite);
     gn_files_folder_job_read(t->job, t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target, t->anchor);
 }
@@ -517,7 +537,7 @@ static void forget_verified(const struct gn_files_transfer *t)
 static void on_small_files_synced(void *owner, const struct gn_files_folder_synced *result)
 {
     struct gn_files_transfer *t = owner;
-    t->phase = PHASE_SYNCED;
+    enter_phase(t, PHASE_SYNCED);
     if (result->has_lost_data)
         forget_verified(t);
     if (!t->fetch) {
@@ -525,7 +545,7 @@ static void on_small_files_synced(void *owner, const struct gn_files_folder_sync
     } else if (result->err) {
         fail_transfer(t, result->err, result->detail);
     } else if (result->repeats) {
-        t->phase = PHASE_FILES;
+        enter_phase(t, PHASE_FILES);
         t->have = 0;
         fill_files(t);
     } else {
@@ -536,7 +556,7 @@ static void on_small_files_synced(void *owner, const struct gn_files_folder_sync
 static void complete_transfer(struct gn_files_transfer *t)
 {
     if (t->link.folder && t->phase != PHASE_SYNCED) {
-        t->phase = PHASE_SYNCING;
+        enter_phase(t, PHASE_SYNCING);
         gn_files_folder_job_sync(t->job);
         return;
     }
@@ -602,7 +622,7 @@ static void fill_files(struct gn_files_transfer *t)
     const bool add = gn_files_active_may_start_batch(&t->active, rtt);
     while (t->phase == PHASE_FILES && add && gn_files_active_may_open(&t->active, t->shared->parts, rtt)) {
         if (!gn_files_folder_job_next(t->job, &entry))
-            t->phase = PHASE_LAST_FILES;
+            enter_phase(t, PHASE_LAST_FILES);
         else if (!start_entry(t, &entry))
             return;
     }
@@ -617,39 +637,15 @@ static bool may_reuse(const struct gn_files_transfer *t, const char *path)
     return t->link.restricted || !gn_files_reuse_is_restricted(t->shared->catalog, path);
 }
 
-/* Keeps the target of an earlier transfer. If that transfer expected a file and has not started to write a folder, a
- * hidden name from the link is replaced as in gn_files_target_choose. */
-static enum gn_err restore_target(struct gn_files_transfer *t, char out[GN_BLOB_PATH_MAX + 1U])
+static enum gn_err set_target(struct gn_files_transfer *t, struct gn_files_target_decision *decision)
 {
-    if (t->path[0] != '/' || (size_t)snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s", t->path) > GN_BLOB_PATH_MAX)
-        return GN_E_INVALID;
-    char *name = strrchr(out, '/') + 1;
-    if (name[0] != '.' || t->keeps_name || !t->link.folder || !t->shows_file ||
-        !gn_files_target_has_name(&t->link, out))
-        return GN_OK;
-    const struct gn_files_anchor existing = gn_files_plan_anchor(out);
-    if (existing.len == strlen(out) && existing.ino == t->folder_ino)
-        return GN_OK;
-    gn_path_unhide(name);
-    if (t->anchor.len == strlen(out))
-        t->anchor = gn_files_plan_anchor(out);
-    return GN_OK;
-}
-
-static enum gn_err choose_target(struct gn_files_transfer *t)
-{
-    char target[GN_BLOB_PATH_MAX + 1U];
-    const enum gn_err err = !t->path       ? GN_OK
-                            : t->is_chosen ? restore_target(t, target)
-                                           : gn_files_target_choose(target, &t->link, t->path);
-    if (err || !t->path)
-        return err;
+    char *target = decision->target;
     t->target = gn_files_text(t->shared->env, target);
     if (!t->target)
         return GN_E_NO_MEMORY;
     t->may_be_refused = !gn_os_part_may_write(target, t->overwrite);
     t->reuses_target = t->overwrite && may_reuse(t, target);
-    if (t->origin == GN_FILES_TRANSFER_FETCH)
+    if (t->origin == GN_FILES_TRANSFER_FETCH || (decision->is_unhidden && t->anchor.len == strlen(target)))
         t->anchor = gn_files_plan_anchor(target);
     gn_files_plan_resolve(target, t->target);
     gn_alloc_free(t->shared->env->alloc, t->resolved);
@@ -657,38 +653,46 @@ static enum gn_err choose_target(struct gn_files_transfer *t)
     return t->resolved ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */
-static enum gn_err switch_kind(struct gn_files_transfer *t)
+static struct gn_files_target_facts gather_facts(const struct gn_files_transfer *t, enum gn_files_target_event event)
 {
-    if (gn_files_transfer_is_partial(t))
-        return GN_E_UNSUPPORTED;
-    gn_alloc_free(t->shared->env->alloc, t->target);
-    t->target = NULL;
-    t->folder_ino = 0;
-    t->link.folder = !t->link.folder;
-    const enum gn_err err = choose_target(t);
-    t->shared->changed(t->owner);
-    return err;
+    const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
+    struct gn_files_target_facts facts = {.event = event,
+                                          .is_known_file = known && known->name && !(known->flags & GN_BLOB_MANIFEST),
+                                          .is_known_folder = known && (known->flags & GN_BLOB_MANIFEST),
+                                          .length = t->length,
+                                          .target_is_folder = t->target && gn_os_part_is_folder(t->target)};
+    if (t->path && t->placement.is_chosen) {
+        const struct gn_files_anchor existing = gn_files_plan_anchor(t->path);
+        facts.path_is_started = existing.len == strlen(t->path) && existing.ino == t->folder_ino;
+    } else if (t->path) {
+        gn_files_target_inspect(&facts, &t->link, t->path);
+    }
+    return facts;
 }
 
-/* Corrects whether the content is treated as a file or a folder, because the ghost: link's `kind` is only a hint.
- * The content's length can rule out a folder manifest. If the content may be a manifest and a folder exists at the
- * target, an earlier fetch has probably created that folder. */
-static enum gn_err guess_kind(struct gn_files_transfer *t)
+/* Carries out the decision of gn_files_target_decide, and returns its errors or GN_E_NO_MEMORY. */
+static enum gn_err place_content(struct gn_files_transfer *t, enum gn_files_target_event event)
 {
-    const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
-    if (t->kind_known)
-        return GN_OK;
-    const bool size_fits_file = t->link.has_size && t->link.size == t->length;
-    if (t->link.folder)
-        return may_be_manifest && !(t->link_is_file && size_fits_file) ? GN_OK : switch_kind(t);
-    return may_be_manifest && !size_fits_file && t->target && gn_os_part_is_folder(t->target) ? switch_kind(t) : GN_OK;
+    struct gn_files_target_decision decision;
+    const struct gn_files_target_facts facts = gather_facts(t, event);
+    enum gn_err err = gn_files_target_decide(&decision, &t->placement, &t->link, &facts);
+    const bool switches = decision.is_new && event != GN_FILES_TARGET_REQUESTED;
+    if (switches) {
+        gn_alloc_free(t->shared->env->alloc, t->target);
+        t->target = NULL;
+        t->folder_ino = 0;
+    }
+    if (!err && decision.target[0])
+        err = set_target(t, &decision);
+    if (switches)
+        t->shared->changed(t->owner);
+    return err;
 }
 
 /* Starts the manifest or the single file. The content's length and root must be known. */
 static void begin_wanted_files(struct gn_files_transfer *t)
 {
-    enum gn_err err = guess_kind(t);
+    enum gn_err err = place_content(t, GN_FILES_TARGET_MEASURED);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
@@ -808,8 +812,7 @@ static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_p
     gn_files_active_remove(&t->active, g);
     gn_files_part_end(g, true);
     gn_files_patch_job_stop(t->patch, true);
-    t->kind_known = true;
-    const enum gn_err err = switch_kind(t);
+    const enum gn_err err = place_content(t, GN_FILES_TARGET_OTHER_KIND);
     if (err)
         fail_transfer(t, err, NULL);
     else
@@ -871,7 +874,7 @@ static void note_written(struct gn_files_transfer *t, uint32_t file, uint64_t by
 static void on_patch_planned(void *owner)
 {
     struct gn_files_transfer *t = owner;
-    t->phase = PHASE_FILES;
+    enter_phase(t, PHASE_FILES);
     const enum gn_err err = t->link.folder ? GN_OK : add_single(t);
     if (err)
         fail_transfer(t, err, NULL);
@@ -914,7 +917,7 @@ static bool start_patch(struct gn_files_transfer *t)
         .owner = t};
     if (t->patch || !t->target || !(t->patch = gn_files_patch_job_start(&config, t->providers)))
         return false;
-    t->phase = PHASE_PATCH;
+    enter_phase(t, PHASE_PATCH);
     return true;
 }
 
@@ -1263,8 +1266,8 @@ static enum gn_err create_folder_job(struct gn_files_transfer *t)
         .only = t->only,
         .list = t->list,
         .prunes = t->prunes,
-        .lacks_kind = t->lacks_kind,
-        .shows_file = t->shows_file,
+        .lacks_kind = t->placement.lacks_kind,
+        .shows_file = t->placement.shows_file,
         .started_ino = t->folder_ino,
         .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && t->folder_ino != 0,
         .read = on_manifest_read,
@@ -1279,21 +1282,10 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
     if (err)
         return err;
-    t->lacks_kind = !t->link.folder;
-    t->shows_file = gn_files_target_shows_file(&t->link) && !params->only;
-    t->is_chosen = params->is_chosen;
-    t->keeps_name = params->keeps_name;
-    const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
-    if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
-        t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
     t->list = params->list;
     t->only = params->only ? gn_files_text(t->shared->env, params->only) : NULL;
     if (params->only && !t->only)
         return GN_E_NO_MEMORY;
-    if (gn_files_transfer_is_partial(t)) {
-        t->link_is_file = !t->link.folder;
-        t->link.folder = true;
-    }
     t->id = params->id;
     t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
     t->overwrite = params->overwrite;
@@ -1308,8 +1300,12 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
     if (!t->link_text || (params->path && !t->path))
         return GN_E_NO_MEMORY;
-    gn_files_target_name(&t->link, t->path);
-    return choose_target(t);
+    t->placement = (struct gn_files_placement){.path = t->path,
+                                               .is_chosen = params->is_chosen,
+                                               .keeps_name = params->keeps_name,
+                                               .selects = t->only != NULL,
+                                               .lists = t->list};
+    return place_content(t, GN_FILES_TARGET_REQUESTED);
 }
 
 enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_files_transfer_shared *shared,
@@ -1583,7 +1579,8 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .link = t->link_text,
                                    .path = t->target,
                                    .is_chosen = true,
-                                   .keeps_name = t->is_chosen ? t->keeps_name : is_same_text(t->path, t->target),
+                                   .keeps_name = t->placement.is_chosen ? t->placement.keeps_name
+                                                                        : is_same_text(t->path, t->target),
                                    .overwrite = t->overwrite,
                                    .prunes = t->prunes,
                                    .is_attached = t->is_attached,
