@@ -11,6 +11,7 @@
 #include "base/slice.h"
 
 #define GN_API_SHARE_PEERS_MAX 64U
+#define GN_API_RENAMED_MAX 1000U
 
 /* The treatment of the symbolic links inside a shared folder. */
 enum gn_api_symlinks { GN_API_SYMLINKS_SKIP, GN_API_SYMLINKS_KEEP, GN_API_SYMLINKS_FOLLOW };
@@ -63,10 +64,16 @@ struct gn_api_file {
     bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
     bool exposed;    /* Restricted content is also part of an unrestricted share. */
 };
+/* A patch rebuilds the added file `to` from the removed file `from`. The paths are as in a manifest. */
+struct gn_api_renamed {
+    struct gn_slice from, to;
+};
 struct gn_api_shared {
     struct gn_api_file file; /* This field is first, because some callers read the result as a struct gn_api_file. */
     uint64_t skipped;        /* Number of entries that the share leaves out. */
     const char *warning;     /* A message for the user, which may be NULL or empty. */
+    const struct gn_api_renamed *renamed; /* The first of the `renamed_total` pairs. */
+    size_t renamed_len, renamed_total;
 };
 struct gn_api_set_public {
     struct gn_id root;

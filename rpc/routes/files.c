@@ -11,12 +11,16 @@
 #define SINCE_MAX_BYTES 4096U
 #define TO_MAX_BYTES 3400U /* Enough for GN_API_SHARE_PEERS_MAX ids and their commas. */
 
+static GN_JSON_TABLE(renamed_json, struct gn_api_renamed, NULL, GN_FIELD(from), GN_FIELD(to));
+
 GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_FIELD(name),
               GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write), GN_FIELD(kind, .choices = "file|folder"),
               GN_FIELD(state), GN_FIELD(link, GN_NULLABLE), GN_FIELD(size), GN_FIELD(have), GN_FIELD(served),
               GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public), GN_FIELD(restricted),
               GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL),
-              GN_FIELD_COMPUTED("warning", GN_TYPE_STRING, GN_OPTIONAL));
+              GN_FIELD_COMPUTED("warning", GN_TYPE_STRING, GN_OPTIONAL),
+              GN_FIELD_COMPUTED("renamed", GN_TYPE_OBJECT, GN_OPTIONAL, .list = true, .table = renamed_json),
+              GN_FIELD_COMPUTED("renamed_total", GN_TYPE_UINT, GN_OPTIONAL));
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
@@ -119,6 +123,13 @@ static struct gn_json write_shared(const struct gn_api_shared *shared)
     struct gn_json j = {.object = gn_json_write(gn_rpc_file_json, &shared->file)};
     if (shared->warning && shared->warning[0])
         gn_json_set(&j, "warning", gn_json_text(shared->warning));
+    if (shared->renamed_total > 0) {
+        json_t *pairs = json_array();
+        for (size_t i = 0; i < shared->renamed_len; i++)
+            (void)json_array_append_new(pairs, gn_json_write(renamed_json, &shared->renamed[i]));
+        gn_json_set(&j, "renamed", pairs);
+        gn_json_set(&j, "renamed_total", json_integer((json_int_t)shared->renamed_total));
+    }
     return j;
 }
 

@@ -171,7 +171,8 @@ def syncthing(lab: Lab, fetchers: list[str]) -> Fetch:
 SYSTEMS: dict[str, Callable[[Lab, list[str]], Fetch]] = {
     "ghostnet": ghostnet, "tcp-cubic": partial(https, congestion="cubic"), "tcp-bbr": partial(https, congestion="bbr"),
     "tcp-bbr-32MiB": partial(https, congestion="bbr", large_buffers=True), "rsync": rsync, "libtorrent": libtorrent, "syncthing": syncthing,
-    "rsync-z": partial(rsync, options="-rlpcz --sparse --delete --no-whole-file")}
+    "rsync-z": partial(rsync, options="-rlpcz --sparse --delete --no-whole-file"),
+    "rsync-z-fuzzy": partial(rsync, options="-rlpcz --sparse --fuzzy --delete-after --no-whole-file")}
 
 if __name__ == "__main__":
     run_torrent_client(*sys.argv[1:])

@@ -45,6 +45,13 @@ def node_modules(packages: str, data: pathlib.Path) -> None:
     (data.parent / "node_modules").rename(data)
 
 
+def npm_package(package: str, folder: str, data: pathlib.Path) -> None:
+    """Unpacks one package without its dependencies into the subdirectory `folder`."""
+    archive = run(data.parent, "npm", "pack", "--silent", package).strip()
+    (data / folder).mkdir(parents=True)
+    run(data.parent, "tar", "--strip-components=1", "-xf", archive, "-C", data / folder)
+
+
 def tar(tree: str, date: str, data: pathlib.Path) -> None:
     run(path_of(tree), "tar", "--sort=name", f"--mtime={date}", "--owner=0", "--group=0", "-cf", data, ".")
 
@@ -90,6 +97,8 @@ RECIPES: dict[str, Callable[[pathlib.Path], None]] = {
     "postgresql-old": partial(postgresql, 1), "postgresql": partial(postgresql, 0),
     "modules-old": partial(node_modules, "typescript@5.6.2 eslint@9.12.0 express@4.21.0"),
     "modules": partial(node_modules, "typescript@5.6.3 eslint@9.13.0 express@4.21.1"),
+    "vite-old": partial(npm_package, "vite@5.4.10", ""), "vite": partial(npm_package, "vite@5.4.11", ""),
+    "versioned-old": partial(npm_package, "typescript@5.4.4", "app-5.4.4"), "versioned": partial(npm_package, "typescript@5.4.5", "app-5.4.5"),
     "tar-old": partial(tar, "modules-old", "2024-10-05"), "tar": partial(tar, "modules", NPM_DATE),
     "sqlite-old": database, "sqlite": updated_database,
     "photos-old": photos, "photos": tagged_photos,

@@ -343,28 +343,86 @@ def a_repeated_download_does_not_request_the_patch():
         check(update(node, link, top / "v2", top / "live", *FORCE) == 0, "the repeated download has used the network")
 
 
-def a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version():
+def a_slow_patch_is_kept_beside_a_mirror():
     old = {"a": noise(MIB)}
-    with nodes(4) as (top, publisher, mirror, node, newcomer):
-        _, link = publish_two(top, publisher, old, {"a": old["a"] + noise(MIB // 2, 1)})
+    with nodes(3) as (top, publisher, mirror, node):
+        _, link = publish_two(top, publisher, old, {"a": edited(old["a"], 1) + noise(400 * KIB, 1)})
+        publish(mirror, top / "v2")
         expect(publisher.cli("limits", "up=100kB"))
-        expect(newcomer.cli("limits", "down=20kB"))
-        number = start(newcomer, link, top / "first")
-        wait_for("the newcomer's manifest", lambda: transfer(newcomer, number)["transferred"] > KIB, 30)
-        update(node, f"{link}&peer={newcomer.address}", top / "v2", top / "alone", "--reuse", top / "v1")
-        check("files.patch.unused" not in log_of(node), "an incomplete provider has ended the patch")
-        forget(node, link)
-        newcomer.stop()
-        wait_for("the deletion of the patch", lambda: not patches_of(node))
-        for name, path in ("folder", "v2"), ("file", "v2/a"):
-            base = top / path.replace("2", "1")
-            link = publish(publisher, top / path, publish(publisher, base))
-            publish(mirror, top / path)
-            expect(publisher.cli("limits", "up=30kB"))
-            logged = len(log_of(node))
-            update(node, f"{link}&peer={mirror.address}", top / path, top / name, "--reuse", base)
-            wait_for(f"the end of the patch for the {name}", lambda: "files.patch.unused" in log_of(node)[logged:])
+        check(update(node, f"{link}&peer={mirror.address}", top / "v2", top / "next", "--reuse", top / "v1") < 600 * KIB, "the patch was given up")
+
+
+def the_only_provider_may_pause_during_a_patch():
+    old = {"a": noise(MIB)}
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, old, {"a": edited(old["a"], 1) + noise(MIB, 1)})
+        expect(publisher.cli("limits", "up=50kB"))
+        number = start(node, link, top / "next", reuse=str(top / "v1"))
+        wait_for("a part of the patch", lambda: transfer(node, number)["transferred"] > 100 * KIB, 30)
+        publisher.process.send_signal(signal.SIGSTOP)
+        try:
+            time.sleep(3.5)  # The length of the outage.
+        finally:
+            publisher.process.send_signal(signal.SIGCONT)
+        speed_up(publisher)
+        check(outcome(node, number) == "done" and "files.patch.unused" not in log_of(node), node.tail())
+
+
+def bundled(number):
+    """Each path has the version's number or hash. The program exists twice."""
+    files = {f"assets/main.{hashlib.sha256(bytes(number)).hexdigest()[:8]}.js": noise(200 * KIB), f"lib-1.{number}/core": noise(200 * KIB, 1),
+             "bin/tool": noise(200 * KIB, 2), "libexec/tool": noise(200 * KIB, 2)}
+    return {name: edited(data, number) for name, data in files.items()} | {f"lib-1.{number}/same": noise(100 * KIB, 3)}
+
+
+def renamed_files_are_patched_in_the_target_and_through_a_linked_reuse():
+    with nodes(3) as (top, publisher, node, follower):
+        link, current = "", top / "app/current"
+        for number in 1, 2, 3:
+            done = publisher.cli("share", source := make(top / "dist", bundled(number)), "--copy", "--since", link)
+            link = expect(done, 0, f"builds lib-1.{number}/core from the removed file lib-1.{number - 1}/core" if link else "")
+            check(done.stderr.count(b"removed file") == (2 if number > 1 else 0), str(done.stderr))
+            sent = [update(node, link, source, top / "live", *FORCE), update(follower, link, source, top / f"app/{number}", *FORCE, "--reuse", current)]
+            check(number == 1 or max(sent) < 20 * KIB, f"version {number} has cost {sent} bytes")
+            update(follower, link, source, top / f"other/{number}")  # The catalog now names this copy.
+            current.unlink(missing_ok=True)
+            current.symlink_to(str(number))
+        link = publish(publisher, source := make(top / "v4", bundled(4)), link)
+        check(update(follower, link, source, top / "far", "--reuse", make(top / "unrelated", {"a": b"a"})) > 600 * KIB, "a base was outside --reuse")
+
+
+def private_kept_and_unrelated_files_are_not_bases_of_added_files():
+    old = {name: noise(KIB, name) for name in ("old-1", "new-1", "kept-1", "server.key", "open-1")}
+    new = {name.replace("1", "2").replace("server", "client"): data + b"!" for name, data in old.items()} | {"kept-1": old["kept-1"]}
+    with nodes(1) as (top, node):
+        (make(top / "v1", old) / "old-1").chmod(0o600)
+        (make(top / "v2", new) / "new-2").chmod(0o600)
+        file = json.loads(expect(node.cli("share", top / "v2", "--since", publish(node, top / "v1"), "--json", "--public")))
+        check((file["renamed"], file["renamed_total"]) == ([{"from": "open-1", "to": "open-2"}], 1), str(file))
+
+
+def a_patch_does_not_spell_out_a_removed_key():
+    """A match of a few digits would state their offset in the key. Without such matches, the patch does not depend on the key."""
+    checksums = b"".join(b"checksum = %s\n" % noise(32, i).hex().encode() for i in range(3000))
+    with nodes(1) as (top, node):
+        pieces = set()
+        for number in 1, 2:
+            _, link = publish_two(top, node, {"a": noise(16, f"key{number}").hex().encode() + noise(KIB)}, {"a": noise(KIB) + checksums})
+            pieces |= {path.read_bytes()[93:] for path in patches_of(node)}
             forget(node, link)
+            wait_for("the deletion of the patch", lambda: not patches_of(node))
+        check(len(pieces) == 1, "the piece depends on the removed key")
+
+
+def moved_data_of_a_large_file_costs_no_more_with_a_patch():
+    old = noise(24 * MIB)
+    inserted = bytes(9 * MIB) + edited(old[:12 * MIB], 1) + bytes(20 * MIB)
+    with nodes(2) as (top, publisher, node):
+        first = publish(publisher, make(top / "v1", {"a": old}))
+        for name, new in ("inserted", inserted), ("deleted", old[:2 * MIB] + old[21 * MIB:]):
+            link = publish(publisher, make(top / name, {"a": new}), first)
+            sent = update(node, link, top / name, top / f"{name}-copy", "--reuse", top / "v1")
+            check(sent < 300 * KIB, f"the {name} data has cost {sent} bytes")
 
 
 def observe(node, number):
@@ -491,7 +549,9 @@ if __name__ == "__main__":
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
-         a_slow_patch_is_given_up_only_if_a_mirror_has_the_whole_version, a_download_shows_progress_while_its_patch_arrives,
+         a_slow_patch_is_kept_beside_a_mirror, the_only_provider_may_pause_during_a_patch, a_patch_does_not_spell_out_a_removed_key,
+         renamed_files_are_patched_in_the_target_and_through_a_linked_reuse, private_kept_and_unrelated_files_are_not_bases_of_added_files,
+         moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch, regular_updates_of_a_file_leave_only_eight_patches,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,
          a_slow_patch_is_not_reported_as_a_search, a_patch_for_a_large_file_needs_less_than_100_mb)

@@ -28,14 +28,20 @@
 #define NAME_SHOWN 256U   /* The most bytes of a file name that are printed. */
 #define LABEL_SHOWN 2560U /* The size of a file name together with the names of 64 peers. */
 
-/* Makes a shared file public, and replaces *file with its updated description. */
-static int make_public(struct gn_cli *cli, json_t **file)
+/* Makes a shared file public, and updates its description. Only the response to the share itself reports skipped
+ * entries, renamed files and an overlap with a restricted share, so those fields are kept. */
+static int make_public(struct gn_cli *cli, json_t *file)
 {
     char target[GN_ID_TEXT_LEN + 32];
-    (void)snprintf(target, sizeof target, "/v1/files/%.52s/public", gn_cli_text(*file, "root"));
-    json_decref(*file);
+    json_t *updated = NULL;
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s/public", gn_cli_text(file, "root"));
     struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str("{}")};
-    return gn_cli_request(cli, &request, GN_SECONDS(10), NULL, file);
+    const int code = gn_cli_request(cli, &request, GN_SECONDS(10), NULL, &updated);
+    if (json_is_true(json_object_get(file, "exposed")))
+        (void)json_object_del(updated, "exposed");
+    (void)json_object_update(file, updated);
+    json_decref(updated);
+    return code;
 }
 
 /* Adds the values of all --to options to the request `body`, and returns `body`. */
@@ -124,6 +130,22 @@ static int check_since(const struct gn_cli *cli)
                        shown);
 }
 
+/* Prints the removed files of which the patch may reveal parts. */
+static void report_renamed(const struct gn_cli *cli, const json_t *file)
+{
+    char from[NAME_SHOWN], to[NAME_SHOWN];
+    const json_t *pairs = json_object_get(file, "renamed");
+    const json_int_t more =
+        json_integer_value(json_object_get(file, "renamed_total")) - (json_int_t)json_array_size(pairs);
+    for (size_t i = 0; i < json_array_size(pairs); i++) {
+        gn_cli_sanitize(from, sizeof from, gn_cli_text(json_array_get(pairs, i), "from"));
+        gn_cli_sanitize(to, sizeof to, gn_cli_text(json_array_get(pairs, i), "to"));
+        gn_cli_say(cli, "the patch builds %s from the removed file %s", to, from);
+    }
+    if (more > 0)
+        gn_cli_say(cli, "the patch builds %lld more files from removed files", (long long)more);
+}
+
 static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks)
 {
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
@@ -141,15 +163,13 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
     }
     if (!code)
         load_peers(cli, file);
-    /* Only the response to the share itself reports these fields, and make_public replaces that response. */
     const bool is_exposed = json_is_true(json_object_get(file, "exposed"));
     const json_int_t skipped = json_integer_value(json_object_get(file, "skipped"));
     if (*gn_cli_text(file, "warning"))
         gn_cli_warn("%s", gn_cli_text(file, "warning"));
+    report_renamed(cli, file);
     if (!code && gn_cli_value(cli, "public"))
-        code = make_public(cli, &file);
-    if (!code && is_exposed)
-        (void)json_object_set_new(file, "exposed", json_true());
+        code = make_public(cli, file);
     if (!code)
         (void)json_object_set_new(file, "skipped", json_integer(skipped));
     if (!code && cli->json)
@@ -207,7 +227,8 @@ static const struct gn_cli_option share_options[] = {
     {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
     {"symlinks", 0, "MODE", "keep the symbolic links in a folder as links, follow them, or skip them (default: skip)"},
-    {"since", 0, "LINK", "also share a patch from this older version, which the node must still have"},
+    {"since", 0, "LINK",
+     "also share a patch from this older version; omit it if new readers must not see that version"},
     {0},
 };
 
@@ -219,7 +240,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "  ghost:<id>?name=...&size=...&peer=...\n"
             "Only holders of the link can fetch the content, unless you pass --public.\n"
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
-            "With --since, downloaders that have the older version fetch only a small patch.\n"
+            "With --since, downloaders that have the older version fetch only a small patch. The patch reveals parts\n"
+            "of the old version, so omit --since if that version has anything that the new readers must not see.\n"
             "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
             "The PATH '-' shares a copy of stdin.",
     .options = share_options,

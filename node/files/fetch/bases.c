@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/os_io.h"
@@ -18,9 +19,17 @@ struct stamp {
 
 struct candidate {
     struct gn_files_base base;
+    struct gn_id id;        /* The new content. */
     char *replaced, *named; /* The paths at which the base may be, or NULL. */
+    char *base_path;        /* The path at which the catalog has the base of a folder's file, or NULL. */
+    char *renamed;          /* The path at which a renamed base was found, or NULL. */
     char *result_path;      /* The path at which the catalog has the new content, or NULL. */
     struct stamp base_stamp, result_stamp;
+};
+
+struct content_slot {
+    struct gn_id id;
+    size_t index;
 };
 
 struct gn_files_bases {
@@ -34,6 +43,7 @@ struct gn_files_bases {
     struct gn_verified *verified;
     uint64_t verified_target;
     struct candidate *files;
+    struct content_slot *by_content; /* The located files, sorted by their new content. */
     size_t len;
 };
 
@@ -64,6 +74,8 @@ static void free_candidate(const struct gn_files_bases *all, const struct candid
 {
     gn_alloc_free(all->env->alloc, c->replaced);
     gn_alloc_free(all->env->alloc, c->named);
+    gn_alloc_free(all->env->alloc, c->base_path);
+    gn_alloc_free(all->env->alloc, c->renamed);
     gn_alloc_free(all->env->alloc, c->result_path);
 }
 
@@ -75,6 +87,7 @@ void gn_files_bases_release(struct gn_files_bases *all)
         free_candidate(all, &all->files[i]);
     (void)close(all->patch_fd);
     gn_alloc_free(all->env->alloc, all->files);
+    gn_alloc_free(all->env->alloc, all->by_content);
     gn_alloc_free(all->env->alloc, all->index_bytes);
     gn_alloc_free(all->env->alloc, all);
 }
@@ -122,6 +135,7 @@ static void add_candidate(struct gn_files_bases *all, struct gn_files_catalog *c
         return;
     struct candidate *c = &all->files[all->len++];
     c->base = (struct gn_files_base){.all = all, .patch = {.fd = all->patch_fd, .record = *record}};
+    c->id = *id;
     if (path.len > 0)
         gn_manifest_path_decode(relative, path);
     if (may_use_target &&
@@ -129,7 +143,8 @@ static void add_candidate(struct gn_files_bases *all, struct gn_files_catalog *c
         c->replaced = gn_files_text(all->env, full);
     if (update->reuse && gn_files_reuse_locate(full, &all->named_root_len, update->reuse, update->target, path))
         c->named = gn_files_text(all->env, full);
-    (void)read_stamp(catalog, &c->base_stamp, &entry, base);
+    if (read_stamp(catalog, &c->base_stamp, &entry, base) && path.len > 0)
+        c->base_path = gn_files_text(all->env, entry.path);
     if (read_stamp(catalog, &c->result_stamp, &entry, gn_files_item_get(catalog, id)))
         c->result_path = gn_files_text(all->env, entry.path);
 }
@@ -160,7 +175,8 @@ enum gn_err gn_files_bases_select(struct gn_files_bases *all, struct gn_files_ca
 {
     struct gn_patch_record record;
     all->files = gn_alloc_zeroed(all->env->alloc, all->index.files + 1U, sizeof *all->files);
-    if (!all->files)
+    all->by_content = gn_alloc_zeroed(all->env->alloc, all->index.files + 1U, sizeof *all->by_content);
+    if (!all->files || !all->by_content)
         return GN_E_NO_MEMORY;
     all->verified = update->verified;
     all->verified_target = update->verified_target;
@@ -221,13 +237,35 @@ static bool try_base(struct gn_files_bases *all, struct candidate *c, const char
     return fd >= 0 && has_key(all, path, &st, &record->base_key);
 }
 
+/* Looks for a renamed base under the first `root_len` bytes of `path`. Each tail of the catalog's path is tried there,
+ * because the root may be a symbolic link, and the catalog may know the base only from another copy of the folder. */
+static bool try_renamed(struct gn_files_bases *all, struct candidate *c, const char *path, size_t root_len)
+{
+    char full[GN_BLOB_PATH_MAX + 1U];
+    for (const char *tail = path ? c->base_path : NULL; tail; tail = strchr(tail + 1, '/')) {
+        if ((size_t)snprintf(full, sizeof full, "%.*s%s", (int)root_len, path, tail) < sizeof full &&
+            strcmp(full, path) != 0 && try_base(all, c, full, root_len)) {
+            c->base.patch.base.path = c->renamed = gn_files_text(all->env, full);
+            return c->renamed != NULL;
+        }
+    }
+    return false;
+}
+
+static int compare_contents(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct gn_id));
+}
+
 static bool is_needed(struct gn_files_bases *all, struct candidate *c)
 {
     struct stat st;
     if (is_locating_cancelled(all) ||
         (c->result_path && stat(c->result_path, &st) == 0 && has_stamp(&st, &c->result_stamp)))
         return false;
-    return try_base(all, c, c->replaced, all->replaced_root_len) || try_base(all, c, c->named, all->named_root_len);
+    return try_base(all, c, c->replaced, all->replaced_root_len) || try_base(all, c, c->named, all->named_root_len) ||
+           try_renamed(all, c, c->replaced, all->replaced_root_len) ||
+           try_renamed(all, c, c->named, all->named_root_len);
 }
 
 void gn_files_bases_locate(struct gn_files_bases *all)
@@ -240,6 +278,9 @@ void gn_files_bases_locate(struct gn_files_bases *all)
             free_candidate(all, &all->files[i]);
     }
     all->len = len;
+    for (size_t i = 0; i < len; i++)
+        all->by_content[i] = (struct content_slot){.id = all->files[i].id, .index = i};
+    qsort(all->by_content, len, sizeof *all->by_content, compare_contents);
 }
 
 void gn_files_bases_cancel(struct gn_files_bases *all)
@@ -259,17 +300,8 @@ struct gn_files_base *gn_files_bases_at(struct gn_files_bases *all, size_t index
     return &all->files[index].base;
 }
 
-struct gn_files_base *gn_files_bases_find(struct gn_files_bases *all, uint32_t entry)
+struct gn_files_base *gn_files_bases_find(struct gn_files_bases *all, const struct gn_id *id)
 {
-    for (size_t low = 0, high = all->len; low < high;) {
-        const size_t middle = low + (high - low) / 2U;
-        const uint32_t found = all->files[middle].base.patch.record.entry;
-        if (found == entry)
-            return &all->files[middle].base;
-        if (found < entry)
-            low = middle + 1U;
-        else
-            high = middle;
-    }
-    return NULL;
+    const struct content_slot *slot = bsearch(id, all->by_content, all->len, sizeof *slot, compare_contents);
+    return slot ? &all->files[slot->index].base : NULL;
 }

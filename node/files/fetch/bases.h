@@ -1,6 +1,7 @@
 /* node/files/fetch/bases.h - finds the local files to which the records of a patch apply.
  *
- * A record names only an entry of the new manifest, so its base can only be an older version of that entry (reuse.h).
+ * A record names no path. Its base is an older version of its entry (reuse.h), or a renamed file that the catalog knows
+ * and that is inside the target or the folder to reuse.
  * A patch can test any byte of its base. It is therefore applied only to files that may be searched.
  *
  * The set is reference-counted, because the jobs of a file may outlive their transfer. Unless a comment allows worker
@@ -60,7 +61,7 @@ void gn_files_bases_cancel(struct gn_files_bases *all);
 /* The remaining functions may be called after gn_files_bases_locate. The files are sorted by their entries. */
 size_t gn_files_bases_len(const struct gn_files_bases *all);
 struct gn_files_base *gn_files_bases_at(struct gn_files_bases *all, size_t index);
-/* Returns the file with this index in the manifest, or NULL. */
-struct gn_files_base *gn_files_bases_find(struct gn_files_bases *all, uint32_t entry);
+/* Returns the file with this new content, or NULL. */
+struct gn_files_base *gn_files_bases_find(struct gn_files_bases *all, const struct gn_id *id);
 
 #endif

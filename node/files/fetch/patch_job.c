@@ -9,15 +9,11 @@
 #include "node/files/fetch/availability.h"
 #include "node/limits/limits.h"
 
-/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. */
+/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. A provider
+ * that serves other downloaders extends that time, and so does a slow provider if there is no alternative. */
 #define PROGRESS_BYTES GN_MERKLE_LEAF
 #define STALL_TIMEOUT GN_MS(2000 - GN_FILES_TICK_MS)
 #define STALL_ROUND_TRIPS 4U
-/* Providers that serve the patch to other downloaders can extend that time up to this limit. */
-#define QUEUE_TIMEOUT GN_SECONDS(30)
-/* A mirror is a provider that has the whole version but lacks the patch. It is assumed to send this many bytes per
- * second, and the patch is given up once the mirror would have sent all patched files. */
-#define MIRROR_RATE 20000000U
 #define SPARE_TIME GN_SECONDS(2)
 /* A patch may have this length even if the selected files are smaller. */
 #define LENGTH_ALWAYS_ALLOWED (UINT64_C(64) * 1024U * 1024U)
@@ -49,9 +45,8 @@ struct gn_files_patch_job {
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
     gn_time_us progress_at, queued_at, spares_until;
-    bool has_mirror;
-    gn_time_us mirror_at;   /* The time at which the first mirror was found, or the later start of the stage. */
-    uint64_t patched_bytes; /* The total length of the located bases. */
+    bool has_mirror;      /* A provider has the whole version, but lacks the patch. */
+    gn_time_us mirror_at; /* The time at which the first mirror was found, or the later start of the stage. */
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
@@ -216,8 +211,6 @@ static void on_bases_located(struct gn_job *w)
         end_download(job);
         return;
     }
-    for (size_t i = 0; i < gn_files_bases_len(job->bases); i++)
-        job->patched_bytes += gn_files_bases_at(job->bases, i)->patch.record.base_length;
     gn_files_part_publish(job->part);
     schedule_patch(job, STAGE_PIECES);
     release_files(job);
@@ -567,9 +560,9 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
     return NULL;
 }
 
-struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *job, uint32_t entry)
+struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *job, const struct gn_id *id)
 {
-    return job && job->bases && !job->is_stopped ? gn_files_bases_find(job->bases, entry) : NULL;
+    return job && job->bases && !job->is_stopped ? gn_files_bases_find(job->bases, id) : NULL;
 }
 
 bool gn_files_patch_job_is_working(const struct gn_files_patch_job *job)
@@ -589,9 +582,12 @@ static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
 {
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);
     const gn_time_us waited = gn_time_sub(now, job->progress_at);
-    const bool is_queued = waited < QUEUE_TIMEOUT && gn_time_sub(now, job->queued_at) < timeout;
-    const gn_time_us mirror_needs = timeout + job->patched_bytes / (MIRROR_RATE / GN_SECONDS(1));
-    return (waited >= timeout && !is_queued) || (job->has_mirror && gn_time_sub(now, job->mirror_at) >= mirror_needs);
+    /* Beside a mirror, the queue counts only once. A provider could otherwise send one leaf after each long wait. */
+    const gn_time_us queue_began = job->has_mirror ? job->mirror_at : job->progress_at;
+    const bool is_queued =
+        gn_time_sub(now, queue_began) < GN_FILES_PROVIDERS_PATIENCE && gn_time_sub(now, job->queued_at) < timeout;
+    return waited >= timeout && !is_queued &&
+           (job->has_mirror || !gn_files_providers_may_deliver(job->providers, waited));
 }
 
 void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn_time_us now)

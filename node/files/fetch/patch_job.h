@@ -36,8 +36,8 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
 
 /* The following functions accept NULL for `job`. */
 
-/* Returns the base and the pieces for the manifest's entry with this index, or NULL. A single file is entry 0. */
-struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *job, uint32_t entry);
+/* Returns the base and the pieces for a file with the content `id`, or NULL. */
+struct gn_files_base *gn_files_patch_job_base(const struct gn_files_patch_job *job, const struct gn_id *id);
 /* Returns true while a worker thread reads the index or hashes the old files. */
 bool gn_files_patch_job_is_working(const struct gn_files_patch_job *job);
 /* Returns the number of providers to which the job is connected. */

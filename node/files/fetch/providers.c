@@ -144,9 +144,9 @@ bool gn_files_providers_are_exhausted(const struct gn_files_providers *all)
     return all->searches == 0 && (why <= STALL_OFFLINE || why == STALL_GONE || why == STALL_CHANGED);
 }
 
-bool gn_files_providers_have_slow(const struct gn_files_providers *all)
+bool gn_files_providers_may_deliver(const struct gn_files_providers *all, gn_time_us waited)
 {
-    for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
+    for (uint32_t i = 0; waited < GN_FILES_PROVIDERS_PATIENCE && i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &all->table[i];
         if (p->used && (p->stall == STALL_BUSY || p->stall == STALL_SILENT ||
                         (p->channel && gn_files_channel_up(p->channel) && gn_files_channel_owes(p->channel))))

@@ -11,6 +11,7 @@
 #include "node/files/ops.h"
 
 #define GN_FILES_DETAIL 320U /* Size of the buffer for a transfer's status message. */
+#define GN_FILES_PROVIDERS_PATIENCE GN_SECONDS(30)
 
 struct gn_files_providers;
 
@@ -69,8 +70,9 @@ gn_time_us gn_files_providers_rtt(const struct gn_files_providers *all);
 
 /* Returns true if no lookup is running, and every known provider is unreachable or no longer has the content. */
 bool gn_files_providers_are_exhausted(const struct gn_files_providers *all);
-/* Returns true if a provider is busy, or has not answered a request. */
-bool gn_files_providers_have_slow(const struct gn_files_providers *all);
+/* Returns true if optional content is still worth waiting for after `waited` without progress. That is the case while a
+ * provider is busy or has not answered a request, for at most GN_FILES_PROVIDERS_PATIENCE. */
+bool gn_files_providers_may_deliver(const struct gn_files_providers *all, gn_time_us waited);
 /* Returns the scheduler's number of the file that gn_files_providers_explain is about, or UINT32_MAX for any file. */
 uint32_t gn_files_providers_stalled_file(const struct gn_files_providers *all);
 /* Writes a message that tells the user why no data of the file `name` arrives, and whether waiting helps. */

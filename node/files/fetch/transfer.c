@@ -217,7 +217,6 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 /* ---- starting the file, or the files of a folder ---- */
 
 #define DISK_RETRY GN_SECONDS(2) /* Interval between attempts to open a file whose disk is not mounted. */
-#define BITMAP_TIMEOUT GN_SECONDS(30)
 
 static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const char *detail)
 {
@@ -266,7 +265,7 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         config.verified_target = t->is_attached ? gn_os_verified_target(t->target) : 0;
         config.reuse = t->reuse;
         config.reuses_target = t->reuses_target;
-        config.base = gn_files_patch_job_base(t->patch, t->entry);
+        config.base = gn_files_patch_job_base(t->patch, &what->id);
     }
     return gn_files_active_add(&t->active, t->shared->parts, &config, path);
 }
@@ -471,7 +470,7 @@ static void skip_missing_bitmap(struct gn_files_transfer *t, gn_time_us now)
         return;
     if (gn_files_part_is_working(t->active.files[0].part))
         return; /* A provider may have just delivered the bitmap, and then no longer counts as slow. */
-    if (gn_files_providers_have_slow(t->providers) && gn_time_sub(now, t->status.progress_at) < BITMAP_TIMEOUT)
+    if (gn_files_providers_may_deliver(t->providers, gn_time_sub(now, t->status.progress_at)))
         return;
     gn_fetch_file_remove(t->fetch, t->active.files[0].number);
     gn_files_active_end(&t->active, true);

@@ -8,16 +8,22 @@
 #include <zstd.h>
 
 #include "base/check.h"
-#include "base/map.h"
 #include "base/minmax.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
 #include "node/files/catalog/catalog.h"
 #include "overlay/files/discovery.h"
+#include "overlay/files/samples.h"
 
 #define LEVEL_FAST 3
 #define LEVEL_SMALL 9 /* The level for a base that fits into one window. */
 #define WINDOW_LOG 24
+/* A match states its offset in the base, so shorter matches would spell out removed text such as a key. At LEVEL_SMALL,
+ * zstd searches for at most 6 bytes, and a higher value makes it miss the whole base of a file below 8 KiB. */
+#define MATCH_MIN_FAST 7
+#define MATCH_MIN_SMALL 6
+#define MATCHES_MAX 2048U                /* A group has about 1,024 samples. */
+#define SEARCH_COST ((size_t)32 * 1024U) /* The bytes with which an ordinary download finds a group's old leaves. */
 #define TEMPORARY "/patch-XXXXXX.tmp"
 #define PIECE_CAP (2U * GN_PATCH_GROUP) /* This size exceeds the head and the longest frame of a group. */
 
@@ -30,7 +36,9 @@ struct gn_diff {
     const struct gn_diff_pair *pairs;
     size_t pairs_len, position, missing;
     uint32_t group;
-    bool aligns_ends; /* The last piece matched best with the ends of the two files aligned. */
+    struct gn_samples *samples; /* The samples of the current base, or NULL while no group has needed them. */
+    struct gn_sample_match matches[MATCHES_MAX];
+    int64_t shift; /* The offset in the base less the offset in the new file, at the last group with a match. */
     uint64_t bytes;
     uint8_t *index;
     size_t index_len, record_at;
@@ -40,45 +48,6 @@ struct gn_diff {
     uint64_t length;                  /* The length of the patch so far. */
     char path[GN_BLOB_PATH_MAX + 1U]; /* The path of the temporary file, or an empty string. */
 };
-
-/* ---- pairing the files ---- */
-
-/* Advances `e` to the first entry whose path is not before `path`. Returns false if `path` is not listed. */
-static bool seek_path(const struct gn_manifest *m, struct gn_manifest_entry *e, size_t *at, struct gn_slice path)
-{
-    while (e->path.len == 0 || gn_manifest_compare(e->path, path) < 0) {
-        if (!gn_manifest_next(m, e, at))
-            return false;
-    }
-    return gn_manifest_compare(e->path, path) == 0;
-}
-
-enum gn_err gn_os_diff_pair(const struct gn_alloc *alloc, struct gn_diff_pair **out, size_t *len,
-                            const struct gn_manifest *version, const struct gn_manifest *older)
-{
-    struct gn_manifest_entry e, base = {0};
-    struct gn_map paired;
-    size_t at = 0, base_at = 0, index_len = GN_PATCH_HEADER;
-    *len = 0;
-    *out = gn_alloc_zeroed(alloc, (size_t)gn_min(version->files, GN_PATCH_FILES_MAX) + 1U, sizeof **out);
-    enum gn_err err = *out ? GN_OK : GN_E_NO_MEMORY;
-    gn_map_init(&paired, alloc, GN_ID_BYTES, 0, 0);
-    for (uint32_t entry = 0; !err && *len < GN_PATCH_FILES_MAX && gn_manifest_next(version, &e, &at); entry++) {
-        if (e.length == 0 || !seek_path(older, &base, &base_at, e.path) || base.length == 0)
-            continue;
-        struct gn_diff_pair pair = {.entry = entry, .length = e.length, .base_length = base.length};
-        const size_t size = gn_patch_record_size(gn_patch_groups(e.length));
-        gn_files_member_id(&pair.id, &e);
-        gn_files_member_id(&pair.base, &base);
-        if (gn_id_eq(&pair.id, &pair.base) || gn_map_get(&paired, &pair.id) || index_len + size > GN_PATCH_INDEX_MAX)
-            continue;
-        err = gn_map_set(&paired, &pair.id, NULL);
-        index_len += size;
-        (*out)[(*len)++] = pair;
-    }
-    gn_map_fini(&paired);
-    return err;
-}
 
 /* ---- pieces ---- */
 
@@ -98,6 +67,7 @@ static enum gn_err compress_group(struct gn_diff *d, struct source_group *g, siz
     (void)ZSTD_CCtx_reset(d->zstd, ZSTD_reset_session_and_parameters);
     (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_compressionLevel, is_small ? LEVEL_SMALL : LEVEL_FAST);
     (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_windowLog, WINDOW_LOG);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_minMatch, is_small ? MATCH_MIN_SMALL : MATCH_MIN_FAST);
     (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_enableLongDistanceMatching, window_len > GN_PATCH_GROUP / 16U);
     (void)ZSTD_CCtx_refPrefix(d->zstd, d->window, window_len);
     g->frame_len = ZSTD_compress2(d->zstd, g->frame, PIECE_CAP - (size_t)(g->frame - d->piece), d->content, g->len);
@@ -121,32 +91,103 @@ static enum gn_err encode_near(struct gn_diff *d, struct source_group *g, uint64
     return err ? err : compress_group(d, g, window_len);
 }
 
-static uint64_t expected_offset(const struct gn_diff *d, const struct source_group *g, bool aligns_ends)
+/* Returns the size of `len` bytes without a base. The bytes must not be in the last two thirds of d->window. */
+static size_t plain_size(struct gn_diff *d, const uint8_t *bytes, size_t len)
 {
-    const uint64_t to_end = d->pairs[d->position].length - g->offset;
-    return aligns_ends ? g->base_length - gn_min(to_end, g->base_length) : g->offset;
+    const size_t size = ZSTD_compressCCtx(d->zstd, d->window + GN_PATCH_GROUP, GN_PATCH_WINDOW - GN_PATCH_GROUP, bytes,
+                                          len, LEVEL_FAST);
+    return ZSTD_isError(size) ? len : size;
 }
 
-/* Encodes the group. After a large insertion or deletion, its data has kept its distance from the end of the file. Sets
- * *is_useful to false if an ordinary download, which searches further, would not be larger. */
+/* Copies the leaves that the base has nowhere to d->window, and returns their size. An ordinary download fetches only
+ * those leaves, even if the other leaves are too far apart for one window. */
+static size_t collect_new_leaves(struct gn_diff *d, const struct source_group *g, size_t matches)
+{
+    size_t len = 0, next = 0;
+    for (size_t at = 0; at < g->len; at += GN_MERKLE_LEAF) {
+        const size_t size = (size_t)gn_min(g->len - at, GN_MERKLE_LEAF);
+        while (next + 1U < matches && d->matches[next].at < at)
+            next++;
+        const int64_t offset = d->matches[next].start + (int64_t)at;
+        if (offset >= 0 && (uint64_t)offset + size <= g->base_length &&
+            gn_blob_read(g->base, d->window + len, (uint64_t)offset, size) == GN_OK &&
+            memcmp(d->window + len, d->content + at, size) == 0)
+            continue;
+        memcpy(d->window + len, d->content + at, size);
+        len += size;
+    }
+    return len;
+}
+
+static int compare_starts(const void *left, const void *right)
+{
+    const int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
+    return (a > b) - (a < b);
+}
+
+/* Returns the group's presumed offset in the base, which is the median of its matches. */
+static uint64_t locate_group(struct gn_diff *d, const struct source_group *g, size_t matches)
+{
+    int64_t starts[MATCHES_MAX];
+    for (size_t i = 0; i < matches; i++)
+        starts[i] = d->matches[i].start;
+    qsort(starts, matches, sizeof *starts, compare_starts);
+    if (matches > 0)
+        d->shift = starts[matches / 2U] - (int64_t)g->offset;
+    const int64_t offset = (int64_t)g->offset + d->shift;
+    return offset > 0 ? (uint64_t)offset : 0;
+}
+
+/* Encodes the group at `located`, or at its own offset if that gives a smaller frame. Repetitive data can mislead the
+ * samples. */
+static enum gn_err encode_best(struct gn_diff *d, struct source_group *g, uint64_t located)
+{
+    enum gn_err err = encode_near(d, g, located);
+    const size_t located_len = g->frame_len;
+    if (err || located_len < g->len / 64U || gn_max(located, g->offset) - gn_min(located, g->offset) <= GN_PATCH_GROUP)
+        return err;
+    err = encode_near(d, g, g->offset);
+    return err || g->frame_len <= located_len ? err : encode_near(d, g, located);
+}
+
+/* Encodes the group, and sets *is_useful to false if an ordinary download would not be larger. If the
+ * group needs the samples of the base, only begins the sampling. */
 static enum gn_err encode_group(struct gn_diff *d, struct source_group *g, bool *is_useful)
 {
-    const uint64_t first = expected_offset(d, g, d->aligns_ends), second = expected_offset(d, g, !d->aligns_ends);
-    enum gn_err err = encode_near(d, g, first);
+    const bool is_renamed = d->pairs[d->position].path.len > 0, is_large = g->base_length > GN_PATCH_WINDOW;
+    const size_t matches =
+        d->samples ? gn_samples_match(d->samples, d->matches, MATCHES_MAX, gn_slice_of(d->content, g->len)) : 0;
+    const enum gn_err err = encode_best(d, g, locate_group(d, g, matches));
     *is_useful = g->frame_len < g->len - g->len / 16U;
-    if (err || g->base_length <= GN_PATCH_WINDOW || g->frame_len < g->len / 64U)
+    /* A renamed file's base is only a guess, and must not be revealed for nothing. */
+    if (err || (!is_renamed && (!is_large || g->frame_len < g->len / 64U)))
         return err;
-    if (gn_max(first, second) - gn_min(first, second) > GN_PATCH_GROUP) {
-        const size_t first_len = g->frame_len;
-        err = encode_near(d, g, second);
-        if (!err && g->frame_len < first_len)
-            d->aligns_ends = !d->aligns_ends;
-        else if (!err)
-            err = encode_near(d, g, first);
-    }
-    const size_t plain = ZSTD_compressCCtx(d->zstd, d->window, GN_PATCH_WINDOW, d->content, g->len, LEVEL_FAST);
+    if (is_large && !d->samples && g->frame_len >= g->len / 64U)
+        return (d->samples = gn_samples_new(d->env->alloc, g->base_length)) ? GN_OK : GN_E_NO_MEMORY;
+    const size_t plain = plain_size(d, d->content, g->len);
     *is_useful = g->frame_len < plain - plain / 8U;
+    if (*is_useful && matches > 0 && !is_renamed) {
+        const size_t new_len = collect_new_leaves(d, g, matches);
+        const size_t ordinary = new_len < g->len ? plain_size(d, d->window, new_len) : plain;
+        *is_useful = g->frame_len < ordinary + ordinary / 8U + SEARCH_COST;
+    }
+    return GN_OK;
+}
+
+/* Indexes the next window of the base. */
+static enum gn_err sample_base(struct gn_diff *d, struct gn_blob *base)
+{
+    const uint64_t offset = gn_samples_position(d->samples);
+    const size_t len = (size_t)gn_min(gn_blob_length(base) - offset, GN_PATCH_WINDOW);
+    const enum gn_err err = gn_blob_read(base, d->window, offset, len);
+    if (!err)
+        gn_samples_add(d->samples, gn_slice_of(d->window, len));
     return err;
+}
+
+bool gn_os_diff_is_sampling(const struct gn_diff *d)
+{
+    return d->samples && gn_samples_position(d->samples) < d->pairs[d->position].base_length;
 }
 
 /* Builds the piece of the current group in d->piece. Sets *len to 0 if the patch omits the group. */
@@ -198,11 +239,12 @@ enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file,
     d->missing += err != GN_OK;
     if (!err)
         err = gn_blob_open(&new_blob, d->env->dir, file);
+    const bool samples = gn_os_diff_is_sampling(d);
     if (!err)
-        err = build_piece(d, &len, new_blob, base_blob);
+        err = samples ? sample_base(d, base_blob) : build_piece(d, &len, new_blob, base_blob);
     gn_blob_close(new_blob);
     gn_blob_close(base_blob);
-    if (err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS)
+    if (err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS || (!err && (samples || gn_os_diff_is_sampling(d))))
         return err;
     const enum gn_err write_err = len > 0 ? append_piece(d, len) : GN_OK;
     const uint64_t left = pair->length - (uint64_t)d->group * GN_PATCH_GROUP;
@@ -211,7 +253,9 @@ enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file,
         d->record_at += gn_patch_record_size(record.groups);
         d->position++;
         d->group = 0;
-        d->aligns_ends = false;
+        d->shift = 0;
+        gn_samples_free(d->samples);
+        d->samples = NULL;
     }
     return write_err;
 }
@@ -298,6 +342,7 @@ void gn_os_diff_free(struct gn_diff *d)
         (void)close(d->fd);
     if (d->path[0])
         (void)unlink(d->path);
+    gn_samples_free(d->samples);
     (void)ZSTD_freeCCtx(d->zstd);
     gn_alloc_free(d->env->alloc, d->piece);
     gn_alloc_free(d->env->alloc, d->window);

@@ -1,25 +1,13 @@
 /* node/files/share/os_diff.h - compares two versions, and writes their patch (overlay/files/patch.h).
  *
  * All functions except gn_os_diff_new block. Any thread may call them, but only one thread at a time. The memory is
- * limited to the two manifests, the index, and the buffers for one piece.
+ * limited to the index, the samples of one base, and the buffers for one piece.
  */
 #ifndef GN_NODE_FILES_SHARE_OS_DIFF_H
 #define GN_NODE_FILES_SHARE_OS_DIFF_H
 
 #include "node/files/env.h"
-#include "overlay/files/manifest.h"
-
-/* A changed file and its base. */
-struct gn_diff_pair {
-    uint32_t entry; /* The file's index in the new manifest. */
-    struct gn_id id, base;
-    uint64_t length, base_length;
-};
-
-/* Pairs the non-empty files that have equal paths and different contents. A content is paired only once, and pairs that
- * do not fit into an index are omitted. The caller must free *out, even after GN_E_NO_MEMORY. */
-GN_MUST_CHECK enum gn_err gn_os_diff_pair(const struct gn_alloc *alloc, struct gn_diff_pair **out, size_t *len,
-                                          const struct gn_manifest *version, const struct gn_manifest *older);
+#include "node/files/share/pairs.h"
 
 struct gn_diff;
 
@@ -32,6 +20,8 @@ size_t gn_os_diff_position(const struct gn_diff *d);
 uint64_t gn_os_diff_bytes(const struct gn_diff *d);
 /* Returns the number of pairs that were skipped because their base has changed or cannot be read. */
 size_t gn_os_diff_missing(const struct gn_diff *d);
+/* Returns true if the next step only reads more of a large base, and writes no piece. */
+bool gn_os_diff_is_sampling(const struct gn_diff *d);
 /* Writes the piece for the next group of the current pair, whose index entries are `file` and `base`. Skips the pair if
  * one of its files cannot be read. Returns GN_E_NO_MEMORY, or an error of writing to the data folder. */
 GN_MUST_CHECK enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file,

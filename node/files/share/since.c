@@ -6,6 +6,7 @@
 #define BATCH_PAIRS 32U
 #define BATCH_BYTES (UINT64_C(16) * 1024U * 1024U)
 #define WARNING_MAX 640U
+#define RENAMED_BYTES ((size_t)256 * 1024U) /* Limits the listed paths, so that a response fits into one line. */
 #define NO_PATCH "the link has no patch, because "
 
 struct since {
@@ -19,6 +20,10 @@ struct since {
     char warning[WARNING_MAX];
     struct gn_job work;
     enum gn_err err;
+    char private_files[GN_PRIVATE_MAX + 1U], older_private_files[GN_PRIVATE_MAX + 1U];
+    uint8_t *version_bytes, *older_bytes; /* The manifests, into which the pairs point. */
+    struct gn_api_renamed renamed[GN_API_RENAMED_MAX];
+    size_t renamed_len, renamed_total;
     struct gn_diff_pair *pairs;
     size_t pairs_len;
     size_t unlisted; /* Number of pairs that were dropped because the index has no usable base. */
@@ -71,7 +76,11 @@ static bool is_stopped(const struct since *s)
 static void end_since(struct since *s)
 {
     char link[GN_FILE_LINK_MAX + 1U];
-    struct gn_api_shared out = {.skipped = s->skipped, .warning = s->warning};
+    struct gn_api_shared out = {.skipped = s->skipped,
+                                .warning = s->warning,
+                                .renamed = s->renamed,
+                                .renamed_len = s->renamed_len,
+                                .renamed_total = s->renamed_total};
     const struct gn_files_item *item = gn_files_item_get(s->catalog, &s->version);
     if (s->err)
         add_warning(s, "cannot create the patch: ", gn_err_text(s->err));
@@ -88,6 +97,8 @@ static void end_since(struct since *s)
     gn_files_claim_drop(&s->claim);
     gn_os_diff_free(s->diff);
     gn_alloc_free(env->alloc, s->pairs);
+    gn_alloc_free(env->alloc, s->version_bytes);
+    gn_alloc_free(env->alloc, s->older_bytes);
     gn_alloc_free(env->alloc, s);
     gn_files_ended(env);
 }
@@ -100,13 +111,26 @@ static void run_finish_patch(struct gn_job *w)
     s->err = gn_os_diff_finish(s->diff, &s->patch, s->version_size);
 }
 
+static void list_renamed(struct since *s)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < s->pairs_len; i++) {
+        const struct gn_diff_pair *pair = &s->pairs[i];
+        bytes += pair->path.len + pair->base_path.len;
+        if (pair->path.len > 0 && s->renamed_total++ < GN_API_RENAMED_MAX && bytes <= RENAMED_BYTES)
+            s->renamed[s->renamed_len++] = (struct gn_api_renamed){.from = pair->base_path, .to = pair->path};
+    }
+}
+
 static void on_patch_finished(struct gn_job *w)
 {
     struct since *s = GN_CONTAINER_OF(w, struct since, work);
     const struct gn_files_item *item = gn_files_item_get(s->catalog, &s->version);
     const size_t missing = s->unlisted + gn_os_diff_missing(s->diff);
-    if (!s->err && s->patch.length > 0 && item && item->name && !is_restricted(item))
+    if (!s->err && s->patch.length > 0 && item && item->name && !is_restricted(item)) {
         s->err = gn_files_item_set_patch(s->catalog, &s->version, &s->patch);
+        list_renamed(s);
+    }
     if (!s->err)
         s->err = gn_files_items_flush(s->catalog);
     if (s->patch.length > 0) /* The files are deleted only if the index lacks the patch. */
@@ -123,7 +147,8 @@ static void run_diff_batch(struct gn_job *w)
     const uint64_t until = gn_os_diff_bytes(s->diff) + BATCH_BYTES;
     for (size_t i = 0; !s->err && i < BATCH_PAIRS && s->batch_first + i < s->pairs_len;) {
         s->err = gn_os_diff_step(s->diff, &s->files[i], &s->bases[i]);
-        i = gn_os_diff_bytes(s->diff) < until ? gn_os_diff_position(s->diff) - s->batch_first : BATCH_PAIRS;
+        const bool continues = gn_os_diff_bytes(s->diff) < until && !gn_os_diff_is_sampling(s->diff);
+        i = continues ? gn_os_diff_position(s->diff) - s->batch_first : BATCH_PAIRS;
     }
 }
 
@@ -161,15 +186,18 @@ static void continue_diff(struct gn_job *w)
 static void run_pair_files(struct gn_job *w)
 {
     struct since *s = GN_CONTAINER_OF(w, struct since, work);
-    struct gn_manifest version, older;
-    uint8_t *version_bytes = NULL, *older_bytes = NULL;
-    s->err = gn_files_manifest_read(s->catalog, &version_bytes, &version, &s->version);
+    struct gn_diff_version version = {.private_files = s->private_files};
+    struct gn_diff_version older = {.private_files = s->older_private_files};
+    s->err = gn_files_manifest_read(s->catalog, &s->version_bytes, &version.manifest, &s->version);
     if (!s->err)
-        s->err = gn_files_manifest_read(s->catalog, &older_bytes, &older, &s->older);
+        s->err = gn_files_manifest_read(s->catalog, &s->older_bytes, &older.manifest, &s->older);
     if (!s->err)
-        s->err = gn_os_diff_pair(s->env->alloc, &s->pairs, &s->pairs_len, &version, &older);
-    gn_alloc_free(s->env->alloc, version_bytes);
-    gn_alloc_free(s->env->alloc, older_bytes);
+        s->err = gn_files_pairs_find(s->env->alloc, &s->pairs, &s->pairs_len, &version, &older);
+}
+
+static void copy_private_files(char out[GN_PRIVATE_MAX + 1U], const struct gn_files_item *item)
+{
+    (void)snprintf(out, GN_PRIVATE_MAX + 1U, "%s", item && item->private_files ? item->private_files : "");
 }
 
 static void begin_diff(struct gn_job *w)
@@ -178,12 +206,14 @@ static void begin_diff(struct gn_job *w)
     size_t len = 0;
     for (size_t i = 0; !s->err && i < s->pairs_len; i++) {
         const struct gn_files_item *base = gn_files_item_get(s->catalog, &s->pairs[i].base);
-        if (!base || is_restricted(base))
+        const bool is_usable = base && !is_restricted(base);
+        s->unlisted += !is_usable;
+        /* A link may have omitted the old version's list of private files. */
+        if (!is_usable || (s->pairs[i].path.len > 0 && (base->flags & GN_BLOB_PRIVATE)))
             continue;
         s->changed_size += s->pairs[i].length;
         s->pairs[len++] = s->pairs[i];
     }
-    s->unlisted = s->pairs_len - len;
     s->pairs_len = len;
     if (!s->err && !(s->diff = gn_os_diff_new(s->env, &s->version, s->pairs, len)))
         s->err = GN_E_NO_MEMORY;
@@ -232,6 +262,8 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
         add_warning(s, NO_PATCH, "one version is a folder, and the other is a single file");
         end_since(s);
     } else if (s->is_folder) {
+        copy_private_files(s->private_files, gn_files_item_get(catalog, &s->version));
+        copy_private_files(s->older_private_files, item);
         gn_job_start(&s->work, env->group, GN_JOB_HEAVY, run_pair_files, begin_diff);
     } else {
         pair_single_files(s, item);
