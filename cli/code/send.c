@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "cli/code/spool.h"
 #include "cli/code/times.h"
+#include "cli/commands/files/exclude.h"
 #include "cli/web/web.h"
 #include "node/codes/offer.h"
 #include "node/system/own_files.h"
@@ -25,6 +26,7 @@ struct sending {
     struct source *sources;
     struct gn_contents *listings; /* The entries and modification times of each source. */
     size_t len;
+    const struct gn_cli_exclude *exclude;
     const char *text;        /* The value of --text, or NULL. */
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_api_call call; /* The share of one path. */
@@ -111,10 +113,10 @@ static void on_shared(struct gn_api_call *call, enum gn_err err, const char *det
 }
 
 /* Hashes a path, and adds it to the offer. The content is served to nobody until a peer has proved the code. */
-static int share_path(struct sending *s, const char *path)
+static int share_path(struct sending *s, const char *path, struct gn_files_exclude *exclude)
 {
     const struct gn_files_share share = {
-        .path = path, .restricted = true, .never = s->data_dir[0] ? s->data_dir : NULL};
+        .path = path, .restricted = true, .never = s->data_dir[0] ? s->data_dir : NULL, .exclude = exclude};
     int code = GN_EXIT_DONE;
     s->call = (struct gn_api_call){.finish = on_shared, .part = on_share_progress, .asker = s};
     s->is_sharing = true;
@@ -142,9 +144,16 @@ static int spool_source(struct sending *s, struct source *source)
 static int offer_source(struct sending *s, size_t i)
 {
     struct source *source = &s->sources[i];
+    char path[PATH_MAX + sizeof "/."];
+    struct stat st;
+    struct gn_files_exclude *exclude = source->path ? s->exclude->set : NULL;
     int code = source->path ? GN_EXIT_DONE : spool_source(s, source);
-    if (!code)
-        code = share_path(s, source->path);
+    if (code)
+        return code;
+    /* The argument was matched as the user wrote it. The canonical path of "." has a name that must not be matched. */
+    const bool is_dir = exclude && stat(source->path, &st) == 0 && S_ISDIR(st.st_mode);
+    (void)snprintf(path, sizeof path, "%s%s", source->path, is_dir ? "/." : "");
+    code = share_path(s, path, exclude);
     if (!code)
         code = gn_contents_load(&s->listings[i], &s->temp, &s->offer.links[i]);
     if (!code)
@@ -248,8 +257,11 @@ static int run_sending(struct sending *s)
         code = guard_user_files(s);
     for (size_t i = 0; !code && i < s->len; i++)
         code = offer_source(s, i);
-    if (!code)
+    if (!code) {
+        gn_progress_end(&s->temp.bar);
+        gn_cli_exclude_warn(s->exclude);
         code = serve_receiver(s);
+    }
     while (s->temp.is_retry) {
         gn_cli_say(cli, "the receiver has to choose another destination, so the code stays valid");
         s->temp.is_retry = s->temp.peer_has_ended = false;
@@ -281,13 +293,10 @@ static int check_arguments(const struct gn_cli *cli, const char *text)
     return GN_EXIT_DONE;
 }
 
-static int cmd_send(struct gn_cli *cli)
+static int send_with_code(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
 {
-    if (gn_web_is_requested(cli) && gn_cli_value(cli, "internet"))
-        return gn_cli_fail(GN_EXIT_USAGE, "--internet cannot be combined with --web. Use --via with a web gateway");
-    if (gn_web_is_requested(cli))
-        return gn_web_send(cli);
     struct sending s = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the receiver"},
+                        .exclude = exclude,
                         .text = gn_cli_value(cli, "text")};
     int code = check_arguments(cli, s.text);
     if (code)
@@ -312,9 +321,22 @@ static int cmd_send(struct gn_cli *cli)
     return code;
 }
 
+static int cmd_send(struct gn_cli *cli)
+{
+    struct gn_cli_exclude exclude = {.set = NULL};
+    if (gn_web_is_requested(cli) && gn_cli_value(cli, "internet"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--internet cannot be combined with --web. Use --via with a web gateway");
+    int code = gn_cli_exclude_load(&exclude, cli);
+    if (!code)
+        code = gn_web_is_requested(cli) ? gn_web_send(cli, &exclude) : send_with_code(cli, &exclude);
+    gn_cli_exclude_fini(&exclude);
+    return code;
+}
+
 static const struct gn_cli_option send_options[] = {
     {"text", 0, "TEXT", "send this short text, which 'ghostnet receive' prints"},
     {"internet", 0, NULL, "print a longer code that works across the Internet, through the BitTorrent Mainline DHT"},
+    GN_CLI_EXCLUDE_OPTIONS,
     GN_TEMP_NODE_OPTIONS,
     GN_SUPERVISOR_OPTION,
     GN_WEB_OPTIONS,

@@ -19,6 +19,7 @@ struct listing {
     struct gn_web_outbox *outbox;
     struct gn_cli *cli;
     struct gn_blob_guard *guard;
+    struct gn_files_exclude *exclude;
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_web_names names;
     size_t renamed;
@@ -147,8 +148,10 @@ static int walk_path(struct listing *l, const char *path)
 {
     const atomic_bool stop = false;
     char shown[GN_WALK_MESSAGE_MAX];
-    struct gn_walk walk = {
-        .alloc = gn_alloc_default(), .never = l->data_dir[0] ? l->data_dir : NULL, .guard = l->guard};
+    struct gn_walk walk = {.alloc = gn_alloc_default(),
+                           .never = l->data_dir[0] ? l->data_dir : NULL,
+                           .guard = l->guard,
+                           .exclude = l->exclude};
     const enum gn_err err = gn_os_walk(&walk, path, &stop);
     for (size_t i = 0; !err && i < walk.skipped && i < GN_WALK_SKIPS_LISTED; i++) {
         gn_cli_sanitize(shown, sizeof shown, walk.left_out[i]);
@@ -168,9 +171,9 @@ static int walk_path(struct listing *l, const char *path)
     return code;
 }
 
-int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli)
+int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli, struct gn_files_exclude *exclude)
 {
-    struct listing l = {.outbox = o, .cli = cli};
+    struct listing l = {.outbox = o, .cli = cli, .exclude = exclude};
     o->items = calloc((size_t)cli->args_len + 1U, sizeof *o->items);
     if (!o->items)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");

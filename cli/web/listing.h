@@ -3,9 +3,11 @@
 #define GN_CLI_WEB_LISTING_H
 
 #include "cli/args/cli.h"
+#include "node/files/share/exclude.h"
 #include "node/web/outbox.h"
 
-/* Lists the paths without the secret files of the user's node. Returns an exit code, and has printed any error. */
-int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli);
+/* Lists the paths without the excluded entries and the secret files of the user's node. Returns an exit code, and has
+ * printed any error. */
+int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli, struct gn_files_exclude *exclude);
 
 #endif

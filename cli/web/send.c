@@ -209,7 +209,7 @@ static int check_paths(const struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-int gn_web_send(struct gn_cli *cli)
+int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
 {
     static const struct gn_web_app app = {.title = "Files for you",
                                           .invitation = "Someone wants to send files to you.",
@@ -228,7 +228,9 @@ int gn_web_send(struct gn_cli *cli)
     gn_web_download_init(&s.downloads, gn_cli_value(cli, "via") != NULL);
     int code = gn_web_options_check(cli);
     code = code ? code : check_paths(cli);
-    code = code ? code : gn_web_listing_load(&s.outbox, cli);
+    code = code ? code : gn_web_listing_load(&s.outbox, cli, exclude->set);
+    if (!code)
+        gn_cli_exclude_warn(exclude);
     code = code ? code : gn_web_site_run(&s.site);
     code = s.outbox.failed_len > 0 ? GN_EXIT_FAILED : code;
     gn_web_receipts_expire(&s.downloads.receipts, 0);

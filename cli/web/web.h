@@ -6,6 +6,7 @@
 #define GN_CLI_WEB_WEB_H
 
 #include "cli/args/cli.h"
+#include "cli/commands/files/exclude.h"
 
 /* The options of both commands, for their tables of options. */
 /* clang-format off */
@@ -20,7 +21,7 @@
 
 /* Returns true if the user has given --web, or an option that requires --web. */
 bool gn_web_is_requested(const struct gn_cli *cli);
-int gn_web_send(struct gn_cli *cli);
+int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude);
 int gn_web_receive(struct gn_cli *cli);
 
 #endif

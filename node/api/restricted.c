@@ -43,15 +43,23 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
 static void share_path(void *node, struct gn_api_call *call, const struct gn_api_share_request *req)
 {
     const struct gn_node *n = node;
+    char problem[GN_FILES_EXCLUDE_PROBLEM];
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const struct gn_files_share share = {.path = req->path,
-                                         .restricted = req->to != NULL,
-                                         .symlinks = req->symlinks,
-                                         .since = req->since,
-                                         .to = peers,
-                                         .to_len = req->to_len};
-    if (resolve_peers(n, call, peers, req->to, req->to_len))
+    struct gn_files_share share = {.path = req->path,
+                                   .restricted = req->to != NULL,
+                                   .symlinks = req->symlinks,
+                                   .since = req->since,
+                                   .to = peers,
+                                   .to_len = req->to_len};
+    const enum gn_err err = req->exclude_len > 0 || req->exclude_text.len > 0
+                                ? gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text,
+                                                       req->exclude, req->exclude_len)
+                                : GN_OK;
+    if (err)
+        gn_api_fail(call, err, problem);
+    else if (resolve_peers(n, call, peers, req->to, req->to_len))
         gn_files_share(n->files, call, &share);
+    gn_files_exclude_release(share.exclude);
 }
 
 static void upload_open(void *node, struct gn_api_call *call, const struct gn_api_upload *req)

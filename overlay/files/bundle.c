@@ -16,7 +16,8 @@
 
 size_t gn_bundle_header(char out[GN_BUNDLE_HEADER_MAX], const struct gn_bundle_record *record)
 {
-    const unsigned mode = (record->folder    ? MODE_FOLDER
+    const unsigned mode = (record->patterns  ? 0U
+                           : record->folder  ? MODE_FOLDER
                            : record->symlink ? MODE_SYMLINK
                                              : MODE_FILE) |
                           (record->permissions & 0777U);
@@ -52,6 +53,11 @@ static const char *parse_header(struct gn_bundle_reader *r)
     uint64_t mode = 0, size = 0;
     if (!parse_number(&mode, &path, 8, MODE_MAX) || !parse_number(&size, &path, 10, GN_MANIFEST_FILE_MAX))
         return "expected the header MODE SIZE PATH, with a size of at most 16 TiB";
+    if (mode == 0 && !*path && r->records == 0 && !r->record.patterns) {
+        r->record = (struct gn_bundle_record){.patterns = true, .size = size, .path = path};
+        r->left = size <= GN_BUNDLE_PATTERNS_MAX ? size : 0;
+        return r->left > 0 ? NULL : "expected patterns of 1 to 32768 bytes";
+    }
     const bool folder = (mode & MODE_TYPE) == MODE_FOLDER, symlink = (mode & MODE_TYPE) == MODE_SYMLINK;
     if (symlink && (size == 0 || size > GN_MANIFEST_TARGET_MAX))
         return "expected a symbolic link with a target of 1 to 4000 bytes";
@@ -86,7 +92,7 @@ enum gn_bundle_event gn_bundle_read(struct gn_bundle_reader *r, struct gn_slice 
     if (r->left > 0) {
         *data = consume(input, r->left < input->len ? (size_t)r->left : input->len);
         r->left -= data->len;
-        return GN_BUNDLE_DATA;
+        return r->record.patterns ? GN_BUNDLE_PATTERNS : GN_BUNDLE_DATA;
     }
     const uint8_t *end = memchr(input->data, '\0', input->len);
     const struct gn_slice piece = consume(input, end ? (size_t)(end - input->data) + 1U : input->len);
@@ -100,7 +106,7 @@ enum gn_bundle_event gn_bundle_read(struct gn_bundle_reader *r, struct gn_slice 
         return GN_BUNDLE_MORE;
     r->header_len = 0;
     r->problem = parse_header(r);
-    return r->problem ? GN_BUNDLE_INVALID : GN_BUNDLE_RECORD;
+    return r->problem ? GN_BUNDLE_INVALID : r->record.patterns ? GN_BUNDLE_MORE : GN_BUNDLE_RECORD;
 }
 
 bool gn_bundle_is_complete(const struct gn_bundle_reader *r)

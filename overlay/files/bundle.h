@@ -4,6 +4,8 @@
  * final NUL, followed by SIZE bytes. MODE is st_mode in octal, and describes a regular file, an empty folder, or a
  * symbolic link, whose bytes are its target. PATH is
  * relative, and may contain any bytes. A single file is one record with an empty PATH.
+ *
+ * A first record with MODE 0 and an empty PATH is not an entry. It holds the patterns that the client has excluded.
  */
 #ifndef GN_OVERLAY_FILES_BUNDLE_H
 #define GN_OVERLAY_FILES_BUNDLE_H
@@ -11,9 +13,10 @@
 #include "overlay/files/manifest_path.h"
 
 #define GN_BUNDLE_HEADER_MAX (GN_NAME_PATH_MAX + 32U)
+#define GN_BUNDLE_PATTERNS_MAX 32768U
 
 struct gn_bundle_record {
-    bool folder, symlink;
+    bool folder, symlink, patterns;
     uint32_t permissions; /* The lowest nine bits of the mode. */
     uint64_t size;
     const char *path;
@@ -34,10 +37,11 @@ struct gn_bundle_reader {
 };
 
 enum gn_bundle_event {
-    GN_BUNDLE_MORE,    /* The input was consumed, and ended inside a header. */
-    GN_BUNDLE_RECORD,  /* A header is complete. */
-    GN_BUNDLE_DATA,    /* `data` holds the next bytes of the current record. */
-    GN_BUNDLE_INVALID, /* The bundle is malformed, or exceeds the limits of a manifest. This state is final. */
+    GN_BUNDLE_MORE,     /* The consumed input did not complete the header of an entry. */
+    GN_BUNDLE_RECORD,   /* A header is complete. */
+    GN_BUNDLE_DATA,     /* `data` holds the next bytes of the current record. */
+    GN_BUNDLE_PATTERNS, /* `data` holds the next bytes of the patterns. */
+    GN_BUNDLE_INVALID,  /* The bundle is malformed, or exceeds the limits of a manifest. This state is final. */
 };
 /* Consumes bytes from the start of `input`, which must not be empty. `data` points into the input. */
 enum gn_bundle_event gn_bundle_read(struct gn_bundle_reader *r, struct gn_slice *data, struct gn_slice *input);

@@ -11,6 +11,7 @@
 #include "base/slice.h"
 
 #define GN_API_SHARE_PEERS_MAX 64U
+#define GN_API_EXCLUDE_MAX 256U
 #define GN_API_RENAMED_MAX 1000U
 
 /* The treatment of the symbolic links inside a shared folder. */
@@ -23,6 +24,9 @@ struct gn_api_share_request {
     size_t to_len;
     enum gn_api_symlinks symlinks;
     struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
+    const struct gn_slice *exclude; /* Unvalidated gitignore-style patterns of the entries to omit. */
+    size_t exclude_len;
+    struct gn_slice exclude_text; /* The unvalidated lines of an ignore file, which precede `exclude`. */
 };
 struct gn_api_upload {
     const char *name;          /* The display name. */
@@ -74,6 +78,8 @@ struct gn_api_shared {
     const char *warning;     /* A message for the user, which may be NULL or empty. */
     const struct gn_api_renamed *renamed; /* The first of the `renamed_total` pairs. */
     size_t renamed_len, renamed_total;
+    const struct gn_slice *unmatched; /* The patterns in the request's `exclude` that have matched nothing. */
+    size_t unmatched_len;
 };
 struct gn_api_set_public {
     struct gn_id root;

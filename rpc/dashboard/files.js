@@ -74,11 +74,13 @@ function dropZone(peers) {
   return box;
 }
 
-async function sharePaths(paths, to, symlinks, since) {
+async function sharePaths(paths, to, symlinks, since, exclude) {
   for (const path of paths) {
     const skipped = [];
-    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(since && { since }), ...(to.length > 0 && { to }) });
+    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
     const warning = exposureOf(shared) + (shared.warning ? ` ${sentence(shared.warning)}` : "")
+      + (shared.unmatched ? ` These patterns matched nothing: ${shared.unmatched.join(", ")}.` : "")
+      + (shared.renamed_total ? ` The patch uses ${count(shared.renamed_total, "removed file")}: ${shared.renamed.slice(0, 3).map((pair) => pair.from).join(", ")}${shared.renamed_total > 3 ? " and others" : ""}.` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
     await loadFiles();
@@ -91,9 +93,12 @@ function shareButton(typed) {
     const links = h("select", {}, h("option", { value: "skip" }, "Skip them"), h("option", { value: "keep" }, "Keep them as links"));
     const versions = (state.files ?? []).filter((file) => isWhole(file) && !file.restricted);
     const since = h("select", {}, h("option", { value: "" }, "No patch"), ...versions.map((file) => h("option", { value: file.root }, `${file.name} (${short(file.root)})`)));
-    const fields = [peers.element, field("Symbolic links in a folder", links), field("Also share a patch from this older version", since)];
-    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value, since.value),
-      note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while." });
+    const exclude = h("textarea", { rows: 2, spellcheck: "false", placeholder: ".git" });
+    const patterns = () => exclude.value.split("\n").filter((line) => line.trim() !== "");
+    const fields = [peers.element, field("Symbolic links in a folder", links), field("Exclude (one pattern on each line, as in .gitignore)", exclude),
+      field("Also share a patch from this older version", since)];
+    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value, since.value, patterns()),
+      note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while. A patch reveals parts of the older version." });
   }) }, "Share from the node's disk");
 }
 

@@ -20,7 +20,8 @@ GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_F
               GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL),
               GN_FIELD_COMPUTED("warning", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("renamed", GN_TYPE_OBJECT, GN_OPTIONAL, .list = true, .table = renamed_json),
-              GN_FIELD_COMPUTED("renamed_total", GN_TYPE_UINT, GN_OPTIONAL));
+              GN_FIELD_COMPUTED("renamed_total", GN_TYPE_UINT, GN_OPTIONAL),
+              GN_FIELD_COMPUTED("unmatched", GN_TYPE_STRING, GN_OPTIONAL, .list = true));
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
@@ -36,6 +37,9 @@ struct share_request {
     size_t to_len;
     enum gn_api_symlinks symlinks;
     struct gn_slice since;
+    const struct gn_slice *exclude;
+    size_t exclude_len;
+    struct gn_slice exclude_text;
 };
 
 struct upload_request {
@@ -50,7 +54,8 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
                      GN_FIELD(symlinks, GN_OPTIONAL, .choices = "skip|keep|follow"),
                      GN_FIELD(since, GN_OPTIONAL, .max = SINCE_MAX_BYTES),
-                     GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
+                     GN_FIELD_VALUES("exclude", exclude, exclude_len, GN_OPTIONAL, .max = GN_API_EXCLUDE_MAX),
+                     GN_FIELD(exclude_text, GN_OPTIONAL), GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
@@ -267,6 +272,13 @@ static void on_shared(struct gn_rpc_task *t, const void *result)
     const struct gn_api_shared *shared = result;
     struct gn_json j = write_shared(shared);
     gn_json_set(&j, "skipped", json_integer((json_int_t)shared->skipped));
+    if (shared->unmatched_len > 0) {
+        json_t *patterns = json_array();
+        for (size_t i = 0; i < shared->unmatched_len; i++)
+            (void)json_array_append_new(
+                patterns, json_stringn((const char *)shared->unmatched[i].data, shared->unmatched[i].len));
+        gn_json_set(&j, "unmatched", patterns);
+    }
     gn_rpc_task_result(t, t->route->status, gn_json_end(&j));
 }
 
@@ -274,8 +286,13 @@ static void begin_share(struct gn_rpc_task *t, void *request)
 {
     char buffer[GN_RPC_PATH_MAX];
     const struct share_request *share = request;
-    struct gn_api_share_request req = {
-        .to = share->to, .to_len = share->to_len, .symlinks = share->symlinks, .since = share->since};
+    struct gn_api_share_request req = {.to = share->to,
+                                       .to_len = share->to_len,
+                                       .symlinks = share->symlinks,
+                                       .since = share->since,
+                                       .exclude = share->exclude,
+                                       .exclude_len = share->exclude_len,
+                                       .exclude_text = share->exclude_text};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
     else if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))

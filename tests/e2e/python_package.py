@@ -18,6 +18,7 @@ import threading
 import time
 import types
 import unittest.mock
+import warnings
 import zipfile
 
 from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, main, wait_for
@@ -163,6 +164,12 @@ async def use_two_nodes(folder, one, two):
     album.mkdir()
     for name in ("a.txt", "b.jpg"):
         (album / name).write_text(f"this is {name}")
+    pathlib.Path(path + ".rules").write_text("*.txt\n")
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        empty = await one.share(album, exclude=["b.*", "c"], exclude_from=path + ".rules")
+    check((empty.size, empty.unmatched) == (0, ["c"]) and any("matched nothing" in str(each.message) for each in caught), "the excluded files")
+    await one.unshare(empty.link)
     album_link = (await one.share(album)).link
     await two.start_fetch(album_link, only="*.jpg")
     check(await two.read_file(album_link, "b.jpg", offset=8, size=3) == b"b.j", "a range of an entry")

@@ -10,6 +10,7 @@ static uint64_t read_in_pieces(struct gn_bundle_reader *r, const uint8_t *bytes,
         struct gn_slice input = gn_slice_of(bytes + at, size - at < step ? size - at : step), data = {0};
         while (input.len > 0 && !r->problem) {
             const enum gn_bundle_event event = gn_bundle_read(r, &data, &input);
+            GN_CHECK(event != GN_BUNDLE_PATTERNS || (r->records == 0 && r->record.size <= GN_BUNDLE_PATTERNS_MAX));
             if (event == GN_BUNDLE_DATA)
                 received += data.len;
             if (event != GN_BUNDLE_RECORD)
@@ -19,7 +20,7 @@ static uint64_t read_in_pieces(struct gn_bundle_reader *r, const uint8_t *bytes,
             declared += r->record.size;
         }
     }
-    GN_CHECK(declared == received + r->left);
+    GN_CHECK(declared == received + (r->record.patterns ? 0 : r->left));
     return received;
 }
 

@@ -24,8 +24,18 @@ export interface ShareOptions {
   to?: string[];
   /** The treatment of the symbolic links inside a folder, "skip" by default. "follow" needs the Unix socket. */
   symlinks?: "skip" | "keep" | "follow";
-  /** The link of an older version that the node still has. Its downloaders then fetch only a patch. A limited token cannot set it. */
+  /**
+   * The link of an older version that the node still has. Its downloaders then fetch only a patch. A limited token cannot set it.
+   * The patch reveals parts of the old version, so omit this option if that version has anything that new readers must not see.
+   */
   since?: string;
+}
+
+export interface SharePathOptions extends ShareOptions {
+  /** The gitignore-style patterns of entries to omit. One that matches nothing causes a warning, and is listed in the result's `unmatched`. */
+  exclude?: string[];
+  /** The path of a UTF-8 file with further patterns. */
+  excludeFrom?: string;
 }
 
 export interface FetchOptions {

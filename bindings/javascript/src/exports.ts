@@ -1,6 +1,6 @@
 // The names that both entry points export.
 export { type Bytes, type Data, text } from "./bytes.js";
-export type { FetchOptions, File, ReadOptions, ShareOptions, SpaceOptions, Transfer } from "./client.js";
+export type { FetchOptions, File, ReadOptions, ShareOptions, SharePathOptions, SpaceOptions, Transfer } from "./client.js";
 export { Conflict, Denied, Exists, GhostnetError, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable } from "./errors.js";
 export type { Operations, Schemas } from "./schema.js";
 export type * from "./space.js";

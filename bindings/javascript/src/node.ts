@@ -1,14 +1,15 @@
 // The entry point for Node.js, which reaches the node through its Unix socket or over TCP.
 import { accessSync, constants, existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import http from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
-import { isAbsolute, resolve } from "node:path";
+import { basename, isAbsolute, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { urlToHttpOptions } from "node:url";
 
 import { Api } from "./api.js";
-import { BaseClient, type FetchOptions, type File, type ShareOptions, type Transfer } from "./client.js";
+import { BaseClient, type FetchOptions, type File, type SharePathOptions, type Transfer } from "./client.js";
 import { Invalid } from "./errors.js";
 import { type HttpRequest, type HttpResponse, parseUrl, type Transport } from "./transport.js";
 
@@ -80,9 +81,16 @@ export class Client extends BaseClient {
   }
 
   /** Shares a file or folder without copying it. The call has no timeout, because the node first reads all content. */
-  async share(path: string, options: ShareOptions = {}): Promise<File> {
+  async share(path: string, { exclude, excludeFrom, ...options }: SharePathOptions = {}): Promise<File> {
     if (!path) throw new Invalid("the path must not be empty", "INVALID"); // It would name the working directory.
-    return this.api.call("shareFile", { body: { ...options, path: resolve(path) } }, Infinity);
+    const patterns = { // A node that does not know these fields rejects them, so they are sent only if they are given.
+      ...(exclude?.length ? { exclude } : {}),
+      ...(excludeFrom === undefined ? {} : { exclude_text: new TextDecoder("utf-8", { fatal: true }).decode(await readFile(excludeFrom)) }),
+    };
+    const hidesName = Object.keys(patterns).length > 0 && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.
+    const file = await this.api.call("shareFile", { body: { ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : "") } }, Infinity);
+    for (const pattern of file.unmatched ?? []) process.emitWarning(`the pattern '${pattern}' in \`exclude\` matched nothing in '${path}'`);
+    return file;
   }
 
   override async fetch(link: string, options: FetchOptions = {}): Promise<Transfer> {

@@ -7,6 +7,7 @@ import contextlib
 import os
 import ssl
 import urllib.parse
+import warnings
 from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
 from . import _streams, errors
@@ -49,6 +50,17 @@ def _path_fields(path: Path) -> dict[str, Any]:
     if not path:  # An unset variable must not share the working directory.
         raise errors.Invalid("the path must not be empty. For the working directory, pass '.'", "INVALID")
     return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
+
+
+def _exclude_fields(path: Path, exclude: str | Iterable[str] | None, exclude_from: Path | None) -> dict[str, Any]:
+    """Returns only the given fields, because a node that does not know a field rejects the request."""
+    fields: dict[str, Any] = {"exclude": patterns} if (patterns := _patterns(exclude)) else {}
+    if exclude_from is not None:
+        with open(exclude_from, encoding="utf-8") as file:
+            fields["exclude_text"] = file.read()
+    if fields and os.path.basename(os.fspath(path).rstrip("/")) in (".", ".."):  # The folder's own name is then not matched.
+        fields["path"] = _path_fields(path)["path"] + "/."
+    return fields
 
 
 def _target_fields(path: Path | None, delete: bool, reuse: Path | None) -> dict[str, Any]:
@@ -776,21 +788,28 @@ class Client:
 
     async def share(self, path: Path, *, to: Iterable[str] | None = None,
                     progress: Callable[[ShareProgress], object] | None = None, symlinks: str | None = None,
-                    since: str | None = None) -> File:
+                    since: str | None = None, exclude: str | Iterable[str] | None = None,
+                    exclude_from: Path | None = None) -> File:
         """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
 
         `symlinks` is "skip" (the default), "keep" or "follow", and applies to the symbolic links inside a folder.
         `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
+        The patch reveals parts of the old version, so omit `since` if that version has anything that new readers must not see.
+        `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a UTF-8 file with further patterns.
+        A pattern in `exclude` that matches nothing causes a UserWarning, and is listed in the result's `unmatched`.
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
         body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)}),
-                **({} if symlinks is None else {"symlinks": symlinks}), **({"since": since} if since else {})}
+                **({} if symlinks is None else {"symlinks": symlinks}), **({"since": since} if since else {}),
+                **_exclude_fields(path, exclude, exclude_from)}
         request = Request("POST", "/v1/files", body=body)
         with contextlib.closing(await self._http.stream(request)) as connection:
             while "result" not in (line := await connection.read_object(None)):
                 if progress:
                     progress(decode(ShareProgress, line["progress"]))
+        for pattern in line["result"].get("unmatched", []):
+            warnings.warn(f"the pattern {pattern!r} in `exclude` matched nothing in {os.fspath(path)!r}", stacklevel=2)
         return decode(File, line["result"])
 
     async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None,

@@ -250,6 +250,9 @@ class File:
     exposed: bool = False
     skipped: int = 0
     warning: str | None = None
+    unmatched: list[str] | None = None
+    renamed: list[dict[str, str]] | None = None
+    renamed_total: int = 0
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@
 #include "cli/code/settings.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/same_path.h"
+#include "cli/commands/files/exclude.h"
 #include "cli/commands/files/fetch_copy.h"
 #include "cli/commands/files/fetch_stdout.h"
 #include "cli/commands/files/share_copy.h"
@@ -146,20 +147,24 @@ static void report_renamed(const struct gn_cli *cli, const json_t *file)
         gn_cli_say(cli, "the patch builds %lld more files from removed files", (long long)more);
 }
 
-static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks)
+static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks,
+                     struct gn_cli_exclude *exclude)
 {
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
-        code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0 ? gn_cli_share_stdin(cli, &file)
-                                                                     : gn_cli_share_copy(cli, &file, path, symlinks);
+        code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0
+                   ? gn_cli_share_stdin(cli, &file)
+                   : gn_cli_share_copy(cli, &file, path, symlinks, exclude);
     const bool copied = file != NULL;
     if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
     if (!code && !copied) {
         json_t *body = json_pack("{s:s*,s:s*}", "symlinks", gn_cli_value(cli, "symlinks"), "since", since_of(cli));
-        code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(body, path)), &file);
+        body = gn_cli_exclude_request(exclude, with_peers(cli, gn_cli_with_path(body, path)));
+        code = gn_cli_transfer_post(cli, "/v1/files", body, &file);
+        gn_cli_exclude_response(exclude, file);
     }
     if (!code)
         load_peers(cli, file);
@@ -197,6 +202,21 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
     return code;
 }
 
+static int share_all(struct gn_cli *cli, enum gn_api_symlinks symlinks, struct gn_cli_exclude *exclude)
+{
+    int code = GN_EXIT_DONE;
+    bool has_shared = false;
+    for (int i = 0; code != GN_EXIT_NO_NODE && i < cli->args_len; i++) {
+        const int one = share_one(cli, cli->args[i], symlinks, exclude);
+        code = one ? one : code;
+        has_shared |= !one;
+        (void)fflush(stdout);
+    }
+    if (has_shared)
+        gn_cli_exclude_warn(exclude);
+    return code;
+}
+
 static int cmd_share(struct gn_cli *cli)
 {
     const char *mode = gn_cli_value(cli, "symlinks") ? gn_cli_value(cli, "symlinks") : "skip";
@@ -210,13 +230,13 @@ static int cmd_share(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --symlinks '%.40s': expected keep, follow or skip", mode);
     if (gn_cli_value(cli, "to") && gn_cli_value(cli, "public"))
         return gn_cli_fail(GN_EXIT_USAGE, "--to and --public cannot be combined");
-    for (int i = 0; i < cli->args_len; i++) {
-        int one = share_one(cli, cli->args[i], symlinks);
-        if (one == GN_EXIT_NO_NODE)
-            return one;
-        code = one ? one : code;
-        (void)fflush(stdout);
-    }
+    struct gn_cli_exclude exclude = {.set = NULL};
+    code = gn_cli_exclude_load(&exclude, cli);
+    if (!code && exclude.set && since_of(cli) && strcmp(cli->args[0], "-") == 0)
+        code = gn_cli_fail(GN_EXIT_USAGE, "a patch for stdin cannot be combined with patterns to exclude");
+    if (!code)
+        code = share_all(cli, symlinks, &exclude);
+    gn_cli_exclude_fini(&exclude);
     if (!code && !cli->json && !cli->quiet)
         gn_cli_warn_if_only_lan_reaches(cli);
     return code;
@@ -229,6 +249,7 @@ static const struct gn_cli_option share_options[] = {
     {"symlinks", 0, "MODE", "keep the symbolic links in a folder as links, follow them, or skip them (default: skip)"},
     {"since", 0, "LINK",
      "also share a patch from this older version; omit it if new readers must not see that version"},
+    GN_CLI_EXCLUDE_OPTIONS,
     {0},
 };
 

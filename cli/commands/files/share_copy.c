@@ -18,6 +18,8 @@
 #include "node/system/own_files.h"
 #include "overlay/files/bundle.h"
 
+_Static_assert(GN_FILES_EXCLUDE_BYTES <= GN_BUNDLE_PATTERNS_MAX, "a bundle must hold all patterns");
+
 #define PATH_SHOWN 256U
 #define FULL_PATH_MAX (GN_BLOB_PATH_MAX + GN_NAME_PATH_MAX + 2U)
 
@@ -32,7 +34,9 @@ struct sender {
     size_t header_at, header_len;
     int fd; /* The file that is being sent, or -1. */
     struct stat before;
-    const char *target; /* The unsent part of the target of a symbolic link. */
+    const char *target;       /* The unsent part of the target of a symbolic link. */
+    struct gn_slice patterns; /* The record of the patterns, which follows the first header, or an empty slice. */
+    size_t patterns_at;
     uint64_t left, sent;
     bool failed; /* An error has been printed. */
     struct gn_progress bar;
@@ -187,6 +191,8 @@ static enum gn_err produce(void *data, uint8_t *out, size_t *len, size_t cap)
     for (*len = 0; !err && *len < cap;) {
         if (s->header_at < s->header_len)
             out[(*len)++] = (uint8_t)s->header[s->header_at++];
+        else if (s->patterns_at < s->patterns.len)
+            out[(*len)++] = s->patterns.data[s->patterns_at++];
         else if (*s->target)
             out[(*len)++] = (uint8_t)*s->target++;
         else if (s->left > 0)
@@ -284,7 +290,8 @@ static int walk_and_upload(struct sender *s, json_t **file, const char *path, bo
     return code || readable ? code : upload(s, file);
 }
 
-int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum gn_api_symlinks symlinks)
+int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum gn_api_symlinks symlinks,
+                      const struct gn_cli_exclude *exclude)
 {
     const bool required = gn_cli_value(cli, "copy") != NULL;
     *file = NULL;
@@ -299,6 +306,13 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum 
     s->walk.symlinks = symlinks;
     s->last = s->target = "";
     s->fd = -1;
+    s->walk.exclude = exclude->set;
+    if (exclude->set && gn_cli_value(cli, "since") && *gn_cli_value(cli, "since")) {
+        /* Only the node knows the old version's files. A node that cannot apply the patterns rejects this record. */
+        s->patterns = gn_slice_of(exclude->text.data, exclude->text.len);
+        s->header_len = gn_bundle_header(
+            s->header, &(struct gn_bundle_record){.patterns = true, .size = s->patterns.len, .path = ""});
+    }
     const int code = walk_and_upload(s, file, path, required);
     gn_blob_guard_free(s->walk.guard);
     gn_os_walk_free(&s->walk);

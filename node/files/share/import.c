@@ -88,6 +88,7 @@ struct share {
     char *path;
     struct access access;
     struct gn_id since; /* The version from which a patch is shared, or zeros. */
+    struct gn_files_exclude *exclude;
     struct gn_walk walk;
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
     atomic_bool stop;
@@ -229,6 +230,7 @@ static void free_share(struct share *s)
     gn_alloc_free(import->env->alloc, s->found);
     gn_alloc_free(import->env->alloc, s->found_len);
     gn_os_walk_free(&s->walk);
+    gn_files_exclude_release(s->exclude);
     release_unpack(import, s->unpack);
     gn_alloc_free(import->env->alloc, s->path);
     gn_alloc_free(import->env->alloc, s);
@@ -253,8 +255,13 @@ static void end_share(struct share *s)
             out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
             /* The paths are compared too, because a file that was edited since `--to` has another content id. */
             out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
-            const struct gn_api_shared result = {.file = out, .skipped = s->walk.skipped, .warning = s->walk.warning};
-            gn_files_since_respond(s->import->env, s->import->catalog, call, &result, &s->since);
+            struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
+            const struct gn_api_shared result = {.file = out,
+                                                 .skipped = s->walk.skipped,
+                                                 .warning = s->walk.warning,
+                                                 .unmatched = unmatched,
+                                                 .unmatched_len = gn_files_exclude_unmatched(s->exclude, unmatched)};
+            gn_files_since_respond(s->import->env, s->import->catalog, call, &result, &s->since, s->exclude);
         }
     }
     free_share(s);
@@ -857,6 +864,7 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->walk.never = req->never ? req->never : import->env->never;
     s->walk.symlinks = req->symlinks;
     s->walk.guard = import->env->guard;
+    s->walk.exclude = s->exclude = gn_files_exclude_hold(req->exclude);
     s->unpack = unpack;
     s->access = *access;
     s->since = *since;
@@ -1127,9 +1135,23 @@ static void on_upload_committed(struct gn_job *w)
         out.exposed |= u->access.exposes;
         if (u->access.limited)
             describe_alone(u, &out, link);
-        gn_files_since_respond(import->env, import->catalog, call, &(struct gn_api_shared){.file = out}, &u->since);
+        gn_files_since_respond(import->env, import->catalog, call, &(struct gn_api_shared){.file = out}, &u->since,
+                               NULL);
     }
     free_upload(u);
+}
+
+static void commit_bundle(struct upload *u, struct gn_api_call *call)
+{
+    char problem[GN_FILES_EXCLUDE_PROBLEM];
+    struct gn_files_share share = {.path = u->name};
+    const enum gn_err err =
+        gn_files_exclude_new(&share.exclude, problem, u->import->env->alloc, gn_os_unpack_patterns(u->unpack), NULL, 0);
+    if (err)
+        gn_api_fail(call, err, problem);
+    else if (start_share(u->import, call, &share, &u->access, u->unpack, &u->since))
+        u->unpack = NULL;
+    gn_files_exclude_release(share.exclude);
 }
 
 void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_handle *req)
@@ -1140,8 +1162,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
         return;
     }
     if (u->unpack) {
-        if (start_share(import, call, &(struct gn_files_share){.path = u->name}, &u->access, u->unpack, &u->since))
-            u->unpack = NULL;
+        commit_bundle(u, call);
         free_upload(u);
         return;
     }

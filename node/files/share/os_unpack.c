@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/os_io.h"
 #include "base/os_sync.h"
 #include "overlay/files/bundle.h"
@@ -20,6 +21,7 @@ struct gn_unpack {
     int fd;      /* The file of the current record, or -1. */
     size_t kept; /* The entries before this index have no temporary file any more. */
     uint32_t lost_seen;
+    struct gn_buffer patterns;
     char target[GN_MANIFEST_TARGET_MAX + 1U]; /* The received part of the target of a symbolic link. */
 };
 
@@ -84,6 +86,8 @@ enum gn_err gn_os_unpack_write(struct gn_unpack *u, const char **problem, struct
         const enum gn_bundle_event event = gn_bundle_read(&u->reader, &data, &bytes);
         if (event == GN_BUNDLE_INVALID)
             err = GN_E_INVALID;
+        else if (event == GN_BUNDLE_PATTERNS)
+            err = gn_buffer_append(&u->patterns, u->env->alloc, data.data, data.len) ? GN_OK : GN_E_NO_MEMORY;
         else if (event == GN_BUNDLE_RECORD)
             err = open_record(u);
         else if (event == GN_BUNDLE_DATA && u->reader.record.symlink)
@@ -95,6 +99,11 @@ enum gn_err gn_os_unpack_write(struct gn_unpack *u, const char **problem, struct
     }
     *problem = u->reader.problem;
     return err;
+}
+
+struct gn_slice gn_os_unpack_patterns(const struct gn_unpack *u)
+{
+    return gn_slice_of(u->patterns.data, u->patterns.len);
 }
 
 enum gn_err gn_os_unpack_end(struct gn_unpack *u, struct gn_walk *out)
@@ -137,5 +146,6 @@ void gn_os_unpack_free(struct gn_unpack *u)
         (void)close(u->fd);
     gn_blob_sync_end(u->env->dir);
     gn_os_walk_free(&u->walk);
+    gn_buffer_fini(&u->patterns, u->env->alloc);
     gn_alloc_free(u->env->alloc, u);
 }

@@ -26,5 +26,7 @@ GN_MUST_CHECK enum gn_err gn_os_unpack_keep(struct gn_unpack *u, size_t index, c
 /* Deletes the remaining temporary files. Without this call, they are deleted when the node starts again. */
 void gn_os_unpack_discard(struct gn_unpack *u);
 void gn_os_unpack_free(struct gn_unpack *u);
+/* Returns the bundle's record of patterns, or an empty slice. */
+struct gn_slice gn_os_unpack_patterns(const struct gn_unpack *u);
 
 #endif

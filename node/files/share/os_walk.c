@@ -223,6 +223,10 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
         return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
     const bool follows = S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW;
     const char *why = follows ? follow_link(w, &st, full) : why_left_out(w, &st, full, name);
+    if (gn_files_exclude_has(w->exclude, relative, S_ISDIR(st.st_mode)) ||
+        (w->symlinks == GN_API_SYMLINKS_FOLLOW &&
+         gn_files_exclude_has_destination(w->exclude, w->root, full, S_ISDIR(st.st_mode))))
+        return GN_OK;
     const ssize_t target_len = !why && S_ISLNK(st.st_mode) ? readlink(full, target, sizeof target) : 0;
     if (target_len < 0)
         return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
@@ -344,6 +348,11 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         return GN_E_PERMISSION;
     }
     (void)snprintf(w->root, sizeof w->root, "%s", real);
+    if (gn_files_exclude_has_named(w->exclude, path)) {
+        show_walk_name(shown, path);
+        (void)snprintf(w->detail, sizeof w->detail, "%s: the patterns exclude this path itself", shown);
+        return GN_E_REFUSED;
+    }
     w->is_synced = is_inside_synced_folder(real);
     w->folder = S_ISDIR(st.st_mode);
     if (w->folder)

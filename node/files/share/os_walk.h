@@ -15,6 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
+#include "node/files/share/exclude.h"
 #include "rpc/api/files.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
@@ -36,6 +37,7 @@ struct gn_walk {
     enum gn_api_symlinks symlinks;
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
     struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
+    struct gn_files_exclude *exclude; /* The entries that the user omits, or NULL. They do not count as skipped. */
     bool folder;                      /* The root is a folder instead of a single file. */
     bool is_synced;                   /* The root is inside a synced folder, or contains one. */
     char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
@@ -49,10 +51,11 @@ struct gn_walk {
     char detail[256];  /* A message that explains why the walk failed. */
 };
 
-/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never` and `guard`.
- * Returns GN_E_CANCELLED once *stop is true, and GN_E_PERMISSION for an unreadable path, a secret file or a path in
- * `never`. Returns GN_E_INVALID for a special file, and GN_E_LIMIT for too many files or an overlong path. Other errors
- * are GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
+/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never`, `guard` and
+ * `exclude`. Returns GN_E_REFUSED if `path` itself is excluded. Returns GN_E_CANCELLED once *stop is true, and
+ * GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`. Returns GN_E_INVALID for a special file,
+ * and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND, GN_E_NO_MEMORY,
+ * GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
 /* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/minmax.h"
 #include "node/files/catalog/catalog.h"
+#include "overlay/files/manifest_path.h"
 #include "overlay/files/rename.h"
 
 struct pairing {
@@ -30,6 +31,13 @@ static bool seek_file(const struct gn_manifest *m, struct path_cursor *c, struct
             return false;
     }
     return gn_manifest_compare(c->e.path, path) == 0 && gn_manifest_is_file(&c->e);
+}
+
+static bool is_usable_base(const struct pairing *p, const struct gn_manifest_entry *base)
+{
+    char path[GN_NAME_PATH_MAX + 1U];
+    gn_manifest_path_decode(path, base->path);
+    return base->length > 0 && !gn_files_exclude_has(p->older->exclude, path, false);
 }
 
 static enum gn_err add_pair(struct pairing *p, uint32_t entry, const struct gn_manifest_entry *e,
@@ -58,7 +66,7 @@ static enum gn_err pair_equal_paths(struct pairing *p)
     enum gn_err err = GN_OK;
     size_t at = 0;
     for (uint32_t entry = 0; !err && gn_manifest_next(&p->version->manifest, &e, &at); entry++) {
-        if (e.length > 0 && seek_file(&p->older->manifest, &base, e.path) && base.e.length > 0)
+        if (e.length > 0 && seek_file(&p->older->manifest, &base, e.path) && is_usable_base(p, &base.e))
             err = add_pair(p, entry, &e, &base.e);
     }
     return err;
@@ -70,7 +78,7 @@ static enum gn_err collect_removed(struct pairing *p)
     struct path_cursor kept = {.at = 0};
     enum gn_err err = GN_OK;
     for (size_t start = 0, end = 0; !err && gn_manifest_next(&p->older->manifest, &e, &end); start = end) {
-        if (e.length > 0 && !seek_file(&p->version->manifest, &kept, e.path) &&
+        if (!seek_file(&p->version->manifest, &kept, e.path) && is_usable_base(p, &e) &&
             !gn_private_has(p->older->private_files, end))
             err = gn_renames_add(&p->removed, &e, start);
     }

@@ -3,6 +3,7 @@
 #define GN_NODE_FILES_SHARE_PAIRS_H
 
 #include "base/id.h"
+#include "node/files/share/exclude.h"
 #include "overlay/files/manifest.h"
 
 /* A changed file and its base. */
@@ -16,7 +17,8 @@ struct gn_diff_pair {
 /* One version of a folder. All pointers are borrowed. */
 struct gn_diff_version {
     struct gn_manifest manifest;
-    const char *private_files; /* See overlay/files/private.h. */
+    const char *private_files;        /* See overlay/files/private.h. */
+    struct gn_files_exclude *exclude; /* The files of the older version that must not become bases, or NULL. */
 };
 
 /* Pairs the non-empty files that have equal paths and different contents. An added file with new content is paired with

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "base/id.h"
+#include "node/files/share/exclude.h"
 #include "rpc/api/files.h"
 
 struct gn_files_share {
@@ -20,6 +21,7 @@ struct gn_files_share {
      * valid until the call has finished. */
     const char *never;
     struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
+    struct gn_files_exclude *exclude; /* The entries to omit, or NULL. The share holds its own reference. */
 };
 
 #endif

@@ -15,6 +15,10 @@ struct since {
     struct gn_api_call *call;
     struct gn_files_claim claim;
     struct gn_id version, older;
+    struct gn_files_exclude *exclude;
+    struct gn_slice
+        unmatched[GN_FILES_EXCLUDE_PATTERNS]; /* The patterns that have matched nothing in the new version. */
+    size_t unmatched_len;
     uint64_t version_size, changed_size, skipped;
     bool is_folder, is_exposed;
     char warning[WARNING_MAX];
@@ -78,6 +82,8 @@ static void end_since(struct since *s)
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_shared out = {.skipped = s->skipped,
                                 .warning = s->warning,
+                                .unmatched = s->unmatched,
+                                .unmatched_len = s->unmatched_len,
                                 .renamed = s->renamed,
                                 .renamed_len = s->renamed_len,
                                 .renamed_total = s->renamed_total};
@@ -96,6 +102,7 @@ static void end_since(struct since *s)
     const struct gn_files_env *env = s->env;
     gn_files_claim_drop(&s->claim);
     gn_os_diff_free(s->diff);
+    gn_files_exclude_release(s->exclude);
     gn_alloc_free(env->alloc, s->pairs);
     gn_alloc_free(env->alloc, s->version_bytes);
     gn_alloc_free(env->alloc, s->older_bytes);
@@ -187,7 +194,7 @@ static void run_pair_files(struct gn_job *w)
 {
     struct since *s = GN_CONTAINER_OF(w, struct since, work);
     struct gn_diff_version version = {.private_files = s->private_files};
-    struct gn_diff_version older = {.private_files = s->older_private_files};
+    struct gn_diff_version older = {.private_files = s->older_private_files, .exclude = s->exclude};
     s->err = gn_files_manifest_read(s->catalog, &s->version_bytes, &version.manifest, &s->version);
     if (!s->err)
         s->err = gn_files_manifest_read(s->catalog, &s->older_bytes, &older.manifest, &s->older);
@@ -231,7 +238,8 @@ static void pair_single_files(struct since *s, const struct gn_files_item *older
 }
 
 void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
-                            const struct gn_api_shared *result, const struct gn_id *older)
+                            const struct gn_api_shared *result, const struct gn_id *older,
+                            struct gn_files_exclude *exclude)
 {
     if (gn_id_is_zero(older) || gn_id_eq(older, &result->file.root)) {
         gn_api_done(call, result);
@@ -247,6 +255,9 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
     s->call = call;
     s->version = result->file.root;
     s->older = *older;
+    s->exclude = gn_files_exclude_hold(exclude);
+    for (; s->unmatched_len < result->unmatched_len; s->unmatched_len++)
+        s->unmatched[s->unmatched_len] = result->unmatched[s->unmatched_len];
     s->version_size = result->file.size;
     s->skipped = result->skipped;
     s->is_exposed = result->file.exposed;
@@ -265,6 +276,9 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
         copy_private_files(s->private_files, gn_files_item_get(catalog, &s->version));
         copy_private_files(s->older_private_files, item);
         gn_job_start(&s->work, env->group, GN_JOB_HEAVY, run_pair_files, begin_diff);
+    } else if (item->name && gn_files_exclude_has(exclude, item->name, false)) {
+        add_warning(s, NO_PATCH, "the patterns exclude the old file");
+        end_since(s);
     } else {
         pair_single_files(s, item);
     }

@@ -14,8 +14,9 @@
 bool gn_files_since_parse(struct gn_files_catalog *catalog, struct gn_id *older, struct gn_api_call *call,
                           const struct gn_files_share *req);
 /* Finishes the call with `result`, whose link gains the patch from `older`. If `older` is zero, the call is finished
- * immediately. Borrows `result` only until the function returns. */
+ * immediately. Borrows `result` only until the function returns. The patch uses no old file that `exclude` matches. */
 void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
-                            const struct gn_api_shared *result, const struct gn_id *older);
+                            const struct gn_api_shared *result, const struct gn_id *older,
+                            struct gn_files_exclude *exclude);
 
 #endif

@@ -1,6 +1,6 @@
 // in_node.mjs - uses the package over the Unix socket and over TCP. The process must exit by itself afterwards.
 import assert from "node:assert/strict";
-import { openAsBlob, readFileSync } from "node:fs";
+import { mkdirSync, openAsBlob, readFileSync, writeFileSync } from "node:fs";
 import { Client, text } from "ghostnet";
 import { perform, settings } from "./driver.mjs";
 import { checkPackage, fails, revokingEndsAWatch } from "./portable.mjs";
@@ -17,6 +17,10 @@ await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Ti
 await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).link, { path: "copy" });
 assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
 assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));
+mkdirSync("site");
+for (const name of ["rules", "site/.env", "site/a.log", "site/page"]) writeFileSync(name, "*.log");
+const site = await node.share("site/.", { exclude: [".env", "site"], excludeFrom: "rules" });
+assert.deepEqual([site.size, site.unmatched], [5, ["site"]]);
 assert.equal((await node.call("listPeers", {})).peers.length, 1);
 const large = await node.createSpace("large", { largeValues: true });
 await large.put("key", new Uint8Array(100000));

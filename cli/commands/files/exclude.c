@@ -1,0 +1,143 @@
+/* cli/commands/files/exclude.c - reads the patterns to exclude, and reports those that have matched nothing. */
+#include "cli/commands/files/exclude.h"
+
+#include <string.h>
+
+#include "base/os_file.h"
+#include "base/plain.h"
+
+#define SHOWN_MAX 256U
+
+static bool append_line(struct gn_cli_exclude *x, struct gn_slice line)
+{
+    const struct gn_alloc *alloc = gn_alloc_default();
+    return (line.len == 0 || gn_buffer_append(&x->text, alloc, line.data, line.len)) &&
+           gn_buffer_append(&x->text, alloc, "\n", 1);
+}
+
+/* Each file is checked alone, so that a fault's line number refers to that file. */
+static int read_pattern_file(struct gn_cli_exclude *x, const char *path)
+{
+    char problem[GN_FILES_EXCLUDE_PROBLEM], shown[SHOWN_MAX];
+    const struct gn_alloc *alloc = gn_alloc_default();
+    struct gn_files_exclude *alone = NULL;
+    uint8_t *text = NULL;
+    size_t len = 0;
+    int code = GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, path);
+    const enum gn_err err = gn_os_file_read(alloc, &text, &len, path, GN_FILES_EXCLUDE_BYTES);
+    if (err || gn_plain_lines(alloc, &text, &len))
+        code = gn_cli_fail(GN_EXIT_USAGE, "cannot read --exclude-from %s: %s", shown,
+                           !err || err == GN_E_INVALID || err == GN_E_LIMIT
+                               ? "expected a regular text file of at most 32 KiB"
+                               : gn_err_text(err));
+    else if (gn_files_exclude_new(&alone, problem, alloc, gn_slice_of(text, len), NULL, 0))
+        code = gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude-from %s: %s", shown, problem);
+    else if (!append_line(x, gn_slice_of(text, len)))
+        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    gn_files_exclude_release(alone);
+    gn_alloc_free(alloc, text);
+    return code;
+}
+
+static int create_set(struct gn_cli_exclude *x, const struct gn_cli *cli)
+{
+    char problem[GN_FILES_EXCLUDE_PROBLEM], shown[SHOWN_MAX];
+    struct gn_slice patterns[GN_CLI_GIVEN_MAX];
+    size_t len = 0;
+    x->files_len = x->text.len;
+    x->patterns = json_array();
+    x->matched = json_object();
+    for (size_t i = 0; i < cli->given_len; i++) {
+        if (strcmp(cli->given[i].option->name, "exclude") != 0)
+            continue;
+        patterns[len++] = gn_slice_str(cli->given[i].value);
+        if (json_array_append_new(x->patterns, json_string(cli->given[i].value)) != 0)
+            return gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude: expected UTF-8 text. Write '?' for any other byte");
+        if (!append_line(x, patterns[len - 1U]))
+            return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    }
+    if (!gn_files_exclude_new(&x->set, problem, gn_alloc_default(), gn_slice_of(x->text.data, x->files_len), patterns,
+                              len))
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, problem);
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude: %s", shown);
+}
+
+static int drop_excluded_arguments(const struct gn_cli_exclude *x, struct gn_cli *cli)
+{
+    char shown[SHOWN_MAX];
+    const int given = cli->args_len;
+    cli->args_len = 0;
+    for (int i = 0; i < given; i++) {
+        char *path = cli->args[i];
+        gn_cli_sanitize(shown, sizeof shown, path);
+        if (strcmp(path, "-") == 0 || !gn_files_exclude_has_named(x->set, path))
+            cli->args[cli->args_len++] = path;
+        else
+            gn_cli_say(cli, "excluded: %s", shown);
+    }
+    if (given > 0 && cli->args_len == 0)
+        return gn_cli_fail(
+            GN_EXIT_REFUSED,
+            "the patterns exclude every PATH. To match only the entries inside a folder, write 'PATH/.'");
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli)
+{
+    int code = GN_EXIT_DONE;
+    if (!gn_cli_value(cli, "exclude") && !gn_cli_value(cli, "exclude-from"))
+        return GN_EXIT_DONE;
+    for (size_t i = 0; !code && i < cli->given_len; i++) {
+        if (strcmp(cli->given[i].option->name, "exclude-from") == 0)
+            code = read_pattern_file(x, cli->given[i].value);
+    }
+    if (!code)
+        code = create_set(x, cli);
+    return code ? code : drop_excluded_arguments(x, cli);
+}
+
+void gn_cli_exclude_fini(struct gn_cli_exclude *x)
+{
+    gn_files_exclude_release(x->set);
+    gn_buffer_fini(&x->text, gn_alloc_default());
+    json_decref(x->patterns);
+    json_decref(x->matched);
+}
+
+json_t *gn_cli_exclude_request(const struct gn_cli_exclude *x, json_t *body)
+{
+    if ((json_array_size(x->patterns) > 0 && json_object_set(body, "exclude", x->patterns) != 0) ||
+        (x->files_len > 0 &&
+         json_object_set_new(body, "exclude_text", json_stringn((const char *)x->text.data, x->files_len)) != 0)) {
+        json_decref(body);
+        return NULL;
+    }
+    return body;
+}
+
+void gn_cli_exclude_response(struct gn_cli_exclude *x, const json_t *file)
+{
+    const json_t *unmatched = json_object_get(file, "unmatched");
+    for (size_t i = 0, next = 0; file && i < json_array_size(x->patterns); i++) {
+        const json_t *pattern = json_array_get(x->patterns, i);
+        if (json_equal(pattern, json_array_get(unmatched, next)))
+            next++;
+        else
+            (void)json_object_set_new(x->matched, json_string_value(pattern), json_true());
+    }
+}
+
+void gn_cli_exclude_warn(const struct gn_cli_exclude *x)
+{
+    char shown[SHOWN_MAX];
+    struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
+    for (size_t i = 0, len = gn_files_exclude_unmatched(x->set, unmatched); i < len; i++) {
+        const char *pattern = (const char *)unmatched[i].data;
+        gn_cli_sanitize(shown, sizeof shown, pattern);
+        if (!json_object_get(x->matched, pattern))
+            gn_cli_warn("--exclude '%s' matched nothing%s", shown,
+                        strchr(pattern, '/') ? ". Paths in a pattern are relative to the shared folder" : "");
+    }
+}

@@ -1,0 +1,34 @@
+/* cli/commands/files/exclude.h - the options --exclude and --exclude-from of `share` and `send`. */
+#ifndef GN_CLI_COMMANDS_FILES_EXCLUDE_H
+#define GN_CLI_COMMANDS_FILES_EXCLUDE_H
+
+#include "base/buffer.h"
+#include "cli/commands/common/cmd.h"
+#include "node/files/share/exclude.h"
+
+#define GN_CLI_EXCLUDE_OPTIONS \
+    {"exclude", 0, "PATTERN", "omit the entries that match this gitignore-style pattern; can be repeated"}, \
+    { \
+        "exclude-from", 0, "FILE", "omit the entries that match the patterns in this file; can be repeated" \
+    }
+
+struct gn_cli_exclude {
+    struct gn_files_exclude *set; /* NULL if neither option was given. */
+    struct gn_buffer text;        /* The lines of all files, followed by one line for each --exclude. */
+    size_t files_len;             /* The size of the files' lines. */
+    json_t *patterns;             /* The values of --exclude. */
+    json_t *matched;              /* An object whose keys are the patterns that have matched in the node. */
+};
+
+/* Reads the options into the zeroed `x`, and removes the excluded paths from the command's arguments. Returns an exit
+ * code, which is an error if no argument remains. Call gn_cli_exclude_fini after any result. */
+int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli);
+void gn_cli_exclude_fini(struct gn_cli_exclude *x);
+/* Adds the given options to a request's `body`, and returns `body`. Releases `body` and returns NULL on failure. */
+json_t *gn_cli_exclude_request(const struct gn_cli_exclude *x, json_t *body);
+/* Records the patterns that have matched, according to the node's response to such a request. */
+void gn_cli_exclude_response(struct gn_cli_exclude *x, const json_t *file);
+/* Warns about each --exclude that has matched nothing in any path. */
+void gn_cli_exclude_warn(const struct gn_cli_exclude *x);
+
+#endif

@@ -1,0 +1,108 @@
+"""`share` and `send` omit the entries that --exclude and --exclude-from match, and no pattern misses silently."""
+import io
+import json
+import pathlib
+import re
+import zipfile
+
+from libsend import Machine
+from libswarm import Swarm, check, main
+from libweb import LOOPBACK, Visitor, interrupt, read_tree
+from releases import expect, make, nodes
+from updates import KIB, noise
+
+SITE = {"index.html": b"page", ".env": b"secret", "api/.env": b"secret", ".git/config": b"secret", "a.log": b"secret", "keep.log": b"log",
+        "logs/b.log": b"secret", "tmp/x": b"secret", "api/tmp": b"file", ".gitignore": b"index.html\n"}
+KEPT = {name: data for name, data in SITE.items() if data != b"secret"}
+MODES = [], ["--copy"]
+
+
+def options_in(folder):
+    (folder / "rules").write_text("# logs\r\n*.log\r\n!keep.log\r\n!.env\r\nunused", encoding="utf-16")
+    return "--exclude", ".env", "--exclude-from", str(folder / "rules"), "--exclude", ".git", "--exclude", "tmp/"
+
+
+def paths_of(node, link):
+    return {entry["path"] for entry in node.json("GET", f"/v1/files/{link[6:58]}/entries")["entries"]}
+
+
+def share_omits_the_matching_entries_and_warns_about_a_pattern_without_a_match():
+    with nodes(1) as (top, node):
+        site = make(top / "site", SITE | {"link.log": "index.html"})
+        for mode in MODES:
+            done = node.cli("share", site, *options_in(top), *mode, "--json")
+            file = json.loads(expect(done))
+            check(paths_of(node, file["link"]) == {*KEPT, "logs"} and file["skipped"] == 0 and not done.stderr, f"{file} {done.stderr}")
+            expect(node.cli("share", site, "--exclude", "site/.env", "-q", *mode), 0, "--exclude 'site/.env' matched nothing")
+            done = node.cli("share", site / "api", site / "logs", site / "a.log", "--exclude", ".env", "--exclude", "a.*", *mode)
+            check(len(expect(done, 0, "excluded: ").split()) == 2 and b"matched nothing" not in done.stderr, str(done))
+        file = node.json("POST", "/v1/files", {"path": str(site), "exclude": [".*", "none"], "exclude_text": "*.log\ntmp\n"})
+        check(paths_of(node, file["link"]) == {"index.html", "api", "logs"} and file["unmatched"] == ["none"], str(file))
+
+
+def a_faulty_pattern_or_an_excluded_path_shares_nothing():
+    with nodes(1) as (top, node):
+        site = make(top / "site", SITE | {"alias": ".env"})
+        make(top / "bad", {"fault": b"a\n*.{key,pem}\n", "binary": b"abcd\0\1\2\xff\xfe", "large": b"a\n" * 20_000})
+        for pattern in "", "#a", "a\nb", "a\rb", "./.env", "[a", "a\\b", " a", "a #b":
+            expect(node.cli("share", site, "--exclude", pattern), 2, "invalid --exclude")
+            node.json("POST", "/v1/files", {"path": str(site), "exclude": [pattern]}, expect=(400,))
+        for name, text in ("fault", "line 2 "), ("binary", "text"), ("large", "32 KiB"), ("missing", "cannot read"), ("", "regular"):
+            expect(node.cli("share", site, "--exclude-from", top / "bad" / name), 2, text)
+        node.json("POST", "/v1/files", {"path": str(site), "exclude_text": "(?i)a"}, expect=(400,))
+        for path, pattern in (".env", ".env"), ("alias", ".env"), ("alias", "alias"), (".git/", ".git/"):
+            expect(node.cli("share", f"{site}/{path}", "--exclude", pattern), 6, "exclude every PATH")
+            node.json("POST", "/v1/files", {"path": f"{site}/{path}", "exclude": [pattern]}, expect=(403,))
+        check(not node.json("GET", "/v1/files")["files"], "a refused share is listed")
+        check(paths_of(node, expect(node.cli("share", f"{site}/tmp/.", "--exclude", "tmp"))) == {"x"}, "the folder's own name was matched")
+
+
+def a_followed_link_does_not_lead_to_an_excluded_entry():
+    with nodes(1) as (top, node):
+        make(top / "outside", {".git/config": b"secret", "settings": b"secret", "fine": b"fine"})
+        site = make(top / "site", {"conf/key": b"secret", "conf/open": b"open", "public": "conf", "direct": "conf/key", ".env": "../outside/settings",
+                                   "chain": ".env", "far": "../outside/.git/config", "dots": "../outside/.git/.", "fine": "../outside/fine"})
+        for mode in MODES:
+            link = expect(node.cli("share", site, "--symlinks", "follow", "--exclude", "conf/key", "--exclude", ".env", "--exclude", ".git/", *mode))
+            check(paths_of(node, link) == {"conf/open", "public/open", "fine"}, str(paths_of(node, link)))
+
+
+def a_patch_uses_no_excluded_old_file():
+    with nodes(1) as (top, node):
+        first = expect(node.cli("share", make(top / "v1", {"data-1": noise(KIB), "app-1": noise(KIB, 1)})))
+        single = expect(node.cli("share", top / "v1/data-1"))
+        for number, mode in enumerate(MODES):
+            new = make(top / f"new{number}", {"data-2": noise(KIB) + bytes([number]), "app-2": noise(KIB, 1) + b"!"})
+            file = json.loads(expect(node.cli("share", new, "--since", first, "--exclude", "data-1", "--json", *mode)))
+            check(file["renamed"] == [{"from": "app-1", "to": "app-2"}], str(file))
+            link = expect(node.cli("share", new / "data-2", "--since", single, "--exclude", "data-1", *mode), 0, "exclude the old file")
+            check("patch=" not in link, "the excluded file is a base")
+        expect(node.cli("share", "-", "--since", single, "--exclude", "data-1", stdin=b"a"), 2, "stdin")
+
+
+def send_omits_the_matching_entries_with_a_code_and_with_a_browser():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        hub, = swarm.start(1)
+        make(alice.home / "site", SITE)
+        make(alice.home / "tmp/tmp", {"own": b"own"})
+        (alice.home / "named.log").write_bytes(b"secret")
+        words = "site", "named.log", "tmp/tmp/.", *options_in(pathlib.Path(swarm.dir)), "--exclude", "site/a.log"
+        expected = {f"site/{name}": data for name, data in KEPT.items()} | {"tmp/own": b"own"}
+        process, code = alice.host("send", *words, "--via", hub.address)
+        bob.run("receive", code, "--yes", "-o", "in", "--via", hub.address)
+        alice.ends(process, 0, "--exclude 'site/a.log' matched nothing")
+        check(read_tree(bob.home / "in") == expected, str(read_tree(bob.home / "in")))
+        process, url = alice.host("send", "--web", *words, *LOOPBACK)
+        visitor = Visitor(url).enter()
+        archives = [body for target in re.findall(r'<a [^>]*href="([^"]*)"', visitor.ask("GET").body.decode())
+                    if (body := visitor.ask("GET", target).body).startswith(b"PK")]
+        with zipfile.ZipFile(io.BytesIO(max(archives, key=len))) as archive:
+            received = {name: archive.read(name) for name in archive.namelist() if not name.endswith("/")}
+        check(received == expected, str(received))
+        interrupt(alice, process, 0, "--exclude 'site/a.log' matched nothing")
+
+
+if __name__ == "__main__":
+    main(share_omits_the_matching_entries_and_warns_about_a_pattern_without_a_match, a_faulty_pattern_or_an_excluded_path_shares_nothing,
+         a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
+         send_omits_the_matching_entries_with_a_code_and_with_a_browser)
