@@ -143,7 +143,8 @@ static void add_candidate(struct gn_files_bases *all, struct gn_files_catalog *c
         c->replaced = gn_files_text(all->env, full);
     if (update->reuse && gn_files_reuse_locate(full, &all->named_root_len, update->reuse, update->target, path))
         c->named = gn_files_text(all->env, full);
-    if (read_stamp(catalog, &c->base_stamp, &entry, base) && path.len > 0)
+    (void)read_stamp(catalog, &c->base_stamp, &entry, base);
+    if (base && path.len > 0 && gn_files_item_entry(catalog, &entry, &base->id) == GN_OK) /* The path may be stale. */
         c->base_path = gn_files_text(all->env, entry.path);
     if (read_stamp(catalog, &c->result_stamp, &entry, gn_files_item_get(catalog, id)))
         c->result_path = gn_files_text(all->env, entry.path);
