@@ -12,9 +12,10 @@
 #include "base/os_compat_file.h"
 #include "overlay/files/manifest_path.h"
 
-/* Minimum time before a request for a lost file starts another search. Requests get BUSY during a search, so a distant
+#define RETRY_MIN GN_MS(500) /* Minimum time before a request for a lost file starts another search. */
+/* The same minimum if a request has started the last search. Requests get BUSY during a search, so a distant
  * downloader's next request must arrive within this time to learn that the file is lost. */
-#define RETRY_MIN GN_SECONDS(5)
+#define RETRY_REQUESTED GN_SECONDS(5)
 /* After searching for a file, wait this many times the search's duration before searching again. This limits the
  * work for a large file that changes constantly. */
 #define RETRY_FACTOR 20U
@@ -114,6 +115,7 @@ enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_fi
     if (gn_files_catalog_is_closing(r->catalog) || (item->state == GN_FILES_CHANGED && now < item->look_after))
         return GN_E_CHANGED;
     item->suspected_at = now;
+    item->look_after = now + RETRY_REQUESTED;
     item->state = GN_FILES_SUSPECT;
     gn_files_open_forget(r->env->opens, &item->id);
     if (!queue_file(r, &item->id, item->path, false))
@@ -159,7 +161,8 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
         return; /* The caller starts the search of the folders. */
     }
     item->state = GN_FILES_CHANGED;
-    item->look_after = now + gn_time_max(RETRY_MIN, (now - item->suspected_at) * RETRY_FACTOR);
+    item->look_after =
+        gn_time_max(item->look_after, now + gn_time_max(RETRY_MIN, (now - item->suspected_at) * RETRY_FACTOR));
     if (item->lost)
         return;
     GN_LOG(r->env->log, GN_LOG_WARN, "files.changed", GN_F_ID("content", &item->id),
@@ -582,6 +585,8 @@ static void apply_check_result(struct recheck *check, size_t i)
         settle_missed(r, item, false);
     else
         (void)gn_files_relocate_suspect(r, item);
+    if (shared)
+        item->look_after = 0; /* No downloader waits for this search. */
 }
 
 static void on_entries_checked(struct gn_job *w)
