@@ -188,6 +188,8 @@ async function aFolderIsSharedFetchedAndSaved() {
   await desk.page.getByLabel("Share only with").fill("laptop");
   await desk.click("Share from the node's disk");
   await desk.page.getByLabel("Select Photos").check();
+  await writeFile(`${desk.root}/Photos/.env`, "secret");
+  await desk.page.getByLabel("Exclude").fill("\n.env\n");
   await desk.inspect("share");
   await desk.click("Share Photos");
   await desk.row("Photos/").getByText("shared with named peers").waitFor();
@@ -201,6 +203,8 @@ async function aFolderIsSharedFetchedAndSaved() {
   await laptop.click("Save in laptop/");
   await laptop.sees(`saved as ${laptop.root}/Holiday`);
   await laptop.has("Holiday/2026/beach.jpg", "sand".repeat(9999));
+  await laptop.has("Holiday/.env", null);
+  await rm(`${desk.root}/Photos/.env`);
   await laptop.inspect("files");
 }
 

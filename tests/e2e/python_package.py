@@ -511,7 +511,7 @@ class Recorded(Exception):
 
 def requests_of_all_methods():
     """Calls every method of the client with all of its arguments, and returns the requests that it would send."""
-    samples = {"operations": [Put("a", "b", 1, 1), Delete("c", 1)], "progress": None, "kind": "space", "right": "read"}
+    samples = {"exclude_from": __file__, "operations": [Put("a", "b", 1, 1), Delete("c", 1)], "progress": None, "kind": "space", "right": "read"}
     requests = []
 
     async def record(request):

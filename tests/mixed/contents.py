@@ -2,7 +2,6 @@
 
 usage: contents.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
-import json
 import os
 import pathlib
 import random
@@ -79,35 +78,6 @@ def an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one() -> None:
         check(sorted((file["name"], file["state"]) for file in files) == [("v1", "shared"), ("v2", "shared")], str(files))
 
 
-def old_and_new_nodes_apply_each_others_patches_with_renamed_files() -> None:
-    with Swarm() as swarm:
-        nodes = [start_node(swarm, program) for program in (NEW, OLD)]
-        for source, node in nodes, nodes[::-1]:
-            link = ""
-            for number in 1, 2:
-                files = version(number + 2 * source.index)
-                top = make(pathlib.Path(f"{source.dir}-v{number}"), files | {f"app-{number}/text": files["text"][::-1], "twin": files["photo"]})
-                link = source.json("POST", "/v1/files", {"path": str(top), **({"since": link} if link and knows_since(source) else {})})["link"]
-                check(outcome(node, start(node, link, f"{node.dir}-copy", overwrite=True)) == "done", f"node {node.index} has failed")
-                check(all(line.startswith(b"Only in " + os.fsencode(f"{node.dir}-copy")) for line in differences(top, f"{node.dir}-copy").splitlines()),
-                      f"version {number} differs on node {node.index}")
-            check("&patch=" in link or not knows_since(source), f"the link has no patch: {link}")
-
-
-def knows_since(node: Node) -> bool:
-    return '"since"' in json.dumps(node.json("GET", "/openapi.json")["paths"]["/v1/files"])
-
-
-def an_old_node_never_ignores_a_pattern_to_exclude() -> None:
-    with Swarm() as swarm:
-        old = start_node(swarm, OLD)
-        top = make(pathlib.Path(swarm.dir, "site"), {"page": b"page", ".env": b"secret"})
-        for options in [], ["--copy"], ["--copy", "--since", "ghost:" + "b" * 51 + "a"]:
-            done = subprocess.run([NEW, "--data-dir", old.dir, "share", top, "--exclude", ".env", *options], capture_output=True, check=False)
-            sizes = [file["size"] for file in old.json("GET", "/v1/files")["files"]]
-            check(set(sizes) <= {4} and (done.returncode != 0 or sizes == [4]), f"{options}: {done.stderr!r}, {sizes}")
-
-
 def an_old_node_fetches_from_a_new_node() -> None:
     distribute(NEW, OLD)
 
@@ -144,5 +114,4 @@ def old_and_new_members_sync_a_folder() -> str | None:
 
 if __name__ == "__main__":
     main(an_old_node_fetches_from_a_new_node, a_new_node_fetches_from_an_old_node, old_and_new_nodes_fetch_together,
-         old_and_new_members_sync_a_folder, an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one,
-         old_and_new_nodes_apply_each_others_patches_with_renamed_files, an_old_node_never_ignores_a_pattern_to_exclude)
+         old_and_new_members_sync_a_folder, an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one)

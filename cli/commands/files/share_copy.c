@@ -235,6 +235,17 @@ static void make_target(const struct gn_cli *cli, struct gn_rpc_target *target, 
         gn_rpc_target_query(target, "since", gn_slice_str(gn_cli_value(cli, "since")));
 }
 
+/* Adds the field "unmatched", as the node does for a share in place. */
+static void add_unmatched(json_t *file, const struct gn_files_exclude *exclude)
+{
+    struct gn_slice patterns[GN_FILES_EXCLUDE_PATTERNS];
+    const size_t len = gn_files_exclude_unmatched(exclude, patterns);
+    if (len > 0)
+        (void)json_object_set_new(file, "unmatched", json_array());
+    for (size_t i = 0; i < len; i++)
+        (void)json_array_append_new(json_object_get(file, "unmatched"), json_string((const char *)patterns[i].data));
+}
+
 static int upload(struct sender *s, json_t **file)
 {
     struct gn_cli *cli = s->cli;
@@ -257,6 +268,7 @@ static int upload(struct sender *s, json_t **file)
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
     (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
+    add_unmatched(*file, s->walk.exclude);
     const char *other = gn_cli_text(*file, "warning");
     if (s->walk.warning[0])
         (void)json_object_set_new(*file, "warning", json_sprintf("%s%s%s", s->walk.warning, *other ? "; " : "", other));
