@@ -97,7 +97,7 @@ static size_t list_keys(struct gn_rename_key out[GN_RENAME_RUNS_MAX], const stru
         key.hash_len = (uint16_t)(hash - at);
         if (hash > at && len < GN_RENAME_RUNS_MAX)
             out[len++] = key;
-        numbers_from = gn_max(numbers_from, gn_max(hash, number));
+        numbers_from = (size_t)gn_max(numbers_from, gn_max(hash, number));
     }
     return len;
 }
