@@ -49,6 +49,12 @@ static const struct {
     {",share,fetch,ls,", "  alice$ ghostnet share Photos  # prints LINK\n"
                          "  bob$   ghostnet ls 'LINK'\n"
                          "  bob$   ghostnet fetch 'LINK' -o Holiday\n"},
+    {",follow,", "  alice$ ghostnet kv space new --name releases\n"
+                 "  alice$ ghostnet kv space invite releases  # prints TICKET\n"
+                 "  alice$ ghostnet share Photos --copy       # prints LINK\n"
+                 "  alice$ ghostnet kv put releases/latest 'LINK'\n"
+                 "  bob$   ghostnet kv space join 'TICKET'\n"
+                 "  bob$   ghostnet follow releases/latest album --exec 'ls -l' --once\n"},
     {",folder invite,folder join,folder status,folder members,folder revoke,folder leave,",
      "  alice$ ghostnet folder add Notes\n"
      "  alice$ ghostnet folder invite Notes --write --name bob  # prints TICKET\n"

@@ -68,6 +68,7 @@ int gn_cli_misplaced_argument(const struct gn_cli *cli)
     } rules[] = {
         {"fetch", 0, GN_CLI_LINK, "a link that starts with 'ghost:'"},
         {"ls", 0, GN_CLI_LINK, "a link that starts with 'ghost:'"},
+        {"follow", 0, 0, "a key that holds a link"},
         {"get", 0, GN_CLI_LINK, "a key"},
         {"receive", 0, GN_CLI_CODE | GN_CLI_LINK, "a code"},
         {"pair", 0, GN_CLI_CODE, "a code"},

@@ -19,6 +19,7 @@ static const struct row {
     {"files", "send", "send, receive", "copy once with a code, without a node; --internet to another home"},
     {"files", "send", "send --web", "copy once to a browser; 'receive --web' copies from a browser"},
     {"files", "share", "share, fetch", "serve a fixed version to everyone who has its link, while the node runs"},
+    {"files", "follow", "follow", "keep a directory at the latest version whose link is stored in a key"},
     {"data", "kv space", "kv space", "a store whose members each keep all keys; the keys do not expire"},
     {"data", "kv put", "kv put, kv get", "set a key in a space; without a space, every node can read it, for 2 hours"},
     {"data", "put", "put, get", "store a public value that cannot change, under its hash, for 2 hours"},

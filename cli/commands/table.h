@@ -52,6 +52,7 @@
     X(receive) \
     X(share) \
     X(fetch) \
+    X(follow) \
     X(ls) \
     X(files) \
     X(folder_add) \
