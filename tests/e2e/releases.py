@@ -14,7 +14,21 @@ import urllib.request
 
 from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main, run, wait_for
 
-RECIPE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."), "docs/recipes/distribute-a-release.md")
+# Users still run these commands, which the recipe had before `ghostnet follow` existed.
+CREATE = """\
+ghostnet kv space name releases $(ghostnet kv space new)
+ghostnet kv space invite releases > ticket
+"""
+LOOP = """\
+ghostnet kv space name releases $(ghostnet kv space join - < ticket)
+failed() { echo "the update failed with exit code $1" >&2; sleep 20; }
+update() { installed=; if ghostnet fetch "$1" -o app --force --delete --timeout 10m; then installed=$1; echo updated; else failed $?; fi; }
+while sleep 2; do link=$(ghostnet kv get releases/latest) && [ "$link" != "$installed" ] && update "$link"; done &
+"""
+PUBLISH = """\
+old=$(ghostnet kv get releases/latest 2>/dev/null || true)
+link=$(ghostnet share dist --copy --symlinks keep --since "$old" --json | jq -enr 'input | select(.skipped == 0 and .size > 0).link') && ghostnet kv put releases/latest "$link"
+"""
 LARGE = random.Random(1).randbytes(5_000_000)
 # Bytes are a file, a string is a symbolic link, and None is an empty folder. Each type changes into each other type.
 VERSIONS = [
@@ -78,11 +92,11 @@ def nodes(count):
         swarm.drain()
 
 
-def the_recipe_brings_three_versions_to_three_machines():
-    create, follow, publish = re.findall(r"```console\n(.*?)```", RECIPE.read_text(), re.S)
+def a_shell_loop_brings_three_versions_to_three_machines():
+    create, follow, publish = CREATE, LOOP, PUBLISH
 
     def type_block(node, home, block, succeeds=True):
-        script = f'ghostnet() {{ "{os.path.abspath(PROGRAM)}" --data-dir "{node.dir}" "$@"; }}\n' + re.sub(r"(?m)^\w+\$ ", "", block)
+        script = f'ghostnet() {{ "{os.path.abspath(PROGRAM)}" --data-dir "{node.dir}" "$@"; }}\n' + block
         with open(home / "log", "ab") as log:
             shell = subprocess.Popen(["bash", "-c", script], cwd=home, stdout=log, stderr=log, start_new_session=True)
         check((shell.wait(30 * PATIENCE) == 0) == succeeds, (home / "log").read_text())
@@ -328,7 +342,7 @@ def a_limited_upload_neither_renames_nor_reveals_a_share():
 
 if __name__ == "__main__":
     os.umask(0o022)
-    main(the_recipe_brings_three_versions_to_three_machines, a_killed_update_leaves_whole_files_and_deletes_only_at_its_end,
+    main(a_shell_loop_brings_three_versions_to_three_machines, a_killed_update_leaves_whole_files_and_deletes_only_at_its_end,
          only_links_that_stay_inside_are_created_and_none_is_written_through, share_counts_skipped_links_and_follows_none_to_a_secret,
          a_refused_update_adds_nothing_and_a_forced_one_applies_the_flags, delete_stays_inside_its_target_and_spares_secrets,
          delete_crosses_no_mount, a_reader_gets_no_byte_of_a_damaged_copy, a_standalone_fetch_needs_no_node_and_leaves_nothing,

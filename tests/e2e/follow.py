@@ -1,0 +1,398 @@
+"""`ghostnet follow` keeps DIR/current complete and at the latest version. GN_KILLS sets the number of random kills."""
+import contextlib
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import subprocess
+import time
+
+from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main, wait_for
+
+RECIPE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."), "docs/recipes/distribute-a-release.md")
+KEY = "releases/latest"
+RECORD = "cat version >> ../../ran"
+
+
+def expect(done, code=0, text=""):
+    check(done.returncode == code and text.encode() in done.stderr, f"{done.args[3:]} exited with {done.returncode}: {done.stderr}")
+    return done.stdout.decode().strip()
+
+
+def files_of(number, size=2000):
+    rng = random.Random(number)
+    return {"version": b"%d\n" % number, "same": b"same" * 999, f"only/{number}": rng.randbytes(size), "changed": rng.randbytes(size)}
+
+
+def read_tree(top):
+    return {str(path.relative_to(top)): path.read_bytes() for path in top.rglob("*") if path.is_file()}
+
+
+def write_tree(top, files):
+    shutil.rmtree(top, ignore_errors=True)
+    for name, content in files.items():
+        (top / name).parent.mkdir(parents=True, exist_ok=True)
+        (top / name).write_bytes(content)
+    return top
+
+
+def root_of(link):
+    return link[6:58]
+
+
+def read_text(path):
+    return path.read_text() if path.exists() else ""
+
+
+class Follower:
+    def __init__(self, site, node, options, key):
+        self.log = site.top / f"follow{len(site.followers)}"
+        self.errors = self.log.with_suffix(".errors")
+        with self.log.open("w") as out, self.errors.open("w") as errors:
+            self.process = subprocess.Popen([PROGRAM, "--data-dir", node.dir, "follow", key, site.app, "--json", *options],
+                                            stdin=subprocess.DEVNULL, stdout=out, stderr=errors, start_new_session=True)
+        site.followers.append(self)
+
+    def events(self, kind):
+        return [event for event in map(json.loads, self.log.read_text().split("\n")[:-1]) if event["event"] == kind]
+
+    def wait_for(self, kind, count=1):
+        wait_for(f"{count} events '{kind}' in {self.log}", lambda: len(self.events(kind)) >= count, 40)
+        return self.events(kind)
+
+    def stop(self):
+        self.process.terminate()
+        check(self.process.wait(10 * PATIENCE) == 0, self.errors.read_text())
+
+
+class Site(Swarm):
+    """A publisher and a server, which has joined the space `releases` unless `joins` is false."""
+
+    def begin(self, *options, joins=True):
+        self.top, self.followers = pathlib.Path(self.dir).resolve(), []
+        self.app = self.top / "the 100% app"
+        self.build, self.web = self.start(2)
+        self.space = expect(self.build.cli("kv", "space", "new", "--name", "releases", *options))
+        if joins:
+            self.join(self.web)
+
+    def join(self, node):
+        expect(node.cli("kv", "space", "join", expect(self.build.cli("kv", "space", "invite", "releases"))))
+
+    def __exit__(self, *error):
+        for follower in self.followers:
+            if error[0]:
+                print(follower.log.read_text()[-600:], follower.errors.read_text()[-600:], end="")
+            with contextlib.suppress(ProcessLookupError):
+                if follower.process.poll() is None:
+                    os.killpg(follower.process.pid, signal.SIGKILL)
+            follower.process.wait()
+        super().__exit__(*error)
+
+    def share(self, number, size=2000):
+        return expect(self.build.cli("share", write_tree(self.top / "dist", files_of(number, size)), "--copy"))
+
+    def dead_link(self):
+        link = self.share(999)
+        expect(self.build.cli("files", "--unshare", root_of(link)))
+        return link
+
+    def put(self, value, wait=2):
+        expect(self.build.cli("kv", "put", KEY, value, "--wait", str(wait)))
+        return value
+
+    def follow(self, *options, key=KEY):
+        return Follower(self, self.web, options, key)
+
+    def once(self, *options, node=None):
+        return (node or self.web).cli("follow", KEY, self.app, "--once", *options)
+
+    def ran(self):
+        return [int(word) for word in read_text(self.top / "ran").split()]
+
+    def wait_ran(self, *numbers):
+        wait_for(f"the commands of {numbers}", lambda: len(self.ran()) >= len(numbers), 40)
+        check(self.ran() == list(numbers), f"the command has run for {self.ran()}, expected {numbers}")
+
+    def current(self):
+        return os.readlink(self.app / "current")
+
+    def versions(self):
+        return {name for name in os.listdir(self.app) if len(name) == 52}
+
+    def listed(self, node=None):
+        return {file["root"]: file["state"] for file in (node or self.web).json("GET", "/v1/files")["files"]}
+
+    def downloads(self):
+        return {item["root"] for item in self.web.json("GET", "/v1/transfers")["transfers"] if item["state"] not in ("done", "failed", "cancelled")}
+
+
+@contextlib.contextmanager
+def new_site(*options, joins=True):
+    with Site() as site:
+        site.begin(*options, joins=joins)
+        yield site
+
+
+def the_newest_link_wins_and_two_versions_are_kept():
+    with new_site() as s:
+        follower = s.follow("--exec", RECORD + '; echo "$GHOSTNET_LINK"')
+        check("has no value" in follower.wait_for("warning")[0]["warning"], "a missing key causes no warning")
+        first = s.put(s.share(1))
+        s.wait_ran(1)
+        check(s.current() == root_of(first) and read_tree(s.app / "current") == files_of(1), "the first version differs")
+        dead = s.put(s.dead_link())
+        wait_for("the download of the dead link", lambda: root_of(dead) in s.downloads())
+        second = s.put(s.share(2))
+        s.wait_ran(1, 2)
+        wait_for("the end of the dead link's download", lambda: not s.downloads())
+        for count, value in enumerate(("nonsense", expect(s.build.cli("share", s.top / "dist/changed"))), 2):
+            s.put(value)
+            check("expected the complete link of a folder" in follower.wait_for("warning", count)[-1]["warning"], value)
+        expect(s.build.cli("kv", "del", KEY))
+        follower.wait_for("warning", 4)
+        check(s.current() == root_of(second), "a bad value has changed the version")
+        s.put(second.replace("name=dist", "name=other"))
+        third = s.put(s.share(3))
+        s.wait_ran(1, 2, 3)
+        kept = {root_of(second), root_of(third)}
+        wait_for("the deletion", lambda: s.versions() == kept)
+        check(s.listed() == dict.fromkeys(kept, "complete"), s.listed())
+        (s.app / root_of(second) / "log").write_text("written by the program")
+        s.put(second)
+        s.wait_ran(1, 2, 3, 2)
+        check(read_tree(s.app / "current") == files_of(2) and follower.events("switched")[-1]["transferred"] < 1000, follower.events("switched"))
+        follower.stop()
+        check(follower.errors.read_text().startswith(first + "\n") and not follower.events("failed"), "wrong output")
+        check(expect(s.once("--exec", RECORD)) == "" and s.ran() == [1, 2, 3, 2] and s.versions() == kept, "a restart repeats the command")
+
+
+def a_failed_command_is_repeated_until_it_succeeds_or_is_replaced():
+    with new_site() as s:
+        first = s.put(s.share(1))
+        check(expect(s.once("--exec", RECORD)).startswith("switched to " + root_of(first)), "no line for the switch")
+        s.put(s.share(2))
+        expect(s.once("--exec", "exit 42"), 42, "exit code 42")
+        s.put(first)  # The failed command may have stopped the first version, so its command must run again.
+        expect(s.once("--exec", RECORD))
+        s.put(s.share(3))
+        expect(s.once("--exec", "kill $$"), 143)
+        s.put(s.share(4))
+        expect(s.once("--exec", RECORD + "; false"), 1)
+        check(s.ran() == [1, 1, 4] and len(s.versions()) == 4, f"{s.ran()} {s.versions()}")
+        follower = s.follow("--exec", f"test -e ../../repaired && {RECORD}")
+        failures = follower.wait_for("failed", 2)[:2]
+        check([(event["step"], event["retry_ms"]) for event in failures] == [("command", 2000), ("command", 4000)], failures)
+        (s.top / "repaired").touch()
+        s.wait_ran(1, 1, 4, 4)
+        wait_for("the deletion", lambda: len(s.versions()) == 2)
+
+
+def a_running_command_delays_the_switch_even_after_a_kill():
+    with new_site() as s:
+        os.mkfifo(s.top / "gate")
+        gate = os.open(s.top / "gate", os.O_RDWR)
+        command = f"mkdir ../../running || echo 0 >> ../../ran; {RECORD}; read line < ../../gate; rmdir ../../running"
+        first, follower = s.put(s.share(1)), s.follow("--exec", command)
+        s.wait_ran(1)
+        second = s.put(s.share(2))
+        wait_for("the download", lambda: s.listed().get(root_of(second)) == "complete")
+        expect(s.once(), 6, "another 'ghostnet follow'")
+        follower.process.kill()
+        follower.process.wait()
+        follower = s.follow("--exec", command)
+        wait_for("the notice", lambda: "waiting for the command" in follower.errors.read_text())
+        check(s.current() == root_of(first), "the switch has not waited")
+        os.write(gate, b"\n\n")
+        s.wait_ran(1, 1, 2)
+        follower.process.terminate()
+        wait_for("the second notice", lambda: "command to finish" in follower.errors.read_text())
+        os.write(gate, b"\n")
+        check(follower.process.wait(10 * PATIENCE) == 0, "wrong exit code")
+        expect(s.once("--exec", "false"))
+        os.close(gate)
+
+
+def only_its_own_versions_are_deleted_or_unshared():
+    with new_site() as s:
+        write_tree(s.app, {"mine": b"mine"})
+        expect(s.once(), 6, "is not empty")
+        check(os.listdir(s.app) == ["mine"], "a refused directory was changed")
+        shutil.rmtree(s.app)
+        expect(s.once(), 3, "has no value")
+        expect(s.web.cli("follow", "mistyped/latest", s.app, "--once"), 3, "no space has the name")
+        s.put("nonsense")
+        expect(s.once(), 2, "invalid value")
+        s.put(s.dead_link())
+        expect(s.once("--timeout", "300ms"), 5, "timed out")
+        outside = write_tree(s.top / "outside", {"kept": b"kept"})
+        links = [s.share(number) for number in range(4)]
+        (s.app / "mine").mkdir()
+        (s.app / ("a" * 52)).symlink_to(outside)
+        for link in links:
+            s.put(link)
+            expect(s.once("--exec", f"ln -s {outside} out", node=s.build))
+        check(s.versions() == set(map(root_of, links[2:])) and (s.app / "mine").exists() and os.listdir(outside) == ["kept"], s.versions())
+        expect(s.web.cli("fetch", links[0], "-o", s.top / "copy", "--timeout", "20s"))
+        check(read_tree(s.top / "copy") == files_of(0), "the publisher's copy is damaged")
+
+
+def the_state_file_has_format_1():
+    with new_site() as s:
+        first, second, state = s.share(1), s.share(2), s.app / ".ghostnet-follow"
+        for link in first, second:
+            s.put(link)
+            expect(s.once())
+        text = f'{{"format":1,"done":true,"previous":"{root_of(first)}","link":"{second}"}}\n'
+        check(state.read_text() == text and state.stat().st_mode & 0o777 == 0o600, state.read_text())
+        interrupted_switch = text.replace(second, first).replace("true", "false")
+        for runs, stored in enumerate((text + "rest", text.replace("true", "false"), interrupted_switch, text[:50], "")):
+            state.write_text(stored)
+            expect(s.once("--exec", RECORD))
+            check(s.ran() == [2] * runs, f"{stored}: {s.ran()}")
+        shutil.rmtree(s.app / root_of(second))
+        expect(s.once())
+        check(read_tree(s.app / "current") == files_of(2), "a deleted version is not restored")
+        state.write_text('{"format":2}\n')
+        expect(s.once(), 6, "a later release")
+        check(state.read_text() == '{"format":2}\n', "a later format was overwritten")
+
+
+def a_restored_replica_does_not_roll_the_server_back():
+    with new_site() as s:
+        s.put(s.share(1))
+        follower = s.follow("--exec", RECORD)
+        s.wait_ran(1)
+        s.web.stop()
+        check(follower.wait_for("failed")[0]["step"] == "key", follower.events("failed"))
+        shutil.copytree(s.web.dir, s.top / "backup")
+        s.put(s.share(2), wait=1)
+        s.web.start().wait_ready()
+        s.wait_ran(1, 2)
+        follower.stop()
+        s.web.stop()
+        expect(s.once(), 4, "no node is running")
+        shutil.copytree(s.top / "backup", s.web.dir, dirs_exist_ok=True)
+        s.build.process.send_signal(signal.SIGSTOP)  # The newer link must arrive after `follow` has started.
+        s.web.start()
+        wait_for("the socket", lambda: os.path.exists(s.web.dir + "/api.sock"))
+        follower = s.follow("--exec", RECORD, "--once")
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            follower.process.wait(1)
+        s.build.process.send_signal(signal.SIGCONT)
+        check(follower.process.wait(30 * PATIENCE) == 0 and s.ran() == [1, 2], f"the command has run for {s.ran()}")
+
+
+@extended
+def a_public_space_is_followed_without_joining():
+    with new_site("--public", joins=False) as s:
+        s.put(s.share(1), wait=1)
+        s.follow("--space", s.space, "--exec", RECORD, key="latest")
+        s.wait_ran(1)
+        s.put(s.share(2), wait=1)
+        s.wait_ran(1, 2)
+        check(not s.web.json("GET", "/v1/spaces")["spaces"], "the node has joined the space")
+
+
+@extended
+def a_mount_inside_an_old_version_is_not_emptied():
+    if subprocess.run(["unshare", "-m", "true"], capture_output=True).returncode:
+        return "SKIPPED: a mount namespace requires root"
+    with new_site() as s:
+        disk, links = write_tree(s.top / "disk", {"upload": b"kept"}), [s.share(number) for number in range(3)]
+        for link in links[:2]:
+            s.put(link)
+            expect(s.once())
+        s.put(links[2])
+        expect(subprocess.run(["unshare", "-m", "sh", "-c", 'mount --bind "$1" "$2" && shift 2 && exec "$@"', "sh", disk,
+                               s.app / root_of(links[0]) / "only", PROGRAM, "--data-dir", s.web.dir, "follow", KEY, s.app, "--once"],
+                              capture_output=True, timeout=30 * PATIENCE), 6, "mount point")
+        check(os.listdir(disk) == ["upload"], "the mounted directory was emptied")
+        expect(s.once())
+        check(s.versions() == set(map(root_of, links[1:])), "the deletion is not repeated")
+
+
+def current_is_complete_after_random_kills():
+    kills, size, phases = int(os.environ.get("GN_KILLS", 8)), 400_000, {}
+    command = f"sleep 0.02; {RECORD}"
+    with new_site() as s:
+        links = {0: s.put(s.share(0, size))}
+        follower, number, took = s.follow("--exec", command), 0, 0.2
+        s.wait_ran(0)
+        for kill in range(1, kills + 1):
+            before, runs = number, len(s.ran())
+            number = random.choice([n for n in list(links)[-4:] if n != before]) if kill > 2 and random.random() < 0.25 else kill
+            links[number] = links.get(number) or s.share(number, size)
+            victim, share = random.choice(["follow", "all processes", "node"]), random.uniform(0, 1.3)
+            s.build.ask("PUT", f"/v1/kv/{s.space}/latest", links[number].encode(), {"Content-Type": "application/octet-stream"})
+            time.sleep(share * took)  # This pause selects the moment of the kill.
+            if victim == "node":
+                s.web.kill()
+            else:
+                (os.kill if victim == "follow" else os.killpg)(follower.process.pid, signal.SIGKILL)
+                follower.process.wait()
+            tree = read_tree(s.app / s.current())
+            check(tree in (files_of(before, size), files_of(number, size)), f"kill {kill} of {victim} has left an incomplete version")
+            phase = "before the switch" if tree != files_of(number, size) else "after the command" if s.ran()[runs:] else "before the command"
+            phases[phase] = phases.get(phase, 0) + 1
+            took *= 1.1 if phase == "before the switch" else 0.9 if phase == "after the command" else 1  # The kills follow the machine's speed.
+            if victim == "node":
+                s.web.start().wait_ready()
+            else:
+                follower = s.follow("--exec", command)
+            wait_for(f"the command after kill {kill} of {victim}", lambda: s.ran()[runs:][-1:] == [number], 60)
+            kept = {root_of(links[before]), root_of(links[number])}
+            wait_for(f"the deletion after kill {kill} of {victim}", lambda: s.versions() == kept, 60)
+            check(read_tree(s.app / "current") == files_of(number, size), f"the version after kill {kill} of {victim} is wrong")
+        check(set(s.listed()) == kept, f"the node lists {s.listed()}")
+        return f"{kills} kills: {phases}"
+
+
+@extended
+def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
+    create, join, publish, roll_back, clean = re.findall(r"```console\n(.*?)```", RECIPE.read_text(), re.S)
+    table = [b"%d\n" % random.getrandbits(64) for _ in range(10_000)]
+    with Site() as s:
+        s.top, s.followers = pathlib.Path(s.dir), []
+        s.app, (s.build, s.web) = s.top / "app", s.start(2)
+
+        def type_block(node, block, succeeds=True):
+            program = write_tree(s.top / "bin", {"ghostnet": f'#!/bin/sh\nexec "{os.path.abspath(PROGRAM)}" --data-dir "{node.dir}" "$@"'.encode()})
+            (program / "ghostnet").chmod(0o755)
+            done = subprocess.run(["bash", "-c", re.sub(r"(?m)^\w+\$ ", "", block)], cwd=s.top, capture_output=True, timeout=60 * PATIENCE,
+                                  env={**os.environ, "PATH": f"{program}:{os.environ['PATH']}"})
+            check((done.returncode == 0) == succeeds, f"{block}: {done.stderr}")
+
+        type_block(s.build, create)
+        type_block(s.web, join.splitlines()[1])  # tests/cluster/release-systemd.sh also runs the lines that need systemd.
+        follower = s.follow("--exec", RECORD)
+        for number in range(8):
+            table[number::100] = [b"edited\n"] * 100
+            write_tree(s.top / "dist", {"version": b"%d\n" % number, "table": b"".join(table)})
+            if number == 1:
+                os.mkfifo(s.top / "dist/skipped")
+                type_block(s.build, publish, succeeds=False)
+                (s.top / "dist/skipped").unlink()
+            type_block(s.build, "set -eo pipefail\n" + publish)
+            s.wait_ran(*range(number + 1))
+        sizes = [event["transferred"] for event in follower.events("switched")]
+        check(max(sizes[1:]) < sizes[0] / 10, f"the updates have used no patch: {sizes}")
+        type_block(s.build, roll_back)
+        s.wait_ran(*range(8), 6)
+        links = (s.top / "versions").read_text().split()
+        s.put(links[1])
+        for _ in range(2):
+            type_block(s.build, "set -eo pipefail\n" + clean)
+            check(set(s.listed(s.build)) == set(map(root_of, [links[1], *links[3:]])), s.listed(s.build))
+        s.wait_ran(*range(8), 6, 1)
+
+
+if __name__ == "__main__":
+    main(the_newest_link_wins_and_two_versions_are_kept, a_failed_command_is_repeated_until_it_succeeds_or_is_replaced,
+         a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_1,
+         a_restored_replica_does_not_roll_the_server_back, a_public_space_is_followed_without_joining,
+         a_mount_inside_an_old_version_is_not_emptied, current_is_complete_after_random_kills,
+         the_recipe_uses_patches_and_keeps_five_versions_and_the_latest)
