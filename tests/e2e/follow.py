@@ -1,5 +1,6 @@
 """`ghostnet follow` keeps DIR/current complete and at the latest version. GN_KILLS sets the number of random kills."""
 import contextlib
+import http.server
 import json
 import os
 import pathlib
@@ -7,7 +8,9 @@ import random
 import re
 import shutil
 import signal
+import socketserver
 import subprocess
+import threading
 import time
 
 from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main, wait_for
@@ -69,18 +72,12 @@ class Follower:
 
 
 class Site(Swarm):
-    """A publisher and a server, which has joined the space `releases` unless `joins` is false."""
+    """The publisher's node `build`, and the node `web` of a server, whose followed directory is `app`."""
 
-    def begin(self, *options, joins=True):
+    def __init__(self):
+        super().__init__()
         self.top, self.followers = pathlib.Path(self.dir).resolve(), []
         self.app = self.top / "the 100% app"
-        self.build, self.web = self.start(2)
-        self.space = expect(self.build.cli("kv", "space", "new", "--name", "releases", *options))
-        if joins:
-            self.join(self.web)
-
-    def join(self, node):
-        expect(node.cli("kv", "space", "join", expect(self.build.cli("kv", "space", "invite", "releases"))))
 
     def __exit__(self, *error):
         for follower in self.followers:
@@ -133,7 +130,10 @@ class Site(Swarm):
 @contextlib.contextmanager
 def new_site(*options, joins=True):
     with Site() as site:
-        site.begin(*options, joins=joins)
+        site.build, site.web = site.start(2)
+        site.space = expect(site.build.cli("kv", "space", "new", "--name", "releases", *options))
+        if joins:
+            expect(site.web.cli("kv", "space", "join", expect(site.build.cli("kv", "space", "invite", "releases"))))
         yield site
 
 
@@ -170,6 +170,20 @@ def the_newest_link_wins_and_two_versions_are_kept():
         check(expect(s.once("--exec", RECORD)) == "" and s.ran() == [1, 2, 3, 2] and s.versions() == kept, "a restart repeats the command")
 
 
+def an_unfinished_download_is_cancelled_and_deleted():
+    with new_site() as s:
+        slow, good = s.share(1, 3_000_000), s.share(2)
+        expect(s.build.cli("limits", "up=100KB"))
+        s.put(slow)
+        s.follow("--exec", RECORD)
+        wait_for("a part file", lambda: list(s.app.glob("*/.changed*")), 30)
+        check(not os.path.lexists(s.app / "current"), "current names an unfinished version")
+        s.put(good)
+        s.wait_ran(2)
+        wait_for("the deletion", lambda: s.versions() == {root_of(good)} and not s.downloads())
+        check(set(s.listed()) == {root_of(good)}, f"the node lists {s.listed()}")
+
+
 def a_failed_command_is_repeated_until_it_succeeds_or_is_replaced():
     with new_site() as s:
         first = s.put(s.share(1))
@@ -189,6 +203,10 @@ def a_failed_command_is_repeated_until_it_succeeds_or_is_replaced():
         (s.top / "repaired").touch()
         s.wait_ran(1, 1, 4, 4)
         wait_for("the deletion", lambda: len(s.versions()) == 2)
+        shutil.rmtree(s.app)
+        s.put(first)
+        check(follower.process.wait(20 * PATIENCE) == 1 and "was deleted" in follower.errors.read_text(), "a deleted directory is not noticed")
+        expect(s.once())
 
 
 def a_running_command_delays_the_switch_even_after_a_kill():
@@ -298,6 +316,23 @@ def a_public_space_is_followed_without_joining():
 
 
 @extended
+def a_poll_that_misses_the_newest_record_is_ignored():
+    records = [(5, b"nonsense"), (4, b"ghost:" + b"a" * 52), (None, b"")]  # Each of these values has its own warning.
+
+    class StaleNode(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            version, value = records.pop(0) if self.path.endswith("/latest") and records else (None, b"")
+            self.wfile.write(f'HTTP/1.1 {200 if version else 404} -\r\nETag: "{version}"\r\nX-Ghost-Expires: {int(time.time()) + 3600}\r\n'
+                             f"Content-Length: {len(value)}\r\nConnection: close\r\n\r\n".encode() + value)
+
+    with Site() as s, socketserver.UnixStreamServer(f"{s.dir}/api.sock", StaleNode) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        warnings = Follower(s, s, ["--space", "b" + "a" * 51], "latest").wait_for("warning", 2)
+        server.shutdown()
+        check("got other data" in warnings[0]["warning"] and "has no value" in warnings[1]["warning"], warnings)
+
+
+@extended
 def a_mount_inside_an_old_version_is_not_emptied():
     if subprocess.run(["unshare", "-m", "true"], capture_output=True).returncode:
         return "SKIPPED: a mount namespace requires root"
@@ -356,8 +391,7 @@ def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
     create, join, publish, roll_back, clean = re.findall(r"```console\n(.*?)```", RECIPE.read_text(), re.S)
     table = [b"%d\n" % random.getrandbits(64) for _ in range(10_000)]
     with Site() as s:
-        s.top, s.followers = pathlib.Path(s.dir), []
-        s.app, (s.build, s.web) = s.top / "app", s.start(2)
+        s.build, s.web = s.start(2)
 
         def type_block(node, block, succeeds=True):
             program = write_tree(s.top / "bin", {"ghostnet": f'#!/bin/sh\nexec "{os.path.abspath(PROGRAM)}" --data-dir "{node.dir}" "$@"'.encode()})
@@ -391,8 +425,9 @@ def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
 
 
 if __name__ == "__main__":
-    main(the_newest_link_wins_and_two_versions_are_kept, a_failed_command_is_repeated_until_it_succeeds_or_is_replaced,
+    main(the_newest_link_wins_and_two_versions_are_kept, an_unfinished_download_is_cancelled_and_deleted,
+         a_failed_command_is_repeated_until_it_succeeds_or_is_replaced,
          a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_1,
          a_restored_replica_does_not_roll_the_server_back, a_public_space_is_followed_without_joining,
-         a_mount_inside_an_old_version_is_not_emptied, current_is_complete_after_random_kills,
+         a_poll_that_misses_the_newest_record_is_ignored, a_mount_inside_an_old_version_is_not_emptied, current_is_complete_after_random_kills,
          the_recipe_uses_patches_and_keeps_five_versions_and_the_latest)

@@ -351,6 +351,8 @@ static bool on_signal(struct follower *f, int signals)
 static bool run_step(struct follower *f, int signals)
 {
     struct pollfd fds[JOBS + 1] = {[JOBS] = {.fd = signals, .events = POLLIN}};
+    if (!f->is_stopping && gn_follow_dir_was_deleted(&f->dir))
+        stop_following(f, gn_cli_fail(GN_EXIT_FAILED, "follow: %s or its state file was deleted", f->dir.path));
     if (f->is_fetched && !f->is_stopping && !f->jobs[COMMAND].pid && !f->jobs[PRUNE].pid)
         switch_version(f);
     if (is_once(f) && f->is_pruned)

@@ -124,6 +124,11 @@ void gn_follow_dir_close(struct gn_follow_dir *d)
         (void)close(d->fd);
 }
 
+bool gn_follow_dir_was_deleted(const struct gn_follow_dir *d)
+{
+    return faccessat(d->fd, STATE_NAME, F_OK, 0) != 0 && errno == ENOENT;
+}
+
 void gn_follow_dir_join(const struct gn_follow_dir *d, char out[GN_FOLLOW_PATH_MAX], const char *name)
 {
     (void)snprintf(out, GN_FOLLOW_PATH_MAX, "%s/%.52s", d->path, name);

@@ -21,6 +21,8 @@ struct gn_follow_dir {
  * gn_follow_dir_close even after an error. */
 int gn_follow_dir_open(struct gn_follow_dir *d, const struct gn_cli *cli, const char *path);
 void gn_follow_dir_close(struct gn_follow_dir *d);
+/* Returns true if the state file was deleted, and with it the lock. */
+bool gn_follow_dir_was_deleted(const struct gn_follow_dir *d);
 /* Writes the path of the entry `name`, which is `current` or a content id. */
 void gn_follow_dir_join(const struct gn_follow_dir *d, char out[GN_FOLLOW_PATH_MAX], const char *name);
 /* Returns true if the state describes `current`. Otherwise, the next version needs a switch even if `current` already
