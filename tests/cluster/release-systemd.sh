@@ -2,7 +2,7 @@
 # release-systemd.sh - runs docs/recipes/distribute-a-release.md on a build machine and three servers, as an ordinary user.
 # The build machine's root user also follows the releases, through the system service.
 
-recipe=/run/source/docs/recipes/distribute-a-release.md servers=(host2 host3 host4) interval=0.5
+recipe=/run/source/docs/recipes/distribute-a-release.md servers=(host2 host3 host4)
 
 # block LANGUAGE N: prints the recipe's Nth code block of that language, without prompts.
 block() { awk -v start="\`\`\`$1" -v n="$2" '/^```/ { on = $0 == start && ++seen == n; next } on' $recipe | sed -E 's/^\w+\$ //'; }
