@@ -258,6 +258,45 @@ def only_its_own_versions_are_deleted_or_unshared():
         check(read_tree(s.top / "copy") == files_of(0), "the publisher's copy is damaged")
 
 
+def a_publisher_that_follows_keeps_sharing_its_own_folders():
+    with new_site() as s:
+        links = [expect(s.build.cli("share", write_tree(s.top / f"v{number}", files_of(number)))) for number in range(3)]
+        for link in links:
+            s.put(link)
+            expect(s.once(node=s.build))
+        check(s.versions() == set(map(root_of, links[1:])), s.versions())
+        check(root_of(links[0]) in s.listed(s.build), "the publisher's folder was unshared")
+        expect(s.web.cli("fetch", links[0], "-o", s.top / "copy", "--timeout", "40s"))
+
+
+def a_replaced_directory_is_left_alone():
+    with new_site() as s:
+        s.put(s.share(1))
+        follower = s.follow("--exec", RECORD)
+        s.wait_ran(1)
+        s.app.rename(s.top / "moved")
+        s.put(s.share(2))
+        wait_for("the exit", lambda: follower.process.poll() is not None or s.app.exists(), 40)
+        check(not s.app.exists(), "a download has created the directory again")
+        check(follower.process.returncode == 1 and "moved" in follower.errors.read_text(), follower.errors.read_text())
+
+
+def an_abandoned_download_is_deleted_before_the_next_one():
+    with new_site() as s:
+        dead, kept = s.dead_link(), set()
+        expect(s.once(), 3)
+        for number in range(3):
+            abandoned = write_tree(s.app / ("a" * 52), {"large": b"fills the disk"})
+            s.put(dead)
+            expect(s.once("--timeout", "300ms"), 5)
+            check(not abandoned.exists() and s.versions() >= kept, f"before version {number}: {s.versions()}")
+            kept.add(root_of(s.put(s.share(number))))
+            expect(s.once("--exec", "true" if number < 2 else "false"), 0 if number < 2 else 1)
+        s.put(dead)
+        expect(s.once("--timeout", "300ms"), 5)
+        check(s.versions() >= kept, "a version that may still be running was deleted")
+
+
 def the_state_file_has_format_1():
     with new_site() as s:
         first, second, state = s.share(1), s.share(2), s.app / ".ghostnet-follow"
@@ -428,6 +467,8 @@ if __name__ == "__main__":
     main(the_newest_link_wins_and_two_versions_are_kept, an_unfinished_download_is_cancelled_and_deleted,
          a_failed_command_is_repeated_until_it_succeeds_or_is_replaced,
          a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_1,
+         a_publisher_that_follows_keeps_sharing_its_own_folders, a_replaced_directory_is_left_alone,
+         an_abandoned_download_is_deleted_before_the_next_one,
          a_restored_replica_does_not_roll_the_server_back, a_public_space_is_followed_without_joining,
          a_poll_that_misses_the_newest_record_is_ignored, a_mount_inside_an_old_version_is_not_emptied, current_is_complete_after_random_kills,
          the_recipe_uses_patches_and_keeps_five_versions_and_the_latest)

@@ -24,7 +24,7 @@
 #define ERROR_MAX 2048U
 #define NOT_RUN 127 /* Shells use this exit code for a command that could not be started. */
 
-enum job { WATCH, CANCEL, FETCH, COMMAND, PRUNE, JOBS };
+enum job { WATCH, CANCEL, COMMAND, PRUNE, FETCH, JOBS };
 
 struct follower {
     struct gn_cli *cli;
@@ -67,6 +67,13 @@ static int run_cancel(void *data)
     return run_subcommand(f->cli, words, GN_ARRAY_LEN(words));
 }
 
+static int run_prune(void *data)
+{
+    struct follower *f = data;
+    f->cli->timeout_us = 0;
+    return gn_follow_dir_prune(&f->dir, f->cli, f->wanted.id);
+}
+
 static int run_fetch(void *data)
 {
     const struct follower *f = data;
@@ -78,6 +85,9 @@ static int run_fetch(void *data)
     const char *words[] = {"ghostnet", "fetch", f->wanted.link, "--data-dir", f->cli->data_dir,
                            "--json",   "-o",    target,         "--force",    "--delete",
                            "--reuse",  reuse,   last,           NULL};
+    /* An abandoned download may have filled the disk. The deletion after the switch reports any lasting failure. */
+    if (gn_follow_dir_is_settled(&f->dir))
+        (void)run_prune(data);
     return run_subcommand(f->cli, words, GN_ARRAY_LEN(words) - !last);
 }
 
@@ -110,22 +120,15 @@ static int run_command(void *data)
                      : gn_cli_fail(NOT_RUN, "follow: cannot start the command: %s", strerror(errno));
 }
 
-static int run_prune(void *data)
-{
-    struct follower *f = data;
-    f->cli->timeout_us = 0;
-    return gn_follow_dir_prune(&f->dir, f->cli, f->wanted.id);
-}
-
 static const struct {
     const char *step, *description;
     int (*run)(void *data);
 } job_types[JOBS] = {
     [WATCH] = {"key", "the watch of the key", run_watch},
     [CANCEL] = {"fetch", "the cancellation of a download", run_cancel},
-    [FETCH] = {"fetch", "the download", run_fetch},
     [COMMAND] = {"command", "the command", run_command},
     [PRUNE] = {"delete", "the deletion of old versions", run_prune},
+    [FETCH] = {"fetch", "the download", run_fetch},
 };
 
 /* ---- Reports ---- */
@@ -352,7 +355,8 @@ static bool run_step(struct follower *f, int signals)
 {
     struct pollfd fds[JOBS + 1] = {[JOBS] = {.fd = signals, .events = POLLIN}};
     if (!f->is_stopping && gn_follow_dir_was_deleted(&f->dir))
-        stop_following(f, gn_cli_fail(GN_EXIT_FAILED, "follow: %s or its state file was deleted", f->dir.path));
+        stop_following(f,
+                       gn_cli_fail(GN_EXIT_FAILED, "follow: %s or its state file was deleted or moved", f->dir.path));
     if (f->is_fetched && !f->is_stopping && !f->jobs[COMMAND].pid && !f->jobs[PRUNE].pid)
         switch_version(f);
     if (is_once(f) && f->is_pruned)

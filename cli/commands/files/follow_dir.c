@@ -126,7 +126,12 @@ void gn_follow_dir_close(struct gn_follow_dir *d)
 
 bool gn_follow_dir_was_deleted(const struct gn_follow_dir *d)
 {
-    return faccessat(d->fd, STATE_NAME, F_OK, 0) != 0 && errno == ENOENT;
+    char path[GN_FOLLOW_PATH_MAX];
+    struct stat named, locked;
+    gn_follow_dir_join(d, path, STATE_NAME);
+    if (lstat(path, &named) != 0)
+        return errno == ENOENT;
+    return fstat(d->state_fd, &locked) == 0 && (named.st_dev != locked.st_dev || named.st_ino != locked.st_ino);
 }
 
 void gn_follow_dir_join(const struct gn_follow_dir *d, char out[GN_FOLLOW_PATH_MAX], const char *name)
@@ -150,6 +155,11 @@ static enum gn_err write_state(const struct gn_follow_dir *d, const struct gn_fo
 bool gn_follow_dir_is_switched(const struct gn_follow_dir *d)
 {
     return d->current[0] && strcmp(d->current, d->state.version.id) == 0;
+}
+
+bool gn_follow_dir_is_settled(const struct gn_follow_dir *d)
+{
+    return gn_follow_dir_is_switched(d) ? d->state.done : !d->current[0] && !d->state.version.link[0];
 }
 
 enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const struct gn_follow_version *version)
@@ -239,15 +249,17 @@ static void remove_entry(struct removal *r) /* NOLINT(misc-no-recursion) */
     }
 }
 
-/* Unshares `id` only if the node serves it from this directory. Any other entry may be the publisher's own copy. */
+/* Unshares `id` only if it is a download to this directory. A publisher's own share also lists that path after a
+ * download, but has the state "shared". */
 static int unshare_version(const struct gn_follow_dir *d, struct gn_cli *cli, const json_t *files, const char *id)
 {
     char path[GN_FOLLOW_PATH_MAX];
     gn_follow_dir_join(d, path, id);
     for (size_t i = 0; i < json_array_size(files); i++) {
         const json_t *file = json_array_get(files, i);
+        const char *state = gn_cli_text(file, "state");
         if (strcmp(gn_cli_text(file, "root"), id) == 0 && strcmp(gn_cli_text(file, "path"), path) == 0 &&
-            strcmp(gn_cli_text(file, "state"), "fetching") != 0)
+            strcmp(state, "fetching") != 0 && strcmp(state, "shared") != 0)
             return gn_cli_delete(cli, "/v1/files/", id);
     }
     return GN_EXIT_DONE;

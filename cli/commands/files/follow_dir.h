@@ -21,13 +21,15 @@ struct gn_follow_dir {
  * gn_follow_dir_close even after an error. */
 int gn_follow_dir_open(struct gn_follow_dir *d, const struct gn_cli *cli, const char *path);
 void gn_follow_dir_close(struct gn_follow_dir *d);
-/* Returns true if the state file was deleted, and with it the lock. */
+/* Returns true if the directory's path no longer leads to the locked state file. */
 bool gn_follow_dir_was_deleted(const struct gn_follow_dir *d);
-/* Writes the path of the entry `name`, which is `current` or a content id. */
+/* Writes the path of the entry `name`, which is at most as long as a content id. */
 void gn_follow_dir_join(const struct gn_follow_dir *d, char out[GN_FOLLOW_PATH_MAX], const char *name);
 /* Returns true if the state describes `current`. Otherwise, the next version needs a switch even if `current` already
  * names that version. */
 bool gn_follow_dir_is_switched(const struct gn_follow_dir *d);
+/* Returns true if no program can still need an older version, because the command has succeeded or has never run. */
+bool gn_follow_dir_is_settled(const struct gn_follow_dir *d);
 /* Points `current` at the complete directory of `version`, and records that the command must run. */
 GN_MUST_CHECK enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const struct gn_follow_version *version);
 /* Records that the command has succeeded. */
