@@ -64,6 +64,7 @@ nav:
       - Reference:
           - docs/reference/send.md
           - docs/reference/files.md
+          - docs/reference/follow.md
           - docs/reference/folders.md
   - Simulate churn:
       - Guides:
