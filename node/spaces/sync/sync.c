@@ -183,6 +183,18 @@ static bool has_exchange_with(const struct gn_sync_space *sp, const struct gn_id
     return false;
 }
 
+/* Works like has_exchange_with, but also counts a sync that has ended and whose outcome has not been recorded yet.
+ * If the next sync started before that, note_end would not count a failure. */
+static bool awaits_outcome(const struct gn_sync_space *sp, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->stream && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id))
+            return true;
+    }
+    return false;
+}
+
 /* Returns a timeout of `least`, or of the given number of QUIC probe timeouts if that is longer on this connection. */
 static gn_time_us exchange_timeout(const struct exchange *m, gn_time_us least, unsigned ptos)
 {
@@ -1288,7 +1300,7 @@ static void sync_due_members(struct gn_sync_space *sp)
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (m->schedule.polled_at && m->schedule.meeting)
             gn_links_search_fully(gn_host_links(s->env->host), &m->id);
-        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(sp, m) ||
+        if (!gn_members_is_due(sp->members, m) || awaits_outcome(sp, &m->id) || !has_slot_for(sp, m) ||
             is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);

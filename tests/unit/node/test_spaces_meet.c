@@ -235,6 +235,26 @@ static void a_meeting_refused_because_the_others_goes_on_has_not_failed(void **s
     finish();
 }
 
+static bool has_ended_before_a_tick(void *replica)
+{
+    gn_alarm_soon(gn_replica_env(replica)->tick);
+    return sw.members[0].ended > 0;
+}
+
+/* The links report the end of a stream after the timers have run, so a tick can precede that report. */
+static void a_failed_sync_counts_even_if_a_tick_precedes_its_report(void **state)
+{
+    struct gn_id space;
+    struct gn_members *members = make(0, &space);
+    const struct gn_contact played = contact(PLAYED);
+    static unsigned visits;
+    (void)state;
+    gn_links_serve(links(PLAYED), GN_LINK_SPACE, on_visit, &visits);
+    gn_members_add(members, &played);
+    assert_true(world_run_until(&sw.w, has_ended_before_a_tick, spaces_parts(&sw, 0, &space).replica));
+    assert_int_equal(gn_members_find(members, &played.id)->schedule.failures, sw.members[0].ended);
+}
+
 static void a_member_that_refuses_an_entry_lags_until_a_sync_succeeds(void **state)
 {
     struct gn_id space;
@@ -254,6 +274,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_member_that_was_offline_is_met_when_it_answers_again, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_does_not_answer_holds_nothing_up, start, end),
+        cmocka_unit_test_setup_teardown(a_failed_sync_counts_even_if_a_tick_precedes_its_report, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_refuses_an_entry_lags_until_a_sync_succeeds, start, end),
         cmocka_unit_test_setup_teardown(what_was_answered_goes_on_though_the_other_began_too, start, end),
         cmocka_unit_test_setup_teardown(a_meeting_refused_because_the_others_goes_on_has_not_failed, start, end),
