@@ -39,6 +39,7 @@ enum gn_err gn_intake_decode(const struct gn_replica *r, struct gn_kv_entry *out
     return !err && out->value.len > value_max ? GN_E_MALFORMED : err;
 }
 
+/* `hash` may be NULL. The hash only orders entries with equal versions, so it is then computed only in that case. */
 static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                  const struct gn_id *hash)
 {
@@ -47,7 +48,10 @@ static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, cons
         err = gn_replica_lookup(r, &c->slot, c->entry.key);
     if (err)
         return err;
-    const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash);
+    struct gn_id computed = {{0}};
+    if (!hash && c->slot.found && c->slot.rank.version == c->entry.version)
+        gn_kv_entry_hash(&computed, &c->entry, gn_replica_crypto(r));
+    const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash ? hash : &computed);
     const struct gn_kv_rank *stored = c->slot.found ? &c->slot.rank : NULL;
     const uint64_t wall_ms = gn_os_clock_wall_ms();
     if (!gn_absence_accepts(r, &c->entry, wall_ms / 1000U) &&
@@ -88,11 +92,9 @@ enum gn_err gn_intake_weigh(struct gn_replica *r, const struct gn_intake *in)
     enum gn_err result = GN_E_STALE;
     for (unsigned i = 0; i < in->item.proof.size; i++) {
         struct candidate c;
-        struct gn_id hash;
         if (in->item.entries[i].len == 0)
             continue;
-        gn_kv_entry_hash(&hash, &(struct gn_kv_entry){.bytes = in->item.entries[i]}, gn_replica_crypto(r));
-        const enum gn_err err = judge_entry(r, &c, in, i, &hash);
+        const enum gn_err err = judge_entry(r, &c, in, i, NULL);
         if (!err || is_late_loser(r, &c, err))
             return GN_OK;
         result = more_serious(result, err);
@@ -156,7 +158,11 @@ static enum gn_err store_entries(struct gn_replica *r, struct gn_intake *in, uns
     bool is_verified = in->is_verified;
     uint64_t losers = 0;
     in->stored = 0;
-    gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
+    if (!in->hashes)
+        gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
+    for (unsigned i = 0, n = 0; in->hashes && i < in->item.proof.size; i++)
+        if (in->item.entries[i].len > 0)
+            leaves[i] = in->hashes[n++];
     for (unsigned i = 0; i < in->item.proof.size && gn_kv_refusal_of(result) != GN_KV_REFUSED_SPACE; i++) {
         struct candidate c;
         if (in->item.entries[i].len == 0)

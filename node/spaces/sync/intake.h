@@ -16,6 +16,7 @@ struct gn_intake {
     struct gn_kv_item item;
     const struct gn_purge_sync *purge; /* NULL for a push and for gossip. */
     bool is_verified;                  /* True if the caller has already verified the signature. */
+    const struct gn_id *hashes;        /* The hashes of the present entries in order, or NULL if they are unknown. */
     /* 0 unless this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
      * The entries up to this date are then signed again with the writer's heir key. */
     gn_wall_s adopts_until;

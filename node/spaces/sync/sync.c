@@ -762,9 +762,9 @@ static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
     return err;
 }
 
-static enum gn_err store_entry(struct exchange *m, struct gn_slice item)
+static enum gn_err store_entry(struct exchange *m, struct gn_slice item, const struct gn_id *hashes)
 {
-    struct gn_intake in = {.is_verified = true};
+    struct gn_intake in = {.is_verified = true, .hashes = hashes};
     const enum gn_err err = prepare_intake(m, &in, item);
     return err ? err : store_intake(m, &in);
 }
@@ -783,7 +783,7 @@ static void on_batch_verified(struct gn_verify_batch *p)
     for (size_t i = 0; i < p->len; i++)
         record_item_result(m,
                            !p->items[i].is_valid ? GN_E_AUTH
-                           : may                 ? store_entry(m, p->items[i].bytes)
+                           : may                 ? store_entry(m, p->items[i].bytes, p->items[i].hashes)
                                                  : GN_E_CLOSED,
                            p->items[i].bytes.len);
     if (gn_sync_stream_is_paused(m->buffers))

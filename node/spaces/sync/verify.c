@@ -49,16 +49,19 @@ struct gn_verify_batch *gn_verifier_reopen(struct gn_verifier *v, const void *ow
 
 bool gn_verifier_add(struct gn_verify_batch *batch, struct gn_slice item)
 {
-    if (batch->len == GN_VERIFY_BATCH_MAX || item.len > batch->bytes_cap - batch->bytes_len)
+    const size_t entries = gn_kv_item_count(item);
+    if (entries > GN_VERIFY_BATCH_MAX - batch->hashes_len || item.len > batch->bytes_cap - batch->bytes_len)
         return false;
     memcpy(batch->bytes + batch->bytes_len, item.data, item.len);
     batch->items[batch->len].bytes = gn_slice_of(batch->bytes + batch->bytes_len, item.len);
+    batch->items[batch->len].hashes = batch->hashes + batch->hashes_len;
     batch->items[batch->len++].is_valid = false;
+    batch->hashes_len += entries;
     batch->bytes_len += item.len;
     return true;
 }
 
-/* Verifies the signatures in a batch. This may run on a worker thread, so it uses only `p` and immutable data. */
+/* Hashes and verifies the items of a batch. This may run on a worker thread, so it uses only `p` and immutable data. */
 static void verify_signatures(struct gn_verify_batch *p)
 {
     for (size_t i = 0; i < p->len; i++) {
@@ -66,8 +69,10 @@ static void verify_signatures(struct gn_verify_batch *p)
         struct gn_id leaves[GN_KV_GROUP_MAX];
         if (gn_kv_item_decode(&item, p->items[i].bytes))
             continue;
-        if (item.is_group)
-            gn_kv_item_hash(&item, leaves, p->crypto);
+        gn_kv_item_hash(&item, leaves, p->crypto);
+        for (unsigned k = 0, n = 0; k < item.proof.size; k++)
+            if (item.entries[k].len > 0)
+                p->items[i].hashes[n++] = leaves[k];
         p->items[i].is_valid = gn_kv_item_verify(&item, leaves, &p->space, p->crypto);
     }
 }

@@ -10,7 +10,7 @@
 #include "node/spaces/env.h"
 #include "node/spaces/replica/store.h"
 
-#define GN_VERIFY_BATCH_MAX 256U /* Items per batch. Verifying or storing this many takes a few milliseconds. */
+#define GN_VERIFY_BATCH_MAX 256U /* Entries per batch. Verifying or storing this many takes a few milliseconds. */
 
 struct gn_verify_batch {
     struct gn_list_node node;
@@ -19,11 +19,13 @@ struct gn_verify_batch {
     void *owner;
     struct gn_id space;
     const struct gn_crypto *crypto;
-    size_t len, bytes_len, bytes_cap;
+    size_t len, hashes_len, bytes_len, bytes_cap;
     struct {
         struct gn_slice bytes;
+        struct gn_id *hashes; /* The hashes of a valid item's present entries, in order. */
         bool is_valid;
     } items[GN_VERIFY_BATCH_MAX];
+    struct gn_id hashes[GN_VERIFY_BATCH_MAX];
     uint8_t bytes[];
 };
 
@@ -44,7 +46,7 @@ struct gn_verify_batch *gn_verifier_begin(struct gn_verifier *v, const struct gn
                                           void *owner);
 /* Takes the owner's last batch out of the queue, so that more items can be added. Returns NULL if there is none. */
 struct gn_verify_batch *gn_verifier_reopen(struct gn_verifier *v, const void *owner);
-/* Copies an item into the batch. Returns false if the item does not fit. */
+/* Copies a well-formed item into the batch. Returns false if the item does not fit. */
 bool gn_verifier_add(struct gn_verify_batch *batch, struct gn_slice item);
 /* Takes the batch and verifies it. If `may_finish` is true, a small batch is done before this function returns. */
 void gn_verifier_submit(struct gn_verify_batch *batch, bool may_finish);
