@@ -237,12 +237,13 @@ static void update_loss_window(struct gn_qbbr *b, gn_time_us now)
 
 /* ---- The state machine ---- */
 
+/* A few packets cannot have built a queue. Their acknowledgements usually wait behind an upload of the peer. */
 static void end_startup_round(struct gn_qbbr *b)
 {
     if (bandwidth(b) >= percent_of(b->rate_before, 120)) {
         b->rate_before = bandwidth(b);
         b->rounds = 0;
-    } else if (b->round.filled || b->queued_rounds > 0) {
+    } else if (b->round.filled || (b->queued_rounds > 0 && b->round.in_flight >= WINDOW_MIN)) {
         b->rounds++;
     }
     if (b->rounds >= (b->queued_rounds >= 2 ? 1U : STARTUP_ROUNDS)) {

@@ -209,6 +209,24 @@ static void slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line(void 
     quic_pair_fini(p);
 }
 
+/* An upload of the peer fills a queue, in which the acknowledgements of the replies wait. */
+static void delayed_short_replies_do_not_slow_the_next_transfer(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 2500, GN_MS(40));
+
+    (void)state;
+    line.queue = GN_MS(50);
+    for (unsigned i = 0; i < 30; i++) {
+        p->delay = i > 0 && i < 29 ? GN_MS(60) : GN_MS(20);
+        (void)quic_pair_send(p, 0, 30);
+        assert_false(quic_pair_run(p, GN_MS(200), NULL));
+    }
+    p->side[1].got_len = 0;
+    p->side[1].fin = false;
+    assert_in_range(transfer(p, 2000000), 60, 100);
+    quic_pair_fini(p);
+}
+
 static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
 {
     struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(40));
@@ -308,6 +326,7 @@ int main(void)
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
         cmocka_unit_test(heavy_random_loss_does_not_slow_a_fast_transfer),
         cmocka_unit_test(slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line),
+        cmocka_unit_test(delayed_short_replies_do_not_slow_the_next_transfer),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
         cmocka_unit_test(a_stream_survives_more_gaps_than_ngtcp2_allows),
         cmocka_unit_test(a_stream_survives_the_loss_of_a_large_window),
