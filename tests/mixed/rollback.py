@@ -12,8 +12,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import folders  # noqa: E402 - the path comes first
 import libswarm  # noqa: E402
 from folders import say, settle, tree  # noqa: E402
-from libswarm import Swarm, check, main, wait_for  # noqa: E402
+from libswarm import Swarm, check, main, run, wait_for  # noqa: E402
 from releases import differences, make  # noqa: E402
+from shared_peer import open_peer  # noqa: E402
+from swarm_commands import swarm_folder  # noqa: E402
 from updates import changed, noise, outcome, speed_up, start, start_slowly, transfer  # noqa: E402
 
 OLD = os.path.abspath(sys.argv.pop(1))
@@ -36,12 +38,13 @@ class Site:
         for space in self.spaces:
             ticket = self.publisher.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]
             self.downloader.json("POST", "/v1/spaces", {"ticket": ticket})
-        self.keys, self.values, self.files, self.links = {}, {}, {}, {}
+        self.keys, self.values, self.files, self.links, self.own_keys = {}, {}, {}, {}, {}
 
     def restart_with(self, program):
         for node in self.nodes:
-            node.stop()
-            if program == OLD:  # "Returning to 0.6.0" in docs/operate/upgrading.md has this step.
+            if node.running:
+                node.stop()
+            if program == OLD and release_of(OLD) < (0, 7):  # "Returning to 0.6.0" in docs/operate/upgrading.md has this step.
                 os.remove(f"{node.dir}/spaces.used")
         libswarm.PROGRAM = program
         for node in self.nodes:
@@ -49,7 +52,7 @@ class Site:
         check([node.id for node in self.nodes] == self.ids, "a node has another id")
 
     def write(self, phase):
-        """Each node writes keys, a value and a file. The keys and the file named `deleted` are deleted again."""
+        """Each node writes keys of spaces, its own key, a value and a file. The keys and the file named `deleted` are deleted again."""
         for member in self.members:
             node, name = member.node, f"{phase}-{member.node.index}"
             for space in self.spaces:
@@ -57,6 +60,8 @@ class Site:
                     self.ask(node, "PUT", f"/v1/kv/{space}/{key}?wait=2", name.encode())
                 self.ask(node, "DELETE", f"/v1/kv/{space}/deleted?wait=2")
             self.keys[name] = name.encode()
+            say(node, "kv", "put", "own", name)
+            self.own_keys[node] = name
             self.values[node.put(name.encode())["key"]] = name.encode()
             self.files[name] = noise(100_000, len(self.files))
             for file in name, "deleted":
@@ -64,6 +69,17 @@ class Site:
             self.wait_for_files([*self.files, "deleted"])
             (member.root / "deleted").unlink()
             self.wait_for_files(self.files)
+
+    def write_conditionally(self, node, key):
+        """A restarted node refuses such a write until it has received the writes that it has missed."""
+        for space in self.spaces:
+            say(node, "kv", "space", "wait", space, "--timeout", "60s")
+            say(node, "kv", "put", key, key, "--space", space, "--if-version", "0")
+        self.keys[key] = key.encode()
+
+    def wait_for_keys(self):
+        wait_for("all keys", lambda: all(len(node.json("GET", f"/v1/kv/{space}")["entries"]) == len(self.keys)
+                                         for node in self.nodes for space in self.spaces), 60)
 
     def ask(self, node, method, target, body=None):
         status, _, response = node.ask(method, target, body, {"Content-Type": "application/octet-stream"})
@@ -87,7 +103,9 @@ class Site:
         self.finish(start(self.downloader, self.links[name], target, overwrite=True), name, target)
 
     def verify(self):
+        self.wait_for_keys()
         for node in self.nodes:
+            check(say(node, "kv", "get", "own") == self.own_keys[node], f"node {node.index} has lost its own key")
             for space in self.spaces:
                 keys = [entry["key"] for entry in node.json("GET", f"/v1/kv/{space}")["entries"]]
                 check({key: self.ask(node, "GET", f"/v1/kv/{space}/{key}") for key in keys} == self.keys, f"node {node.index} has {keys}")
@@ -106,6 +124,10 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         site = Site(swarm)
         publisher, downloader, copy = site.publisher, site.downloader, site.top / "copy"
         site.write("new")
+        open_peer(publisher.dir).close()
+        check(os.path.exists(f"{publisher.dir}/.shared-service"), "the shared peer has not marked the folder")
+        say(publisher, "files", "--unshare", site.share("withdrawn", {"data": noise(100_000, 99)}).removeprefix("ghost:").partition("?")[0])
+        del site.links["withdrawn"]
         program = noise(1 << 20, 100)
         site.share("v1", {"program": program})
         site.fetch("v1", copy)
@@ -117,16 +139,26 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         check(transfer(downloader, update)["state"] != "done", "the update has finished before the rollback")
 
         site.restart_with(OLD)
+        for node in site.nodes:
+            check(any(b"absent-from" in path.read_bytes() for path in pathlib.Path(node.dir, "spaces").iterdir() if path.is_file()),
+                  f"node {node.index} has not stored the start of its absence")
         speed_up(publisher)
         site.finish(update, "v3", copy)
         site.verify()
         site.write("old")
+        site.write_conditionally(downloader, "old-condition")
         site.fetch("v2", site.top / "second")
         say(publisher, "backup", site.top / "backup", "--passphrase-file", make(site.top / "secret", {"text": b"a long passphrase"}) / "text")
         download = start_slowly(publisher, downloader, site.share("other", {"data": noise(LARGE, 102)}), site.top / "third", 1 << 20)
         check(transfer(downloader, download)["state"] != "done", "the download has finished before the upgrade")
+        # The downloader misses a write. The stored start of its absence is outdated, because the old release has not renewed it.
+        downloader.stop()
+        for space in site.spaces:
+            site.ask(publisher, "PUT", f"/v1/kv/{space}/missed", b"missed")
+        site.keys["missed"] = b"missed"
 
         site.restart_with(NEW)
+        site.write_conditionally(downloader, "new-condition")
         speed_up(publisher)
         site.finish(download, "other", site.top / "third")
         site.write("again")
@@ -135,8 +167,33 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         site.fetch("v3", site.top / "second")
 
 
+def a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade():
+    def swarm(program, action, *arguments):
+        libswarm.PROGRAM = program
+        done = run("swarm", action, "--dir", folder, *arguments)
+        check(done.returncode == 0, f"swarm {action} {arguments} exited with {done.returncode}: {done.stderr}")
+        return done.stdout.decode().strip()
+
+    with swarm_folder() as folder:
+        swarm(NEW, "up", "2")
+        swarm(NEW, "exec", "0", "kv", "space", "new", "--name", "app")
+        swarm(NEW, "exec", "1", "kv", "space", "join", swarm(NEW, "exec", "0", "kv", "space", "invite", "app", "--write"))
+        swarm(NEW, "cut", "1")
+        swarm(NEW, "exec", "1", "kv", "put", "app/new", "during the cut")
+        for node in "01":
+            swarm(OLD, "restart", node)
+        swarm(OLD, "exec", "1", "kv", "put", "app/old", "after the rollback", "--wait", "2", "--timeout", "60s")
+        for node in "01":
+            swarm(NEW, "restart", node)
+        swarm(NEW, "heal")
+        swarm(NEW, "exec", "1", "kv", "put", "app/again", "after the upgrade", "--wait", "2", "--timeout", "60s")
+        wait_for("all keys", lambda: all(len(swarm(NEW, "exec", node, "kv", "export", "app").splitlines()) == 3 for node in "01"), 60)
+        swarm(NEW, "down")
+        check(not os.path.exists(folder), "the swarm's folder remains")
+
+
 if __name__ == "__main__":
     if release_of(OLD) < OLDEST:  # main() would report a failure, because no case would pass.
         print("The rollback is not tested, because a user can go back only by one release.")
     else:
-        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade)
+        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)
