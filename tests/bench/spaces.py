@@ -1,11 +1,15 @@
 """Replicated spaces with real nodes on loopback: how long and how many bytes until all members hold the same.
 
-    ./dev bench spaces [--json] [--keys N] [--changes N] [--members N] [--large N]
+    ./dev bench spaces [--json] [--keys N] [--changes N] [--members N] [--large N] [--records N] [--writes N]
 
 One member writes all keys, the others join one after the other (first sync); then the last is off while `changes` keys change.
-With --large N only one first sync is measured, of N keys that bench_spaces has put on the disk of the first. Values have 64 bytes. Bytes are those of the last node's sockets, everything included."""
+With --large N only one first sync is measured, of N keys that bench_spaces has put on the disk of the first. Values have 64 bytes. Bytes are those of the last node's sockets, everything included.
+With --records N only a first sync at 4 Mbit/s is measured, of N packages from apt's lists as JSON records.
+With --writes N only the CPU time of three members is measured, for N writes of 60 kB of random text with wait=2."""
 import argparse
 import asyncio
+import base64
+import email
 import json
 import os
 import pathlib
@@ -13,9 +17,10 @@ import re
 import subprocess
 import sys
 import time
+from typing import Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from libswarm import Swarm, wait_for  # noqa: E402
+from libswarm import Node, Swarm, check, wait_for  # noqa: E402
 
 CONNECTIONS = 200  # writes that wait together share a commit
 
@@ -158,6 +163,50 @@ def large(keys, tell):
         tell("memory of its own, first member", private_kb(first) / 1024, "MiB")
 
 
+def package_records(count: int) -> list[str]:
+    """Returns records from all parts of the alphabet, because neighbouring packages resemble each other."""
+    texts = subprocess.check_output(["apt-cache", "dumpavail"], text=True).strip().split("\n\n")
+    check(len(texts) >= count, f"expected {count} packages in apt's lists, found {len(texts)}. Run 'apt-get update'")
+    return [json.dumps(dict(email.message_from_string(text))) for text in texts[::len(texts) // count][:count]]
+
+
+def first_sync_of_records(count: int, tell: Callable[[str, float, str], None]) -> None:
+    records = package_records(count)
+    with Swarm(["--log-level", "warn"]) as swarm:
+        first, joiner = swarm.start(2)
+        space = first.json("POST", "/v1/spaces", {})["id"]
+        for at in range(0, count, 100):
+            first.json("POST", f"/v1/kv/{space}", {"operations": [{"key": f"package/{at + i}", "value": record}
+                                                                  for i, record in enumerate(records[at:at + 100])]})
+        check(first.cli("limits", "up=500kB").returncode == 0, "cannot limit the upload")
+        ticket = first.json("POST", f"/v1/spaces/{space}/tickets", {})["ticket"]
+        before, began = traffic(joiner), time.monotonic()
+        joiner.json("POST", "/v1/spaces", {"ticket": ticket})
+        wait_equal(joiner, first, space)
+        tell(f"first sync of {count} records at 4 Mbit/s", time.monotonic() - began, "s")
+        tell("UDP payload per byte of value", (traffic(joiner) - before) / sum(map(len, records)), "B")
+
+
+def cpu_of_large_writes(count: int, tell: Callable[[str, float, str], None]) -> None:
+    async def write(node: Node, space: str) -> None:
+        keys, value = [f"key-{i:07}?wait=2" for i in range(count)], base64.b64encode(os.urandom(45000)).decode()
+        await asyncio.gather(*(put_some(os.path.join(node.dir, "api.sock"), space, keys[i::64], value) for i in range(64)))
+
+    with Swarm(["--log-level", "warn"]) as swarm:
+        writer, *others = nodes = swarm.start(3)
+        space = writer.json("POST", "/v1/spaces", {})["id"]
+        for node in others:
+            node.json("POST", "/v1/spaces", {"ticket": writer.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
+            wait_for("the first sync", lambda: state(node, space)["equal_ago_ms"] is not None)
+        before = [cpu_s(node) for node in nodes]
+        asyncio.run(write(writer, space))
+        for node in others:
+            wait_equal(node, writer, space)
+        used = [(cpu_s(node) - then) * 1e6 / count for node, then in zip(nodes, before)]
+        tell("writes of 60 kB, CPU per write, all members", sum(used), "us")
+        tell("writes of 60 kB, CPU per write, receivers", sum(used[1:]), "us")
+
+
 def main():
     options = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     options.add_argument("--json", action="store_true")
@@ -165,6 +214,8 @@ def main():
     options.add_argument("--changes", type=int, default=10000)
     options.add_argument("--members", type=int, default=5)
     options.add_argument("--large", type=int)
+    options.add_argument("--records", type=int)
+    options.add_argument("--writes", type=int)
     o = options.parse_args()
 
     def tell(metric, value, unit):
@@ -175,6 +226,11 @@ def main():
 
     if o.large:
         large(o.large, tell)
+    if o.records:
+        first_sync_of_records(o.records, tell)
+    if o.writes:
+        cpu_of_large_writes(o.writes, tell)
+    if o.large or o.records or o.writes:
         return
     with Swarm(["--log-level", "warn"]) as swarm:
         nodes = swarm.start(o.members)
