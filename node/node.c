@@ -589,6 +589,8 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
         gn_spaces_set_names(n->spaces, n->names);
         gn_spaces_set_meter(n->spaces, &n->disk.meter);
     }
+    if (!err && gn_config_bool(n->config, GN_CONF_COMPRESSION))
+        gn_spaces_allow_compression(n->spaces, n->budget);
     if (!err && strcmp(gn_config_text(n->config, GN_CONF_REDIS_MODE), "primary") == 0)
         gn_spaces_list_equal_writes(n->spaces);
     if (err)

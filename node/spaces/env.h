@@ -15,6 +15,7 @@
 
 #define GN_SPACES_SOON GN_MS(20) /* A short delay, so that nearly simultaneous events are handled together. */
 
+struct gn_budget;
 struct gn_commit_meter;
 struct gn_names;
 
@@ -22,10 +23,12 @@ struct gn_names;
 struct gn_spaces_env {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host;          /* The host, which must have QUIC enabled. */
-    struct gn_topics *topics;      /* The gossip service, or NULL if there is none. */
-    struct gn_names *names;        /* The named and the removed peers, or NULL if the node has no such lists. */
-    struct gn_commit_meter *meter; /* May be NULL. */
+    struct gn_host *host;           /* The host, which must have QUIC enabled. */
+    struct gn_topics *topics;       /* The gossip service, or NULL if there is none. */
+    struct gn_names *names;         /* The named and the removed peers, or NULL if the node has no such lists. */
+    struct gn_commit_meter *meter;  /* May be NULL. */
+    const struct gn_budget *budget; /* The node's bandwidth limits, or NULL. */
+    bool allows_compression;
     struct gn_rng *rng;
     struct gn_group *group;
     struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */

@@ -18,6 +18,8 @@ void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
 /* Borrows the meter for the commits of spaces and folders. Call this before the event loop runs. */
 void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter);
 struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s);
+/* Lets syncs be compressed. Borrows `budget`, which may be NULL. Call this before the event loop runs. */
+void gn_spaces_allow_compression(struct gn_spaces *s, const struct gn_budget *budget);
 /* Treats concurrent writes of equal values as conflicts. Call this before the event loop runs. */
 void gn_spaces_list_equal_writes(struct gn_spaces *s);
 

@@ -1295,6 +1295,12 @@ void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter)
     s->env.meter = meter;
 }
 
+void gn_spaces_allow_compression(struct gn_spaces *s, const struct gn_budget *budget)
+{
+    s->env.allows_compression = true;
+    s->env.budget = budget;
+}
+
 struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s)
 {
     return s->env.meter;

@@ -2,6 +2,7 @@
 #include "node/transfer/backoff.h"
 
 #include "base/minmax.h"
+#include "transport/budget/budget.h"
 
 #define PAUSE_MIN (UINT64_C(256) * 1024U)
 #define PAUSE_MAX (UINT64_C(256) * 1024U * 1024U)
@@ -14,6 +15,11 @@
 /* A slow network gains little from a pause, so it may wait for jobs this many times as long as it was the limit. */
 #define SLOW_WEIGHT 4U
 #define SLOW_MAX GN_MS(100)
+
+bool gn_transfer_backoff_is_local(struct gn_addr peer, const struct gn_budget *budget)
+{
+    return gn_addr_is_loopback(&peer) && !(budget && gn_budget_window(budget, GN_BUDGET_UP) != UINT64_MAX);
+}
 
 bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes)
 {

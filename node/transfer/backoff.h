@@ -4,7 +4,10 @@
 
 #include <stdbool.h>
 
+#include "base/addr.h"
 #include "base/time.h"
+
+struct gn_budget;
 
 /* A zeroed struct allows compression. */
 struct gn_transfer_backoff {
@@ -22,6 +25,9 @@ struct gn_transfer_backoff_sample {
     uint64_t unsent; /* Earlier bytes that still wait for the network. */
 };
 
+/* Returns true if the peer runs on this machine and no upload limit applies. Only the processor limits such a stream,
+ * so it is never compressed. `budget` may be NULL. */
+bool gn_transfer_backoff_is_local(struct gn_addr peer, const struct gn_budget *budget);
 /* Returns true if the next `bytes` should be compressed. Otherwise the bytes count towards the pause. */
 bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes);
 /* Starts a pause if the network is at least half as fast as the job, or mostly waits for jobs. */

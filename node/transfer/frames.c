@@ -140,6 +140,11 @@ bool gn_frames_expects_compressed(const struct gn_frames_decoder *d)
     return d->payload != NULL;
 }
 
+bool gn_frames_is_inside_frame(const struct gn_frames_decoder *d)
+{
+    return d->header_len > 0;
+}
+
 void gn_frames_decoder_fini(struct gn_frames_decoder *d, const struct gn_alloc *alloc)
 {
     gn_alloc_free(alloc, d->payload);

@@ -58,6 +58,8 @@ GN_MUST_CHECK enum gn_err gn_frames_decode(struct gn_frames_decoder *d, struct g
                                            struct gn_slice *data, const struct gn_alloc *alloc);
 /* Returns true if the next input belongs to a compressed payload. */
 bool gn_frames_expects_compressed(const struct gn_frames_decoder *d);
+/* Returns true if a part of a frame has been consumed, and the rest is missing. */
+bool gn_frames_is_inside_frame(const struct gn_frames_decoder *d);
 void gn_frames_decoder_fini(struct gn_frames_decoder *d, const struct gn_alloc *alloc);
 
 #endif

@@ -358,21 +358,13 @@ static void on_compressed(struct gn_transfer_stream *s)
     gn_transfer_backoff_record(&s->backoff, &job);
 }
 
-/* Returns true if the peer runs on this machine and no upload limit applies. Only the processor limits such a stream.
- */
-static bool is_local_and_unlimited(const struct gn_transfer_stream *s)
-{
-    const struct gn_budget *budget = s->server->budget;
-    const struct gn_addr addr = gn_link_addr(s->link);
-    return gn_addr_is_loopback(&addr) && !(budget && gn_budget_window(budget, GN_BUDGET_UP) != UINT64_MAX);
-}
-
 /* Turns newly filled buffers into frames. Returns false if the stream must wait for their compression. */
 static bool frame_bufs(struct gn_transfer_stream *s)
 {
     if (!s->is_framed || s->bufs_len == 0 || s->bufs[0]->len == 0 || s->bufs[0]->framed_len > 0)
         return true;
-    const bool may_compress = s->allows_compression && !is_local_and_unlimited(s);
+    const bool may_compress =
+        s->allows_compression && !gn_transfer_backoff_is_local(gn_link_addr(s->link), s->server->budget);
     bool may_shrink = false;
     uint64_t bytes = 0, in_flight = 0;
     for (unsigned i = 0; i < s->bufs_len; i++) {

@@ -9,7 +9,6 @@
 #include "overlay/spaces/tasks.h"
 
 #define GN_KV_SESSION_VERSION 1U
-#define GN_KV_HEADER 4U         /* Size of a frame header: type u8, length u24. */
 #define GN_KV_ANSWERED_TASK 200 /* A task type in addition to enum gn_ranges_act. The task sends an ANSWERED frame. */
 #define GN_KV_MARKER 4U         /* Number of bytes at the end of a nonce that identify the release. */
 #define GN_KV_GROUPS_MAX \
@@ -27,7 +26,7 @@ enum gn_kv_frame {
     GN_KV_WRITERS_FRAME,
     GN_KV_RANGES_FRAME,
     GN_KV_ANSWERED_FRAME,
-    GN_KV_ENTRIES_FRAME,
+    GN_KV_ENTRIES_FRAME = GN_KV_ENTRIES_TYPE,
     GN_KV_ASKED_FRAME,
     GN_KV_GIVEN_FRAME,
     GN_KV_RESULT_FRAME,
@@ -39,6 +38,7 @@ enum gn_kv_frame {
     GN_KV_PURGE_FRAME,
     GN_KV_PROFILE_FRAME,
     GN_KV_FORGET_FRAME,
+    GN_KV_COMPRESSED_FRAME = GN_KV_COMPRESSED_TYPE,
 };
 
 /* The frame that this side sends next. RANGES, ANSWERED, ASKED and ENTRIES follow the opening frames on demand. A side
@@ -69,6 +69,7 @@ struct gn_kv_session {
     bool is_push;
     bool is_peer_incomplete, is_peer_older, has_withheld;
     bool has_yielded;
+    bool peer_accepts_compressed;
     struct gn_map sent_groups; /* The set of groups with several entries that have been sent. */
     uint64_t peer_writers_mark, peer_wall_ms;
     struct gn_kv_history peer_history;
@@ -166,6 +167,8 @@ static void write_clock(const struct gn_kv_session *s, struct gn_writer *w)
 
 static void write_releases(const struct gn_kv_session *s, struct gn_writer *w)
 {
+    if (s->config.expand && !s->is_peer_older)
+        write_empty(w, GN_KV_RELEASES_FRAME);
     if (s->config.releases.len == 0 || s->is_peer_older)
         return;
     const size_t at = begin_kv_frame(w, GN_KV_RELEASES_FRAME);
@@ -634,6 +637,11 @@ bool gn_kv_session_is_peer_current(const struct gn_kv_session *s)
     return memcmp(s->peer_nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker) == 0;
 }
 
+bool gn_kv_session_may_compress(const struct gn_kv_session *s)
+{
+    return s->config.expand && s->peer_accepts_compressed;
+}
+
 bool gn_kv_session_has_withheld(const struct gn_kv_session *s)
 {
     return s->has_withheld;
@@ -825,6 +833,18 @@ static enum gn_err handle_answered(struct gn_kv_session *s, const struct gn_read
     return GN_OK;
 }
 
+static enum gn_err handle_compressed(struct gn_kv_session *s)
+{
+    uint8_t *body = s->in + GN_KV_HEADER;
+    size_t len = s->in_want - GN_KV_HEADER;
+    if (!s->config.expand)
+        return GN_E_MALFORMED;
+    const enum gn_err err = s->config.expand(body, &len, s->frame_max - GN_KV_HEADER, s->config.alloc);
+    gn_reader_init(&s->items, gn_slice_of(body, err ? 0 : len));
+    s->items_type = GN_KV_ENTRIES_FRAME;
+    return err;
+}
+
 /* Handles the complete frame in s->in. Records, entries, grants and members stay in the buffer, and read_item returns
  * them one at a time. */
 static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *event)
@@ -866,9 +886,12 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
     case GN_KV_RELEASES_FRAME:
     case GN_KV_ENTRIES_FRAME:
         s->is_peer_incomplete |= type == GN_KV_MEMBERS_FRAME && gn_reader_left(&body) == 0;
+        s->peer_accepts_compressed |= type == GN_KV_RELEASES_FRAME && gn_reader_left(&body) == 0;
         s->items = body;
         s->items_type = type;
         return GN_OK;
+    case GN_KV_COMPRESSED_FRAME:
+        return handle_compressed(s);
     case GN_KV_ASKED_FRAME:
         return handle_asked(s, &body);
     case GN_KV_GIVEN_FRAME:

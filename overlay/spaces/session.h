@@ -11,7 +11,8 @@
  *   CLOCK   10  writer 32 | sig 64; proves which writer the sender is, and signs the time in its HELLO
  *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with.
  *               An empty MEMBERS frame says that the sender's replica is incomplete.
- *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release
+ *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release.
+ *               An empty RELEASES frame says that the sender accepts COMPRESSED.
  *   HISTORY 13  the fields of struct gn_kv_history, u64 each; sent only if the peer's nonce ends with "gn/3gn/2"
  *   PURGE   14  the fields of struct gn_kv_purge; sent only if the peer's nonce ends with "gn4gn/3gn/2"
  *   PROFILE 15  date of the sender's forget list u64 | profile (profile.h); needs the same nonce as PURGE. Either side
@@ -21,6 +22,7 @@
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | item (group.h)
+ *   COMPRESSED 17  the compressed body of an ENTRIES frame
  *   ASKED    6  the initiator will send no more RANGES frames
  *   GIVEN    7  the sender has sent every entry that the receiver lacked
  *   RESULT   8  accepted items u32 | refused items u32 for each enum gn_kv_refusal; the last frame
@@ -60,6 +62,9 @@
 #define GN_KV_PUSH_OVERHEAD 7U /* Number of bytes that gn_kv_push_entry writes in addition to the entry. */
 #define GN_KV_FRAME 60000U     /* Normal size limit of a frame. Only a frame with a single item can be longer. */
 #define GN_KV_FRAME_MAX (GN_KV_ITEM_MAX + 8U)
+#define GN_KV_HEADER 4U /* Size of a frame header: type u8, length u24. */
+#define GN_KV_ENTRIES_TYPE 5U
+#define GN_KV_COMPRESSED_TYPE 17U
 #define GN_KV_MEMBERS_MAX 32U
 /* Capacity of each task queue: ranges to describe to the peer, and ranges whose entries must be sent. */
 #define GN_KV_TASKS_MAX 131072U
@@ -111,6 +116,9 @@ struct gn_kv_session_config {
      * early, and the caller must call it again soon. The callback may be NULL. */
     bool (*must_yield)(void *data);
     void *data; /* The argument of both callbacks. */
+    /* Replaces the `*len` bytes of a COMPRESSED frame's body with at most `cap` bytes of content. If this is NULL, the
+     * session does not accept such frames. */
+    enum gn_err (*expand)(uint8_t *body, size_t *len, size_t cap, const struct gn_alloc *alloc);
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
@@ -197,7 +205,7 @@ void gn_kv_session_free(struct gn_kv_session *s); /* `s` may be NULL. */
 
 /* Consumes bytes from the front of `*in` until an event occurs or the input is used up. Returns GN_E_MALFORMED or
  * GN_E_VERSION for an invalid frame. Returns GN_E_AUTH if the peer's proof or signature is wrong, and GN_E_LIMIT if
- * the peer sent too many records. Other errors are GN_E_NO_MEMORY and those of the gn_kv_source callbacks. The
+ * the peer sent too many records. Other errors are GN_E_NO_MEMORY and those of the callbacks. The
  * session must not be used after an error. */
 GN_MUST_CHECK enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_slice *in);
 /* Classifies the outcome for a received entry. GN_OK, GN_E_STALE and GN_E_EXPIRED count as accepted, and give
@@ -229,6 +237,8 @@ bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s);
 bool gn_kv_session_is_peer_older(const struct gn_kv_session *s);
 /* Returns true if the peer's HELLO shows that its release accepts PURGE, PROFILE and FORGET. */
 bool gn_kv_session_is_peer_current(const struct gn_kv_session *s);
+/* Returns true if both sides accept COMPRESSED, so that the caller may compress the ENTRIES frames of the output. */
+bool gn_kv_session_may_compress(const struct gn_kv_session *s);
 /* Returns true if the peer lacks entries that cannot be sent to it, because its release does not accept groups. */
 bool gn_kv_session_has_withheld(const struct gn_kv_session *s);
 /* Returns true if the session ends without this node's RESULT, because the peer would otherwise report its replica as

@@ -1,4 +1,5 @@
 """Replicated key-value spaces with real nodes: members that come and go, rights, wrong clocks, kills."""
+import base64
 import http.client
 import json
 import os
@@ -92,7 +93,7 @@ def who_was_away_is_told_everything_once():
         wait_equal(nodes, space)
         away.stop()
         for k in range(300):
-            put(nodes[0], space, f"missed/{k}", f"{k:04}" * 2500)
+            put(nodes[0], space, f"missed/{k}", base64.b64encode(os.urandom(7500)).decode())
         wait_equal(nodes[:-1], space)
         away.id = None
         away.start().wait_ready()

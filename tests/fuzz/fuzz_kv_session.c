@@ -5,10 +5,28 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "node/spaces/sync/compression.h"
 #include "tests/support/fuzz.h"
+#include "tests/support/fuzz_seeds.h"
 #include "tests/support/kv_replica.h"
 
 static struct gn_kv_replica own, other;
+
+/* Adds an empty RELEASES frame, and a COMPRESSED frame that repeats one entry. */
+static void add_compressed_seed(const struct gn_kv_row *row)
+{
+    static uint8_t frame[GN_KV_FRAME];
+    size_t len = GN_KV_HEADER;
+    while (len < GN_KV_HEADER + GN_SYNC_COMPRESSION_MIN) {
+        gn_store_u32(frame + len, (uint32_t)row->len << 8U);
+        memcpy(frame + len + 3U, row->bytes, row->len);
+        len += 3U + row->len;
+    }
+    gn_store_u32(frame, GN_KV_ENTRIES_TYPE << 24U | (uint32_t)(len - GN_KV_HEADER));
+    fuzz_seed_put((const uint8_t[]){0, 12, 0, 0, 0}, 5);
+    fuzz_seed_put(frame, gn_sync_compression_shrink(frame, len, NULL));
+    fuzz_seed_end();
+}
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
@@ -19,6 +37,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     gn_kv_replica_init(&other, 'o');
     for (key[1] = 'a'; key[1] <= 'z'; key[1]++)
         gn_kv_replica_put(&own, key, "value");
+    add_compressed_seed(&own.rows[0]);
     return 0;
 }
 
@@ -36,6 +55,7 @@ static struct gn_kv_session *open_session(const struct gn_kv_replica *r, const s
                                                 .source = &r->source,
                                                 .writers = &r->writers,
                                                 .screen = skip_some,
+                                                .expand = gn_sync_compression_expand,
                                                 .self = r->self,
                                                 .peer = peer->self,
                                                 .begins = begins,

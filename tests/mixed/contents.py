@@ -1,4 +1,4 @@
-"""Nodes of an earlier release and of this release exchange compressible, sparse and shifted files in both directions.
+"""Nodes of an earlier release and of this release exchange compressible, sparse and shifted files, and compressible keys, in both directions.
 
 usage: contents.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
@@ -13,6 +13,8 @@ import libswarm  # noqa: E402 - the path comes first
 from folders import Member, say  # noqa: E402
 from libswarm import Node, Swarm, check, main, wait_for  # noqa: E402
 from releases import differences, make  # noqa: E402
+from spaces import put  # noqa: E402
+from spaces_compression import finish_sync, records  # noqa: E402
 from updates import outcome, start, transfer  # noqa: E402
 
 OLD = os.path.abspath(sys.argv.pop(1))
@@ -112,6 +114,24 @@ def old_and_new_members_sync_a_folder() -> str | None:
     return None
 
 
+def compressible_keys_pass_through_old_and_new_members() -> None:
+    """Each member joins through the previous one, which alone is running, and adds its own keys."""
+    with Swarm() as swarm:
+        owner = source = start_node(swarm, NEW)
+        space, values = owner.json("POST", "/v1/spaces", {})["id"], {}
+        members = [start_node(swarm, program) for program in (OLD, NEW, NEW, OLD)]
+        tickets = [owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"].split(",peer=")[0] for _ in members]
+        for member, ticket in zip(members, tickets):
+            for key, value in records(100, f"from{source.index}").items():
+                put(source, space, key, value)
+                values[key] = value
+            member.json("POST", "/v1/spaces", {"ticket": f"{ticket},peer={source.address}"})
+            finish_sync(source, member, space, values)
+            source.stop()
+            source = member
+
+
 if __name__ == "__main__":
     main(an_old_node_fetches_from_a_new_node, a_new_node_fetches_from_an_old_node, old_and_new_nodes_fetch_together,
-         old_and_new_members_sync_a_folder, an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one)
+         old_and_new_members_sync_a_folder, an_old_node_ignores_a_patch_and_opens_a_data_folder_that_has_one,
+         compressible_keys_pass_through_old_and_new_members)

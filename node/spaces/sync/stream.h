@@ -21,10 +21,11 @@ struct gn_sync_stream;
  * be the case even if `*in` is empty. Must not free the stream. */
 typedef enum gn_err (*gn_sync_stream_feed_fn)(void *owner, bool *has_paused, struct gn_slice *in);
 
-/* Borrows `alloc` and `store`. Returns NULL if there is no memory. */
-struct gn_sync_stream *gn_sync_stream_new(const struct gn_alloc *alloc, struct gn_spaces_store *store,
-                                          gn_sync_stream_feed_fn feed, void *owner);
-/* Frees `s` and its buffers. `s` may be NULL. */
+/* Borrows `env` and `store`. `compressed` reports the end of gn_sync_stream_compress, and may free the stream. Returns
+ * NULL if there is no memory. */
+struct gn_sync_stream *gn_sync_stream_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
+                                          gn_sync_stream_feed_fn feed, void (*compressed)(void *owner), void *owner);
+/* Frees `s` and its buffers. `s` may be NULL, and must not be compressing. */
 void gn_sync_stream_free(struct gn_sync_stream *s);
 
 /* Keeps `data` for a later read. The caller gives the credit for `data` immediately. Returns false, and keeps nothing,
@@ -44,6 +45,12 @@ bool gn_sync_stream_awaits_store(const struct gn_sync_stream *s);
 GN_MUST_CHECK enum gn_err gn_sync_stream_open_output(struct gn_sync_stream *s, bool has_large_values);
 /* Fills the output buffer, which must be empty. Returns the errors of gn_kv_session_write. */
 GN_MUST_CHECK enum gn_err gn_sync_stream_fill(struct gn_sync_stream *s, struct gn_kv_session *session);
+/* Starts to compress the newly filled output on a worker thread, unless that would not help on `link`. */
+void gn_sync_stream_compress(struct gn_sync_stream *s, const struct gn_link_stream *link);
+/* Returns true while a worker thread has the output, which must not be sent meanwhile. */
+bool gn_sync_stream_is_compressing(const struct gn_sync_stream *s);
+/* Compares the compression that has just ended with the speed of `link`, and pauses compression if it is too slow. */
+void gn_sync_stream_measure(struct gn_sync_stream *s, const struct gn_link_stream *link);
 /* Writes the next `*len` bytes of output to `link`, and returns the result of gn_link_write. Those bytes stay in the
  * buffer only after GN_E_FULL. */
 GN_MUST_CHECK enum gn_err gn_sync_stream_send(struct gn_sync_stream *s, size_t *len, struct gn_link_stream *link);

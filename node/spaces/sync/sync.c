@@ -24,6 +24,7 @@
 #include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/recheck.h"
 #include "node/spaces/replica/repair.h"
+#include "node/spaces/sync/compression.h"
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/sync/overlap.h"
@@ -289,11 +290,11 @@ static void end_needless_exchanges(const struct exchange *m)
 
 /* ---- Ending an exchange ---- */
 
-/* Frees the exchange if its stream is closed and none of its batches is being verified. */
+/* Frees the exchange if its stream is closed and no worker thread has its data. */
 static void free_ended_exchange(struct exchange *m)
 {
     struct gn_sync *s = m->sync;
-    if (m->verifying > 0 || m->stream)
+    if (m->verifying > 0 || m->stream || gn_sync_stream_is_compressing(m->buffers))
         return;
     gn_list_remove(&m->node);
     gn_list_remove(&m->disk.node);
@@ -609,6 +610,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     config->screen = screen_entry;
     config->must_yield = charge_turn;
     config->data = m;
+    if (s->env->allows_compression && gn_replica_ticket(sp->replica)->seal == GN_KV_SEAL_NONE)
+        config->expand = gn_sync_compression_expand;
     enum gn_err err = gn_sync_stream_open_output(m->buffers, config->has_large_values);
     if (!err)
         err = gn_kv_session_new(&m->session, config);
@@ -962,16 +965,20 @@ static enum gn_err read_event(struct exchange *m, struct gn_kv_event *event, str
     return GN_OK;
 }
 
+/* A few compressed bytes can hold many entries. This function therefore leaves the rest of `in` after one frame's worth
+ * of entries, so that the caller checks again whether the store is congested. */
 static enum gn_err feed_session(void *exchange, bool *has_paused, struct gn_slice *in)
 {
     struct exchange *m = exchange;
     struct gn_kv_event event;
     enum gn_err err = GN_OK;
+    size_t fed = 0;
     m->timed_at = gn_os_clock_now();
     do {
         *has_paused = charge_turn(m) || m->verifying >= VERIFYING_MAX;
         err = *has_paused ? GN_OK : read_event(m, &event, in);
-    } while (!err && !*has_paused && event.type != GN_KV_EVENT_NONE);
+        fed += *has_paused ? 0 : event.entry.len;
+    } while (!err && !*has_paused && event.type != GN_KV_EVENT_NONE && (fed < GN_KV_FRAME_MAX || in->len == 0));
     return err;
 }
 
@@ -1031,6 +1038,8 @@ static enum gn_err fill_output(struct exchange *m)
     const uint64_t lost = gn_spaces_store_lost(store);
     m->timed_at = gn_os_clock_now();
     const enum gn_err err = gn_sync_stream_fill(m->buffers, m->session);
+    if (!err && gn_kv_session_may_compress(m->session) && gn_kv_session_given(m->session) > given)
+        gn_sync_stream_compress(m->buffers, m->stream);
     if (err || !has_atomic || gn_kv_session_given(m->session) == given)
         return err;
     if (gn_spaces_store_is_pending(store))
@@ -1043,7 +1052,7 @@ static void write_exchange(struct exchange *m)
     size_t written = 0;
     enum gn_err err = GN_OK;
     m->more = false;
-    if (!is_exchange_active(m) || !m->session)
+    if (!is_exchange_active(m) || !m->session || gn_sync_stream_is_compressing(m->buffers))
         return;
     if (m->superseded) {
         gn_link_abort(m->stream, GN_LINK_DONE);
@@ -1060,7 +1069,8 @@ static void write_exchange(struct exchange *m)
     while (!err && written < TURN_BYTES) {
         if (!gn_sync_stream_has_output(m->buffers) && m->turn_time < TURN_TIME)
             err = fill_output(m);
-        if (err || !gn_sync_stream_has_output(m->buffers) || gn_list_is_linked(&m->disk.node))
+        if (err || !gn_sync_stream_has_output(m->buffers) || gn_list_is_linked(&m->disk.node) ||
+            gn_sync_stream_is_compressing(m->buffers))
             break;
         size_t len = 0;
         err = gn_sync_stream_send(m->buffers, &len, m->stream);
@@ -1085,6 +1095,15 @@ static void write_exchange(struct exchange *m)
         if (err)
             abort_exchange(m, err);
     }
+}
+
+static void on_output_compressed(void *exchange)
+{
+    struct exchange *m = exchange;
+    if (is_exchange_active(m))
+        gn_sync_stream_measure(m->buffers, m->stream);
+    write_exchange(m);
+    free_ended_exchange(m);
 }
 
 /* Sends an empty frame periodically. A member that has sent many entries would otherwise receive nothing while this
@@ -1194,7 +1213,7 @@ static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact 
     struct exchange *m = gn_group_is_closing(s->env->group) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
-    m->buffers = gn_sync_stream_new(s->env->alloc, s->store, feed_session, m);
+    m->buffers = gn_sync_stream_new(s->env, s->store, feed_session, on_output_compressed, m);
     if (!m->buffers) {
         gn_alloc_free(s->env->alloc, m);
         return NULL;
