@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import folders  # noqa: E402 - the path comes first
 import libswarm  # noqa: E402
-from folders import say, settle, tree  # noqa: E402
+from folders import say, settle  # noqa: E402
 from libswarm import Swarm, check, main, run, wait_for  # noqa: E402
 from releases import differences, make  # noqa: E402
 from shared_peer import open_peer  # noqa: E402
@@ -87,7 +87,8 @@ class Site:
         return response
 
     def wait_for_files(self, names):
-        wait_for(f"the files {names}", lambda: all(sorted(tree(member.root)) == sorted(names) for member in self.members), 60)
+        """Reads only the names, because a node can remove a file at any moment."""
+        wait_for(f"the files {names}", lambda: all(set(os.listdir(member.root)) - {".ghostnet"} == set(names) for member in self.members), 60)
 
     def share(self, name, entries, since=None):
         path = make(self.top / name, entries)
@@ -138,10 +139,11 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         update = start_slowly(publisher, downloader, link, copy, 1 << 20, overwrite=True)
         check(transfer(downloader, update)["state"] != "done", "the update has finished before the rollback")
 
-        site.restart_with(OLD)
         for node in site.nodes:
+            node.stop()
             check(any(b"absent-from" in path.read_bytes() for path in pathlib.Path(node.dir, "spaces").iterdir() if path.is_file()),
                   f"node {node.index} has not stored the start of its absence")
+        site.restart_with(OLD)
         speed_up(publisher)
         site.finish(update, "v3", copy)
         site.verify()
