@@ -15,10 +15,16 @@
 /* A slow network gains little from a pause, so it may wait for jobs this many times as long as it was the limit. */
 #define SLOW_WEIGHT 4U
 #define SLOW_MAX GN_MS(100)
+#define GAUGE_BYTES (UINT64_C(512) * 1024U) /* This is more than the usual burst of a traffic shaper. */
+
+static bool has_upload_limit(const struct gn_budget *budget)
+{
+    return budget && gn_budget_window(budget, GN_BUDGET_UP) != UINT64_MAX;
+}
 
 bool gn_transfer_backoff_is_local(struct gn_addr peer, const struct gn_budget *budget)
 {
-    return gn_addr_is_loopback(&peer) && !(budget && gn_budget_window(budget, GN_BUDGET_UP) != UINT64_MAX);
+    return gn_addr_is_loopback(&peer) && !has_upload_limit(budget);
 }
 
 bool gn_transfer_backoff_admit(struct gn_transfer_backoff *b, uint64_t bytes)
@@ -46,4 +52,17 @@ void gn_transfer_backoff_record(struct gn_transfer_backoff *b, const struct gn_t
     } else if (earlier == 0) {
         b->pause /= 2U;
     }
+}
+
+bool gn_transfer_backoff_is_fast(struct gn_transfer_backoff_gauge *g, uint64_t acked, const struct gn_budget *budget,
+                                 gn_time_us now)
+{
+    const uint64_t bytes = acked - gn_min(acked, g->acked);
+    if (g->started_at == 0 || bytes >= GAUGE_BYTES) {
+        g->is_fast |= g->started_at > 0 && bytes > gn_time_sub(now, g->started_at) * SLOW_RATE;
+        g->started_at = now;
+        g->acked = acked;
+    }
+    g->is_fast &= !has_upload_limit(budget);
+    return g->is_fast;
 }

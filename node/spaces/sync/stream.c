@@ -32,6 +32,8 @@ struct gn_sync_stream {
     size_t shrunk_len;
     struct gn_transfer_backoff backoff;
     struct gn_transfer_backoff_sample sample;
+    struct gn_transfer_backoff_gauge gauge;
+    uint64_t written; /* The output that the link has accepted, in bytes. */
     uint64_t unacked; /* The link's unacknowledged bytes when the job started. */
 };
 
@@ -145,11 +147,21 @@ static void on_output_shrunk(struct gn_job *job)
     s->compressed(s->owner);
 }
 
+/* On a fast network, a sync waits for the receiver's verification and disk, so compression would save no time. The
+ * back-off cannot detect that, because the waiting output looks like the backlog of a slow network. */
+static bool is_network_fast(struct gn_sync_stream *s, const struct gn_link_stream *link)
+{
+    uint64_t in_flight = 0;
+    const uint64_t acked = s->written - gn_min(s->written, gn_link_unacked(link, &in_flight));
+    return gn_transfer_backoff_is_local(gn_link_addr(link), s->env->budget) ||
+           gn_transfer_backoff_is_fast(&s->gauge, acked, s->env->budget, gn_os_clock_now());
+}
+
 void gn_sync_stream_compress(struct gn_sync_stream *s, const struct gn_link_stream *link)
 {
     uint64_t in_flight = 0;
     GN_CHECK(s->out_sent == 0 && !s->is_compressing);
-    if (s->out_len < GN_SYNC_COMPRESSION_MIN || gn_transfer_backoff_is_local(gn_link_addr(link), s->env->budget) ||
+    if (s->out_len < GN_SYNC_COMPRESSION_MIN || is_network_fast(s, link) ||
         !gn_transfer_backoff_admit(&s->backoff, s->out_len) || !gn_frames_may_shrink(gn_slice_of(s->out, s->out_len)))
         return;
     s->is_compressing = true;
@@ -181,6 +193,7 @@ enum gn_err gn_sync_stream_send(struct gn_sync_stream *s, size_t *len, struct gn
     if (err == GN_E_FULL)
         return err;
     s->out_sent += *len;
+    s->written += *len;
     if (s->out_sent == s->out_len)
         s->out_len = s->out_sent = 0;
     return err;

@@ -5,6 +5,7 @@
 #include "node/transfer/backoff.h"
 #include "node/transfer/frames.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/budget/budget.h"
 
 #define MIB (UINT64_C(1) << 20U)
 
@@ -128,6 +129,33 @@ static void only_a_slow_network_postpones_the_next_pause(void **state)
     assert_in_range(count_jobs_after_backlog(0), 2, 4);       /* The peer has stalled. */
 }
 
+/* The network delivers `burst` bytes at 1 Gbit/s, and then `rate` bytes per millisecond for a second. */
+static bool is_fast_after(uint64_t burst, uint64_t rate, const struct gn_budget *budget)
+{
+    struct gn_transfer_backoff_gauge gauge = {0};
+    uint64_t acked = 0;
+    bool is_fast = false;
+    for (unsigned ms = 1; ms < 1000U; ms++) {
+        is_fast = gn_transfer_backoff_is_fast(&gauge, acked, budget, GN_MS(ms));
+        acked += acked < burst ? 125000U : rate;
+    }
+    return is_fast;
+}
+
+static void a_network_is_fast_even_if_the_receiver_falls_behind_later(void **state)
+{
+    struct gn_budget *budget = NULL;
+    (void)state;
+    assert_int_equal(gn_budget_new(&budget, gn_alloc_default()), GN_OK);
+    assert_true(is_fast_after(0, 25000, NULL));
+    assert_true(is_fast_after(MIB, 2000, budget));
+    assert_false(is_fast_after(0, 10000, budget));
+    assert_false(is_fast_after(MIB / 4U, 2000, budget)); /* A traffic shaper allows a short burst. */
+    gn_budget_set(budget, &(struct gn_budget_limits){.all[GN_BUDGET_UP] = 10000000}, 0);
+    assert_false(is_fast_after(MIB, 10000, budget));
+    gn_budget_free(budget);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +164,7 @@ int main(void)
         cmocka_unit_test(a_sample_distinguishes_random_data_from_mixed_data),
         cmocka_unit_test(compression_pauses_only_if_the_processor_is_the_limit),
         cmocka_unit_test(only_a_slow_network_postpones_the_next_pause),
+        cmocka_unit_test(a_network_is_fast_even_if_the_receiver_falls_behind_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
