@@ -119,25 +119,55 @@ static void a_black_hole_is_detected_while_small_messages_still_arrive(void **st
     quic_pair_fini(p);
 }
 
-static void links_are_filled_with_few_retransmissions_and_a_short_queue(void **state)
+/* An upload of the peer fills a queue, in which the acknowledgements of the replies wait. */
+static void send_delayed_replies(struct quic_pair *p)
+{
+    const gn_time_us delay = p->delay;
+
+    for (unsigned i = 0; i < 30; i++) {
+        p->delay = i > 0 && i < 29 ? delay + GN_MS(40) : delay;
+        (void)quic_pair_send(p, 0, 30);
+        assert_false(quic_pair_run(p, 2U * delay + GN_MS(160), NULL));
+    }
+    p->side[1].got_len = 0;
+    p->side[1].fin = false;
+}
+
+static void fill_links(bool follows_replies)
 {
     static const struct {
         unsigned rate, rtt_ms, queue_ms, seconds, wait_max_ms;
     } links[] = {{1250, 30, 500, 6, 20},   {1250, 30, 10, 6, 10},    {62, 100, 3000, 30, 200},
                  {250, 600, 300, 40, 100}, {16, 100, 3000, 60, 700}, {60, 2500, 1000, 120, 500}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
         struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
         const size_t len = (size_t)links[i].rate * links[i].seconds * 1000U;
 
         line.queue = GN_MS(links[i].queue_ms);
+        if (follows_replies) {
+            send_delayed_replies(p);
+            line.waited = line.packets = p->bytes[0] = 0;
+        }
         assert_in_range(transfer(p, len), 85, 100);
         assert_in_range(p->bytes[0], len, len * 108 / 100);
         assert_in_range(line.waited / line.packets, 0, GN_MS(links[i].wait_max_ms));
         assert_true(line.largest > 1400);
         quic_pair_fini(p);
     }
+}
+
+static void links_are_filled_with_few_retransmissions_and_a_short_queue(void **state)
+{
+    (void)state;
+    fill_links(false);
+}
+
+/* The connection is still in the startup phase after the replies, and the transfer must end that phase. */
+static void a_transfer_after_delayed_short_replies_does_not_overfill_the_queue(void **state)
+{
+    (void)state;
+    fill_links(true);
 }
 
 static void only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements(void **state)
@@ -209,20 +239,13 @@ static void slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line(void 
     quic_pair_fini(p);
 }
 
-/* An upload of the peer fills a queue, in which the acknowledgements of the replies wait. */
 static void delayed_short_replies_do_not_slow_the_next_transfer(void **state)
 {
     struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 2500, GN_MS(40));
 
     (void)state;
     line.queue = GN_MS(50);
-    for (unsigned i = 0; i < 30; i++) {
-        p->delay = i > 0 && i < 29 ? GN_MS(60) : GN_MS(20);
-        (void)quic_pair_send(p, 0, 30);
-        assert_false(quic_pair_run(p, GN_MS(200), NULL));
-    }
-    p->side[1].got_len = 0;
-    p->side[1].fin = false;
+    send_delayed_replies(p);
     assert_in_range(transfer(p, 2000000), 60, 100);
     quic_pair_fini(p);
 }
@@ -327,6 +350,7 @@ int main(void)
         cmocka_unit_test(heavy_random_loss_does_not_slow_a_fast_transfer),
         cmocka_unit_test(slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line),
         cmocka_unit_test(delayed_short_replies_do_not_slow_the_next_transfer),
+        cmocka_unit_test(a_transfer_after_delayed_short_replies_does_not_overfill_the_queue),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
         cmocka_unit_test(a_stream_survives_more_gaps_than_ngtcp2_allows),
         cmocka_unit_test(a_stream_survives_the_loss_of_a_large_window),
