@@ -18,6 +18,7 @@
 #include "node/loop/loop.h"
 #include "node/topics/discovery.h"
 #include "node/topics/idle.h"
+#include "node/topics/name_cache.h"
 #include "node/topics/posts.h"
 #include "node/topics/streams.h"
 #include "transport/link/link_paths.h"
@@ -83,6 +84,7 @@ struct gn_topics {
     struct gn_rng rng;
     struct gn_list topics;
     struct gn_map by_tag; /* Maps the tag of each topic in `topics` to a pointer to that topic. */
+    struct gn_name_cache targets;
     struct gn_timers topic_timers;
     struct gn_topic_discovery *discovery;
     struct gn_topic_posts *posts;
@@ -757,7 +759,10 @@ static void on_posts_deadline(void *owner)
 bool gn_topics_try_post(struct gn_topics *t, size_t *neighbours, struct gn_slice name, struct gn_slice data)
 {
     struct gn_id target;
-    gn_topics_target(t, &target, name);
+    if (!gn_name_cache_find(&t->targets, &target, name)) {
+        gn_topics_target(t, &target, name);
+        gn_name_cache_add(&t->targets, name, &target);
+    }
     struct gn_topics_topic *topic = topics_find(t, &target);
     *neighbours = gn_gossip_reach(t->gossip, &target, GN_GOSSIP_INTEREST_ALL).neighbours;
     return topic && *neighbours > 0 && !gn_topic_posts_has_unpublished(t->posts, &target) &&

@@ -93,6 +93,7 @@ struct gn_gossip_message {
     uint32_t missed;  /* Number of this publisher's messages that were skipped directly before this message. */
     uint8_t hops;     /* Hop count as reported by the forwarding nodes. It is not authenticated. */
     bool late;
+    bool is_batched; /* The message has shared its signature, so it was not a GN_GOSSIP_IN_PUBLISH. */
     struct gn_slice data;
 };
 

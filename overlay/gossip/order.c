@@ -55,6 +55,7 @@ static uint32_t deliver_frame(struct gn_gossip_order *o, struct gn_gossip_kept *
     struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_DELIVER, .topic = o->topic};
     fx.message = (struct gn_gossip_message){
         .id = m->id, .publisher = f.publisher, .session = f.session, .at = f.at, .hops = f.hops, .late = late};
+    fx.message.is_batched = f.type == GN_GOSSIP_BATCH;
     gn_reader_init(&batch, f.data);
     for (uint32_t i = 0; i < f.count; i++) {
         fx.message.id.b[0] = (uint8_t)(m->id.b[0] ^ i);

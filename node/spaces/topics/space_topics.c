@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "base/unfilled.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/topics/assembly.h"
 #include "node/spaces/topics/subscribers.h"
@@ -42,6 +43,7 @@ struct waiting_message {
 struct topic_key {
     struct gn_id derived;
     uint8_t traffic[32], seal[32];
+    struct gn_name_cache interests; /* Each hash starts with the result of gn_envelope_interest for `derived`. */
 };
 
 struct gn_space_topics {
@@ -80,6 +82,7 @@ static const struct gn_id *current_topic_key(struct gn_space_topics *t)
     struct topic_key *k = &t->key;
     if (gn_id_is_zero(&k->derived) || memcmp(k->traffic, traffic, sizeof k->traffic) != 0 ||
         memcmp(k->seal, ticket->seal_key, sizeof k->seal) != 0) {
+        k->interests = (struct gn_name_cache){0};
         memcpy(k->traffic, traffic, sizeof k->traffic);
         memcpy(k->seal, ticket->seal_key, sizeof k->seal);
         gn_envelope_key(&k->derived, &ticket->space, traffic, gn_slice_of(k->seal, ticket->seal ? sizeof k->seal : 0));
@@ -199,7 +202,7 @@ static void forget_publisher_sessions(struct gn_space_topics *t)
 static void on_gossip_message(void *data, const struct gn_gossip_message *m)
 {
     struct gn_space_topics *t = data;
-    uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
+    uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     struct gn_envelope e;
     if (t->subscribers.len == 0)
         return;
@@ -298,8 +301,13 @@ static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *c
 
 static struct gn_gossip_reach reach_of_topic(struct gn_space_topics *t, struct gn_slice topic)
 {
-    const uint64_t interest = gn_envelope_interest(current_topic_key(t), topic);
-    return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, interest);
+    const struct gn_id *key = current_topic_key(t);
+    struct gn_id interest = {{0}};
+    if (!gn_name_cache_find(&t->key.interests, &interest, topic)) {
+        gn_store_u64(interest.b, gn_envelope_interest(key, topic));
+        gn_name_cache_add(&t->key.interests, topic, &interest);
+    }
+    return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, gn_load_u64(interest.b));
 }
 
 /* A prompt message must not fail because of another member, so it is sent where other messages would be refused. */
@@ -313,7 +321,7 @@ static bool skips_wait(const struct waiting_message *m)
 static enum gn_err send_envelope(struct gn_space_topics *t, const struct waiting_message *m)
 {
     const struct gn_api_space_publish *req = &m->req;
-    uint8_t buffer[GN_GOSSIP_MESSAGE_MAX];
+    uint8_t buffer[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     if (!gn_id_eq(&t->permit.writer, gn_replica_writer(t->replica))) {
         t->permit.writer = *gn_replica_writer(t->replica);
         gn_envelope_sign(&t->permit, space_id_of(t), gn_host_id(t->env->host), gn_replica_crypto(t->replica));

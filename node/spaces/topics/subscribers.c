@@ -54,9 +54,12 @@ void gn_subscribers_init(struct gn_subscribers *all, const struct gn_spaces_env 
 /* ---- The names ---- */
 
 /* Fills `hash`. Returns NULL if the topic has no subscription by name. */
-static struct name *find_name(const struct gn_subscribers *all, struct gn_id *hash, struct gn_slice topic)
+static struct name *find_name(struct gn_subscribers *all, struct gn_id *hash, struct gn_slice topic)
 {
-    gn_hash_256(hash, topic);
+    if (!gn_name_cache_find(&all->hashes, hash, topic)) {
+        gn_hash_256(hash, topic);
+        gn_name_cache_add(&all->hashes, topic, hash);
+    }
     struct name *const *found = gn_map_get(&all->by_hash, hash);
     return found ? *found : NULL;
 }
@@ -203,7 +206,7 @@ static size_t count_matches(const struct gn_list *matches, struct gn_slice topic
     return count;
 }
 
-size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic)
+size_t gn_subscribers_count(struct gn_subscribers *all, struct gn_slice topic)
 {
     struct gn_id hash;
     const struct name *name = find_name(all, &hash, topic);

@@ -7,6 +7,7 @@
 
 #include "base/map.h"
 #include "node/spaces/env.h"
+#include "node/topics/name_cache.h"
 #include "rpc/api/call.h"
 #include "rpc/api/space_topics.h"
 
@@ -18,6 +19,7 @@ struct gn_subscribers {
     struct gn_list patterns; /* The subscriptions to patterns. */
     struct gn_list names;    /* The names that have subscriptions. */
     struct gn_map by_hash;   /* Maps the hash of a name to its element of `names`. */
+    struct gn_name_cache hashes;
     size_t len;
     uint64_t missed; /* The number of lost messages so far. */
 };
@@ -33,7 +35,7 @@ void gn_subscribers_sweep(struct gn_subscribers *all); /* Frees the subscription
 void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message);
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event);
 
-size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic);
+size_t gn_subscribers_count(struct gn_subscribers *all, struct gn_slice topic);
 /* Returns the argument for gn_gossip_set_interest. `key` is the result of gn_envelope_key. */
 uint64_t gn_subscribers_interest(struct gn_subscribers *all, const struct gn_id *key);
 

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "base/unfilled.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/cipher.h"
 #include "node/spaces/replica/watches.h"
@@ -135,9 +136,11 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
 {
     struct gn_announce_space *sp = data;
     struct gn_id key;
-    uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
+    uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     unsigned long long len = 0;
     const struct gn_slice sealed = message->data;
+    if (message->is_batched) /* Only the messages of the space's topics share a signature. */
+        return;
     if (sealed.len < NONCE + TAG || sp->leaving || gn_id_eq(&message->publisher, gn_host_id(sp->announce->env->host)))
         return;
     derive_key(&key, sp, "ghostnet/1 v");

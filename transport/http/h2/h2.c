@@ -277,8 +277,8 @@ static enum gn_err start_h2_response(struct gn_http_stream *s, unsigned status, 
 {
     struct gn_mux_stream *m = gn_http_stream_wire(s);
     const nghttp2_data_provider body = {.source = {.ptr = m}, .read_callback = on_read_data};
-    struct gn_mux_response response GN_MUX_UNFILLED;
-    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    struct gn_mux_response response GN_UNFILLED;
+    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_UNFILLED;
     enum gn_err err = gn_mux_response_head(&response, m, status, headers, length);
     if (err)
         return err;
@@ -290,8 +290,8 @@ static enum gn_err start_h2_response(struct gn_http_stream *s, unsigned status, 
 static enum gn_err inform_h2_client(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_response response GN_MUX_UNFILLED;
-    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    struct gn_mux_response response GN_UNFILLED;
+    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_UNFILLED;
     enum gn_err err = gn_mux_response_head(&response, m, status, headers, GN_EXCHANGE_UNKNOWN);
     if (err)
         return err;

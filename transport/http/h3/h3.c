@@ -170,8 +170,8 @@ static enum gn_err start_h3_response(struct gn_http_stream *s, unsigned status, 
 {
     static const nghttp3_data_reader body = {.read_data = on_read_data};
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_response response GN_MUX_UNFILLED;
-    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    struct gn_mux_response response GN_UNFILLED;
+    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_UNFILLED;
     enum gn_err err = gn_mux_response_head(&response, m, status, headers, length);
     if (err)
         return err;
@@ -184,8 +184,8 @@ static enum gn_err start_h3_response(struct gn_http_stream *s, unsigned status, 
 static enum gn_err inform_h3_client(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_response response GN_MUX_UNFILLED;
-    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    struct gn_mux_response response GN_UNFILLED;
+    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_UNFILLED;
     enum gn_err err = gn_mux_response_head(&response, m, status, headers, GN_EXCHANGE_UNKNOWN);
     if (err)
         return err;

@@ -15,6 +15,7 @@
 #include "base/list.h"
 #include "base/ratelimit.h"
 #include "base/slice.h"
+#include "base/unfilled.h"
 #include "transport/http/fields.h"
 #include "transport/http/mux/window.h"
 #include "transport/http/stream.h"
@@ -64,15 +65,6 @@ struct gn_mux_response {
     size_t own; /* Number of leading fields that the server added. Their names are static strings. */
     char status[GN_HTTP_DIGITS], length[GN_HTTP_DIGITS];
 };
-/* Stops hardened builds from zero-filling a large local variable of which only a part is used. */
-#if defined __has_attribute
-#if __has_attribute(uninitialized)
-#define GN_MUX_UNFILLED __attribute__((uninitialized))
-#endif
-#endif
-#ifndef GN_MUX_UNFILLED
-#define GN_MUX_UNFILLED
-#endif
 /* Builds a response head in *out, which borrows `headers`. Returns GN_E_INVALID if the status or a field cannot be
  * sent. */
 GN_MUST_CHECK enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mux_stream *m,
