@@ -5,14 +5,34 @@
 
 static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz234567";
 
+/* Encodes five bytes as eight characters. */
+static void encode_group(char out[8], const uint8_t data[5])
+{
+    const uint32_t high = (uint32_t)data[0] << 12 | (uint32_t)data[1] << 4 | (uint32_t)data[2] >> 4;
+    const uint32_t low = (uint32_t)data[2] << 16 | (uint32_t)data[3] << 8 | data[4];
+
+    out[0] = alphabet[high >> 15];
+    out[1] = alphabet[(high >> 10) & 31U];
+    out[2] = alphabet[(high >> 5) & 31U];
+    out[3] = alphabet[high & 31U];
+    out[4] = alphabet[(low >> 15) & 31U];
+    out[5] = alphabet[(low >> 10) & 31U];
+    out[6] = alphabet[(low >> 5) & 31U];
+    out[7] = alphabet[low & 31U];
+}
+
 void gn_base32_encode(char *out, size_t out_cap, const uint8_t *data, size_t len)
 {
     unsigned bits = 0; /* Number of low bits in `hold` that have not been written yet. */
     unsigned hold = 0;
     size_t at = 0;
+    size_t i = 0;
 
     GN_CHECK(len <= SIZE_MAX / 2U && out_cap > GN_BASE32_TEXT_LEN(len));
-    for (size_t i = 0; i < len; i++) {
+    for (; len - i >= 5U; i += 5U, at += 8U) {
+        encode_group(out + at, data + i);
+    }
+    for (; i < len; i++) {
         hold = (hold << 8 | data[i]) & 0xfffU;
         bits += 8;
         while (bits >= 5) {

@@ -39,6 +39,7 @@
 #define PUBLISH_BURST 2000U
 /* Subscribers are notified after a topic has had no neighbour for this long. */
 #define ISOLATION_CHECK_INTERVAL GN_SECONDS(6)
+#define WALL_INTERVAL GN_MS(1) /* The messages of a burst share one reading of the host's clock for this long. */
 
 struct gn_topics_topic {
     struct gn_list_node node;
@@ -96,6 +97,9 @@ struct gn_topics {
     /* The group is allocated separately, because it ends after the service has been freed. */
     struct gn_group *group;
     struct gn_alarm timer;
+    gn_time_us stepped_at; /* The time of the engine's latest step. */
+    gn_wall_s wall;        /* The host's clock, which is read again from `wall_due` on. */
+    gn_time_us wall_due;
     gn_time_us message_at; /* When a topic last had a user's message, or 0. */
     /* The state of gn_topics_flush. */
     struct gn_alarm flush_timer;
@@ -222,7 +226,7 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
     if (fx->type == GN_GOSSIP_FX_DELIVER && topic->listeners > 0 && topic->name[0])
         gn_topics_note_delivered(t, fx->message.missed, fx->message.late);
     if (fx->type == GN_GOSSIP_FX_DELIVER && topic->name[0])
-        t->message_at = gn_os_clock_now();
+        t->message_at = t->stepped_at;
     if (fx->type == GN_GOSSIP_FX_UP && topic->unheard > 0) { /* The neighbour needs time to request the messages. */
         topic->unheard = 0;
         topic->keep_until = gn_time_add(gn_os_clock_now(), LINGER);
@@ -264,12 +268,17 @@ static void deliver_notifications(struct gn_topics *t)
     t->notifying = false;
 }
 
-/* Passes one input to the gossip engine, executes the effects, notifies the subscribers and sets the timer. */
+/* Passes one input to the gossip engine, executes the effects, notifies the subscribers and sets the timer. The caller
+ * may have set the input's time. */
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
 {
-    in->now = gn_os_clock_now();
-    in->wall = gn_host_wall(t->config.host);
-    gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
+    t->stepped_at = in->now = in->now > 0 ? in->now : gn_os_clock_now();
+    if (in->now >= t->wall_due) {
+        t->wall = gn_host_wall(t->config.host);
+        t->wall_due = gn_time_add(in->now, WALL_INTERVAL);
+        gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
+    }
+    in->wall = t->wall;
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
     const uint64_t frames = gn_gossip_own_frames(t->gossip);
     const gn_time_us deadline = gn_gossip_deadline(t->gossip);
@@ -648,8 +657,8 @@ static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *top
                                 enum gn_gossip_input_type type, size_t following)
 {
     const bool is_for_user = type != GN_GOSSIP_IN_PUBLISH;
-    struct gn_gossip_input in = {.type = type, .topic = topic->target, .data = data};
     const gn_time_us now = gn_os_clock_now();
+    struct gn_gossip_input in = {.type = type, .now = now, .topic = topic->target, .data = data};
     if (gn_ratelimit_level(&t->published, now) <= following)
         return GN_E_AGAIN;
     const bool is_alone = gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0;

@@ -1,10 +1,12 @@
 /* rpc/json/printer.c - appends JSON numbers and strings to a buffer. */
 #include "rpc/json/printer.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/hex.h"
+
+#define ESCAPE_MAX 6U  /* The length of the longest escape sequence. */
+#define PIECE_MAX 128U /* A string is escaped in pieces, so that little space is reserved for the worst case. */
 
 void gn_json_printer_clear(struct gn_json_printer *p)
 {
@@ -12,58 +14,84 @@ void gn_json_printer_clear(struct gn_json_printer *p)
     p->has_failed = false;
 }
 
+/* Returns space for `len` bytes, which the caller must commit, or NULL if memory has run out. */
+static uint8_t *reserve_text(struct gn_json_printer *p, size_t len)
+{
+    struct gn_buffer *b = &p->text;
+    uint8_t *out = b->cap - b->at - b->len > len ? b->data + b->at + b->len : gn_buffer_room(b, NULL, len + 1U);
+    p->has_failed |= !out;
+    return out;
+}
+
+static void commit_text(struct gn_json_printer *p, const uint8_t *end)
+{
+    p->text.len = (size_t)(end - p->text.data) - p->text.at;
+}
+
+/* Prints `prefix`, and reserves `len` further bytes. */
+static uint8_t *reserve_after(struct gn_json_printer *p, struct gn_slice prefix, size_t len)
+{
+    uint8_t *out = reserve_text(p, prefix.len + len);
+    if (out && prefix.len > 0)
+        memcpy(out, prefix.data, prefix.len);
+    return out ? out + prefix.len : NULL;
+}
+
 void gn_json_printer_raw(struct gn_json_printer *p, struct gn_slice json)
 {
-    p->has_failed |= !gn_buffer_append(&p->text, NULL, json.data, json.len);
+    const uint8_t *end = reserve_after(p, json, 0);
+    if (end)
+        commit_text(p, end);
 }
 
 void gn_json_printer_u64(struct gn_json_printer *p, const char *prefix, uint64_t n)
 {
-    char digits[20];
-    size_t at = sizeof digits;
-    for (n = n > INT64_MAX ? INT64_MAX : n; n > 0 || at == sizeof digits; n /= 10U)
-        digits[--at] = (char)('0' + n % 10U);
-    gn_json_printer_raw(p, gn_slice_str(prefix));
-    gn_json_printer_raw(p, gn_slice_of(digits + at, sizeof digits - at));
+    size_t len = 1;
+    n = n > INT64_MAX ? INT64_MAX : n;
+    for (uint64_t limit = 10; limit <= n; limit *= 10U)
+        len++;
+    uint8_t *out = reserve_after(p, gn_slice_str(prefix), len);
+    if (!out)
+        return;
+    commit_text(p, out + len);
+    for (; len > 0; n /= 10U)
+        out[--len] = (uint8_t)('0' + n % 10U);
 }
 
 void gn_json_printer_id(struct gn_json_printer *p, const char *prefix, const struct gn_id *id)
 {
-    char text[GN_ID_TEXT_LEN + 2U];
-    gn_id_print(text + 1, id);
-    text[0] = text[GN_ID_TEXT_LEN + 1U] = '"';
-    gn_json_printer_raw(p, gn_slice_str(prefix));
-    gn_json_printer_raw(p, gn_slice_of(text, sizeof text));
+    uint8_t *out = reserve_after(p, gn_slice_str(prefix), GN_ID_TEXT_LEN + 2U);
+    if (!out)
+        return;
+    gn_id_print((char *)out + 1, id);
+    out[0] = out[GN_ID_TEXT_LEN + 1U] = '"';
+    commit_text(p, out + GN_ID_TEXT_LEN + 2U);
 }
 
 void gn_json_printer_hex(struct gn_json_printer *p, const char *prefix, struct gn_slice bytes)
 {
     const size_t len = 2U * bytes.len + 2U;
-    gn_json_printer_raw(p, gn_slice_str(prefix));
-    char *text = (char *)gn_buffer_room(&p->text, NULL, len);
-    p->has_failed |= !text;
-    if (!text)
+    uint8_t *out = reserve_after(p, gn_slice_str(prefix), len);
+    if (!out)
         return;
-    gn_hex_encode(text + 1, len - 1U, bytes.data, bytes.len);
-    text[0] = text[len - 1U] = '"';
-    gn_buffer_grow(&p->text, len);
+    gn_hex_encode((char *)out + 1, len - 1U, bytes.data, bytes.len);
+    out[0] = out[len - 1U] = '"';
+    commit_text(p, out + len);
 }
 
-static void print_escape(struct gn_json_printer *p, uint8_t c)
+/* Writes a byte of a string, and returns the end of the output. */
+static uint8_t *write_character(uint8_t *out, uint8_t c)
 {
-    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
-    const char *found = memchr(special, c, sizeof special - 1U);
-    char text[8] = {'\\'};
-    if (found)
-        text[1] = letters[found - special];
-    else
-        (void)snprintf(text, sizeof text, "\\u%04X", c);
-    gn_json_printer_raw(p, gn_slice_str(text));
-}
-
-static bool needs_escape(uint8_t c)
-{
-    return c < 0x20U || c == '"' || c == '\\';
+    static const uint8_t letters[0x20] = {['\b'] = 'b', ['\f'] = 'f', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
+    if (c < 0x20U || c == '"' || c == '\\')
+        *out++ = '\\';
+    if (c >= 0x20U || letters[c]) {
+        *out = c >= 0x20U ? c : letters[c];
+        return out + 1;
+    }
+    const uint8_t code[] = {'u', '0', '0', (uint8_t)('0' + c / 16U), (uint8_t) "0123456789ABCDEF"[c % 16U]};
+    memcpy(out, code, sizeof code);
+    return out + sizeof code;
 }
 
 /* Tests eight bytes together. A subtraction borrows only from a byte that is below the subtracted byte. */
@@ -76,19 +104,32 @@ static bool word_needs_escape(const uint8_t *bytes)
     return (borrows & ~word & (ones * 0x80U)) != 0;
 }
 
+static uint8_t *write_escaped(uint8_t *out, const uint8_t *text, size_t len)
+{
+    size_t at = 0;
+    for (; len - at >= 8U; at += 8U) {
+        if (word_needs_escape(text + at)) {
+            for (size_t i = 0; i < 8U; i++)
+                out = write_character(out, text[at + i]);
+        } else {
+            memcpy(out, text + at, 8);
+            out += 8;
+        }
+    }
+    for (; at < len; at++)
+        out = write_character(out, text[at]);
+    return out;
+}
+
 void gn_json_printer_text(struct gn_json_printer *p, const char *prefix, struct gn_slice text)
 {
     gn_json_printer_raw(p, gn_slice_str(prefix));
     gn_json_printer_raw(p, gn_slice_str("\""));
-    for (size_t at = 0; at < text.len; at++) {
-        const size_t start = at;
-        while (text.len - at >= 8U && !word_needs_escape(text.data + at))
-            at += 8U;
-        while (at < text.len && !needs_escape(text.data[at]))
-            at++;
-        gn_json_printer_raw(p, gn_slice_of(text.data + start, at - start));
-        if (at < text.len)
-            print_escape(p, text.data[at]);
+    for (size_t at = 0; at < text.len; at += PIECE_MAX) {
+        const size_t len = text.len - at < PIECE_MAX ? text.len - at : PIECE_MAX;
+        uint8_t *out = reserve_text(p, ESCAPE_MAX * len);
+        if (out)
+            commit_text(p, write_escaped(out, text.data + at, len));
     }
     gn_json_printer_raw(p, gn_slice_str("\""));
 }

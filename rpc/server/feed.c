@@ -64,9 +64,10 @@ static void free_backlog(struct gn_rpc_task *t)
 /* Writes a piece of a message's data. `head` is NULL unless this is the first piece. */
 static enum gn_err write_piece(struct gn_rpc_task *t, const struct event_head *head, struct gn_slice data, bool is_last)
 {
-    struct gn_json_printer line = {0};
     if (!has_send_space(t, data.len))
         return GN_E_FULL;
+    struct gn_json_printer line = {.text = t->server->event_line};
+    t->server->event_line = (struct gn_buffer){0};          /* A callback of the write may send another event. */
     (void)gn_buffer_room(&line.text, NULL, data.len + 80U); /* One allocation usually holds the whole line. */
     if (head) {
         gn_json_printer_u64(&line, "{\"seq\":", t->feed.seq);
@@ -81,7 +82,9 @@ static enum gn_err write_piece(struct gn_rpc_task *t, const struct event_head *h
     const enum gn_err err = line.has_failed ? GN_E_NO_MEMORY
                             : t->feed.ws    ? gn_uv_ws_send(t->feed.ws, true, text, head != NULL, is_last)
                                             : gn_exchange_write(t->x, text);
-    gn_buffer_fini(&line.text, NULL);
+    gn_json_printer_clear(&line);
+    gn_buffer_fini(&t->server->event_line, NULL);
+    t->server->event_line = line.text;
     gn_rpc_budget_progress(&t->holder, err ? 0 : text.len);
     charge_feed(t);
     return err;
