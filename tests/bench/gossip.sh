@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # tests/bench/gossip.sh - 50 nodes in one topic, 256-byte messages at 20 a second, then the same with HashiCorp's memberlist.
-# topic_rate.py then compares bursts with NATS, and watchers.py measures a change with 1,000 watchers.
+# topic_rate.py then compares bursts and single messages with NATS, and watchers.py measures a change with 1,000 watchers.
 # As root, topic_uplink.py also measures a burst among nodes on DSL.
 # ./dev bench gossip [--json] [NODES]
-# apt: iproute2 util-linux python3 nats-server golang-go golang-github-hashicorp-memberlist-dev
+# apt: iproute2 util-linux python3 openssl nats-server golang-go golang-github-hashicorp-memberlist-dev
 set -euo pipefail
 json=0
 nodes=50
@@ -45,8 +45,8 @@ target = {"p50": 5, "delivered": 100, "bytes_per_payload_byte": 2, "dsl_uploaded
 quoted = {"p50": 11.1, "p95": 349, "p99": 837, "delivered": 84.4, "bytes_per_payload_byte": 12.9, "packets_per_delivery": 23.4,
           "idle_bytes_per_node": 3767}
 print(f"{sys.argv[2]} nodes, 256-byte messages at 20/s; js gossipsub is no part of this run: its figures are from another day")
-print(f"{'metric':26} {'unit':8} {'aim':>6} {'ghostnet':>10} {'memberlist':>11} {'gossipsub':>10} {'nats':>10}")
+print(f"{'metric':34} {'unit':8} {'aim':>6} {'ghostnet':>10} {'memberlist':>11} {'gossipsub':>10} {'nats':>10} {'nats, TLS':>10}")
 for metric, row in rows.items():
     rival = f"{row['memberlist']:.2f}" if "memberlist" in row else ""
-    print(f"{metric:26} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {rival:>11} {quoted.get(metric, ''):>10} {row.get('nats', ''):>10}")
+    print(f"{metric:34} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {rival:>11} {quoted.get(metric, ''):>10} {row.get('nats', ''):>10} {row.get('nats_tls', ''):>10}")
 PY

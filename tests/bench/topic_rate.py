@@ -1,34 +1,40 @@
-"""topic_rate.py - compares bursts in a public topic, in a sealed space's topic and in a NATS cluster, on loopback.
+"""topic_rate.py - compares a public topic, a sealed space's topic and a NATS cluster with and without TLS routes, on loopback.
 
-One or three of 3 or 10 nodes publish 256-byte messages, and all nodes subscribe. ghostnet's clients are `publish --lines` and `subscribe`.
-The CPU time is that of the servers. The rounds alternate between the systems, and the medians are printed as JSON lines.
-The optional arguments are the number of rounds and the numbers of nodes.
+One or three of 3 or 10 nodes publish 256-byte messages, and all nodes subscribe. The CPU time is that of the servers.
+The rounds alternate between the systems, and the medians are printed as JSON lines. A metric's name starts with its workload:
+
+  (none)      bursts on new nodes, where ghostnet's clients are `publish --lines` and `subscribe`
+  raw         bursts on nodes whose caches are full, where all clients use plain sockets
+  json        like raw, with a payload whose quotes must be escaped
+  awaited     a publisher that awaits the reply to each message
+  single_N    N messages a second
+
+The last three workloads run only on three nodes. The optional arguments are the number of rounds and the numbers of nodes.
 """
-import concurrent.futures
+import collections
 import contextlib
 import functools
 import json
 import pathlib
-import socket
 import statistics
 import subprocess
 import sys
 import time
 from typing import Any, Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 
-from libswarm import PROGRAM, Swarm, check, wait_for  # noqa: E402
+from libbrokers import MARK, Cluster, HttpCluster, NatsCluster, start  # noqa: E402
+from libswarm import PROGRAM, Swarm, check  # noqa: E402
 
 MESSAGES, ROUNDS = 15000, 5
-PAYLOAD = b"x" * 256
+WARMING_MESSAGES = 66000  # This many messages in each of the two topics fill a node's budget of 32 MiB.
+AWAITED_MESSAGES, SINGLE_SECONDS = 3000, 2
+PAYLOAD = b"x" * 255 + MARK
+JSON_PAYLOAD = (b"{" + b"".join(b'"field%02d":"value %03d",' % (i, i) for i in range(10)) + b'"end":"').ljust(253, b"x") + MARK + b'"}'
 TOPICS = {"public": ["bench"], "space": ["bench", "--space", "team"]}
 
-
-def start(cleanup: contextlib.ExitStack, *command: str, **options: Any) -> int:
-    process = cleanup.enter_context(subprocess.Popen(command, **options))
-    cleanup.callback(process.terminate)
-    return process.pid
+Results = dict[tuple[str, str, str], list[float]]  # by system, metric and unit
 
 
 class Ghostnet:
@@ -59,67 +65,64 @@ class Ghostnet:
             time.sleep(0.005)
 
 
-class Nats:
-    def __init__(self, cleanup: contextlib.ExitStack, directory: str, count: int) -> None:
-        self.pids: list[int] = []
-        self.clients: list[socket.socket] = []
-        routes: list[str] = []
-        for _ in range(count):
-            self.pids.append(start(cleanup, "/usr/sbin/nats-server", "-a", "127.0.0.1", "-p", "-1", "--cluster", "nats://127.0.0.1:-1",
-                                   "--cluster_name", "bench", "--ports_file_dir", directory, *routes, stderr=subprocess.DEVNULL))
-            path = pathlib.Path(directory, f"nats-server_{self.pids[-1]}.ports")
-            wait_for("NATS", lambda path=path: path.exists() and path.stat().st_size > 0)
-            ports = json.loads(path.read_text())
-            routes = routes or ["--routes", ports["cluster"][0]]
-            self.clients.append(cleanup.enter_context(socket.create_connection(("127.0.0.1", int(ports["nats"][0].split(":")[-1])), 60)))
-            self.clients[-1].sendall(b'CONNECT {"verbose":false}\r\nSUB bench 1\r\n')
-            self.clients[-1].recv(65536)
-
-    @staticmethod
-    def receive(client: socket.socket) -> None:
-        left = MESSAGES * len(PAYLOAD)
-        while left > 0:
-            data = client.recv(1 << 20)
-            check(data, "NATS has closed a connection")
-            left -= data.count(b"x")
-
-    def burst(self, publishers: int) -> None:
-        with concurrent.futures.ThreadPoolExecutor(len(self.clients) + publishers) as pool:
-            for client in self.clients[:publishers]:
-                pool.submit(client.sendall, b"PUB bench 256\r\n%s\r\n" % PAYLOAD * (MESSAGES // publishers))
-            list(pool.map(self.receive, self.clients))
-        for client in self.clients:
-            client.sendall(b"PONG\r\n")
-
-
 def cpu_seconds(pids: list[int]) -> float:
     return sum(int(path.read_text().split()[0]) for pid in pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
 
 
-def measure(pids: list[int], burst: Callable[[int], None], publishers: int) -> tuple[float, float]:
-    """Returns the messages per second that reach all subscribers, and the CPU microseconds for each delivery."""
+def measure(pids: list[int], work: Callable[[], float | None], messages: int) -> dict[tuple[str, str], float]:
+    """Returns the CPU time for each delivery, and either the latency that `work` returns or the rate at which all subscribers are reached."""
     cpu, began = cpu_seconds(pids), time.monotonic()
-    burst(publishers)
-    rate = MESSAGES / (time.monotonic() - began)
+    latency = work()
+    rate = messages / (time.monotonic() - began)
     time.sleep(0.5)  # Duplicates and announcements follow the last delivery.
-    return rate, (cpu_seconds(pids) - cpu) * 1e6 / (len(pids) * MESSAGES)
+    figures = {("rate", "msg/s"): rate} if latency is None else {("latency", "ms"): latency}
+    return figures | {("cpu", "us"): (cpu_seconds(pids) - cpu) * 1e6 / (len(pids) * messages)}
+
+
+def record(results: Results, system: str, name: str, figures: dict[tuple[str, str], float]) -> None:
+    """`system` is one of ghostnet's topics, or a rival, whose figures appear beside both topics. `name` has a placeholder for the topic."""
+    for topic in [system] if system in TOPICS else TOPICS:
+        for (metric, unit), value in figures.items():
+            results["ghostnet" if system in TOPICS else system, f"{name.format(topic)}_{metric}", unit].append(value)
+
+
+def measure_commands(results: Results, ours: Ghostnet, nats: Cluster, publishers: int) -> None:
+    name = f"{{}}_{publishers}_of_{len(ours.pids)}"
+    record(results, "nats", name, measure(nats.pids, functools.partial(nats.burst, PAYLOAD, MESSAGES, publishers), MESSAGES))
+    for topic in TOPICS:
+        record(results, topic, name, measure(ours.pids, functools.partial(ours.burst, topic, publishers), MESSAGES))
+
+
+def measure_raw_clients(results: Results, system: str, cluster: Cluster, has_singles: bool) -> None:
+    count = len(cluster.pids)
+    workloads: list[tuple[str, int, Callable[[], float | None]]] = [
+        (f"raw_{{}}_{n}", MESSAGES, functools.partial(cluster.burst, PAYLOAD, MESSAGES, n)) for n in (1, 3)]
+    if count == 3:
+        workloads += [("json_{}_1", MESSAGES, functools.partial(cluster.burst, JSON_PAYLOAD, MESSAGES, 1)),
+                      ("awaited_{}_1", AWAITED_MESSAGES, functools.partial(cluster.burst, PAYLOAD, AWAITED_MESSAGES, 1, awaits_each=True))]
+    if count == 3 and has_singles:
+        workloads += [(f"single_{n}_{{}}_1", n * SINGLE_SECONDS, functools.partial(cluster.trickle, PAYLOAD, n * SINGLE_SECONDS, n)) for n in (10, 100)]
+    for name, messages, work in workloads:
+        record(results, system, f"{name}_of_{count}", measure(cluster.pids, work, messages))
 
 
 def compare(count: int, rounds: int) -> None:
-    results: dict[tuple[str, str], list[tuple[float, float]]] = {}
+    results: Results = collections.defaultdict(list)
     with Swarm() as swarm, contextlib.ExitStack() as cleanup:
-        ours, nats = Ghostnet(cleanup, swarm, count), Nats(cleanup, swarm.dir, count)
+        ours = Ghostnet(cleanup, swarm, count)
+        rivals: dict[str, Cluster] = {"nats": NatsCluster(cleanup, swarm.dir, count, False), "nats_tls": NatsCluster(cleanup, swarm.dir, count, True)}
+        clusters = rivals | {"public": HttpCluster(cleanup, ours.nodes, "/v1/topics/raw"),
+                             "space": HttpCluster(cleanup, ours.nodes, "/v1/spaces/team/topics/raw")}
         time.sleep(10)  # The nodes choose their neighbours.
         for publishers in [1, 3] * rounds:
-            rival = measure(nats.pids, nats.burst, publishers)
-            for topic in TOPICS:
-                name = f"{topic}_{publishers}_of_{count}"
-                results.setdefault(("ghostnet", name), []).append(measure(ours.pids, functools.partial(ours.burst, topic), publishers))
-                results.setdefault(("nats", name), []).append(rival)
-    for (system, name), rows in results.items():
-        for column, (metric, unit) in enumerate([("rate", "msg/s"), ("cpu", "us")]):
-            value = round(statistics.median(row[column] for row in rows), 2)
-            print(json.dumps({"bench": "gossip", "system": system, "metric": f"{name}_{metric}", "value": value, "unit": unit}), flush=True)
+            measure_commands(results, ours, rivals["nats"], publishers)
+        for cluster in clusters.values():
+            cluster.burst(PAYLOAD, WARMING_MESSAGES, 1)
+        for number in range(rounds):
+            for system, cluster in clusters.items():
+                measure_raw_clients(results, system, cluster, has_singles=number < 3)
+    for (system, metric, unit), values in results.items():
+        print(json.dumps({"bench": "gossip", "system": system, "metric": metric, "value": round(statistics.median(values), 2), "unit": unit}), flush=True)
 
 
 if __name__ == "__main__":
