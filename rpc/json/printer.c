@@ -54,6 +54,13 @@ void gn_json_printer_u64(struct gn_json_printer *p, const char *prefix, uint64_t
     if (!out)
         return;
     commit_text(p, out + len);
+    for (; len >= 4U; len -= 4U, n /= 10000U) { /* The digits of a group do not wait for each other's divisions. */
+        const unsigned high = (unsigned)(n % 10000U) / 100U, low = (unsigned)(n % 100U);
+        out[len - 4U] = (uint8_t)('0' + high / 10U);
+        out[len - 3U] = (uint8_t)('0' + high % 10U);
+        out[len - 2U] = (uint8_t)('0' + low / 10U);
+        out[len - 1U] = (uint8_t)('0' + low % 10U);
+    }
     for (; len > 0; n /= 10U)
         out[--len] = (uint8_t)('0' + n % 10U);
 }
