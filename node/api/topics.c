@@ -85,7 +85,7 @@ static void on_message(void *data, const struct gn_gossip_message *message)
                                      .missed = message->missed,
                                      .late = message->late,
                                      .data = message->data};
-    gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .message = &m});
+    gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = gn_topics_delivery_ms(l->node->topics), .message = &m});
 }
 
 static void report_neighbours(const struct subscriber *l)

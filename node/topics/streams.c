@@ -17,8 +17,9 @@
 #define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
 /* Maximum number of queued bytes while the peer has not yet closed the previous stream. It is lower than QUEUE_MAX. */
 #define ENDED_QUEUE_MAX (512U * 1024U)
-#define WRITE_MAX 16384U      /* The most bytes that are passed to QUIC in one write. */
-#define IDLE_BUFFER_MAX 4096U /* An empty buffer is freed if its capacity exceeds this size. */
+#define WRITE_MAX 16384U            /* The most bytes that are passed to QUIC in one write. */
+#define IDLE_BUFFER_MAX 4096U       /* An empty buffer is freed if its capacity exceeds this size. */
+#define PARTIAL_INTERVAL GN_MS(500) /* While a frame takes longer to arrive, its progress is reported this often. */
 
 /* One inbound or outbound stream. An outbound stream stays in `set->outbound` until both sides have ended it, so a
  * peer that never ends its streams cannot make this node open more of them. */
@@ -34,11 +35,12 @@ struct stream {
     bool ending;   /* True if the gossip engine no longer needs this outbound stream. */
     bool ended;    /* True if this node has ended the stream. Frames queued since then wait for the next stream. */
     bool full;
-    uint64_t queued_total; /* Number of bytes that have ever been queued on this outbound stream. */
-    uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE or BATCH frame. */
-    uint64_t own_end;      /* The same value for the frames that this node has published. */
-    uint64_t acked;        /* The number of bytes that the peer had acknowledged at the last check. */
-    gn_time_us acked_at;   /* The time of the last check at which `acked` had grown. */
+    uint64_t queued_total;  /* Number of bytes that have ever been queued on this outbound stream. */
+    uint64_t message_end;   /* The value of `queued_total` after the latest MESSAGE or BATCH frame. */
+    uint64_t own_end;       /* The same value for the frames that this node has published. */
+    uint64_t acked;         /* The number of bytes that the peer had acknowledged at the last check. */
+    gn_time_us acked_at;    /* The time of the last check at which `acked` had grown. */
+    gn_time_us partial_due; /* Further bytes of the incomplete frame are reported from this time on. */
     /* For an outbound stream, the queued bytes, starting at `at`. For an inbound stream, an incomplete frame. */
     uint8_t *bytes;
     size_t len, cap, at;
@@ -309,7 +311,7 @@ static bool input_frames(struct stream *s, struct gn_slice *data)
 {
     while (data->len >= LENGTH_BYTES) {
         size_t len = gn_load_u16(data->data);
-        if (len == 0 || len > GN_GOSSIP_FRAME_MAX)
+        if (len == 0 || len > GN_GOSSIP_LONG_FRAME_MAX)
             return false;
         if (data->len < LENGTH_BYTES + len)
             return true;
@@ -366,6 +368,17 @@ static void retire_older_streams(const struct stream *latest)
         input_peer_event(set, GN_GOSSIP_IN_DOWN, &peer);
 }
 
+/* A long frame can take longer to arrive than the engine waits for a silent peer. */
+static void report_partial_frame(struct stream *s, bool is_new)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!is_new && now < s->partial_due)
+        return;
+    s->partial_due = gn_time_add(now, PARTIAL_INTERVAL);
+    if (!is_new)
+        input_peer_event(s->set, GN_GOSSIP_IN_PARTIAL, &s->peer);
+}
+
 static void on_frames(void *user, struct gn_slice data, bool fin)
 {
     struct stream *s = user;
@@ -392,9 +405,12 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
         refuse_stream(s);
         return;
     }
-    if (data.len > 0)
+    const bool is_new_frame = data.len != s->len;
+    if (data.len > 0 && is_new_frame)
         memmove(s->bytes, data.data, data.len);
     s->len = data.len;
+    if (s->len > 0)
+        report_partial_frame(s, is_new_frame);
     if (s->len == 0 && s->cap > IDLE_BUFFER_MAX)
         free_buffer(s);
     if (fin) {

@@ -100,6 +100,7 @@ struct gn_topics {
     gn_time_us stepped_at; /* The time of the engine's latest step. */
     gn_wall_s wall;        /* The host's clock, which is read again from `wall_due` on. */
     gn_time_us wall_due;
+    uint64_t delivery_ms;  /* The result of gn_topics_delivery_ms for the current outbox, or 0. */
     gn_time_us message_at; /* When a topic last had a user's message, or 0. */
     /* The state of gn_topics_flush. */
     struct gn_alarm flush_timer;
@@ -258,6 +259,7 @@ static void deliver_notifications(struct gn_topics *t)
         struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
         t->filling ^= 1U;
         t->executed = 0;
+        t->delivery_ms = 0;
         for (size_t i = 0; i < gn_gossip_outbox_len(outbox); i++) {
             struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, i);
             if (fx.type == GN_GOSSIP_FX_DELIVER || fx.type == GN_GOSSIP_FX_UP || fx.type == GN_GOSSIP_FX_DOWN)
@@ -270,7 +272,8 @@ static void deliver_notifications(struct gn_topics *t)
 
 /* Passes one input to the gossip engine, executes the effects, notifies the subscribers and sets the timer. The caller
  * may have set the input's time. */
-static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
+static enum gn_err step_with_packer(struct gn_topics *t, struct gn_gossip_input *in,
+                                    const struct gn_gossip_packer *packer)
 {
     t->stepped_at = in->now = in->now > 0 ? in->now : gn_os_clock_now();
     if (in->now >= t->wall_due) {
@@ -284,10 +287,11 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     const gn_time_us deadline = gn_gossip_deadline(t->gossip);
     const size_t budget = message_budget(t); /* Reservations leave half of it for the frames that neighbours need. */
     gn_gossip_set_budget(t->gossip, t->reserved < budget / 2U ? budget - t->reserved : budget / 2U);
-    enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
+    enum gn_err err = gn_gossip_step_packed(t->gossip, outbox, in, packer);
     if (gn_gossip_own_frames(t->gossip) > frames)
         (void)gn_ratelimit_take(&t->published, 1, in->now);
-    if (in->type >= GN_GOSSIP_IN_POST && gn_gossip_outbox_len(outbox) == 0 && gn_gossip_deadline(t->gossip) == deadline)
+    const bool is_post = in->type == GN_GOSSIP_IN_POST || in->type == GN_GOSSIP_IN_POST_PROMPT;
+    if (is_post && gn_gossip_outbox_len(outbox) == 0 && gn_gossip_deadline(t->gossip) == deadline)
         return err;   /* The message has only joined the open batch. */
     if (t->executing) /* This call is nested, and the loop in the outer call executes the new effects. */
         return err;
@@ -302,6 +306,11 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     deliver_notifications(t);
     topics_arm(t);
     return err;
+}
+
+static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
+{
+    return step_with_packer(t, in, NULL);
 }
 
 /* ---- Timer ---- */
@@ -654,7 +663,7 @@ static void note_publisher_wait(const struct gn_topics *t, struct gn_topics_topi
 }
 
 static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data,
-                                enum gn_gossip_input_type type, size_t following)
+                                enum gn_gossip_input_type type, size_t following, const struct gn_gossip_packer *packer)
 {
     const bool is_for_user = type != GN_GOSSIP_IN_PUBLISH;
     const gn_time_us now = gn_os_clock_now();
@@ -662,7 +671,7 @@ static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *top
     if (gn_ratelimit_level(&t->published, now) <= following)
         return GN_E_AGAIN;
     const bool is_alone = gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0;
-    const enum gn_err err = topics_step(t, &in);
+    const enum gn_err err = step_with_packer(t, &in, packer);
     if (err == GN_E_AGAIN && is_for_user)
         note_publisher_wait(t, topic, now);
     if (err)
@@ -678,7 +687,7 @@ static enum gn_err publish_data(struct gn_topics *t, struct gn_topics_topic *top
 
 static enum gn_err publish_to_topic(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data)
 {
-    return publish_data(t, topic, data, topic->name[0] ? GN_GOSSIP_IN_POST : GN_GOSSIP_IN_PUBLISH, 0);
+    return publish_data(t, topic, data, topic->name[0] ? GN_GOSSIP_IN_POST : GN_GOSSIP_IN_PUBLISH, 0, NULL);
 }
 
 enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
@@ -688,9 +697,10 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
 }
 
 enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data, bool is_prompt,
-                                       size_t following)
+                                       size_t following, const struct gn_gossip_packer *packer)
 {
-    return publish_data(s->topics, s->topic, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST, following);
+    return publish_data(s->topics, s->topic, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST, following,
+                        packer);
 }
 
 bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s)
@@ -704,6 +714,13 @@ bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s)
             return true;
     }
     return false;
+}
+
+uint64_t gn_topics_delivery_ms(struct gn_topics *t)
+{
+    if (t->delivery_ms == 0)
+        t->delivery_ms = gn_os_clock_wall_ms();
+    return t->delivery_ms;
 }
 
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)

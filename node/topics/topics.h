@@ -115,9 +115,11 @@ void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact
  */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
 /* Works like gn_topics_publish, and counts and flushes the message even if the subscribed topic has no name. With
- * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. */
+ * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. Unless
+ * `packer` is NULL, `data` is a record for gn_gossip_step_packed. */
 GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data,
-                                                     bool is_prompt, size_t following);
+                                                     bool is_prompt, size_t following,
+                                                     const struct gn_gossip_packer *packer);
 /* Returns true if the stream to a neighbour in the subscribed topic is full, but makes progress. */
 bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s);
 /* Returns true if a neighbour is so far behind that it can make a publisher wait. */
@@ -142,6 +144,8 @@ bool gn_topics_try_post(struct gn_topics *t, size_t *neighbours, struct gn_slice
 /* Discards a post that is still waiting. Its message is not published and its callback is not called. */
 void gn_topics_post_cancel(struct gn_topics_post *post);
 
+/* Returns the wall-clock time of the message that a listener is receiving. Messages that arrive together share it. */
+uint64_t gn_topics_delivery_ms(struct gn_topics *t);
 /* Counts a user's message that has arrived in a topic without a name. */
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late);
 /* Counts messages that a subscriber had to discard, because its client read too slowly. */

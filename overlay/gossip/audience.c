@@ -9,17 +9,20 @@
 #define HOPS 10U                /* With five neighbours for each member, this covers a million members. */
 #define REPORT_PAUSE GN_MS(100) /* The minimum time between two rounds of reports. */
 #define EARLY_ROUNDS 20U        /* This many rounds in a row may skip that pause. Each REPORT_PAUSE allows one more. */
+/* After a rekey or a common restart, the first neighbours do not know the older members either. A node therefore waits
+ * this long after joining before it uses the long format. */
+#define SETTLE_SECONDS 5U
 
 struct report {
     uint64_t within[HOPS]; /* Element i is the union of the interests within i hops of the sender. */
     uint64_t batch_hops;   /* All members that are fewer hops from the sender read batches. The maximum is HOPS. */
+    uint64_t long_hops;    /* The same distance for the long format. */
 };
 
 struct neighbour {
     const struct gn_gossip_peer *peer; /* NULL if the link has no neighbour. */
     struct report received, sent;
-    bool has_sent;
-    bool is_older;            /* The neighbour's report shows that it cannot read batches. */
+    bool has_sent, has_reported;
     gn_time_us awaited_until; /* The deadline for the first report, or 0 if no report is awaited. */
 };
 
@@ -29,9 +32,11 @@ struct gn_gossip_audience {
     struct gn_timer timer;
     gn_time_us next_round;
     struct gn_ratelimit early_rounds;
-    bool had_older;          /* The last neighbour that was removed led to a member that cannot read batches. */
-    struct gn_id absent;     /* The last neighbour with `is_older` that became unreachable. */
-    gn_time_us absent_until; /* That member prevents batches until this time. The value is 0 afterwards. */
+    bool had_older;            /* The last neighbour that was removed led to a member that cannot read batches. */
+    struct gn_id absent;       /* The last neighbour that became unreachable after a report without batches. */
+    gn_time_us absent_until;   /* That member prevents batches until this time. The value is 0 afterwards. */
+    gn_time_us departed_until; /* A former neighbour prevents the long format until this time, which is 0 afterwards. */
+    gn_time_us settled_at;
     struct neighbour links[GN_GOSSIP_LINKS];
 };
 
@@ -61,6 +66,8 @@ void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, co
 {
     GN_CHECK(link < GN_GOSSIP_LINKS);
     a->had_older = !peer && a->links[link].received.batch_hops < HOPS;
+    if (a->links[link].has_reported && a->links[link].received.long_hops == 0)
+        a->departed_until = gn_time_add(a->core->now, GN_SECONDS(GN_GOSSIP_KEPT_S));
     if (peer && gn_id_eq(&gn_gossip_peer_contact(peer)->id, &a->absent))
         a->absent_until = 0;
     a->links[link] =
@@ -70,7 +77,7 @@ void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, co
 
 void gn_gossip_audience_on_lost(struct gn_gossip_audience *a, unsigned link)
 {
-    if (!a->links[link].is_older)
+    if (!a->links[link].has_reported || a->links[link].received.batch_hops > 0)
         return;
     a->absent = gn_gossip_peer_contact(a->links[link].peer)->id;
     a->absent_until = gn_time_add(a->core->now, GN_SECONDS(GN_GOSSIP_KEPT_S));
@@ -79,11 +86,17 @@ void gn_gossip_audience_on_lost(struct gn_gossip_audience *a, unsigned link)
 /* Combines this node's interest with the reports of all neighbours except the receiver. */
 static struct report compose_report(const struct gn_gossip_audience *a, unsigned receiver)
 {
-    struct report report = {.within = {a->interest}, .batch_hops = a->absent_until > 0 ? 1U : HOPS};
+    struct report report = {.within = {a->interest},
+                            .batch_hops = a->absent_until > 0 ? 1U : HOPS,
+                            .long_hops = a->departed_until > 0 ? 1U : HOPS};
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         const struct neighbour *n = &a->links[i];
-        if (i != receiver && n->peer && n->awaited_until == 0 && n->received.batch_hops < report.batch_hops)
+        if (i == receiver || !n->peer || n->awaited_until > 0)
+            continue;
+        if (n->received.batch_hops < report.batch_hops)
             report.batch_hops = n->received.batch_hops + 1U;
+        if (n->received.long_hops < report.long_hops)
+            report.long_hops = n->received.long_hops + 1U;
     }
     for (size_t hops = 1; hops < HOPS; hops++) {
         report.within[hops] = report.within[hops - 1U];
@@ -109,6 +122,7 @@ void gn_gossip_audience_report(struct gn_gossip_audience *a, unsigned link)
     for (size_t hops = 0; hops < HOPS; hops++)
         gn_writer_u64(&out, report.within[hops]);
     gn_writer_u64(&out, report.batch_hops);
+    gn_writer_u64(&out, report.long_hops);
     const struct gn_gossip_frame frame = {
         .type = GN_GOSSIP_GRAFT, .topic = a->tag, .flags = GN_GOSSIP_OLD, .data = gn_slice_of(ids, out.len)};
     gn_gossip_send(a->core, gn_gossip_peer_contact(n->peer), &frame);
@@ -128,7 +142,8 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
         a->links[link].received.within[hops] = interest;
     }
     a->links[link].received.batch_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
-    a->links[link].is_older = a->links[link].received.batch_hops == 0;
+    a->links[link].received.long_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
+    a->links[link].has_reported = true;
     a->links[link].awaited_until = 0;
     schedule_reports(a);
     return true;
@@ -139,7 +154,10 @@ void gn_gossip_audience_timer(struct gn_timer *timer)
     struct gn_gossip_audience *a = GN_CONTAINER_OF(timer, struct gn_gossip_audience, timer);
     if (a->absent_until <= a->core->now)
         a->absent_until = 0;
-    gn_time_us due = a->absent_until > 0 ? a->absent_until : GN_TIME_NEVER;
+    if (a->departed_until <= a->core->now)
+        a->departed_until = 0;
+    gn_time_us due = gn_time_min(a->absent_until > 0 ? a->absent_until : GN_TIME_NEVER,
+                                 a->departed_until > 0 ? a->departed_until : GN_TIME_NEVER);
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct neighbour *n = &a->links[i];
         if (n->awaited_until > a->core->now) {
@@ -168,20 +186,28 @@ struct gn_gossip_reach gn_gossip_audience_reach(const struct gn_gossip_audience 
     return reach;
 }
 
-bool gn_gossip_audience_reads_batches(const struct gn_gossip_audience *a, unsigned link)
+enum gn_gossip_format gn_gossip_audience_format_of(const struct gn_gossip_audience *a, unsigned link)
 {
-    return a->links[link].received.batch_hops > 0;
+    const struct report *r = &a->links[link].received;
+    return r->batch_hops == 0  ? GN_GOSSIP_FORMAT_SINGLE
+           : r->long_hops == 0 ? GN_GOSSIP_FORMAT_BATCH
+                               : GN_GOSSIP_FORMAT_LONG;
 }
 
-bool gn_gossip_audience_allows_batches(const struct gn_gossip_audience *a)
+enum gn_gossip_format gn_gossip_audience_format(const struct gn_gossip_audience *a)
 {
-    bool has_neighbour = false;
+    bool has_neighbour = false, is_long = a->departed_until == 0 && a->core->now >= a->settled_at;
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
-        if (a->links[i].peer && a->links[i].received.batch_hops < HOPS)
-            return false;
-        has_neighbour |= a->links[i].peer != NULL;
+        if (!a->links[i].peer)
+            continue;
+        if (a->links[i].received.batch_hops < HOPS)
+            return GN_GOSSIP_FORMAT_SINGLE;
+        is_long &= a->links[i].received.long_hops >= HOPS;
+        has_neighbour = true;
     }
-    return a->absent_until == 0 && (has_neighbour || !a->had_older);
+    if (a->absent_until > 0 || (!has_neighbour && a->had_older))
+        return GN_GOSSIP_FORMAT_SINGLE;
+    return is_long && has_neighbour ? GN_GOSSIP_FORMAT_LONG : GN_GOSSIP_FORMAT_BATCH;
 }
 
 struct gn_gossip_audience *gn_gossip_audience_new(struct gn_gossip_core *core, uint64_t tag)
@@ -191,6 +217,7 @@ struct gn_gossip_audience *gn_gossip_audience_new(struct gn_gossip_core *core, u
         return NULL;
     a->core = core;
     a->tag = tag;
+    a->settled_at = gn_time_add(core->now, SETTLE_SECONDS * core->second);
     gn_ratelimit_init(&a->early_rounds, GN_SECONDS(1) / REPORT_PAUSE, EARLY_ROUNDS, core->now);
     gn_timer_init(&a->timer, GN_GOSSIP_TIMER_AUDIENCE);
     return a;

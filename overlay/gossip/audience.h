@@ -4,7 +4,7 @@
  * reports to its neighbours the union of the interests within 0, 1, 2, ... hops. A withdrawn interest moves one hop
  * further with each report, so it cannot circulate forever. See docs/protocol/topics.md, "Interest".
  *
- * The reports spread the presence of a member that cannot read batches in the same way. This header is internal to
+ * The reports spread the presence of a member that cannot read a format in the same way. This header is internal to
  * overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_AUDIENCE_H
@@ -23,7 +23,8 @@ void gn_gossip_audience_free(struct gn_gossip_audience *a); /* `a` may be NULL. 
 
 /* These two functions may be called between steps. */
 void gn_gossip_audience_set_interest(struct gn_gossip_audience *a, uint64_t interest);
-/* Assigns a neighbour to a link, or removes the neighbour if `peer` is NULL. */
+/* Assigns a neighbour to a link, or removes the neighbour if `peer` is NULL. A removed neighbour that cannot read
+ * the long format prevents that format for ten minutes, because the neighbour may be restarting. */
 void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, const struct gn_gossip_peer *peer);
 
 /* Precedes the removal of an unreachable neighbour. If that neighbour cannot read batches, it prevents them for as long
@@ -37,9 +38,10 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
 void gn_gossip_audience_timer(struct gn_timer *timer); /* Handles a timer of kind GN_GOSSIP_TIMER_AUDIENCE. */
 
 struct gn_gossip_reach gn_gossip_audience_reach(const struct gn_gossip_audience *a, uint64_t interest);
-/* Returns true if the neighbour on `link` has reported that it reads batches. */
-bool gn_gossip_audience_reads_batches(const struct gn_gossip_audience *a, unsigned link);
-/* Returns true if all members read batches. Without a neighbour, the last neighbour's report still applies. */
-bool gn_gossip_audience_allows_batches(const struct gn_gossip_audience *a);
+/* Returns the newest format that the neighbour on `link` has reported. */
+enum gn_gossip_format gn_gossip_audience_format_of(const struct gn_gossip_audience *a, unsigned link);
+/* Returns the newest format that all members read. Without a neighbour, the result is not GN_GOSSIP_FORMAT_LONG, and
+ * the last neighbour's report still applies. */
+enum gn_gossip_format gn_gossip_audience_format(const struct gn_gossip_audience *a);
 
 #endif

@@ -10,6 +10,7 @@
  *   audience.c  the neighbours that lead to a subscriber
  *   passive.c   the passive view
  *   tree.c      broadcast in one topic: publishing, receiving, and the choice of eager links
+ *   batch.c     the posts that wait for their signature
  *   sender.c    the frames and announcements for one neighbour
  *   repair.c    requests for announced frames
  *   order.c     in-order delivery for each publisher

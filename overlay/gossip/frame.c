@@ -35,7 +35,7 @@ static void read_window(struct gn_reader *r, struct gn_gossip_window *w)
         w->sum[i] = gn_reader_u64(r);
 }
 
-static void read_message(struct gn_reader *r, struct gn_gossip_frame *f)
+static void read_message(struct gn_reader *r, struct gn_gossip_frame *f, size_t data_max)
 {
     f->hops = gn_reader_u8(r);
     gn_reader_copy(r, f->publisher.b, GN_ID_BYTES);
@@ -44,17 +44,18 @@ static void read_message(struct gn_reader *r, struct gn_gossip_frame *f)
     f->at = gn_reader_u32(r);
     f->sig = gn_reader_take(r, 64);
     f->data = gn_reader_take(r, gn_reader_left(r));
-    r->failed = r->failed || f->data.len > GN_GOSSIP_MESSAGE_MAX || f->number == 0;
+    r->failed = r->failed || f->data.len > data_max || f->number == 0;
     f->count = 1;
 }
 
 static void read_batch(struct gn_reader *r, struct gn_gossip_frame *f)
 {
     struct gn_reader batch;
-    read_message(r, f);
+    read_message(r, f, GN_GOSSIP_LONG_DATA_MAX);
     gn_reader_init(&batch, f->data);
     for (f->count = 0; !batch.failed && gn_reader_left(&batch) > 0; f->count++)
-        (void)gn_reader_take(&batch, gn_reader_u16(&batch));
+        if (gn_reader_take(&batch, gn_reader_u16(&batch)).len > GN_GOSSIP_MESSAGE_MAX)
+            batch.failed = true;
     r->failed = r->failed || batch.failed || f->count < 2U || f->count > GN_GOSSIP_BATCH_MAX ||
                 f->count - 1U > UINT32_MAX - f->number;
 }
@@ -115,7 +116,7 @@ static void read_body(struct gn_reader *r, struct gn_gossip_frame *f)
         read_members(r, f);
         return;
     case GN_GOSSIP_MESSAGE:
-        read_message(r, f);
+        read_message(r, f, GN_GOSSIP_MESSAGE_MAX);
         return;
     case GN_GOSSIP_BATCH:
         read_batch(r, f);
@@ -140,13 +141,26 @@ enum gn_err gn_gossip_frame_read(struct gn_gossip_frame *out, struct gn_slice by
     gn_reader_init(&r, bytes);
     memset(out, 0, sizeof *out);
     uint8_t type = gn_reader_u8(&r);
-    if (type < GN_GOSSIP_PING || type > GN_GOSSIP_BATCH || bytes.len > GN_GOSSIP_FRAME_MAX)
+    if (type < GN_GOSSIP_PING || type > GN_GOSSIP_BATCH)
         return GN_E_MALFORMED;
     out->type = (enum gn_gossip_frame_type)type;
     if (type > GN_GOSSIP_PONG)
         out->topic = gn_reader_u64(&r);
     read_body(&r, out);
     return r.failed || gn_reader_left(&r) > 0 ? GN_E_MALFORMED : GN_OK;
+}
+
+enum gn_gossip_format gn_gossip_frame_format(struct gn_slice frame)
+{
+    if (frame.len > GN_GOSSIP_MESSAGE_HEAD + GN_GOSSIP_MESSAGE_MAX)
+        return GN_GOSSIP_FORMAT_LONG;
+    return frame.data[0] == GN_GOSSIP_BATCH ? GN_GOSSIP_FORMAT_BATCH : GN_GOSSIP_FORMAT_SINGLE;
+}
+
+/* The weight is rounded, so that it never exceeds the number of sections for which the publisher was charged. */
+unsigned gn_gossip_frame_weight(size_t len)
+{
+    return len < GN_GOSSIP_MESSAGE_MAX ? 1U : (unsigned)((len + GN_GOSSIP_MESSAGE_MAX / 2U) / GN_GOSSIP_MESSAGE_MAX);
 }
 
 /* ---- Encoding ---- */

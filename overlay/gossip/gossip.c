@@ -230,7 +230,8 @@ static void enforce_budget(struct gn_gossip *g)
         gn_gossip_tree_shrink(find_largest_tree(g));
 }
 
-static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_gossip_input *in)
+static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_gossip_input *in,
+                                         const struct gn_gossip_packer *packer)
 {
     const struct topic *t = NULL;
     struct gn_gossip_peer *p = NULL;
@@ -246,9 +247,12 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
     case GN_GOSSIP_IN_POST:
     case GN_GOSSIP_IN_POST_PROMPT:
         t = find_topic(g, &in->topic);
-        return t ? gn_gossip_view_publish(t->view, in) : GN_E_NOT_FOUND;
+        return t ? gn_gossip_view_publish(t->view, in, packer) : GN_E_NOT_FOUND;
     case GN_GOSSIP_IN_FRAME:
         return on_frame(g, in);
+    case GN_GOSSIP_IN_PARTIAL:
+        gn_gossip_peer_on_partial(g->peers, &in->peer);
+        return GN_OK;
     case GN_GOSSIP_IN_DOWN:
         on_down(g, &in->peer.id);
         return GN_OK;
@@ -279,12 +283,18 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
 
 enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out, const struct gn_gossip_input *in)
 {
+    return gn_gossip_step_packed(g, out, in, NULL);
+}
+
+enum gn_err gn_gossip_step_packed(struct gn_gossip *g, struct gn_gossip_outbox *out, const struct gn_gossip_input *in,
+                                  const struct gn_gossip_packer *packer)
+{
     GN_CHECK(g->core.out == NULL); /* Steps must not be nested. */
     g->core.out = out;
     g->core.now = gn_time_max(g->core.now, in->now);
     g->core.wall = in->wall;
     g->core.steps++;
-    enum gn_err err = dispatch_gossip_input(g, in);
+    enum gn_err err = dispatch_gossip_input(g, in, packer);
     enforce_budget(g);
     g->core.out = NULL;
     return err;

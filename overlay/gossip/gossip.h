@@ -23,7 +23,7 @@
 #include "overlay/env.h"
 
 #define GN_GOSSIP_MESSAGE_MAX 16384U /* Maximum payload of a message in bytes. Share larger data as a file. */
-#define GN_GOSSIP_FRAME_MAX 40960U   /* Maximum length of a frame in bytes. */
+#define GN_GOSSIP_FRAME_MAX 40960U   /* Maximum length of a frame in bytes, except for a long batch. */
 #define GN_GOSSIP_ACTIVE_MAX 6U      /* Maximum number of neighbours per topic (the active view). */
 #define GN_GOSSIP_PASSIVE_MAX 30U    /* Maximum number of other known members per topic (the passive view). */
 #define GN_GOSSIP_MEMBERS_MAX 20U    /* Maximum number of results that are used from one DHT search. */
@@ -52,6 +52,7 @@ enum gn_gossip_input_type {
      * up to 2 ms, and shares a signature with the messages of that time. */
     GN_GOSSIP_IN_POST,
     GN_GOSSIP_IN_POST_PROMPT, /* Works like GN_GOSSIP_IN_POST, but never returns GN_E_AGAIN. */
+    GN_GOSSIP_IN_PARTIAL,     /* Further bytes of a frame that takes long to arrive were received from `peer`. */
 };
 
 struct gn_gossip_input {
@@ -59,12 +60,24 @@ struct gn_gossip_input {
     gn_time_us now;
     gn_wall_s wall;
     struct gn_id topic;
-    /* The peer that the input concerns. GN_GOSSIP_IN_FRAME needs its id and source address. The DOWN, FULL and ROOM
-     * inputs need only its id. */
+    /* The peer that the input concerns. The FRAME and PARTIAL inputs need its id and source address. The DOWN, FULL
+     * and ROOM inputs need only its id. */
     struct gn_contact peer;
     struct gn_slice data;
     const struct gn_contact *members;
     size_t members_len;
+};
+
+/* Turns the records of consecutive posts into one payload, which is called a pack. The engine copies this struct, and
+ * wipes the copy after the call of `seal`. */
+struct gn_gossip_packer {
+    /* Returns the payload for `count` concatenated records, and stores it in `out`. `first` is the packer of the first
+     * record. `count` is 1 unless all members read packs. */
+    struct gn_slice (*seal)(uint8_t out[GN_GOSSIP_MESSAGE_MAX], const struct gn_gossip_packer *first,
+                            struct gn_slice records, uint32_t count, struct gn_rng *rng);
+    size_t overhead; /* The most bytes that `seal` adds to the records. */
+    uint64_t number; /* Records share a pack only if their numbers are consecutive and their secrets are equal. */
+    uint8_t secret[128];
 };
 
 /* ---- Effects ---- */
@@ -93,7 +106,8 @@ struct gn_gossip_message {
     uint32_t missed;  /* Number of this publisher's messages that were skipped directly before this message. */
     uint8_t hops;     /* Hop count as reported by the forwarding nodes. It is not authenticated. */
     bool late;
-    bool is_batched; /* The message has shared its signature, so it was not a GN_GOSSIP_IN_PUBLISH. */
+    bool is_batched;     /* The message has shared its signature, so it was not a GN_GOSSIP_IN_PUBLISH. */
+    uint8_t empty_after; /* If `data` is not empty, the number of empty messages that follow it in its batch. */
     struct gn_slice data;
 };
 
@@ -153,6 +167,11 @@ void gn_gossip_free(struct gn_gossip *g);
  * type, or GN_E_NO_MEMORY. The engine remains usable after every error. */
 GN_MUST_CHECK enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out,
                                          const struct gn_gossip_input *in);
+/* Works like gn_gossip_step. Unless `packer` is NULL, the data of a post is a record. The first message of a pack is
+ * delivered with the whole pack as its data, and each further message is delivered empty. */
+GN_MUST_CHECK enum gn_err gn_gossip_step_packed(struct gn_gossip *g, struct gn_gossip_outbox *out,
+                                                const struct gn_gossip_input *in,
+                                                const struct gn_gossip_packer *packer);
 /* Lengthens the timeouts on a slow network. `second` is the time that replaces one second; less than a second has no
  * effect. Once a neighbour's round-trip time is measured, the engine uses that measurement as well. */
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second);
@@ -197,7 +216,8 @@ bool gn_gossip_is_behind(const struct gn_gossip *g, const struct gn_id *topic, c
  * `unacked` bytes of this node's own frames count as not received. */
 uint64_t gn_gossip_count_unsent(const struct gn_gossip *g, const struct gn_id *topic, const struct gn_id *peer,
                                 uint64_t unacked);
-/* Returns the number of frames that this node has started for its own messages. */
+/* Returns the number of frames that this node has started for its own messages. A long batch counts as
+ * often as the short batches that it replaces. */
 uint64_t gn_gossip_own_frames(const struct gn_gossip *g);
 
 #define GN_GOSSIP_INTEREST_ALL UINT64_MAX

@@ -14,8 +14,9 @@
 #define SETTLED_S 5U /* Seconds after the end of a minute by which its messages should have reached every member. */
 
 struct minute_sum {
-    uint32_t minute;            /* The minute that this checksum covers, counted from 1970. */
-    uint64_t messages, batches; /* XOR of the ids of the frames of each type that were published in this minute. */
+    uint32_t minute; /* The minute that this checksum covers, counted from 1970. */
+    /* For each format, the XOR of the ids of the frames of this minute that a reader of that format accepts. */
+    uint64_t sums[GN_GOSSIP_FORMAT_LONG + 1];
 };
 
 /* A floor replaces the ids of one session that the full history has dropped. */
@@ -226,12 +227,14 @@ void gn_gossip_history_expire(struct gn_gossip_history *h)
     h->seen_cap = 0;
 }
 
-static void add_to_sum(struct gn_gossip_history *h, const struct gn_gossip_frame *f, uint64_t id)
+static void add_to_sum(struct gn_gossip_history *h, const struct gn_gossip_frame *f, uint64_t id,
+                       enum gn_gossip_format format)
 {
     struct minute_sum *m = &h->minutes[f->at / 60U % SUMS];
     if (m->minute != f->at / 60U)
         *m = (struct minute_sum){.minute = f->at / 60U};
-    *(f->type == GN_GOSSIP_BATCH ? &m->batches : &m->messages) ^= id;
+    for (size_t i = format; i < GN_ARRAY_LEN(m->sums); i++)
+        m->sums[i] ^= id;
 }
 
 struct gn_gossip_seen *gn_gossip_history_keep(struct gn_gossip_history *h, const struct gn_gossip_frame *f,
@@ -246,13 +249,14 @@ struct gn_gossip_seen *gn_gossip_history_keep(struct gn_gossip_history *h, const
     }
     if (h->seen_next - h->seen_first == h->seen_cap && !grow_seen(h))
         return NULL;
-    struct gn_gossip_kept *m = gn_alloc_zeroed(h->core->env->alloc, 1, sizeof *m + frame.len);
+    struct gn_gossip_kept *m = gn_alloc_resize(h->core->env->alloc, NULL, sizeof *m + frame.len);
     if (!m)
         return NULL;
     if (gn_map_set(&h->positions, &short_id, &position) != GN_OK) {
         gn_alloc_free(h->core->env->alloc, m);
         return NULL;
     }
+    memset(m, 0, sizeof *m);
     m->id = *id;
     m->arrived = h->core->now;
     m->session = f->session;
@@ -267,7 +271,7 @@ struct gn_gossip_seen *gn_gossip_history_keep(struct gn_gossip_history *h, const
     h->cache_len++;
     h->cache_bytes += frame.len;
     h->core->cached_bytes += frame.len + GN_GOSSIP_FRAME_COST;
-    add_to_sum(h, f, short_id);
+    add_to_sum(h, f, short_id, gn_gossip_frame_format(frame));
     return seen_at(h, position);
 }
 
@@ -297,20 +301,21 @@ void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links)
 
 /* ---- Window comparison ---- */
 
-static uint64_t sum_of(const struct gn_gossip_history *h, uint32_t minute, bool with_batches)
+static uint64_t sum_of(const struct gn_gossip_history *h, uint32_t minute, enum gn_gossip_format format)
 {
     const struct minute_sum *m = &h->minutes[minute % SUMS];
-    return m->minute == minute ? m->messages ^ (with_batches ? m->batches : 0) : 0;
+    return m->minute == minute ? m->sums[format] : 0;
 }
 
-void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out, bool with_batches)
+void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out,
+                            enum gn_gossip_format format)
 {
     uint32_t minute = (uint32_t)(h->core->wall / 60U), joined = (uint32_t)(h->joined / 60U);
     uint32_t since = minute > joined ? minute - joined : 0;
     *out = (struct gn_gossip_window){.minute = minute};
     out->len = (uint8_t)(since < GN_GOSSIP_MINUTES ? since : GN_GOSSIP_MINUTES);
     for (uint32_t i = 0; i < out->len; i++)
-        out->sum[i] = sum_of(h, minute - i, with_batches);
+        out->sum[i] = sum_of(h, minute - i, format);
 }
 
 static bool window_covers(const struct gn_gossip_window *w, uint32_t minute)
@@ -319,15 +324,15 @@ static bool window_covers(const struct gn_gossip_window *w, uint32_t minute)
 }
 
 unsigned gn_gossip_history_differences(const struct gn_gossip_history *h, const struct gn_gossip_window *w,
-                                       bool with_batches, bool all)
+                                       enum gn_gossip_format format, bool all)
 {
     struct gn_gossip_window ours;
     unsigned minutes = 0;
-    gn_gossip_history_sums(h, &ours, with_batches);
+    gn_gossip_history_sums(h, &ours, format);
     for (uint32_t i = 0; i < (all ? GN_GOSSIP_MINUTES : ours.len); i++) {
         uint32_t minute = ours.minute - i;
         bool settled = all || ((uint64_t)minute + 1U) * 60U + SETTLED_S <= h->core->wall;
-        if (settled && window_covers(w, minute) && w->sum[w->minute - minute] != sum_of(h, minute, with_batches))
+        if (settled && window_covers(w, minute) && w->sum[w->minute - minute] != sum_of(h, minute, format))
             minutes |= 1U << i;
     }
     return minutes;

@@ -14,6 +14,10 @@
 /* gn_gossip_outbox_clear retains buffers up to these sizes, so that a typical step allocates nothing. */
 #define EFFECTS_KEPT 256U
 #define BYTES_KEPT ((size_t)64 << 10)
+/* A long batch needs larger buffers. Buffers of up to BURST_FACTOR times those sizes are retained until BURST_CLEARS
+ * steps in a row have not needed them. */
+#define BURST_FACTOR 4U
+#define BURST_CLEARS 16U
 
 struct entry {
     struct gn_gossip_effect fx;
@@ -26,7 +30,8 @@ struct gn_gossip_outbox {
     size_t len, cap;
     uint8_t *bytes;
     size_t bytes_len, bytes_cap;
-    uint8_t scratch[GN_GOSSIP_FRAME_MAX];
+    unsigned burst_clears; /* The remaining clears that retain the larger buffers. */
+    uint8_t scratch[GN_GOSSIP_LONG_FRAME_MAX];
     uint8_t ids[8U * GN_GOSSIP_IDS_MAX];
 };
 
@@ -68,14 +73,19 @@ struct gn_gossip_effect gn_gossip_outbox_at(const struct gn_gossip_outbox *box, 
 
 void gn_gossip_outbox_clear(struct gn_gossip_outbox *box)
 {
+    if (box->len > EFFECTS_KEPT || box->bytes_len > BYTES_KEPT)
+        box->burst_clears = BURST_CLEARS;
+    else if (box->burst_clears > 0)
+        box->burst_clears--;
+    const size_t factor = box->burst_clears > 0 ? BURST_FACTOR : 1U;
     box->len = 0;
     box->bytes_len = 0;
-    if (box->cap > EFFECTS_KEPT) {
+    if (box->cap > factor * EFFECTS_KEPT) {
         gn_alloc_free(box->alloc, box->entries);
         box->entries = NULL;
         box->cap = 0;
     }
-    if (box->bytes_cap > BYTES_KEPT) {
+    if (box->bytes_cap > factor * BYTES_KEPT) {
         gn_alloc_free(box->alloc, box->bytes);
         box->bytes = NULL;
         box->bytes_cap = 0;

@@ -4,7 +4,7 @@
 
 #include "overlay/gossip/gossip.h"
 
-/* Returns a scratch buffer of GN_GOSSIP_FRAME_MAX bytes for encoding a frame. */
+/* Returns a scratch buffer of GN_GOSSIP_LONG_FRAME_MAX bytes for encoding a frame. */
 uint8_t *gn_gossip_outbox_scratch(struct gn_gossip_outbox *box);
 /* Returns a scratch buffer for GN_GOSSIP_IDS_MAX message ids of 8 bytes each. */
 uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box);

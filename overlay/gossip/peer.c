@@ -98,18 +98,20 @@ gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_goss
         p->step_bytes = 0;
     p->step = c->steps;
     /* The pause is random, so that the topics that share this peer take turns. */
-    if (p->step_bytes >= STEP_BYTES || !gn_ratelimit_take(&p->sent, 1, c->now))
+    if (p->step_bytes >= STEP_BYTES || !gn_ratelimit_take(&p->sent, gn_gossip_frame_weight(len), c->now))
         return gn_time_add(c->now, gn_rng_jitter(c->env->rng, GN_MS(4), 50));
     p->step_bytes += len;
     return c->now;
 }
 
-bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_id *publisher)
+bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_id *publisher,
+                                 size_t len)
 {
+    const unsigned weight = gn_gossip_frame_weight(len);
     /* The peer's limit is checked first, so that a peer cannot exhaust a publisher's limit with unlimited forged
      * messages. */
-    return (!p || gn_ratelimit_take(&p->messages, 1, ps->core->now)) &&
-           gn_ratelimit_table_take(&ps->publishers, gn_load_u64(publisher->b), 1, ps->core->now);
+    return (!p || gn_ratelimit_take(&p->messages, weight, ps->core->now)) &&
+           gn_ratelimit_table_take(&ps->publishers, gn_load_u64(publisher->b), weight, ps->core->now);
 }
 
 void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic)
@@ -267,6 +269,12 @@ void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact
     p->received += len;
     if (p->received >= EXTRA_PONG_BYTES && gn_time_sub(p->heard, p->ponged) >= EXTRA_PONG_EVERY)
         send_pong(ps, p, from, 0);
+}
+
+/* The peer's PING waits behind the frame however few bytes have arrived, so a PONG is always due. */
+void gn_gossip_peer_on_partial(struct gn_gossip_peers *ps, const struct gn_contact *from)
+{
+    gn_gossip_peer_on_frame(ps, from, EXTRA_PONG_BYTES);
 }
 
 /* Checks that the peer agrees on the set of shared topics. Two mismatches in a row mean that frames were lost with a

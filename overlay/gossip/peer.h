@@ -40,13 +40,15 @@ void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full);
 /* Counts a MESSAGE or BATCH frame of `len` bytes and returns the current time, if the frame may be sent to the peer.
  * Otherwise returns the time of the next attempt, which is GN_TIME_NEVER while the stream is full. */
 gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, size_t len);
-/* Counts a new message against the rate limits of the peer and the publisher. Returns false if either limit is
- * exceeded. `p` is NULL if the publisher itself sent the message without being a neighbour. */
+/* Counts a new frame of `len` bytes against the rate limits of the peer and the publisher. Returns false if either
+ * limit is exceeded. `p` is NULL if the publisher itself sent the message without being a neighbour. */
 GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,
-                                               const struct gn_id *publisher);
+                                               const struct gn_id *publisher, size_t len);
 
 /* Records that a frame of `len` bytes has arrived from a peer. */
 void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len);
+/* Records that an incomplete frame is still arriving from a peer. */
+void gn_gossip_peer_on_partial(struct gn_gossip_peers *ps, const struct gn_contact *from);
 /* Handles a PING or PONG frame. */
 void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_contact *from,
                                  const struct gn_gossip_frame *f);

@@ -11,7 +11,7 @@
 
 static bool is_unreadable(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
 {
-    return m->frame[0] == GN_GOSSIP_BATCH && !s->reads_batches;
+    return gn_gossip_frame_format(gn_slice_of(m->frame, m->len)) > s->format;
 }
 
 static bool needs_frame(const struct gn_gossip_sender *s, const struct gn_gossip_kept *m)
@@ -86,7 +86,7 @@ void gn_gossip_sender_announce(struct gn_gossip_sender *s, uint64_t until)
 {
     struct gn_gossip_frame ihave = {.type = GN_GOSSIP_IHAVE, .topic = s->tag};
     /* Earlier releases ban a neighbour whose announced frames wait in a queue. */
-    if (!s->reads_batches && s->is_eager && s->push.next && s->push.next->offset < until)
+    if (s->format == GN_GOSSIP_FORMAT_SINGLE && s->is_eager && s->push.next && s->push.next->offset < until)
         until = s->push.next->offset;
     for (const struct gn_gossip_kept *m; (m = s->announce.next) && m->offset < until;) {
         s->announce.next = gn_gossip_history_next(s->history, m);
@@ -163,9 +163,9 @@ void gn_gossip_sender_set_eager(struct gn_gossip_sender *s, bool is_eager)
     s->is_eager = is_eager;
 }
 
-void gn_gossip_sender_set_format(struct gn_gossip_sender *s, bool reads_batches)
+void gn_gossip_sender_set_format(struct gn_gossip_sender *s, enum gn_gossip_format format)
 {
-    s->reads_batches = reads_batches;
+    s->format = format;
     s->format_due = 0;
 }
 

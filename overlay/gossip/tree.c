@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/ratelimit.h"
+#include "base/unfilled.h"
+#include "overlay/gossip/batch.h"
 #include "overlay/gossip/order.h"
 #include "overlay/gossip/outbox.h"
 #include "overlay/gossip/repair.h"
@@ -16,6 +19,9 @@
  * keep a steady publisher below 900 frames a second. */
 #define BATCH_GAP ((gn_time_us)1200)
 #define BATCH_FOR GN_MS(2)
+/* This many full batches a second stay short. A slow neighbour recognises a duplicate only after the whole frame, so
+ * its redundant links are pruned before the first long frame of a burst. */
+#define SHORT_BATCHES 16U
 #define LATEST_MAX 64U /* Eviction spares the latest frames of this many publishers. */
 /* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at
  * most this many seconds old. */
@@ -61,9 +67,9 @@ struct gn_gossip_tree {
     /* This node's session number in the topic, and the sequence number of the last message that it signed. */
     uint32_t session, number;
     gn_time_us joined, published_at;
-    struct gn_buffer batch; /* The accepted messages that are not signed yet, as the data of a BATCH frame. */
-    uint32_t batch_len;
+    struct gn_gossip_batch batch; /* The accepted messages that are not signed yet. */
     gn_time_us batch_due;
+    struct gn_ratelimit short_batches;
     struct branch branches[GN_GOSSIP_LINKS];
     /* Offset in the log of the first message that was published while this node had no neighbour. */
     uint64_t unsent;
@@ -210,7 +216,7 @@ static enum gn_err publish_frame(struct gn_gossip_tree *t, struct gn_slice data,
     c->env->crypto->sign(c->env->crypto->ctx, sig, signed_bytes(text, &id));
     f.sig = gn_slice_of(sig, sizeof sig);
     uint8_t *bytes = gn_gossip_outbox_scratch(c->out);
-    size_t len = gn_gossip_frame_write(bytes, GN_GOSSIP_FRAME_MAX, &f);
+    size_t len = gn_gossip_frame_write(bytes, GN_GOSSIP_LONG_FRAME_MAX, &f);
     GN_CHECK_SLOW(len == GN_GOSSIP_MESSAGE_HEAD + data.len);
     const struct gn_gossip_seen *seen = gn_gossip_history_keep(t->history, &f, &id, gn_slice_of(bytes, len));
     if (!seen)
@@ -223,52 +229,60 @@ static enum gn_err publish_frame(struct gn_gossip_tree *t, struct gn_slice data,
 
 enum gn_err gn_gossip_tree_close_batch(struct gn_gossip_tree *t)
 {
-    if (t->batch_len == 0)
+    if (t->batch.count == 0)
         return GN_OK;
-    const size_t skipped = t->batch_len == 1U ? 2U : 0; /* A single message has no length field. */
-    const enum gn_err err =
-        publish_frame(t, gn_slice_of(t->batch.data + skipped, t->batch.len - skipped), t->batch_len, true);
+    const enum gn_err err = publish_frame(t, gn_gossip_batch_finish(&t->batch, t->core), t->batch.count, true);
     t->batch_due = err ? gn_time_add(t->core->now, IHAVE_EVERY) : GN_TIME_NEVER;
-    if (!err) {
-        t->batch_len = 0;
-        gn_buffer_fini(&t->batch, t->core->env->alloc);
-    }
+    if (!err)
+        gn_gossip_batch_clear(&t->batch, t->core);
     advance_tree(t);
     return err;
 }
 
-static enum gn_err add_to_batch(struct gn_gossip_tree *t, struct gn_slice data)
+static enum gn_err add_to_batch(struct gn_gossip_tree *t, struct gn_slice data, enum gn_gossip_format format,
+                                const struct gn_gossip_packer *packer)
 {
-    uint8_t *room = gn_buffer_room(&t->batch, t->core->env->alloc, 2U + data.len);
-    if (!room)
+    const bool is_long = format == GN_GOSSIP_FORMAT_LONG && gn_ratelimit_level(&t->short_batches, t->core->now) == 0;
+    const bool fits = gn_gossip_batch_fits(&t->batch, data.len, packer, is_long);
+    if (!fits)
+        (void)gn_ratelimit_take(&t->short_batches, 1, t->core->now);
+    const enum gn_err err = fits ? GN_OK : gn_gossip_tree_close_batch(t);
+    if (err || !gn_gossip_batch_add(&t->batch, t->core, data, packer))
         return GN_E_NO_MEMORY;
-    gn_store_u16(room, (uint16_t)data.len);
-    if (data.len > 0)
-        memcpy(room + 2, data.data, data.len);
-    gn_buffer_grow(&t->batch, 2U + data.len);
-    if (t->batch_len++ == 0)
+    if (t->batch.count == 1U) {
         t->batch_due = gn_time_add(t->core->now, BATCH_FOR);
+        advance_tree(t);
+    }
     return GN_OK;
 }
 
-enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool is_post, bool may_batch)
+static enum gn_err publish_alone(struct gn_gossip_tree *t, struct gn_slice data, bool is_post)
+{
+    if (gn_gossip_tree_close_batch(t) || publish_frame(t, data, 1, is_post))
+        return GN_E_NO_MEMORY;
+    t->core->own_frames++;
+    advance_tree(t);
+    return GN_OK;
+}
+
+enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool is_post,
+                                   enum gn_gossip_format format, const struct gn_gossip_packer *packer)
 {
     struct gn_gossip_core *c = t->core;
-    const bool is_batched = may_batch && (t->batch_len > 0 || gn_time_sub(c->now, t->published_at) < BATCH_GAP);
-    const bool fits = t->batch_len < GN_GOSSIP_BATCH_MAX && t->batch.len + 2U + data.len <= GN_GOSSIP_MESSAGE_MAX;
-    enum gn_err err = is_batched && fits ? GN_OK : gn_gossip_tree_close_batch(t);
-    if (!err)
-        err = is_batched ? add_to_batch(t, data) : publish_frame(t, data, 1, is_post);
+    uint8_t sealed[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
+    const bool may_batch = format > GN_GOSSIP_FORMAT_SINGLE;
+    const bool is_batched = may_batch && (t->batch.count > 0 || gn_time_sub(c->now, t->published_at) < BATCH_GAP);
+    if (packer && !(is_batched && format == GN_GOSSIP_FORMAT_LONG)) {
+        data = packer->seal(sealed, packer, data, 1, c->env->rng);
+        packer = NULL;
+    }
+    const enum gn_err err = is_batched ? add_to_batch(t, data, format, packer) : publish_alone(t, data, is_post);
     if (err)
         return err;
     if (may_batch)
         t->published_at = c->now;
     t->published++;
     c->counters.published++;
-    if (t->batch_len <= 1U) {
-        c->own_frames++;
-        advance_tree(t);
-    }
     return GN_OK;
 }
 
@@ -324,7 +338,7 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct gn_gossip_peer
     }
     /* A message over the rate limit is dropped without penalising the peer. A publisher that sends different
      * messages to each neighbour can make honest peers exceed the limit. */
-    if (!gn_gossip_peer_take_message(t->peers, peer, &f->publisher)) {
+    if (!gn_gossip_peer_take_message(t->peers, peer, &f->publisher, GN_GOSSIP_MESSAGE_HEAD + f->data.len)) {
         c->counters.limited++;
         return GN_E_QUOTA;
     }
@@ -432,7 +446,7 @@ void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const stru
 
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out)
 {
-    gn_gossip_history_sums(t->history, out, true);
+    gn_gossip_history_sums(t->history, out, GN_GOSSIP_FORMAT_LONG);
 }
 
 struct differences {
@@ -450,20 +464,20 @@ static bool is_in_differing_minute(void *data, const struct gn_gossip_kept *m)
 /* Announces the messages that a neighbour may lack, judging by its per-minute checksums. */
 static void compare_windows(struct gn_gossip_tree *t, struct branch *b, const struct gn_gossip_window *w, bool all)
 {
+    const enum gn_gossip_format format = all ? GN_GOSSIP_FORMAT_LONG : b->sender.format;
     struct differences d = {.minute = (uint32_t)(t->core->wall / 60U),
-                            .minutes =
-                                gn_gossip_history_differences(t->history, w, all || b->sender.reads_batches, all)};
+                            .minutes = gn_gossip_history_differences(t->history, w, format, all)};
     if (d.minutes)
         gn_gossip_sender_offer(&b->sender, is_in_differing_minute, &d);
 }
 
-void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool reads_batches)
+void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, enum gn_gossip_format format)
 {
     struct branch *b = branch_at(t, link);
-    if (b->sender.reads_batches || (!reads_batches && b->sender.format_due == 0))
+    if (format <= b->sender.format && b->sender.format_due == 0)
         return;
-    gn_gossip_sender_set_format(&b->sender, reads_batches);
-    if (reads_batches) /* The first comparison has omitted the batches. */
+    gn_gossip_sender_set_format(&b->sender, format);
+    if (format > GN_GOSSIP_FORMAT_SINGLE) /* The first comparison has omitted the batches. */
         compare_windows(t, b, &b->window, true);
     resume_link(t, link);
 }
@@ -525,7 +539,7 @@ static void answer_catch_up(struct gn_gossip_tree *t, struct branch *b, gn_time_
 static void send_window(struct gn_gossip_tree *t, const struct branch *b, uint8_t flags)
 {
     struct gn_gossip_frame f = {.type = GN_GOSSIP_WINDOW, .topic = t->tag, .flags = flags};
-    gn_gossip_history_sums(t->history, &f.window, b->sender.reads_batches);
+    gn_gossip_history_sums(t->history, &f.window, b->sender.format);
     if (f.window.len > 0)
         gn_gossip_send(t->core, gn_gossip_peer_contact(b->sender.peer), &f);
 }
@@ -636,12 +650,12 @@ size_t gn_gossip_tree_cost(const struct gn_gossip_tree *t)
 
 bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t)
 {
-    return gn_list_is_linked(&t->blocked) || t->batch_len > 0;
+    return gn_list_is_linked(&t->blocked) || t->batch.count > 0;
 }
 
 bool gn_gossip_tree_has_open_batch(const struct gn_gossip_tree *t)
 {
-    return t->batch_len > 0;
+    return t->batch.count > 0;
 }
 
 bool gn_gossip_tree_is_behind(const struct gn_gossip_tree *t, const struct gn_gossip_peer *peer)
@@ -711,6 +725,7 @@ enum gn_err gn_gossip_tree_new(struct gn_gossip_tree **out, struct gn_gossip_cor
     t->tag = gn_load_u64(topic->b);
     t->session = choose_session(core);
     t->joined = core->now;
+    gn_ratelimit_init(&t->short_batches, SHORT_BATCHES, SHORT_BATCHES, core->now);
     t->ihave_at = t->batch_due = GN_TIME_NEVER;
     enum gn_err err = gn_gossip_history_new(&t->history, core);
     t->repair = err ? NULL : gn_gossip_repair_new(core, t->history, t->tag);
@@ -740,6 +755,6 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t)
     /* t->order holds references to cached messages, so it is freed before the history. */
     gn_gossip_order_free(t->order);
     gn_gossip_history_free(t->history);
-    gn_buffer_fini(&t->batch, t->core->env->alloc);
+    gn_gossip_batch_clear(&t->batch, t->core);
     gn_alloc_free(t->core->env->alloc, t);
 }

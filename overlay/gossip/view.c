@@ -794,7 +794,8 @@ static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, cons
     const bool is_report =
         f->type == GN_GOSSIP_GRAFT && v->audience && gn_gossip_audience_on_graft(v->audience, link, f->data);
     /* A neighbour that reads batches reports that in its first frame. */
-    gn_gossip_tree_set_format(v->tree, link, is_report && gn_gossip_audience_reads_batches(v->audience, link));
+    gn_gossip_tree_set_format(v->tree, link,
+                              is_report ? gn_gossip_audience_format_of(v->audience, link) : GN_GOSSIP_FORMAT_SINGLE);
     switch (f->type) {
     case GN_GOSSIP_FORWARDJOIN:
         on_forwardjoin(v, gn_gossip_peer_contact(l->peer), f);
@@ -863,15 +864,17 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
     return GN_OK;
 }
 
-enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in)
+enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in,
+                                   const struct gn_gossip_packer *packer)
 {
     const bool is_post = in->type != GN_GOSSIP_IN_PUBLISH;
-    const bool may_batch = is_post && v->audience && gn_gossip_audience_allows_batches(v->audience);
-    if (in->data.len > GN_GOSSIP_MESSAGE_MAX)
+    const enum gn_gossip_format format =
+        is_post && v->audience ? gn_gossip_audience_format(v->audience) : GN_GOSSIP_FORMAT_SINGLE;
+    if (in->data.len + (packer ? packer->overhead : 0) > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
     if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree))
         return GN_E_AGAIN;
-    return gn_gossip_tree_publish(v->tree, in->data, is_post, may_batch);
+    return gn_gossip_tree_publish(v->tree, in->data, is_post, format, packer);
 }
 
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest)

@@ -1,5 +1,9 @@
 """space_topics.py - the topics of a space through the command line, Python and Redis, and the count that `publish` reports."""
+import base64
+import itertools
+import json
 import os
+import pathlib
 import signal
 import subprocess
 
@@ -134,6 +138,44 @@ def a_rekey_does_not_count_earlier_messages_as_missed():
             check(received == [(b"before", 0), (b"after", 0)], received)
 
 
+@extended
+def packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey():
+    with Swarm() as swarm:
+        a, b = serve(swarm, large_values=True), swarm.start(1)[0]
+        join(b, ghostnet.Client(a.dir).space("app").ticket())
+        publisher, path, rounds = Client(a.redis, "app", token_of(a)), pathlib.Path(swarm.dir, "output"), itertools.count()
+
+        def read():
+            return [json.loads(line) for line in path.read_text().split("\n")[:-1]]
+
+        def burst_is_packed():
+            number = next(rounds)
+            sent = [(f"c{i % 7}", f"{number} {i} " + "x" * (20000 if i == 150 else i)) for i in range(300)]
+            publisher.pipeline(*[["PUBLISH", *message] for message in sent])
+            wait_for("the burst", lambda: f'"{sent[-1][1]}"' in path.read_text(), 30)
+            received = read()[-len(sent):]
+            path.write_bytes(b"")
+            check([(m["topic"], m["text"]) for m in received] == sent, "the messages have changed")
+            check([(m["number"] - i, m["missed"]) for i, m in enumerate(received[1:], 1)] == [(received[0]["number"], 0)] * 299, "wrong numbers")
+            ids = {base64.b32decode(m["id"].upper() + "====") for m in received}
+            check(len(ids) == len(sent), "the ids are not unique")
+            return len({key[:1] + key[2:] for key in ids}) < len(ids)  # The ids of a pack differ only in the second byte.
+
+        def is_reached():
+            publisher.call("PUBLISH chat probe")
+            return read()
+
+        with path.open("a") as output, subprocess.Popen([PROGRAM, "--data-dir", b.dir, "--json", "subscribe", "--space", "app", "c*"], stdout=output) as reader:
+            try:
+                wait_for("the subscriber", is_reached, 60)
+                wait_for("a pack", burst_is_packed, 60)
+                check(a.cli("kv", "space", "rekey", "app", "--old-tickets", "--yes").returncode == 0, "the rekey has failed")
+                wait_for("the subscriber's new key", is_reached, 60)
+                wait_for("a pack with the new key", burst_is_packed, 60)
+            finally:
+                reader.kill()
+
+
 def subscribe_warns_when_it_truncates_a_message():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -162,4 +204,5 @@ def python_reports_the_losses_of_a_burst():
 main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead_to_a_subscriber,
      redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member,
      a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted, a_rekey_does_not_count_earlier_messages_as_missed,
+     packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey,
      subscribe_warns_when_it_truncates_a_message, python_reports_the_losses_of_a_burst)

@@ -80,6 +80,22 @@ static void send_unchecked(struct gn_peer_op *op)
     gn_api_done(&op->call, NULL);
 }
 
+/* Sends a pack of two messages as one gossip message. */
+static void send_uncounted_pack(struct gn_peer_op *op)
+{
+    const struct secrets *s = &((struct node *)op->args.pointer)->secrets;
+    uint8_t records[2U * GN_GOSSIP_MESSAGE_MAX], buffer[GN_GOSSIP_MESSAGE_MAX];
+    struct gn_gossip_packer packer;
+    struct gn_rng rng;
+    gn_rng_init_test(&rng, 1, 1);
+    gn_envelope_packer(&packer, &s->permit, 0, &s->key);
+    const size_t len = gn_envelope_record(records, gn_slice_str(TOPIC), gn_slice_str(op->args.subject)).len;
+    memcpy(records + len, records, len);
+    const struct gn_slice pack = packer.seal(buffer, &packer, gn_slice_of(records, 2U * len), 2, &rng);
+    GN_CHECK(gn_topics_publish(op->peer->node->topics, &s->target, pack) == GN_OK);
+    gn_api_done(&op->call, NULL);
+}
+
 static void on_overheard(void *data, const struct gn_gossip_message *m)
 {
     struct node *n = data;
@@ -196,6 +212,16 @@ static void a_reader_cannot_forge_a_message(void **state)
     assert_int_equal(count_receivers('f'), 0);
 }
 
+static void a_pack_with_surplus_messages_is_ignored(void **state)
+{
+    (void)state;
+    run_inside(WRITER, send_uncounted_pack, "surplus");
+    for (size_t i = REMOVED; i < nodes_len; i++)
+        for (unsigned tries = 0; must_retry(tries, nodes[i].decrypted['s'] > 0); tries++)
+            continue;
+    assert_int_equal(count_receivers('s'), 0);
+}
+
 static void a_revoked_writer_is_ignored(void **state)
 {
     (void)state;
@@ -297,6 +323,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stranger_overhears_only_ciphertext),
         cmocka_unit_test(a_reader_cannot_forge_a_message),
+        cmocka_unit_test(a_pack_with_surplus_messages_is_ignored),
         cmocka_unit_test(a_revoked_writer_is_ignored),
         cmocka_unit_test(a_removed_member_reads_nothing_after_the_rekey),
         cmocka_unit_test(a_provider_is_listed_and_streamed),

@@ -83,7 +83,7 @@ static void give_frame(struct world *w, uint8_t from, struct gn_slice bytes)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME, .peer = peer(from), .data = bytes};
     struct gn_gossip_frame f;
-    uint8_t again[GN_GOSSIP_FRAME_MAX];
+    uint8_t again[GN_GOSSIP_LONG_FRAME_MAX];
     if (gn_gossip_frame_read(&f, bytes) == GN_OK) {
         size_t len = gn_gossip_frame_write(again, sizeof again, &f);
         GN_CHECK(len <= bytes.len); /* an address may become shorter: IPv4 written as IPv6 */
@@ -94,7 +94,7 @@ static void give_frame(struct world *w, uint8_t from, struct gn_slice bytes)
 /* Of a known type, about a topic that may exist, with ids that may be known. */
 static void odd_frame(struct world *w, uint8_t from)
 {
-    uint8_t ids[96] = {0}, bytes[512];
+    uint8_t ids[104] = {0}, bytes[512];
     struct gn_gossip_frame f = {.type = (enum gn_gossip_frame_type)(1U + gn_reader_u8(&w->in) % 14U)};
     f.target = topic(gn_reader_u8(&w->in));
     f.topic = gn_load_u64(f.target.b);
@@ -111,7 +111,8 @@ static void odd_frame(struct world *w, uint8_t from)
         gn_store_u64(ids + 8 * i, i < 3 ? w->ids[gn_reader_u8(&w->in) % GN_ARRAY_LEN(w->ids)] : gn_reader_u64(&w->in));
     if (f.type == GN_GOSSIP_GRAFT && f.steps == 0)
         gn_store_u64(ids, GN_GOSSIP_INTEREST_ID);
-    ids[sizeof ids - 1U] = from; /* In a long report, this byte is the distance to an earlier release. */
+    ids[sizeof ids - 9U] = from; /* In a long report, these two bytes are the distances to earlier releases. */
+    ids[sizeof ids - 1U] = from / 2U;
     f.data = gn_slice_of(ids, f.flags ? sizeof ids : 32U);
     if (f.type == GN_GOSSIP_MESSAGE) {
         uint8_t sig[64];
@@ -163,6 +164,7 @@ static void act(struct world *w)
         break;
     case 5:
         in.type = what & 8U ? GN_GOSSIP_IN_DOWN : what & 16U ? GN_GOSSIP_IN_FULL : GN_GOSSIP_IN_ROOM;
+        in.type = what >= 224U ? GN_GOSSIP_IN_PARTIAL : in.type;
         break;
     case 6:
         if (what == 6U) {

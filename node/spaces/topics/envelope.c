@@ -2,13 +2,17 @@
 #include "node/spaces/topics/envelope.h"
 
 #include <sodium.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/gossip/frame.h"
 
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PAD_TO 256U /* Gossiped writes have the same padding, so the length does not distinguish the two. */
+#define PERMIT_BYTES (GN_ID_BYTES + 64U)
+#define HEAD_MAX (PERMIT_BYTES + 8U + 9U) /* The permit, the number, and the fields of a part or a pack. */
 #define PERMIT_LABEL "ghostnet/1 topic permit"
 #define PERMIT_TEXT (sizeof PERMIT_LABEL - 1U + 2U * sizeof(struct gn_id))
 
@@ -55,37 +59,110 @@ bool gn_envelope_verify(const struct gn_envelope_permit *permit, const struct gn
 }
 
 /* The nonce also depends on the plaintext, because a machine that was restored from a snapshot repeats random bytes. */
-static void choose_nonce(uint8_t out[NONCE], struct gn_slice plain, const struct gn_id *key, struct gn_rng *rng)
+static void choose_nonce(uint8_t out[NONCE], struct gn_slice plain, const uint8_t key[GN_ID_BYTES], struct gn_rng *rng)
 {
     uint8_t random[NONCE];
     gn_rng_bytes(rng, random, sizeof random);
     const struct gn_slice pieces[] = {gn_slice_of(random, sizeof random), plain};
-    gn_hash_pieces(out, NONCE, key->b, sizeof key->b, pieces, GN_ARRAY_LEN(pieces));
+    gn_hash_pieces(out, NONCE, key, GN_ID_BYTES, pieces, GN_ARRAY_LEN(pieces));
+}
+
+/* Starts a plaintext in `buffer`, and leaves space for the nonce and the tag. */
+static struct gn_writer start_plaintext(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const uint8_t writer[GN_ID_BYTES],
+                                        const uint8_t sig[64], uint64_t number)
+{
+    struct gn_writer out;
+    gn_writer_init(&out, buffer + NONCE, GN_GOSSIP_MESSAGE_MAX - NONCE - TAG);
+    gn_writer_bytes(&out, writer, GN_ID_BYTES);
+    gn_writer_bytes(&out, sig, 64);
+    gn_writer_u64(&out, number);
+    return out;
+}
+
+static void write_part_fields(struct gn_writer *out, uint32_t total, uint32_t offset)
+{
+    gn_writer_u8(out, 0); /* Release 0.4.0 reads an empty topic, and discards the part. */
+    gn_writer_u32(out, total);
+    gn_writer_u32(out, offset);
+}
+
+static void write_topic_record(struct gn_writer *out, struct gn_slice topic, struct gn_slice data)
+{
+    gn_writer_u8(out, (uint8_t)topic.len);
+    gn_writer_bytes(out, topic.data, topic.len);
+    gn_writer_u16(out, (uint16_t)data.len);
+    gn_writer_bytes(out, data.data, data.len);
+    GN_CHECK(!out->overflow && topic.len <= GN_API_TOPIC_MAX);
+}
+
+static struct gn_slice encrypt_plaintext(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], struct gn_writer *out,
+                                         const uint8_t key[GN_ID_BYTES], struct gn_rng *rng)
+{
+    uint8_t *text = buffer + NONCE;
+    gn_writer_zeros(out, (PAD_TO - out->len % PAD_TO) % PAD_TO);
+    GN_CHECK(!out->overflow);
+    choose_nonce(buffer, gn_slice_of(text, out->len), key, rng);
+    (void)crypto_aead_xchacha20poly1305_ietf_encrypt(text, NULL, text, out->len, NULL, 0, NULL, buffer, key);
+    return gn_slice_of(buffer, NONCE + out->len + TAG);
 }
 
 struct gn_slice gn_envelope_seal(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const struct gn_envelope *e,
                                  const struct gn_id *key, struct gn_rng *rng)
 {
+    struct gn_writer out = start_plaintext(buffer, e->permit.writer.b, e->permit.sig, e->number);
+    if (e->total > 0)
+        write_part_fields(&out, e->total, e->offset);
+    write_topic_record(&out, e->topic, e->data);
+    return encrypt_plaintext(buffer, &out, key->b, rng);
+}
+
+struct gn_slice gn_envelope_record(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], struct gn_slice topic, struct gn_slice data)
+{
     struct gn_writer out;
-    uint8_t *text = buffer + NONCE;
-    gn_writer_init(&out, text, GN_GOSSIP_MESSAGE_MAX - NONCE - TAG);
-    gn_writer_bytes(&out, e->permit.writer.b, GN_ID_BYTES);
-    gn_writer_bytes(&out, e->permit.sig, sizeof e->permit.sig);
-    gn_writer_u64(&out, e->number);
-    if (e->total > 0) {
-        gn_writer_u8(&out, 0); /* Earlier releases read an empty topic, and discard the part. */
-        gn_writer_u32(&out, e->total);
-        gn_writer_u32(&out, e->offset);
-    }
-    gn_writer_u8(&out, (uint8_t)e->topic.len);
-    gn_writer_bytes(&out, e->topic.data, e->topic.len);
-    gn_writer_u16(&out, (uint16_t)e->data.len);
-    gn_writer_bytes(&out, e->data.data, e->data.len);
-    gn_writer_zeros(&out, (PAD_TO - out.len % PAD_TO) % PAD_TO);
-    GN_CHECK(!out.overflow && e->topic.len <= GN_API_TOPIC_MAX);
-    choose_nonce(buffer, gn_slice_of(text, out.len), key, rng);
-    (void)crypto_aead_xchacha20poly1305_ietf_encrypt(text, NULL, text, out.len, NULL, 0, NULL, buffer, key->b);
-    return gn_slice_of(buffer, NONCE + out.len + TAG);
+    gn_writer_init(&out, buffer, GN_GOSSIP_MESSAGE_MAX);
+    write_topic_record(&out, topic, data);
+    return gn_slice_of(buffer, out.len);
+}
+
+static struct gn_slice seal_records(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const struct gn_gossip_packer *first,
+                                    struct gn_slice records, uint32_t count, struct gn_rng *rng)
+{
+    struct gn_writer out = start_plaintext(buffer, first->secret, first->secret + GN_ID_BYTES, first->number);
+    if (count > 1U) /* Earlier releases discard a part whose total is 0. */
+        write_part_fields(&out, 0, count);
+    gn_writer_bytes(&out, records.data, records.len);
+    return encrypt_plaintext(buffer, &out, first->secret + PERMIT_BYTES, rng);
+}
+
+void gn_envelope_packer(struct gn_gossip_packer *out, const struct gn_envelope_permit *permit, uint64_t number,
+                        const struct gn_id *key)
+{
+    _Static_assert(sizeof out->secret == PERMIT_BYTES + GN_ID_BYTES, "the secret is the permit and the key");
+    out->seal = seal_records;
+    out->overhead = NONCE + HEAD_MAX + PAD_TO - 1U + TAG;
+    out->number = number;
+    memcpy(out->secret, permit->writer.b, GN_ID_BYTES);
+    memcpy(out->secret + GN_ID_BYTES, permit->sig, sizeof permit->sig);
+    memcpy(out->secret + PERMIT_BYTES, key->b, GN_ID_BYTES);
+}
+
+/* Moves the first record of `rest` to `topic` and `data`. Returns false if the record is truncated. */
+static bool take_topic_record(struct gn_envelope *e)
+{
+    struct gn_reader in;
+    gn_reader_init(&in, e->rest);
+    e->topic = gn_reader_take(&in, gn_reader_u8(&in));
+    e->data = gn_reader_take(&in, gn_reader_u16(&in));
+    e->rest = gn_reader_take(&in, gn_reader_left(&in));
+    return !in.failed;
+}
+
+static bool has_valid_records(struct gn_envelope e)
+{
+    for (uint32_t i = 0; i <= e.following; i++)
+        if (!take_topic_record(&e) || !gn_api_space_topic_is_valid(e.topic) || e.data.len > GN_API_SPACE_MESSAGE_MAX)
+            return false;
+    return true;
 }
 
 bool gn_envelope_decode(struct gn_envelope *out, struct gn_slice plain)
@@ -95,16 +172,31 @@ bool gn_envelope_decode(struct gn_envelope *out, struct gn_slice plain)
     gn_reader_copy(&in, out->permit.writer.b, GN_ID_BYTES);
     gn_reader_copy(&in, out->permit.sig, sizeof out->permit.sig);
     out->number = gn_reader_u64(&in);
-    const uint8_t topic_len = gn_reader_u8(&in);
-    const bool is_part = topic_len == 0;
-    out->total = is_part ? gn_reader_u32(&in) : 0;
-    out->offset = is_part ? gn_reader_u32(&in) : 0;
-    out->topic = gn_reader_take(&in, is_part ? gn_reader_u8(&in) : topic_len);
-    out->data = gn_reader_take(&in, gn_reader_u16(&in));
-    if (is_part && (out->data.len == 0 || out->total > GN_API_SPACE_LONG_MESSAGE_MAX ||
-                    (uint64_t)out->offset + out->data.len > out->total))
+    struct gn_reader fields = in;
+    const bool has_fields = gn_reader_u8(&fields) == 0;
+    out->total = has_fields ? gn_reader_u32(&fields) : 0;
+    const uint32_t position =
+        has_fields ? gn_reader_u32(&fields) : 0; /* The offset of a part, or the count of a pack. */
+    const bool is_pack = has_fields && out->total == 0;
+    if (fields.failed || (is_pack && (position < 2U || position > GN_GOSSIP_BATCH_MAX)))
         return false;
-    return !in.failed && gn_api_space_topic_is_valid(out->topic) && out->data.len <= GN_API_SPACE_MESSAGE_MAX;
+    in = has_fields ? fields : in;
+    out->offset = is_pack ? 0 : position;
+    out->following = is_pack ? position - 1U : 0;
+    out->rest = gn_reader_take(&in, gn_reader_left(&in));
+    if (!has_valid_records(*out) || !take_topic_record(out))
+        return false;
+    return out->total == 0 || (out->data.len > 0 && out->total <= GN_API_SPACE_LONG_MESSAGE_MAX &&
+                               (uint64_t)out->offset + out->data.len <= out->total);
+}
+
+bool gn_envelope_next(struct gn_envelope *e)
+{
+    if (e->following == 0)
+        return false;
+    e->following--;
+    e->number++;
+    return take_topic_record(e);
 }
 
 bool gn_envelope_open(struct gn_envelope *out, uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], struct gn_slice sealed,

@@ -199,15 +199,40 @@ static void forget_publisher_sessions(struct gn_space_topics *t)
         ((struct publisher *)value)->session = 0;
 }
 
+/* Delivers a message, or all messages of a pack. */
+static void deliver_envelope(struct gn_space_topics *t, struct publisher *p, const struct gn_gossip_message *m,
+                             struct gn_envelope *e)
+{
+    const uint64_t at_ms = gn_topics_delivery_ms(t->env->topics);
+    struct gn_api_message message = {.id = m->id,
+                                     .publisher = m->publisher,
+                                     .session = m->session,
+                                     .at = m->at,
+                                     .missed = m->late ? 0 : e->number - p->next,
+                                     .late = m->late};
+    if (!m->late)
+        p->next = e->number + e->following + 1U;
+    do {
+        message.topic = e->topic;
+        message.number = e->number;
+        message.data = e->total > 0 ? gn_slice_of(p->assembly.bytes, e->total) : e->data;
+        gn_topics_note_delivered(t->env->topics, message.missed, message.late);
+        gn_subscribers_deliver(&t->subscribers, &message, at_ms);
+        message.missed = 0;
+        message.id.b[1]++; /* The payloads of a batch differ in the first byte. */
+    } while (gn_envelope_next(e));
+}
+
 static void on_gossip_message(void *data, const struct gn_gossip_message *m)
 {
     struct gn_space_topics *t = data;
     uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     struct gn_envelope e;
-    if (t->subscribers.len == 0)
+    if (t->subscribers.len == 0 || m->data.len == 0)
         return;
-    /* Gossiped writes have another key. */
-    const bool is_envelope = gn_envelope_open(&e, plain, m->data, current_topic_key(t));
+    /* Gossiped writes have another key. A pack must not hold more messages than gossip has counted. */
+    const bool is_envelope =
+        gn_envelope_open(&e, plain, m->data, current_topic_key(t)) && e.following <= m->empty_after;
     struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
     if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
         return;
@@ -215,19 +240,7 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
         update_expected_number(p, m, e.number);
     if (e.total > 0 && !gn_assembly_add(&p->assembly, t->env, &e))
         return;
-    const struct gn_api_message message = {.id = m->id,
-                                           .topic = e.topic,
-                                           .publisher = m->publisher,
-                                           .number = e.number,
-                                           .session = m->session,
-                                           .at = m->at,
-                                           .missed = m->late ? 0 : e.number - p->next,
-                                           .late = m->late,
-                                           .data = e.total > 0 ? gn_slice_of(p->assembly.bytes, e.total) : e.data};
-    if (!m->late)
-        p->next = e.number + 1U;
-    gn_topics_note_delivered(t->env->topics, message.missed, message.late);
-    gn_subscribers_deliver(&t->subscribers, &message);
+    deliver_envelope(t, p, m, &e);
     if (!m->late)
         gn_assembly_clear(&p->assembly, t->env);
 }
@@ -317,30 +330,43 @@ static bool skips_wait(const struct waiting_message *m)
                                 !gn_topics_has_busy_neighbour(m->topics->gossip));
 }
 
+/* Gossip encrypts the record, either alone or together with the following records. */
+static enum gn_err send_record(struct gn_space_topics *t, const struct waiting_message *m)
+{
+    uint8_t buffer[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
+    struct gn_gossip_packer packer;
+    gn_envelope_packer(&packer, &t->permit, t->published + 1U, current_topic_key(t));
+    const struct gn_slice record = gn_envelope_record(buffer, m->req.topic, m->req.data);
+    const enum gn_err err = gn_topics_publish_for_user(t->gossip, record, skips_wait(m), 0, &packer);
+    sodium_memzero(&packer, sizeof packer);
+    return err;
+}
+
 /* Only the first part of a long message can wait, so no other message of the space is sent between its parts. */
-static enum gn_err send_envelope(struct gn_space_topics *t, const struct waiting_message *m)
+static enum gn_err send_parts(struct gn_space_topics *t, const struct waiting_message *m)
 {
     const struct gn_api_space_publish *req = &m->req;
     uint8_t buffer[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
+    size_t following = (req->data.len - 1U) / GN_API_SPACE_MESSAGE_MAX;
+    struct gn_envelope e = {
+        .permit = t->permit, .number = t->published + 1U, .topic = req->topic, .total = (uint32_t)req->data.len};
+    enum gn_err err = GN_OK;
+    do {
+        e.data = gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
+        const struct gn_slice sealed = gn_envelope_seal(buffer, &e, current_topic_key(t), t->env->rng);
+        err = gn_topics_publish_for_user(t->gossip, sealed, e.offset > 0 || skips_wait(m), following, NULL);
+        e.offset += GN_API_SPACE_MESSAGE_MAX;
+    } while (!err && following-- > 0);
+    return err;
+}
+
+static enum gn_err send_envelope(struct gn_space_topics *t, const struct waiting_message *m)
+{
     if (!gn_id_eq(&t->permit.writer, gn_replica_writer(t->replica))) {
         t->permit.writer = *gn_replica_writer(t->replica);
         gn_envelope_sign(&t->permit, space_id_of(t), gn_host_id(t->env->host), gn_replica_crypto(t->replica));
     }
-    size_t following = req->data.len > 0 ? (req->data.len - 1U) / GN_API_SPACE_MESSAGE_MAX : 0;
-    struct gn_envelope e = {.permit = t->permit,
-                            .number = t->published + 1U,
-                            .topic = req->topic,
-                            .data = req->data,
-                            .total = following > 0 ? (uint32_t)req->data.len : 0};
-    enum gn_err err = GN_OK;
-    do {
-        if (e.total > 0)
-            e.data =
-                gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
-        const struct gn_slice sealed = gn_envelope_seal(buffer, &e, current_topic_key(t), t->env->rng);
-        err = gn_topics_publish_for_user(t->gossip, sealed, e.offset > 0 || skips_wait(m), following);
-        e.offset += GN_API_SPACE_MESSAGE_MAX;
-    } while (!err && following-- > 0);
+    const enum gn_err err = m->req.data.len > GN_API_SPACE_MESSAGE_MAX ? send_parts(t, m) : send_record(t, m);
     t->published += !err;
     return err;
 }
@@ -406,7 +432,7 @@ static void deliver_locally(struct gn_space_topics *t, const struct gn_api_space
     gn_rng_bytes(t->env->rng, message.id.b, sizeof message.id.b);
     if (t->subscribers.len > 0)
         gn_topics_note_delivered(t->env->topics, 0, false);
-    gn_subscribers_deliver(&t->subscribers, &message);
+    gn_subscribers_deliver(&t->subscribers, &message, gn_os_clock_wall_ms());
 }
 
 /* Returns false if the message must keep waiting. */

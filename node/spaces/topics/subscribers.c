@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "base/os_clock.h"
 #include "node/spaces/topics/envelope.h"
 #include "rpc/redis/pattern.h"
 
@@ -167,10 +166,10 @@ static bool wants_topic(const struct subscriber *s, struct gn_slice topic)
     return s->call && (s->name || gn_slice_eq(s->topic, topic) || gn_redis_pattern_matches(s->topic, topic));
 }
 
-static void deliver_to_matches(const struct gn_list *matches, const struct gn_api_message *message)
+static void deliver_to_matches(const struct gn_list *matches, const struct gn_api_message *message, uint64_t at_ms)
 {
     struct gn_api_message copy = *message;
-    const struct gn_api_topic_event event = {.at_ms = gn_os_clock_wall_ms(), .message = &copy};
+    const struct gn_api_topic_event event = {.at_ms = at_ms, .message = &copy};
     GN_LIST_FOR (n, matches) {
         struct subscriber *s = match_at(n);
         if (!wants_topic(s, message->topic))
@@ -181,14 +180,14 @@ static void deliver_to_matches(const struct gn_list *matches, const struct gn_ap
     }
 }
 
-void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message)
+void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message, uint64_t at_ms)
 {
     struct gn_id hash;
     const struct name *name = find_name(all, &hash, message->topic);
     all->missed += message->missed; /* The topic of a lost message is unknown, so it counts for every subscriber. */
     if (name)
-        deliver_to_matches(&name->subscribers, message);
-    deliver_to_matches(&all->patterns, message);
+        deliver_to_matches(&name->subscribers, message, at_ms);
+    deliver_to_matches(&all->patterns, message, at_ms);
 }
 
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event)

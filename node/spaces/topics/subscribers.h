@@ -32,7 +32,7 @@ bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, co
 void gn_subscribers_fail(struct gn_subscribers *all, enum gn_err err, const char *detail);
 void gn_subscribers_sweep(struct gn_subscribers *all); /* Frees the subscriptions that have ended. */
 
-void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message);
+void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message, uint64_t at_ms);
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event);
 
 size_t gn_subscribers_count(struct gn_subscribers *all, struct gn_slice topic);

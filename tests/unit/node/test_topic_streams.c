@@ -10,7 +10,7 @@
 struct side {
     struct gn_group group;
     struct gn_topic_streams streams;
-    unsigned frames;
+    unsigned frames, partials;
     bool full;
 };
 
@@ -23,6 +23,7 @@ static enum gn_err on_input(void *owner, struct gn_gossip_input *in)
 {
     struct side *side = owner;
     side->frames += in->type == GN_GOSSIP_IN_FRAME;
+    side->partials += in->type == GN_GOSSIP_IN_PARTIAL;
     if (in->type == GN_GOSSIP_IN_FULL || in->type == GN_GOSSIP_IN_ROOM)
         side->full = in->type == GN_GOSSIP_IN_FULL;
     return GN_OK;
@@ -132,11 +133,32 @@ static void a_connection_holds_only_two_unfinished_frames(void **state)
     assert_true(world_run_until(&w, has_caught_up, NULL));
 }
 
+static bool trickle_until_reported(const struct raw_stream *stream)
+{
+    if (gn_link_stands(stream->link))
+        assert_int_equal(gn_link_write(stream->link, gn_slice_str("x"), false), GN_OK);
+    world_run_for(&w, 10);
+    return sides[1].partials > 0;
+}
+
+static void the_bytes_of_an_unfinished_frame_are_reported(void **state)
+{
+    static const uint8_t head[] = {GN_GOSSIP_LONG_FRAME_MAX / 256U, GN_GOSSIP_LONG_FRAME_MAX % 256U, GN_GOSSIP_BATCH};
+    (void)state;
+    assert_int_equal(world_node_start(&w, 2, false), GN_OK);
+    raw_stream_open(&unfinished[0], gn_host_links(w.nodes[2].host), &receiver, GN_LINK_GOSSIP,
+                    gn_slice_of(head, sizeof head));
+    for (unsigned tries = 0; !trickle_until_reported(&unfinished[0]); tries++)
+        assert_in_range(tries, 0, 3000);
+    assert_int_equal(sides[1].frames, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_stream_is_full_until_its_messages_are_sent, connect_sides, close_sides),
         cmocka_unit_test_setup_teardown(a_connection_holds_only_two_unfinished_frames, connect_sides, close_sides),
+        cmocka_unit_test_setup_teardown(the_bytes_of_an_unfinished_frame_are_reported, connect_sides, close_sides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
