@@ -31,8 +31,8 @@ SCENARIOS = {"slow_subscriber": Scenario(2500, c=SLOW), "slow_publisher": Scenar
              "forwarded": Scenario(60000, c=Line(down=4, up=1, rtt_ms=40), is_forwarded=True)}
 
 
-def command(lab: Lab, host: str, *words: str) -> list[object]:
-    return [host, PROGRAM, "--data-dir", lab.folder / host, *words]
+def command(lab: Lab, host: str, *words: str) -> list[str]:
+    return [host, PROGRAM, "--data-dir", str(lab.folder / host), *words]
 
 
 def count_failed_links(lab: Lab) -> int:

@@ -165,7 +165,8 @@ def packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey():
             publisher.call("PUBLISH chat probe")
             return read()
 
-        with path.open("a") as output, subprocess.Popen([PROGRAM, "--data-dir", b.dir, "--json", "subscribe", "--space", "app", "c*"], stdout=output) as reader:
+        command = [PROGRAM, "--data-dir", b.dir, "--json", "subscribe", "--space", "app", "c*"]
+        with path.open("a") as output, subprocess.Popen(command, stdout=output) as reader:
             try:
                 wait_for("the subscriber", is_reached, 60)
                 wait_for("a pack", burst_is_packed, 60)
