@@ -13,7 +13,7 @@ static uint64_t published;
 static struct {
     unsigned key;
     uint64_t number, count;
-} payloads[16];
+} payloads[32];
 static size_t payloads_len;
 
 static void start(gn_time_us span)
@@ -35,7 +35,7 @@ static void open_payload(const struct gn_gossip_message *m)
     assert_true(gn_envelope_open(&e, plain, m->data, &keys[key]));
     assert_int_equal(e.following, m->empty_after);
     assert_int_equal(e.number, m->number);
-    assert_in_range(payloads_len, 0, 15);
+    assert_in_range(payloads_len, 0, 31);
     payloads[payloads_len].key = key;
     payloads[payloads_len].number = e.number;
     payloads[payloads_len++].count = e.following + 1U;
@@ -99,9 +99,9 @@ static void a_pack_ends_at_16_kib_and_at_the_end_of_its_batch(void **state)
     (void)state;
     start(GN_SECONDS(10));
     post(0, 1U + 256U + 2U, 8);
-    post(0, 30, 1000);
-    post(0, 5, GN_API_SPACE_MESSAGE_MAX);
-    finish(1U + 1U + 2U + 5U);
+    post(0, 16, GN_API_SPACE_MESSAGE_MAX); /* The following batch is long. */
+    post(0, 45, 1000);
+    finish(1U + 1U + 16U + 3U);
     assert_int_equal(payloads[1].count, 256);
 }
 

@@ -108,6 +108,20 @@ static void an_older_member_prevents_long_batches_until_ten_minutes_after_it_has
     }
 }
 
+static void the_only_neighbour_of_a_departed_older_member_remembers_it(void **state)
+{
+    (void)state;
+    start(1, GN_MINUTES(1));
+    join(OLD);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+    input(OLD, GN_GOSSIP_IN_LEAVE, 0);
+    join(1);
+    gossip_bus_run(&bus, GN_SECONDS(10));
+    assert_false(burst_is_long(0, 4000) || burst_is_long(1, 4000));
+    assert_int_equal(counters_of(1)->delivered, 200);
+    gossip_bus_fini(&bus);
+}
+
 static void sixteen_batches_a_second_stay_short(void **state)
 {
     (void)state;
@@ -221,6 +235,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(long_batches_start_five_seconds_after_joining_and_cost_as_much_as_short_ones),
         cmocka_unit_test(an_older_member_prevents_long_batches_until_ten_minutes_after_it_has_left),
+        cmocka_unit_test(the_only_neighbour_of_a_departed_older_member_remembers_it),
         cmocka_unit_test(sixteen_batches_a_second_stay_short),
         cmocka_unit_test(a_new_member_that_leaves_does_not_prevent_long_batches),
         cmocka_unit_test(a_member_without_neighbours_keeps_its_batches_readable_for_an_older_member),
