@@ -19,8 +19,8 @@
  * keep a steady publisher below 900 frames a second. */
 #define BATCH_GAP ((gn_time_us)1200)
 #define BATCH_FOR GN_MS(2)
-/* This many full batches a second stay short. A slow neighbour recognises a duplicate only after the whole frame, so
- * its redundant links are pruned before the first long frame of a burst. */
+/* This many full batches a second stay short. A slow member can deliver a frame only when it is complete, so a long
+ * frame would delay the first messages of a burst. */
 #define SHORT_BATCHES 16U
 #define LATEST_MAX 64U /* Eviction spares the latest frames of this many publishers. */
 /* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at

@@ -23,7 +23,7 @@ class Scenario:
     messages: int
     a: Line = Line()
     c: Line = Line()
-    is_forwarded: bool = False  # The hosts a and c cannot reach each other, and each node's budget is 8 MiB.
+    is_forwarded: bool = False  # The hosts a and c cannot reach each other, and the budget of b is 8 MiB.
 
 
 SCENARIOS = {"slow_subscriber": Scenario(2500, c=SLOW), "slow_publisher": Scenario(2500, a=SLOW),
@@ -47,6 +47,7 @@ def start_members(lab: Lab, topic: list[str], is_forwarded: bool) -> pathlib.Pat
         lab.run("c", "ip", "route", "add", "blackhole", lab.ip["a"])
     options = ["--relay", "off", "--log-level", "debug"]
     first = lab.start_node("b", lab.folder / "b", f"{lab.ip['b']}:4747", *options)
+    lab.env.pop("GHOSTNET_SET_LIMITS_MEMORY", None)
     first.json("POST", "/v1/spaces", {"name": "team", "sealed": True})
     ticket = first.json("POST", "/v1/spaces/team/tickets", {"right": "write"})["ticket"]
     for host in "ac":
