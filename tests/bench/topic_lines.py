@@ -6,13 +6,14 @@ The optional arguments select scenarios. To compare two releases, run the script
 import concurrent.futures
 import json
 import pathlib
+import subprocess
 import sys
 import time
 from dataclasses import dataclass
 
 from liblines import PROGRAM, Lab, Line, wait_for
 
-PAYLOAD = "x" * 256
+PAYLOAD, CHUNK = "x" * 256, 2500
 TOPICS = {"public": ["bench"], "space": ["bench", "--space", "team"]}
 SLOW = Line(down=0.1, up=0.1, rtt_ms=40, queue_ms=500)
 
@@ -24,11 +25,13 @@ class Scenario:
     a: Line = Line()
     c: Line = Line()
     is_forwarded: bool = False  # The hosts a and c cannot reach each other, and the budget of b is 8 MiB.
+    per_second: int = 0  # Without a fixed rate, a faster release leaves the slow line less time.
 
 
 SCENARIOS = {"slow_subscriber": Scenario(2500, c=SLOW), "slow_publisher": Scenario(2500, a=SLOW),
              "distant": Scenario(20000, c=Line(down=50, up=10, rtt_ms=600)),
-             "forwarded": Scenario(60000, c=Line(down=4, up=1, rtt_ms=40), is_forwarded=True)}
+             "forwarded": Scenario(60000, c=Line(down=4, up=1, rtt_ms=40), is_forwarded=True),
+             "forwarded_paced": Scenario(60000, c=Line(down=4, up=1, rtt_ms=40), is_forwarded=True, per_second=10000)}
 
 
 def command(lab: Lab, host: str, *words: str) -> list[str]:
@@ -58,13 +61,25 @@ def start_members(lab: Lab, topic: list[str], is_forwarded: bool) -> pathlib.Pat
     return lab.folder / "c.out"
 
 
+def publish(lab: Lab, scenario: Scenario, topic: list[str]) -> None:
+    process, began = lab.spawn(*command(lab, "a", "publish", "-q", "--lines", *topic), stdin=subprocess.PIPE), time.monotonic()
+    assert process.stdin
+    for sent in range(0, scenario.messages, CHUNK):
+        if scenario.per_second:
+            time.sleep(max(0, began + sent / scenario.per_second - time.monotonic()))
+        print(f"{PAYLOAD}\n" * CHUNK, end="", file=process.stdin, flush=True)
+    process.communicate("last\n")
+    if process.returncode != 0:
+        raise RuntimeError(f"publish exited with {process.returncode}")
+
+
 def measure(scenario: Scenario, topic: list[str]) -> dict[tuple[str, str], float]:
     with Lab(a=scenario.a, b=Line(), c=scenario.c) as lab:
         output = start_members(lab, topic, scenario.is_forwarded)
         wait_for(lambda: lab.run(*command(lab, "a", "publish", "-q", *topic, "first")) or "first" in output.read_text(), "a path", 60, 1)
         time.sleep(10)  # The nodes choose their neighbours.
         failed, began = count_failed_links(lab), time.monotonic()
-        lab.run(*command(lab, "a", "publish", "-q", "--lines", *topic), input=f"{PAYLOAD}\n" * scenario.messages + "last\n")
+        publish(lab, scenario, topic)
         wait_for(lambda: b" last\n" in output.read_bytes(), "the last delivery", 400, 0.25)
         return {("lost", "messages"): scenario.messages - output.read_text().count(PAYLOAD), ("last_delivery", "s"): round(time.monotonic() - began, 1),
                 ("failed_links", "links"): count_failed_links(lab) - failed}

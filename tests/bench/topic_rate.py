@@ -27,7 +27,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from libbrokers import MARK, Cluster, HttpCluster, NatsCluster, start  # noqa: E402
 from libswarm import PROGRAM, Swarm, check  # noqa: E402
 
-MESSAGES, ROUNDS = 15000, 5
+MESSAGES, ROUNDS = 15000, 3
 WARMING_MESSAGES = 66000  # This many messages in each of the two topics fill a node's budget of 32 MiB.
 AWAITED_MESSAGES, SINGLE_SECONDS = 3000, 2
 PAYLOAD = b"x" * 255 + MARK
@@ -93,15 +93,15 @@ def measure_commands(results: Results, ours: Ghostnet, nats: Cluster, publishers
         record(results, topic, name, measure(ours.pids, functools.partial(ours.burst, topic, publishers), MESSAGES))
 
 
-def measure_raw_clients(results: Results, system: str, cluster: Cluster, has_singles: bool) -> None:
+def measure_raw_clients(results: Results, system: str, cluster: Cluster) -> None:
     count = len(cluster.pids)
     workloads: list[tuple[str, int, Callable[[], float | None]]] = [
         (f"raw_{{}}_{n}", MESSAGES, functools.partial(cluster.burst, PAYLOAD, MESSAGES, n)) for n in (1, 3)]
     if count == 3:
         workloads += [("json_{}_1", MESSAGES, functools.partial(cluster.burst, JSON_PAYLOAD, MESSAGES, 1)),
                       ("awaited_{}_1", AWAITED_MESSAGES, functools.partial(cluster.burst, PAYLOAD, AWAITED_MESSAGES, 1, awaits_each=True))]
-    if count == 3 and has_singles:
-        workloads += [(f"single_{n}_{{}}_1", n * SINGLE_SECONDS, functools.partial(cluster.trickle, PAYLOAD, n * SINGLE_SECONDS, n)) for n in (10, 100)]
+        workloads += [(f"single_{n}_{{}}_1", n * SINGLE_SECONDS, functools.partial(cluster.trickle, PAYLOAD, n * SINGLE_SECONDS, n))
+                      for n in (10, 100)]
     for name, messages, work in workloads:
         record(results, system, f"{name}_of_{count}", measure(cluster.pids, work, messages))
 
@@ -118,9 +118,9 @@ def compare(count: int, rounds: int) -> None:
             measure_commands(results, ours, rivals["nats"], publishers)
         for cluster in clusters.values():
             cluster.burst(PAYLOAD, WARMING_MESSAGES, 1)
-        for number in range(rounds):
+        for _ in range(rounds):
             for system, cluster in clusters.items():
-                measure_raw_clients(results, system, cluster, has_singles=number < 3)
+                measure_raw_clients(results, system, cluster)
     for (system, metric, unit), values in results.items():
         print(json.dumps({"bench": "gossip", "system": system, "metric": metric, "value": round(statistics.median(values), 2), "unit": unit}), flush=True)
 
