@@ -80,6 +80,7 @@ struct gn_topics {
     struct gn_gossip_outbox *outboxes[2];
     unsigned filling; /* Index of the outbox (list of pending actions) to which the gossip engine currently appends. */
     size_t executed;  /* Number of actions in the gossip engine's current outbox that have been executed. */
+    size_t notified;  /* The index of the current notification in the other outbox. */
     bool executing, notifying;
     struct gn_env env;
     struct gn_rng rng;
@@ -260,8 +261,8 @@ static void deliver_notifications(struct gn_topics *t)
         t->filling ^= 1U;
         t->executed = 0;
         t->delivery_ms = 0;
-        for (size_t i = 0; i < gn_gossip_outbox_len(outbox); i++) {
-            struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, i);
+        for (t->notified = 0; t->notified < gn_gossip_outbox_len(outbox); t->notified++) {
+            struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, t->notified);
             if (fx.type == GN_GOSSIP_FX_DELIVER || fx.type == GN_GOSSIP_FX_UP || fx.type == GN_GOSSIP_FX_DOWN)
                 notify_subscribers(t, &fx);
         }
@@ -721,6 +722,16 @@ uint64_t gn_topics_delivery_ms(struct gn_topics *t)
     if (t->delivery_ms == 0)
         t->delivery_ms = gn_os_clock_wall_ms();
     return t->delivery_ms;
+}
+
+bool gn_topics_delivery_is_batched(const struct gn_topics *t)
+{
+    return gn_gossip_outbox_is_batched(t->outboxes[t->filling ^ 1U], t->notified);
+}
+
+size_t gn_topics_delivery_empty_after(const struct gn_topics *t)
+{
+    return gn_gossip_outbox_empty_after(t->outboxes[t->filling ^ 1U], t->notified);
 }
 
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)

@@ -106,8 +106,6 @@ struct gn_gossip_message {
     uint32_t missed;  /* Number of this publisher's messages that were skipped directly before this message. */
     uint8_t hops;     /* Hop count as reported by the forwarding nodes. It is not authenticated. */
     bool late;
-    bool is_batched;     /* The message has shared its signature, so it was not a GN_GOSSIP_IN_PUBLISH. */
-    uint8_t empty_after; /* If `data` is not empty, the number of empty messages that follow it in its batch. */
     struct gn_slice data;
 };
 
@@ -131,6 +129,10 @@ size_t gn_gossip_outbox_len(const struct gn_gossip_outbox *box);
 /* Returns the effect at `index`, which must be less than the length. Its data remains valid until the next step that
  * uses this outbox, or until gn_gossip_outbox_clear. */
 struct gn_gossip_effect gn_gossip_outbox_at(const struct gn_gossip_outbox *box, size_t index);
+/* Returns true if the message that is delivered at `index` has shared its signature, and is therefore a post. */
+bool gn_gossip_outbox_is_batched(const struct gn_gossip_outbox *box, size_t index);
+/* Returns the number of empty messages that directly follow that message in its batch. */
+size_t gn_gossip_outbox_empty_after(const struct gn_gossip_outbox *box, size_t index);
 /* Removes all effects. A limited amount of memory is retained for the next step. */
 void gn_gossip_outbox_clear(struct gn_gossip_outbox *box);
 

@@ -44,15 +44,6 @@ static struct gn_gossip_kept *first_waiting_frame(const struct publisher *p)
     return n ? GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting) : NULL;
 }
 
-/* Counts the empty payloads at the start of a batch's unread data. */
-static uint8_t count_empty_payloads(struct gn_reader batch)
-{
-    uint8_t count = 0;
-    while (gn_reader_left(&batch) > 0 && gn_reader_u16(&batch) == 0)
-        count++;
-    return count;
-}
-
 /* Delivers the messages of a frame, and passes the frame to the log. Returns the number of messages. */
 static uint32_t deliver_frame(struct gn_gossip_order *o, struct gn_gossip_kept *m, uint32_t missed, bool late)
 {
@@ -64,15 +55,12 @@ static uint32_t deliver_frame(struct gn_gossip_order *o, struct gn_gossip_kept *
     struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_DELIVER, .topic = o->topic};
     fx.message = (struct gn_gossip_message){
         .id = m->id, .publisher = f.publisher, .session = f.session, .at = f.at, .hops = f.hops, .late = late};
-    fx.message.is_batched = f.type == GN_GOSSIP_BATCH;
     gn_reader_init(&batch, f.data);
     for (uint32_t i = 0; i < f.count; i++) {
         fx.message.id.b[0] = (uint8_t)(m->id.b[0] ^ i);
         fx.message.number = f.number + i;
         fx.message.missed = i == 0 ? missed : 0;
-        const struct gn_slice payload = gn_reader_take(&batch, f.count > 1U ? gn_reader_u16(&batch) : f.data.len);
-        fx.message.empty_after = payload.len > 0 ? count_empty_payloads(batch) : 0;
-        gn_gossip_emit(c, &fx, payload);
+        gn_gossip_emit(c, &fx, f.type == GN_GOSSIP_BATCH ? gn_reader_take(&batch, gn_reader_u16(&batch)) : f.data);
     }
     o->delivered += f.count;
     o->missed += missed;

@@ -71,6 +71,29 @@ struct gn_gossip_effect gn_gossip_outbox_at(const struct gn_gossip_outbox *box, 
     return fx;
 }
 
+/* The messages of a batch are delivered together, and their ids differ only in the first byte. */
+static bool shares_frame_with_next(const struct gn_gossip_outbox *box, size_t index)
+{
+    if (index + 1U >= box->len)
+        return false;
+    const struct gn_gossip_effect *a = &box->entries[index].fx, *b = &box->entries[index + 1U].fx;
+    return a->type == GN_GOSSIP_FX_DELIVER && b->type == GN_GOSSIP_FX_DELIVER &&
+           memcmp(a->message.id.b + 1, b->message.id.b + 1, GN_ID_BYTES - 1U) == 0;
+}
+
+bool gn_gossip_outbox_is_batched(const struct gn_gossip_outbox *box, size_t index)
+{
+    return shares_frame_with_next(box, index) || (index > 0 && shares_frame_with_next(box, index - 1U));
+}
+
+size_t gn_gossip_outbox_empty_after(const struct gn_gossip_outbox *box, size_t index)
+{
+    size_t last = index;
+    while (shares_frame_with_next(box, last) && box->entries[last + 1U].fx.message.data.len == 0)
+        last++;
+    return last - index;
+}
+
 void gn_gossip_outbox_clear(struct gn_gossip_outbox *box)
 {
     if (box->len > EFFECTS_KEPT || box->bytes_len > BYTES_KEPT)

@@ -49,12 +49,8 @@ static void deliver_batch(const uint8_t *lengths, uint32_t count)
         post_zeros(&bus, gn_load_u16(lengths + 2U * i));
     gossip_bus_run(&bus, GN_MS(10));
     GN_CHECK(bus.members[0].heard_len == count);
-    for (size_t i = 0; i < count; i++) {
-        const struct gossip_bus_heard *h = &bus.members[0].heard[i];
-        GN_CHECK(h->len == gn_load_u16(lengths + 2U * i) && i + h->message.empty_after < count);
-        for (size_t n = 1; n <= h->message.empty_after; n++)
-            GN_CHECK(h[n].len == 0);
-    }
+    for (size_t i = 0; i < count; i++)
+        GN_CHECK(bus.members[0].heard[i].len == gn_load_u16(lengths + 2U * i));
     gossip_bus_fini(&bus);
 }
 

@@ -231,8 +231,8 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     if (t->subscribers.len == 0 || m->data.len == 0)
         return;
     /* Gossiped writes have another key. A pack must not hold more messages than gossip has counted. */
-    const bool is_envelope =
-        gn_envelope_open(&e, plain, m->data, current_topic_key(t)) && e.following <= m->empty_after;
+    const bool is_envelope = gn_envelope_open(&e, plain, m->data, current_topic_key(t)) &&
+                             e.following <= gn_topics_delivery_empty_after(t->env->topics);
     struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
     if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
         return;

@@ -139,7 +139,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     unsigned long long len = 0;
     const struct gn_slice sealed = message->data;
-    if (message->is_batched) /* Only the messages of the space's topics share a signature. */
+    if (gn_topics_delivery_is_batched(sp->announce->env->topics)) /* Writes never share a signature. */
         return;
     if (sealed.len < NONCE + TAG || sp->leaving || gn_id_eq(&message->publisher, gn_host_id(sp->announce->env->host)))
         return;

@@ -27,13 +27,13 @@ static void start(gn_time_us span)
     gossip_bus_run(&bus, span);
 }
 
-static void open_payload(const struct gn_gossip_message *m)
+static void open_payload(const struct gn_gossip_message *m, size_t empty_after)
 {
     static uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
     struct gn_envelope e;
     const unsigned key = !gn_envelope_open(&e, plain, m->data, &keys[0]);
     assert_true(gn_envelope_open(&e, plain, m->data, &keys[key]));
-    assert_int_equal(e.following, m->empty_after);
+    assert_int_equal(e.following, empty_after);
     assert_int_equal(e.number, m->number);
     assert_in_range(payloads_len, 0, 31);
     payloads[payloads_len].key = key;
@@ -53,7 +53,9 @@ static void step(enum gn_gossip_input_type type, struct gn_slice data, const str
     for (size_t i = 0; i < gn_gossip_outbox_len(bus.out); i++) {
         const struct gn_gossip_effect fx = gn_gossip_outbox_at(bus.out, i);
         if (fx.type == GN_GOSSIP_FX_DELIVER && fx.message.data.len > 0)
-            open_payload(&fx.message);
+            open_payload(&fx.message, gn_gossip_outbox_empty_after(bus.out, i));
+        if (fx.type == GN_GOSSIP_FX_DELIVER && fx.message.data.len < GN_API_SPACE_MESSAGE_MAX)
+            assert_int_equal(gn_gossip_outbox_is_batched(bus.out, i), fx.message.number > 1U);
     }
     gn_gossip_outbox_clear(bus.out);
 }
