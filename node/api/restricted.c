@@ -51,10 +51,8 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
                                    .since = req->since,
                                    .to = peers,
                                    .to_len = req->to_len};
-    const enum gn_err err = req->exclude_len > 0 || req->exclude_text.len > 0
-                                ? gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text,
-                                                       req->exclude, req->exclude_len)
-                                : GN_OK;
+    const enum gn_err err = gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text,
+                                                 req->exclude, req->exclude_len);
     if (err)
         gn_api_fail(call, err, problem);
     else if (resolve_peers(n, call, peers, req->to, req->to_len))

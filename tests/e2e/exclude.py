@@ -6,8 +6,9 @@ import re
 import zipfile
 
 from libsend import Machine
-from libswarm import Swarm, check, main
+from libswarm import Swarm, check, main, wait_for
 from libweb import LOOPBACK, Visitor, interrupt, read_tree
+from patches import patches_of
 from releases import expect, make, nodes
 from updates import KIB, noise
 
@@ -58,6 +59,15 @@ def a_faulty_pattern_or_an_excluded_path_shares_nothing():
         check(paths_of(node, expect(node.cli("share", f"{site}/tmp/.", "--exclude", "tmp"))) == {"x"}, "the folder's own name was matched")
 
 
+def a_named_relative_path_is_matched_with_its_folders():
+    with nodes(1) as (top, node):
+        site = make(top / "site", SITE)
+        (top / "rules").write_text(".*\n/tmp/x\nlogs/\n")
+        paths = "./tmp/x", "logs/b.log", "../site/.git/config", "../site/index.html", "./api/tmp"
+        shown = expect(node.cli("share", *paths, "--exclude-from", top / "rules", "--json", cwd=site))
+        check([json.loads(line)["name"] for line in shown.splitlines()] == ["index.html", "tmp"], shown)
+
+
 def a_followed_link_does_not_lead_to_an_excluded_entry():
     with nodes(1) as (top, node):
         make(top / "outside", {".git/config": b"secret", "settings": b"secret", "fine": b"fine"})
@@ -78,6 +88,11 @@ def a_patch_uses_no_excluded_old_file():
             check(file["renamed"] == [{"from": "app-1", "to": "app-2"}], str(file))
             link = expect(node.cli("share", new / "data-2", "--since", single, "--exclude", "data-1", *mode), 0, "exclude the old file")
             check("patch=" not in link, "the excluded file is a base")
+            twice = make(top / f"twice{number}", {"data-2": noise(KIB) + bytes([number])})
+            check("patch=" in expect(node.cli("share", twice, "--since", first, *mode)), "the first share has no patch")
+            check("patch=" in expect(node.cli("share", twice, "--since", "ghost:" + "b" * 51 + "a", *mode)), "a share without patterns has deleted the patch")
+            check("patch=" not in expect(node.cli("share", twice, "--since", first, "--exclude", "data-1", *mode)), "the earlier patch was kept")
+        wait_for("the deletion of the earlier patches", lambda: len(patches_of(node)) == len(MODES))
         expect(node.cli("share", "-", "--since", single, "--exclude", "data-1", stdin=b"a"), 2, "stdin")
 
 
@@ -105,5 +120,5 @@ def send_omits_the_matching_entries_with_a_code_and_with_a_browser():
 
 if __name__ == "__main__":
     main(share_omits_the_matching_entries_and_warns_about_a_pattern_without_a_match, a_faulty_pattern_or_an_excluded_path_shares_nothing,
-         a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
+         a_named_relative_path_is_matched_with_its_folders, a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
          send_omits_the_matching_entries_with_a_code_and_with_a_browser)

@@ -778,6 +778,15 @@ static void remove_patch(struct gn_files_catalog *c, struct gn_files_item *versi
     version->patch = NULL;
 }
 
+enum gn_err gn_files_item_remove_patch(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    struct gn_files_item *version = gn_files_item_edit(c, id);
+    if (!version || !version->patch)
+        return GN_OK;
+    remove_patch(c, version);
+    return gn_files_item_rewrite(c, version);
+}
+
 /* A replaced download stays listed, so regular updates would otherwise fill the data folder with patches. */
 #define FETCHED_PATCHES_MAX 8U
 
@@ -797,8 +806,7 @@ static enum gn_err limit_fetched_patches(struct gn_files_catalog *c, const struc
     }
     if (others < FETCHED_PATCHES_MAX)
         return GN_OK;
-    remove_patch(c, oldest);
-    return gn_files_item_rewrite(c, oldest);
+    return gn_files_item_remove_patch(c, &oldest->id);
 }
 
 enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_id *id,

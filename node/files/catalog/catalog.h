@@ -138,6 +138,8 @@ struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap);
  * patch of that item is removed. Returns GN_E_NOT_FOUND for an unknown id, or the errors of gn_files_item_put. */
 GN_MUST_CHECK enum gn_err gn_files_item_set_patch(struct gn_files_catalog *c, const struct gn_id *id,
                                                   const struct gn_blob_entry *patch);
+/* Removes the patch of the item `id`, if it has one. Returns the errors of gn_files_item_rewrite. */
+GN_MUST_CHECK enum gn_err gn_files_item_remove_patch(struct gn_files_catalog *c, const struct gn_id *id);
 /* Returns the content id of a patch. It may be called on any thread. */
 struct gn_id gn_files_patch_id(const struct gn_patch_ref *patch);
 /* Records that the user has a copy of a cached item at `path`. That copy is shared when the item is evicted. Returns

@@ -69,6 +69,8 @@ enum gn_err gn_files_exclude_new(struct gn_files_exclude **out, char problem[GN_
 {
     size_t bytes = text.len;
     *out = NULL;
+    if (len == 0 && text.len == 0)
+        return GN_OK;
     for (size_t i = 0; i < len; i++)
         bytes += patterns[i].len + 1U;
     if (len > GN_FILES_EXCLUDE_PATTERNS || bytes > GN_FILES_EXCLUDE_BYTES) {
@@ -146,6 +148,19 @@ static char *trim_to_name(char *path)
     return slash ? slash + 1 : path;
 }
 
+/* Returns the part of `path` after its last "." or ".." component. */
+static const char *after_last_dots(const char *path)
+{
+    const char *rest = path;
+    for (const char *at = path; *at; at += strspn(at, "/")) {
+        const size_t len = strcspn(at, "/");
+        const bool is_dots_only = len <= 2U && strspn(at, ".") == len;
+        at += len;
+        rest = is_dots_only ? at + strspn(at, "/") : rest;
+    }
+    return rest;
+}
+
 bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path)
 {
     char given[PATH_MAX], real[PATH_MAX];
@@ -156,6 +171,7 @@ bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path)
     const char *name = trim_to_name(given);
     const bool is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
     return !is_dots(name) && (gn_files_exclude_has(x, name, is_dir) ||
+                              (path[0] != '/' && gn_files_exclude_has(x, after_last_dots(given), is_dir)) ||
                               (realpath(path, real) && gn_files_exclude_has(x, trim_to_name(real), is_dir)));
 }
 

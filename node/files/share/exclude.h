@@ -18,7 +18,8 @@
 struct gn_files_exclude;
 
 /* Creates a set with one reference, and copies its input. Returns GN_E_INVALID for a line or pattern that cannot do
- * what its author meant, or GN_E_LIMIT or GN_E_NO_MEMORY. After an error, `problem` has a message and *out is NULL. */
+ * what its author meant, or GN_E_LIMIT or GN_E_NO_MEMORY. After an error, `problem` has a message. *out is NULL after
+ * an error or for an empty input. */
 GN_MUST_CHECK enum gn_err gn_files_exclude_new(struct gn_files_exclude **out, char problem[GN_FILES_EXCLUDE_PROBLEM],
                                                const struct gn_alloc *alloc, struct gn_slice text,
                                                const struct gn_slice *patterns, size_t len);
@@ -29,7 +30,8 @@ void gn_files_exclude_release(struct gn_files_exclude *x);
 /* Returns true if the relative `path` or one of its parents is excluded. */
 bool gn_files_exclude_has(struct gn_files_exclude *x, const char *path, bool is_dir);
 /* Returns true if the last component of a path that the user has named is excluded, or the last component of that
- * path's destination. The components "." and ".." are never excluded. This function reads the disk. */
+ * path's destination, or a relative path as a whole. The components "." and ".." are never excluded. This function
+ * reads the disk. */
 bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path);
 /* Returns true if the absolute `path` leads to an excluded entry, or through an excluded symbolic link. Those entries
  * are matched relative to the nearest folder that also contains the canonical `root`. This function reads the disk. */

@@ -33,7 +33,7 @@ _Static_assert(GN_PATCH_WINDOW + GN_PATCH_GROUP <= (size_t)1 << WINDOW_LOG, "zst
 struct gn_diff {
     const struct gn_files_env *env;
     struct gn_id version;
-    const struct gn_diff_pair *pairs;
+    struct gn_diff_pair *pairs;
     size_t pairs_len, position, missing;
     uint32_t group;
     struct gn_samples *samples; /* The samples of the current base, or NULL while no group has needed them. */
@@ -226,15 +226,28 @@ static enum gn_err append_piece(struct gn_diff *d, size_t len)
     return gn_os_io_write_at(d->fd, d->piece, len, d->length - len);
 }
 
+/* Writes the current pair's record, and advances to the next pair. A record without a piece does not name its base. */
+static void end_pair(struct gn_diff *d)
+{
+    const struct gn_diff_pair *pair = &d->pairs[d->position++];
+    struct gn_patch_record record = {.entry = pair->entry, .groups = gn_patch_groups(pair->length)};
+    if (pair->has_piece) {
+        record.base_length = pair->base_length;
+        gn_discovery_key(&record.base_key, &pair->base);
+    }
+    gn_patch_record_write(d->index + d->record_at, &record);
+    d->record_at += gn_patch_record_size(record.groups);
+    d->group = 0;
+    d->shift = 0;
+    gn_samples_free(d->samples);
+    d->samples = NULL;
+}
+
 enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file, const struct gn_blob_entry *base)
 {
-    const struct gn_diff_pair *pair = &d->pairs[d->position];
-    struct gn_patch_record record = {
-        .entry = pair->entry, .groups = gn_patch_groups(pair->length), .base_length = pair->base_length};
+    struct gn_diff_pair *pair = &d->pairs[d->position];
     struct gn_blob *new_blob = NULL, *base_blob = NULL;
     size_t len = 0;
-    gn_discovery_key(&record.base_key, &pair->base);
-    gn_patch_record_write(d->index + d->record_at, &record);
     enum gn_err err = gn_blob_open(&base_blob, d->env->dir, base);
     d->missing += err != GN_OK;
     if (!err)
@@ -249,21 +262,16 @@ enum gn_err gn_os_diff_step(struct gn_diff *d, const struct gn_blob_entry *file,
     const enum gn_err write_err = len > 0 ? append_piece(d, len) : GN_OK;
     const uint64_t left = pair->length - (uint64_t)d->group * GN_PATCH_GROUP;
     d->bytes += err ? left : gn_min(left, GN_PATCH_GROUP);
-    if (err || ++d->group == record.groups) {
-        d->record_at += gn_patch_record_size(record.groups);
-        d->position++;
-        d->group = 0;
-        d->shift = 0;
-        gn_samples_free(d->samples);
-        d->samples = NULL;
-    }
+    pair->has_piece |= len > 0;
+    if (err || ++d->group == gn_patch_groups(pair->length))
+        end_pair(d);
     return write_err;
 }
 
 /* ---- life cycle ---- */
 
-struct gn_diff *gn_os_diff_new(const struct gn_files_env *env, const struct gn_id *version,
-                               const struct gn_diff_pair *pairs, size_t len)
+struct gn_diff *gn_os_diff_new(const struct gn_files_env *env, const struct gn_id *version, struct gn_diff_pair *pairs,
+                               size_t len)
 {
     struct gn_diff *d = gn_alloc_zeroed(env->alloc, 1, sizeof *d);
     if (!d)

@@ -12,8 +12,8 @@
 struct gn_diff;
 
 /* Creates a writer for the patch that leads to `version`. Borrows `pairs`. Returns NULL if memory has run out. */
-struct gn_diff *gn_os_diff_new(const struct gn_files_env *env, const struct gn_id *version,
-                               const struct gn_diff_pair *pairs, size_t len);
+struct gn_diff *gn_os_diff_new(const struct gn_files_env *env, const struct gn_id *version, struct gn_diff_pair *pairs,
+                               size_t len);
 /* Returns the index of the pair that the next step works on, or the number of pairs at the end. */
 size_t gn_os_diff_position(const struct gn_diff *d);
 /* Returns the number of bytes of the new files that have been compared. */

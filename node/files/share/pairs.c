@@ -9,12 +9,16 @@
 #include "overlay/files/manifest_path.h"
 #include "overlay/files/rename.h"
 
+/* Each pair reads its whole base, so many added files must not all be compared with one removed file. */
+#define USES_MAX 4U
+
 struct pairing {
     const struct gn_diff_version *version, *older;
     struct gn_diff_pair *pairs;
     size_t len, index_len;
     struct gn_map covered; /* The content ids that need no further pair. */
     struct gn_renames removed;
+    struct gn_map uses; /* Maps a removed file's offset in its manifest to the size_t number of its pairs. */
 };
 
 /* A position in a manifest, which only advances. */
@@ -99,17 +103,29 @@ static enum gn_err cover_old_contents(struct pairing *p)
     return err;
 }
 
+static enum gn_err add_renamed_pair(struct pairing *p, uint32_t entry, const struct gn_manifest_entry *e,
+                                    size_t base_at)
+{
+    struct gn_manifest_entry base;
+    const size_t *known = gn_map_get(&p->uses, &base_at), pairs_before = p->len;
+    size_t uses = known ? *known : 0, at = base_at;
+    if (uses == USES_MAX || !gn_manifest_next(&p->older->manifest, &base, &at))
+        return GN_OK;
+    const enum gn_err err = add_pair(p, entry, e, &base);
+    uses += p->len - pairs_before;
+    return err ? err : gn_map_set(&p->uses, &base_at, &uses);
+}
+
 static enum gn_err pair_similar_paths(struct pairing *p)
 {
-    struct gn_manifest_entry e, base;
+    struct gn_manifest_entry e;
     struct path_cursor same = {.at = 0};
     enum gn_err err = cover_old_contents(p);
     size_t end = 0, base_at = 0;
     for (uint32_t entry = 0; !err && gn_manifest_next(&p->version->manifest, &e, &end); entry++) {
         if (e.length > 0 && !seek_file(&p->older->manifest, &same, e.path) &&
-            !gn_private_has(p->version->private_files, end) && gn_renames_find(&p->removed, &base_at, &e) &&
-            gn_manifest_next(&p->older->manifest, &base, &base_at))
-            err = add_pair(p, entry, &e, &base);
+            !gn_private_has(p->version->private_files, end) && gn_renames_find(&p->removed, &base_at, &e))
+            err = add_renamed_pair(p, entry, &e, base_at);
     }
     return err;
 }
@@ -127,6 +143,7 @@ enum gn_err gn_files_pairs_find(const struct gn_alloc *alloc, struct gn_diff_pai
     struct pairing p = {
         .version = version, .older = older, .pairs = *out, .index_len = GN_PATCH_HEADER, .removed.alloc = alloc};
     gn_map_init(&p.covered, alloc, GN_ID_BYTES, 0, 0);
+    gn_map_init(&p.uses, alloc, sizeof(size_t), sizeof(size_t), 0);
     enum gn_err err = *out ? pair_equal_paths(&p) : GN_E_NO_MEMORY;
     if (!err)
         err = collect_removed(&p);
@@ -137,5 +154,6 @@ enum gn_err gn_files_pairs_find(const struct gn_alloc *alloc, struct gn_diff_pai
     *len = p.len;
     gn_renames_fini(&p.removed);
     gn_map_fini(&p.covered);
+    gn_map_fini(&p.uses);
     return err;
 }

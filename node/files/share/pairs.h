@@ -12,6 +12,7 @@ struct gn_diff_pair {
     struct gn_id id, base;
     uint64_t length, base_length;
     struct gn_slice path, base_path; /* These slices point into the manifests, and are empty unless the paths differ. */
+    bool has_piece;                  /* The writer of the patch sets this field when it uses the base. */
 };
 
 /* One version of a folder. All pointers are borrowed. */
@@ -23,8 +24,8 @@ struct gn_diff_version {
 
 /* Pairs the non-empty files that have equal paths and different contents. An added file with new content is paired with
  * a removed file of a similar path (overlay/files/rename.h), unless either file is private. A content is paired only
- * once, and pairs that do not fit into an index are omitted. The pairs are sorted by their entries. The caller must
- * free *out, even after GN_E_NO_MEMORY. */
+ * once, a removed file is paired only a few times, and pairs that do not fit into an index are omitted. The pairs are
+ * sorted by their entries. The caller must free *out, even after GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_files_pairs_find(const struct gn_alloc *alloc, struct gn_diff_pair **out, size_t *len,
                                               const struct gn_diff_version *version,
                                               const struct gn_diff_version *older);

@@ -16,11 +16,10 @@ struct since {
     struct gn_files_claim claim;
     struct gn_id version, older;
     struct gn_files_exclude *exclude;
-    struct gn_slice
-        unmatched[GN_FILES_EXCLUDE_PATTERNS]; /* The patterns that have matched nothing in the new version. */
+    struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
     size_t unmatched_len;
     uint64_t version_size, changed_size, skipped;
-    bool is_folder, is_exposed;
+    bool is_folder, is_exposed, has_new_patch;
     char warning[WARNING_MAX];
     struct gn_job work;
     enum gn_err err;
@@ -77,6 +76,15 @@ static bool is_stopped(const struct since *s)
     return s->call->gone || gn_files_catalog_is_closing(s->catalog);
 }
 
+/* The patch of an earlier share of the same version may use a file that the patterns now exclude. */
+static enum gn_err remove_earlier_patch(struct since *s)
+{
+    if (!s->exclude || s->has_new_patch)
+        return GN_OK;
+    const enum gn_err err = gn_files_item_remove_patch(s->catalog, &s->version);
+    return err ? err : gn_files_items_flush(s->catalog);
+}
+
 static void end_since(struct since *s)
 {
     char link[GN_FILE_LINK_MAX + 1U];
@@ -90,8 +98,9 @@ static void end_since(struct since *s)
     const struct gn_files_item *item = gn_files_item_get(s->catalog, &s->version);
     if (s->err)
         add_warning(s, "cannot create the patch: ", gn_err_text(s->err));
-    if (is_stopped(s)) {
-        gn_api_fail(s->call, GN_E_CANCELLED, NULL);
+    const enum gn_err err = is_stopped(s) ? GN_E_CANCELLED : remove_earlier_patch(s);
+    if (err) {
+        gn_api_fail(s->call, err, NULL);
     } else if (!item || !item->name) {
         gn_api_fail(s->call, GN_E_NOT_FOUND, "the content was unshared while its patch was being created");
     } else {
@@ -123,8 +132,10 @@ static void list_renamed(struct since *s)
     size_t bytes = 0;
     for (size_t i = 0; i < s->pairs_len; i++) {
         const struct gn_diff_pair *pair = &s->pairs[i];
+        if (pair->path.len == 0 || !pair->has_piece)
+            continue;
         bytes += pair->path.len + pair->base_path.len;
-        if (pair->path.len > 0 && s->renamed_total++ < GN_API_RENAMED_MAX && bytes <= RENAMED_BYTES)
+        if (s->renamed_total++ < GN_API_RENAMED_MAX && bytes <= RENAMED_BYTES)
             s->renamed[s->renamed_len++] = (struct gn_api_renamed){.from = pair->base_path, .to = pair->path};
     }
 }
@@ -136,6 +147,7 @@ static void on_patch_finished(struct gn_job *w)
     const size_t missing = s->unlisted + gn_os_diff_missing(s->diff);
     if (!s->err && s->patch.length > 0 && item && item->name && !is_restricted(item)) {
         s->err = gn_files_item_set_patch(s->catalog, &s->version, &s->patch);
+        s->has_new_patch = !s->err;
         list_renamed(s);
     }
     if (!s->err)
