@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import signal
 import struct
 import time
@@ -336,6 +337,20 @@ def a_missing_or_stalled_patch_is_given_up():
             publisher.process.send_signal(signal.SIGCONT)
 
 
+def a_busy_provider_does_not_hold_a_patch_beside_a_mirror():
+    """A node without free descriptors replies BUSY. The download's timeout is shorter than the wait for a patch without a mirror."""
+    with nodes(3) as (top, publisher, mirror, node):
+        _, link = publish_two(top, publisher, {"a": noise(MIB)}, {"a": noise(MIB) + b"!"})
+        publish(mirror, top / "v2")
+        limits = resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        try:
+            update(node, f"{link}&peer={mirror.address}", top / "v2", top / "next", "--reuse", top / "v1", "--timeout", f"{25 * PATIENCE}s")
+        finally:
+            resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE, limits)
+        wait_for("the end of the patch", lambda: "files.patch.unused" in log_of(node))
+
+
 def a_repeated_download_does_not_request_the_patch():
     with nodes(2) as (top, publisher, node):
         _, link = publish_two(top, publisher, {"a": noise(KIB)}, {"a": noise(KIB) + b"!"})
@@ -399,6 +414,42 @@ def private_kept_and_unrelated_files_are_not_bases_of_added_files():
         (make(top / "v2", new) / "new-2").chmod(0o600)
         file = json.loads(expect(node.cli("share", top / "v2", "--since", publish(node, top / "v1"), "--json", "--public")))
         check((file["renamed"], file["renamed_total"]) == ([{"from": "open-1", "to": "open-2"}], 1), str(file))
+
+
+def a_removed_file_has_few_pairs_and_an_unused_one_is_not_named():
+    old = {"page-0": noise(KIB), "key-1": noise(KIB + 77, 1)}
+    new = {f"page-{number}": noise(KIB) + bytes(number) for number in range(1, 9)} | {"key-2": noise(KIB, 2)}
+    with nodes(1) as (top, node):
+        file = json.loads(expect(node.cli("share", make(top / "v2", new), "--since", publish(node, make(top / "v1", old)), "--json")))
+        check(file["renamed"] == [{"from": "page-0", "to": f"page-{number}"} for number in range(1, 5)], str(file))
+        named = encode_patch(file["link"], [(0, old["key-1"], [b""])])[49:89]
+        patch = patches_of(node)[0].read_bytes()
+        check(named[:8] not in patch and named[8:] not in patch, "the patch has the length or the key of an unused file")
+
+
+def a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse():
+    with nodes(2) as (top, publisher, node):
+        first, second = publish_two(top, publisher, {"a-1": noise(MIB)}, {"a-2": noise(MIB) + noise(2 * MIB, 1)})
+        update(node, first, top / "v1", top / "outside")
+        sent = update(node, second, top / "v2", top / "next", "--reuse", make(top / "reuse", {"outside": "../outside"}))
+        check("patch=" in second and 3 * MIB < sent < 4 * MIB, f"the node has requested the pieces for a file outside --reuse: {sent} bytes")
+
+
+def bytes_read_by(node):
+    return int(pathlib.Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+
+
+def a_base_that_many_records_name_is_hashed_once():
+    base = noise(2 * MIB)
+    with nodes(2) as (top, publisher, node):
+        update(node, publish(publisher, make(top / "v1", {"base": base})), top / "v1", top / "known")
+        wrong = make(top / "reuse", {"base": noise(2 * MIB, 1)})
+        os.utime(wrong / "base", ns=(1, 1))
+        link = publish(publisher, make(top / "v2", {f"new{number}": b"%d" % number for number in range(50)}))
+        link = offer(publisher, top, link, encode_patch(link, [(number, base, [bytes(8)]) for number in range(50)]))
+        before = bytes_read_by(node)
+        check(outcome(node, start(node, link, top / "next", reuse=str(wrong))) == "done", node.tail())
+        check(bytes_read_by(node) - before < 20 * MIB, f"the node has read {bytes_read_by(node) - before} bytes")
 
 
 def a_patch_does_not_spell_out_a_removed_key():
@@ -551,6 +602,8 @@ if __name__ == "__main__":
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
          a_slow_patch_is_kept_beside_a_mirror, the_only_provider_may_pause_during_a_patch, a_patch_does_not_spell_out_a_removed_key,
          renamed_files_are_patched_in_the_target_and_through_a_linked_reuse, private_kept_and_unrelated_files_are_not_bases_of_added_files,
+         a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_removed_file_has_few_pairs_and_an_unused_one_is_not_named,
+         a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse, a_base_that_many_records_name_is_hashed_once,
          moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch, regular_updates_of_a_file_leave_only_eight_patches,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,

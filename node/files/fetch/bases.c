@@ -42,6 +42,7 @@ struct gn_files_bases {
     size_t replaced_root_len, named_root_len;
     struct gn_verified *verified;
     uint64_t verified_target;
+    struct gn_verified own_verified; /* Replaces the update's table if it has none. Many records may name one base. */
     struct candidate *files;
     struct content_slot *by_content; /* The located files, sorted by their new content. */
     size_t len;
@@ -58,10 +59,12 @@ bool gn_files_bases_may_exist(const struct gn_files_update *update)
 struct gn_files_bases *gn_files_bases_new(const struct gn_files_env *env, int patch_fd)
 {
     struct gn_files_bases *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
-    if (all)
-        *all = (struct gn_files_bases){.env = env, .references = 1, .patch_fd = patch_fd};
-    else
+    if (!all) {
         (void)close(patch_fd);
+        return NULL;
+    }
+    *all = (struct gn_files_bases){.env = env, .references = 1, .patch_fd = patch_fd};
+    gn_os_verified_init(&all->own_verified, env->alloc);
     return all;
 }
 
@@ -86,6 +89,7 @@ void gn_files_bases_release(struct gn_files_bases *all)
     for (size_t i = 0; i < all->len; i++)
         free_candidate(all, &all->files[i]);
     (void)close(all->patch_fd);
+    gn_os_verified_fini(&all->own_verified);
     gn_alloc_free(all->env->alloc, all->files);
     gn_alloc_free(all->env->alloc, all->by_content);
     gn_alloc_free(all->env->alloc, all->index_bytes);
@@ -179,8 +183,8 @@ enum gn_err gn_files_bases_select(struct gn_files_bases *all, struct gn_files_ca
     all->by_content = gn_alloc_zeroed(all->env->alloc, all->index.files + 1U, sizeof *all->by_content);
     if (!all->files || !all->by_content)
         return GN_E_NO_MEMORY;
-    all->verified = update->verified;
-    all->verified_target = update->verified_target;
+    all->verified = update->verified_target ? update->verified : &all->own_verified;
+    all->verified_target = gn_os_verified_target(update->target);
     all->replaced_root_len = update->selection ? strlen(update->target) : 0;
     if (update->selection)
         select_entries(all, catalog, update);
@@ -229,13 +233,11 @@ static bool try_base(struct gn_files_bases *all, struct candidate *c, const char
         return false;
     *older =
         (struct gn_files_older){.path = path, .root_len = root_len, .ino = (uint64_t)st.st_ino, .mtime = st.st_mtim};
-    if (has_stamp(&st, &c->base_stamp))
-        return true;
-    /* The requested ranges reveal the result of the comparison, so only a file that may be reused is hashed. */
+    /* The requested ranges reveal the result of the comparison, so only a file that may be reused is compared. */
     const int fd = gn_files_reuse_open(&older->length, all->env->dir, older, &unrestricted);
     if (fd >= 0)
         (void)close(fd);
-    return fd >= 0 && has_key(all, path, &st, &record->base_key);
+    return fd >= 0 && (has_stamp(&st, &c->base_stamp) || has_key(all, path, &st, &record->base_key));
 }
 
 /* Looks for a renamed base under the first `root_len` bytes of `path`. Each tail of the catalog's path is tried there,

@@ -9,8 +9,8 @@
 #include "node/files/fetch/availability.h"
 #include "node/limits/limits.h"
 
-/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. A provider
- * that serves other downloaders extends that time, and so does a slow provider if there is no alternative. */
+/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. Unless a mirror is
+ * known, a provider that is slow or serves other downloaders extends that time. */
 #define PROGRESS_BYTES GN_MERKLE_LEAF
 #define STALL_TIMEOUT GN_MS(2000 - GN_FILES_TICK_MS)
 #define STALL_ROUND_TRIPS 4U
@@ -45,8 +45,7 @@ struct gn_files_patch_job {
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
     gn_time_us progress_at, queued_at, spares_until;
-    bool has_mirror;      /* A provider has the whole version, but lacks the patch. */
-    gn_time_us mirror_at; /* The time at which the first mirror was found, or the later start of the stage. */
+    bool has_mirror; /* A provider has the whole version, but lacks the patch. */
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
@@ -144,7 +143,7 @@ static void schedule_patch(struct gn_files_patch_job *job, enum patch_stage stag
 {
     const uint64_t size = range_bytes(job);
     job->stage = stage;
-    job->progress_at = job->mirror_at = gn_os_clock_now();
+    job->progress_at = gn_os_clock_now();
     gn_fetch_set_range_bytes(job->fetch, size);
     const enum gn_err err = gn_fetch_file_add(job->fetch, &job->file, job->what.length);
     if (err) {
@@ -271,7 +270,7 @@ static void request_patch_range(struct gn_files_patch_job *job, const struct gn_
     const gn_time_us now = gn_os_clock_now();
     uint64_t bytes = 0;
     if (spares_publisher(job, act, now)) {
-        job->queued_at = now;
+        job->progress_at = now; /* This voluntary wait is not a stall. */
         gn_fetch_failed(job->fetch, act->provider, act->file, act->range, GN_FETCH_F_BUSY, now);
         return;
     }
@@ -384,10 +383,8 @@ static void query_version(struct gn_files_patch_job *job, uint32_t provider)
 
 static void note_version(struct gn_files_patch_job *job, const struct gn_files_channel_event *ev)
 {
-    if (ev->status == GN_FILE_WIRE_BAD_RANGE && !job->has_mirror) { /* A complete version has no progress map. */
+    if (ev->status == GN_FILE_WIRE_BAD_RANGE) /* A complete version has no progress map. */
         job->has_mirror = true;
-        job->mirror_at = gn_os_clock_now();
-    }
     /* Another downloader serves the patch as soon as it has read the index, so it is asked again after a back-off. */
     gn_files_providers_disconnect(job->providers, ev->provider);
 }
@@ -582,12 +579,9 @@ static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
 {
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);
     const gn_time_us waited = gn_time_sub(now, job->progress_at);
-    /* Beside a mirror, the queue counts only once. A provider could otherwise send one leaf after each long wait. */
-    const gn_time_us queue_began = job->has_mirror ? job->mirror_at : job->progress_at;
-    const bool is_queued =
-        gn_time_sub(now, queue_began) < GN_FILES_PROVIDERS_PATIENCE && gn_time_sub(now, job->queued_at) < timeout;
-    return waited >= timeout && !is_queued &&
-           (job->has_mirror || !gn_files_providers_may_deliver(job->providers, waited));
+    const bool is_queued = waited < GN_FILES_PROVIDERS_PATIENCE && gn_time_sub(now, job->queued_at) < timeout;
+    return waited >= timeout &&
+           (job->has_mirror || !(is_queued || gn_files_providers_may_deliver(job->providers, waited)));
 }
 
 void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn_time_us now)
