@@ -1,10 +1,12 @@
 """Files between real processes: kill -9 in the middle, few descriptors, providers that die, many small files."""
+import datetime
 import filecmp
 import json
 import os
 import random
 import resource
 import subprocess
+import time
 
 from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, extended, extended_in_both_builds, main, wait_for
 
@@ -175,9 +177,36 @@ def a_fetch_that_stands_still_names_the_file_the_peer_and_the_reason():
             check(part in waits["detail"], f"it says: {waits}")
 
 
+def a_file_is_served_soon_after_the_check_at_the_start_has_missed_it():
+    """A downloader drops a provider that reports a lost file, so the first request must already start a search."""
+    with Swarm(["--log-format", "json"]) as swarm:
+        giver, taker = swarm.start(2)
+        disk, away = os.path.join(swarm.dir, "disk"), os.path.join(swarm.dir, "away")
+        os.mkdir(disk)
+        write(f"{disk}/file", 50_000, 1)
+        link = link_of(giver, f"{disk}/file").partition("&peer=")[0]
+        giver.stop()
+        os.rename(disk, away)
+        restart(giver)
+
+        def check_and_loss():
+            with open(giver.dir + ".log") as log:
+                events = {line["event"]: line for line in map(json.loads, log.read().split("\n")[:-1])}
+            both = [events.get(name) for name in ("files.rechecked", "files.changed")]
+            return all(both) and both
+
+        checked, lost = wait_for("the loss of the file", check_and_loss)
+        began, ended = (datetime.datetime.fromisoformat(line["ts"].rstrip("Z")).timestamp() for line in (checked, lost))
+        # The outage lasts as long as the node's pause, which is half a second or 20 times the duration of the search.
+        time.sleep(0.6 + 20 * (abs(ended - began) + checked["took_us"] / 1e6))
+        os.rename(away, disk)
+        done = taker.cli("fetch", f"{link}&peer={giver.address}", "-o", f"{swarm.dir}/copy", "--timeout", f"{15 * PATIENCE}s")
+        check(done.returncode == 0 and filecmp.cmp(f"{disk}/file", f"{swarm.dir}/copy", shallow=False), f"fetch: {done.stderr}")
+
+
 if __name__ == "__main__":
     main(kill_9_in_mid_transfer_costs_no_verified_byte, a_dead_provider_does_not_hold_up_the_end,
          with_64_descriptors_files_and_folders_arrive,
          the_last_of_three_fetches_from_the_second_when_the_first_is_killed,
          content_that_was_kept_is_served_from_a_restored_data_folder,
-         a_fetch_that_stands_still_names_the_file_the_peer_and_the_reason)
+         a_fetch_that_stands_still_names_the_file_the_peer_and_the_reason, a_file_is_served_soon_after_the_check_at_the_start_has_missed_it)
