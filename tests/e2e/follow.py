@@ -439,28 +439,38 @@ def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
                                   env={**os.environ, "PATH": f"{program}:{os.environ['PATH']}"})
             check((done.returncode == 0) == succeeds, f"{block}: {done.stderr}")
 
+        def build(number):
+            """The table's name has a new hash in each version, as in a web build."""
+            table[number::100] = [b"edited\n"] * 100
+            name = f"assets/table.{random.getrandbits(64):016x}.js"
+            write_tree(s.top / "dist", {"version": b"%d\n" % number, name: b"".join(table), ".env": b"secret"})
+
+        publish = publish.replace("--copy", "--copy --exclude .env").replace(".size > 0", ".size > 0 and .unmatched == null")
         type_block(s.build, create)
         type_block(s.web, join.splitlines()[1])  # tests/cluster/release-systemd.sh also runs the lines that need systemd.
         follower = s.follow("--exec", RECORD)
         for number in range(8):
-            table[number::100] = [b"edited\n"] * 100
-            write_tree(s.top / "dist", {"version": b"%d\n" % number, "table": b"".join(table)})
+            build(number)
             if number == 1:
                 os.mkfifo(s.top / "dist/skipped")
                 type_block(s.build, publish, succeeds=False)
                 (s.top / "dist/skipped").unlink()
             type_block(s.build, "set -eo pipefail\n" + publish)
             s.wait_ran(*range(number + 1))
-        sizes = [event["transferred"] for event in follower.events("switched")]
-        check(max(sizes[1:]) < sizes[0] / 10, f"the updates have used no patch: {sizes}")
         type_block(s.build, roll_back)
         s.wait_ran(*range(8), 6)
+        build(8)
+        type_block(s.build, "set -eo pipefail\n" + publish)
+        s.wait_ran(*range(8), 6, 8)
+        sizes = [event["transferred"] for event in follower.events("switched")]
+        check(max(sizes[1:]) < sizes[0] / 10, f"the updates have used no patch: {sizes}")
+        check(not (s.app / "current/.env").exists(), "the excluded file has arrived")
         links = (s.top / "versions").read_text().split()
         s.put(links[1])
         for _ in range(2):
             type_block(s.build, "set -eo pipefail\n" + clean)
-            check(set(s.listed(s.build)) == set(map(root_of, [links[1], *links[3:]])), s.listed(s.build))
-        s.wait_ran(*range(8), 6, 1)
+            check(set(s.listed(s.build)) == set(map(root_of, [links[1], *links[4:]])), s.listed(s.build))
+        s.wait_ran(*range(8), 6, 8, 1)
 
 
 if __name__ == "__main__":
