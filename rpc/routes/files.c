@@ -211,6 +211,13 @@ static size_t split_peers(struct gn_slice out[GN_API_SHARE_PEERS_MAX + 1U], stru
     return count;
 }
 
+static bool has_query(const struct gn_rpc_task *t, const char *name)
+{
+    uint8_t first;
+    size_t len = 0;
+    return gn_router_query(&first, &len, 1, t->x->request.query, name) != GN_E_NOT_FOUND;
+}
+
 static void open_upload(struct gn_rpc_task *t, const struct upload_request *upload, bool bundle)
 {
     const struct gn_slice *text = &upload->name;
@@ -233,10 +240,8 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
         return;
     }
     struct gn_slice peers[GN_API_SHARE_PEERS_MAX + 1U];
-    uint8_t first;
-    size_t len = 0;
     /* An empty `to` is an error, and must not share the upload without restriction. */
-    const bool restricted = gn_router_query(&first, &len, 1, t->x->request.query, "to") != GN_E_NOT_FOUND;
+    const bool restricted = has_query(t, "to");
     const struct gn_api_upload req = {.name = name,
                                       .to = restricted ? peers : NULL,
                                       .to_len = restricted ? split_peers(peers, upload->to) : 0,
@@ -295,6 +300,8 @@ static void begin_share(struct gn_rpc_task *t, void *request)
                                        .exclude_text = share->exclude_text};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
+    else if (has_query(t, "exclude") || has_query(t, "exclude_text"))
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid query: expected the patterns to exclude in the request's body");
     else if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
         GN_RPC_CALL(t, share, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
 }
