@@ -300,8 +300,10 @@ static void begin_share(struct gn_rpc_task *t, void *request)
                                        .exclude_text = share->exclude_text};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
-    else if (has_query(t, "exclude") || has_query(t, "exclude_text"))
-        gn_rpc_task_fail(t, GN_E_INVALID, "invalid query: expected the patterns to exclude in the request's body");
+    else if (has_query(t, "exclude") || has_query(t, "exclude_text") || (has_query(t, "to") && !req.to))
+        gn_rpc_task_fail(
+            t, GN_E_INVALID,
+            "to share a path, put the patterns to exclude and \"to\" into the JSON body instead of the query");
     else if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
         GN_RPC_CALL(t, share, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
 }

@@ -52,7 +52,8 @@ def a_faulty_pattern_or_an_excluded_path_shares_nothing():
         for name, text in ("fault", "line 2 "), ("binary", "text"), ("large", "32 KiB"), ("missing", "cannot read"), ("", "regular"):
             expect(node.cli("share", site, "--exclude-from", top / "bad" / name), 2, text)
         node.json("POST", "/v1/files", {"path": str(site), "exclude_text": "(?i)a"}, expect=(400,))
-        node.json("POST", "/v1/files?exclude=.env", {"path": str(site)}, expect=(400,))
+        for query in "exclude=.env", f"to={node.id}":
+            node.json("POST", f"/v1/files?{query}", {"path": str(site)}, expect=(400,))
         for path, pattern in (".env", ".env"), ("alias", ".env"), ("alias", "alias"), (".git/", ".git/"):
             expect(node.cli("share", f"{site}/{path}", "--exclude", pattern), 6, "exclude every PATH")
             node.json("POST", "/v1/files", {"path": f"{site}/{path}", "exclude": [pattern]}, expect=(403,))
