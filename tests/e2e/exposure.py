@@ -17,7 +17,7 @@ SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 READERS = re.compile(r"\b(any node|anyone|only|every member)\b[^.]*\bcan (then |also )?(read|fetch|download|connect|join)\b", re.I)
 
 COMMANDS = {
-    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, folder takeover, publish, provide, pair, service invite",
+    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, follow, folder add, folder invite, folder join, folder offer, folder accept, folder takeover, publish, provide, pair, service invite",
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, autostart,
         status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export, kv conflicts,

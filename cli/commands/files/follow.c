@@ -434,7 +434,8 @@ const struct gn_cli_command gn_cli_cmd_follow = {
             "the current and the previous one are deleted, including any files that a program has added to them.\n\n"
             "Failures are printed and retried, after pauses from 2 seconds to 5 minutes. --timeout limits each\n"
             "attempt to download a version.\n\n"
-            "Every writer of the space can replace the files, and can therefore run code on this machine.",
+            "Every writer of the space can replace the files, and can therefore run code on this machine.\n"
+            "Unless a version's link is restricted, anyone who has that link can fetch it from this node too.",
     .options = follow_options,
     .args_min = 2,
     .args_max = 2,
