@@ -30,8 +30,29 @@ static void every_character_and_number_is_printed_as_jansson_prints_it(void **st
     }
 }
 
+static void long_strings_and_powers_of_ten_are_printed_as_jansson_prints_them(void **state)
+{
+    (void)state;
+    for (size_t len = 0; len <= 400U; len++) {
+        char text[400];
+        for (size_t i = 0; i < len; i++) /* The even lengths have only the longest escape sequence. */
+            text[i] = (char)(len % 2U ? (i + len) % 128U : 1U);
+        gn_json_printer_text(&ours, "", gn_slice_of(text, len));
+        expect_printed(json_stringn(text, len));
+    }
+    for (uint64_t power = 1; power <= INT64_MAX; power *= 10U) {
+        for (uint64_t n = power - 1U; n <= power; n++) {
+            gn_json_printer_u64(&ours, "", n);
+            expect_printed(gn_json_u64(n));
+        }
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_character_and_number_is_printed_as_jansson_prints_it)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_character_and_number_is_printed_as_jansson_prints_it),
+        cmocka_unit_test(long_strings_and_powers_of_ten_are_printed_as_jansson_prints_them),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
