@@ -967,6 +967,8 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     enum gn_err err = gn_os_random_seed(&t->rng);
     if (!err)
         err = gn_gossip_new(&t->gossip, &gossip, &t->env, gn_os_clock_now());
+    if (!err)
+        gn_gossip_allow_long_frames(t->gossip);
     for (size_t i = 0; i < 2 && !err; i++)
         err = gn_gossip_outbox_new(&t->outboxes[i], config->alloc);
     if (!err)

@@ -122,7 +122,7 @@ void gn_gossip_audience_report(struct gn_gossip_audience *a, unsigned link)
     for (size_t hops = 0; hops < HOPS; hops++)
         gn_writer_u64(&out, report.within[hops]);
     gn_writer_u64(&out, report.batch_hops);
-    gn_writer_u64(&out, report.long_hops);
+    gn_writer_u64(&out, a->core->allows_long_frames ? report.long_hops : 0);
     const struct gn_gossip_frame frame = {
         .type = GN_GOSSIP_GRAFT, .topic = a->tag, .flags = GN_GOSSIP_OLD, .data = gn_slice_of(ids, out.len)};
     gn_gossip_send(a->core, gn_gossip_peer_contact(n->peer), &frame);
@@ -142,7 +142,7 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
         a->links[link].received.within[hops] = interest;
     }
     a->links[link].received.batch_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
-    a->links[link].received.long_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
+    a->links[link].received.long_hops = a->core->allows_long_frames && gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
     a->links[link].has_reported = true;
     a->links[link].awaited_until = 0;
     schedule_reports(a);

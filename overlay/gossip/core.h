@@ -50,6 +50,7 @@ struct gn_gossip_core {
     size_t budget;                        /* The limit on the sum of the next two fields. */
     size_t cached_bytes, announced_bytes; /* The cost of all cached frames, and of the queues in repair.c. */
     uint64_t steps, own_frames;
+    bool allows_long_frames; /* The caller has called gn_gossip_allow_long_frames. */
 };
 
 struct gn_map;

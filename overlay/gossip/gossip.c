@@ -300,6 +300,11 @@ enum gn_err gn_gossip_step_packed(struct gn_gossip *g, struct gn_gossip_outbox *
     return err;
 }
 
+void gn_gossip_allow_long_frames(struct gn_gossip *g)
+{
+    g->core.allows_long_frames = true;
+}
+
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second)
 {
     g->core.second = gn_time_max(second, GN_SECONDS(1));

@@ -23,7 +23,7 @@
 #include "overlay/env.h"
 
 #define GN_GOSSIP_MESSAGE_MAX 16384U /* Maximum payload of a message in bytes. Share larger data as a file. */
-#define GN_GOSSIP_FRAME_MAX 40960U   /* Maximum length of a frame in bytes, except for a long batch. */
+#define GN_GOSSIP_FRAME_MAX 40960U   /* Maximum length of a frame in bytes, without gn_gossip_allow_long_frames. */
 #define GN_GOSSIP_ACTIVE_MAX 6U      /* Maximum number of neighbours per topic (the active view). */
 #define GN_GOSSIP_PASSIVE_MAX 30U    /* Maximum number of other known members per topic (the passive view). */
 #define GN_GOSSIP_MEMBERS_MAX 20U    /* Maximum number of results that are used from one DHT search. */
@@ -174,6 +174,9 @@ GN_MUST_CHECK enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_o
 GN_MUST_CHECK enum gn_err gn_gossip_step_packed(struct gn_gossip *g, struct gn_gossip_outbox *out,
                                                 const struct gn_gossip_input *in,
                                                 const struct gn_gossip_packer *packer);
+/* States that the caller's transport carries frames of up to 65,118 bytes, which permits long batches and packs. The
+ * call must precede the first step. */
+void gn_gossip_allow_long_frames(struct gn_gossip *g);
 /* Lengthens the timeouts on a slow network. `second` is the time that replaces one second; less than a second has no
  * effect. Once a neighbour's round-trip time is measured, the engine uses that measurement as well. */
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second);

@@ -37,6 +37,7 @@ static void deliver_batch(const uint8_t *lengths, uint32_t count)
     static struct gossip_bus bus;
     gossip_bus_init(&bus, 2, gn_alloc_default());
     for (size_t i = 0; i < bus.len; i++) {
+        gn_gossip_allow_long_frames(bus.members[i].engine);
         GN_CHECK(gossip_bus_join(&bus, i) == GN_OK);
         gn_gossip_set_interest(bus.members[i].engine, &bus.topic, 1);
     }

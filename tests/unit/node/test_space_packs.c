@@ -21,6 +21,7 @@ static void start(gn_time_us span)
     published = payloads_len = 0;
     gossip_bus_init(&bus, 2, gn_alloc_default());
     for (size_t i = 0; i < 2; i++) {
+        gn_gossip_allow_long_frames(bus.members[i].engine);
         assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
         gn_gossip_set_interest(bus.members[i].engine, &bus.topic, 1);
     }

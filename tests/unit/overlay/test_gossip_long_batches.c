@@ -37,6 +37,7 @@ static void input(size_t member, enum gn_gossip_input_type type, size_t peer)
 
 static void join(size_t member)
 {
+    gn_gossip_allow_long_frames(bus.members[member].engine);
     assert_int_equal(gossip_bus_join(&bus, member), GN_OK);
     gn_gossip_set_interest(bus.members[member].engine, &bus.topic, 1);
 }
@@ -142,6 +143,19 @@ static void a_new_member_that_leaves_does_not_prevent_long_batches(void **state)
     gossip_bus_fini(&bus);
 }
 
+static void a_program_with_shorter_buffers_neither_sends_nor_receives_a_long_batch(void **state)
+{
+    (void)state;
+    start(2, GN_MINUTES(1));
+    assert_int_equal(gossip_bus_join(&bus, 2), GN_OK); /* This member does not call gn_gossip_allow_long_frames. */
+    gn_gossip_set_interest(bus.members[2].engine, &bus.topic, 1);
+    gossip_bus_run(&bus, GN_MINUTES(1));
+    assert_false(burst_is_long(2, 16000));
+    assert_false(burst_is_long(0, 16000));
+    assert_int_equal(counters_of(2)->delivered, 200);
+    gossip_bus_fini(&bus);
+}
+
 static void a_member_without_neighbours_keeps_its_batches_readable_for_an_older_member(void **state)
 {
     (void)state;
@@ -238,6 +252,7 @@ int main(void)
         cmocka_unit_test(the_only_neighbour_of_a_departed_older_member_remembers_it),
         cmocka_unit_test(sixteen_batches_a_second_stay_short),
         cmocka_unit_test(a_new_member_that_leaves_does_not_prevent_long_batches),
+        cmocka_unit_test(a_program_with_shorter_buffers_neither_sends_nor_receives_a_long_batch),
         cmocka_unit_test(a_member_without_neighbours_keeps_its_batches_readable_for_an_older_member),
         cmocka_unit_test(an_older_member_is_neither_sent_nor_offered_a_long_batch_and_learns_its_loss),
         cmocka_unit_test(a_window_for_an_older_member_omits_long_batches),
