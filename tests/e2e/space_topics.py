@@ -152,7 +152,7 @@ def packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey():
             number = next(rounds)
             sent = [(f"c{i % 7}", f"{number} {i} " + "x" * (20000 if i == 150 else i)) for i in range(300)]
             publisher.pipeline(*[["PUBLISH", *message] for message in sent])
-            wait_for("the burst", lambda: f'"{sent[-1][1]}"' in path.read_text(), 30)
+            wait_for("the burst", lambda: [m["text"] for m in read()[-1:]] == [sent[-1][1]], 30)
             received = read()[-len(sent):]
             path.write_bytes(b"")
             check([(m["topic"], m["text"]) for m in received] == sent, "the messages have changed")
