@@ -114,6 +114,18 @@ static bool await_frame(struct gn_gossip_repair *r, unsigned link, const struct 
     return true;
 }
 
+/* give_up_overdue_frames recognises a silent source by a request that is newer than the source's last frame. A window
+ * that shrinks because the frames have become longer causes no such request, so its last request is renewed. */
+static void renew_last_request(struct gn_gossip_repair *r, unsigned link)
+{
+    const struct source *s = &r->sources[link];
+    if (s->window_len == 0 || s->window_len == count_announcements(s))
+        return;
+    struct missing *w = gn_map_get(&r->missing, &announcements_of(s)[s->window_len - 1U].id);
+    if (w && w->asked && w->last_asked == link)
+        w->asked_at = gn_time_max(w->asked_at, s->served_at + 1U);
+}
+
 /* Removes the frames that are no longer missing from a source's window, and refills the window from the queue. */
 static void slide_window(struct gn_gossip_repair *r, unsigned link)
 {
@@ -130,6 +142,7 @@ static void slide_window(struct gn_gossip_repair *r, unsigned link)
         memmove(a + end - len, a, len * sizeof *a);
     s->window_len = len;
     drop_announcements(r, s, end - len);
+    renew_last_request(r, link);
 }
 
 gn_time_us gn_gossip_repair_awaited_since(struct gn_gossip_repair *r)
