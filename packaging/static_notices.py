@@ -14,7 +14,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 INTRODUCTION = """This program contains ghostnet and the libraries of the Debian source packages that are listed below. Only the
 changes in transport/quic/patches in ghostnet's source code were applied to those packages.
 Some of these libraries are under the GNU Lesser General Public License. To link the program with your own version of such a
-library, see "One file" in docs/guides/install.md in ghostnet's source code. To get a library's source code, run
+library, see docs/reference/building.md in ghostnet's source code. To get a library's source code, run
 'apt-get source PACKAGE=VERSION' or visit https://snapshot.debian.org/.
 
 """

@@ -70,7 +70,7 @@ def markdown_page(header: Header, links: dict[str, str]) -> list[str]:
 def markdown_pages(headers: list[Header]) -> dict[str, str]:
     links = {item.name.split()[-1]: f"{page_of(header)}#{item.name.replace(' ', '-')}"
              for kind in ("type", "function") for header in headers for item in header.items if item.kind == kind}
-    index = ["# Reference of the C library", INTRODUCTION, "The [guide](../../guides/library.md) shows the normal use of the library.",
+    index = ["# Reference of the C library", INTRODUCTION, "The [guide](../../library/README.md) shows the normal use of the library.",
              "| Header | Contents |\n| --- | --- |\n" + "\n".join(f"| [{h.name}]({page_of(h)}) | {h.summary} |" for h in headers)]
     for header in filter(Header.functions, headers):
         index += [f"## {header.name}",

@@ -13,7 +13,7 @@
  *   util.h         clocks, units, buffers, back-off and rate limits
  *
  * Unless a function's description says otherwise, call it on the thread that runs the event loop.
- * docs/guides/library.md has complete programs.
+ * docs/library/README.md has complete programs.
  */
 #ifndef GN_GHOSTNET_WEB_H
 #define GN_GHOSTNET_WEB_H

@@ -70,6 +70,7 @@ nav:
       - Guides:
           - docs/guides/simulator.md
           - docs/guides/whole-nodes.md
+          - examples/sim/groups/README.md
       - Reference:
           - docs/reference/simulator.md
           - docs/reference/whole-nodes.md
@@ -79,7 +80,6 @@ nav:
           - docs/recipes/backups.md
           - docs/operate/security.md
           - docs/operate/upgrading.md
-          - docs/operate/upgrading-earlier.md
           - docs/guides/access.md
           - Reach ssh and other ports: docs/guides/streams.md
           - docs/operate/fleet.md
@@ -89,13 +89,18 @@ nav:
       - Reference:
           - docs/reference/access.md
           - docs/reference/streams.md
+          - docs/reference/threats.md
+          - docs/reference/network.md
+          - docs/reference/data-folder.md
+          - docs/reference/building.md
+          - docs/reference/upgrading-earlier.md
           - docs/operate/platforms.md
   - Library:
       - Guides:
-          - docs/guides/library.md
-          - docs/guides/web-service.md
-          - docs/guides/http-client.md
-          - docs/guides/peer-program.md
+          - docs/library/README.md
+          - docs/library/web-service.md
+          - docs/library/http-client.md
+          - docs/library/peer-program.md
           - docs/guides/python.md
           - docs/recipes/web-application.md
           - docs/reference/web-frameworks.md

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""client_guide.py - the programs of docs/guides/http-client.md build against the installed library and work as described."""
+"""client_guide.py - the programs of docs/library/http-client.md build against the installed library and work as described."""
 import http.server
 import random
 import subprocess
@@ -57,7 +57,7 @@ with workspace() as space, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Han
 
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = f"http://127.0.0.1:{server.server_port}"
-    for program, source in zip(("rest", "download", "parallel"), blocks_of("docs/guides/http-client.md", "c"), strict=True):
+    for program, source in zip(("rest", "download", "parallel"), blocks_of("docs/library/http-client.md", "c"), strict=True):
         (space.folder / f"{program}.c").write_text(source)
         space.compile(program, [space.folder / f"{program}.c"])
 

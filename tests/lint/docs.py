@@ -14,6 +14,7 @@ PROGRAM = os.environ.get("GN_PROGRAM", str(ROOT / "build" / "dev" / "ghostnet"))
 SKIP = {".git", "build", "__pycache__"}
 GLOBAL = {"data-dir", "json", "timeout", "quiet", "verbose", "help", "q", "v", "h"}
 LEVELS = {"Errors": "ERROR", "Warnings": "WARN", "Informational events": "INFO", "Debug events": "DEBUG"}
+USER_WORDS_MAX = 25_000
 SPAN = re.compile(r"`([^`\n]+)`")
 
 
@@ -163,6 +164,17 @@ def tables(known: Known) -> list[str]:
     return problems + level_problems(page, code)
 
 
+def walk_problems(source: str, known: Known) -> list[str]:
+    """Many C files share a name, so the walks must give paths."""
+    return [f"docs/design/walks.md: no file {name}" for name in re.findall(r"[\w/]+\.c\b", source) if name not in known.files]
+
+
+def length_problems(pages: list[str]) -> list[str]:
+    words = sum(len(page.split()) for page in pages)
+    return [f"the recipes, guides and operate/ have {words} words, expected at most {USER_WORDS_MAX}. "
+            "Move whole sections to the reference."] if words > USER_WORDS_MAX else []
+
+
 def main() -> None:
     names = tracked()
     known = Known(names)
@@ -177,8 +189,11 @@ def main() -> None:
     must_refuse(names_in("x", "`gn_nothing_at_all`", known), "a function that does not exist")
     must_refuse(mentions_in("x.c", '/* docs/protocol/README.md, "Nothing" */', known), "a heading that does not exist")
     must_refuse(level_problems("\n### Errors\n| `a.b` | x |", 'GN_LOG(log, GN_LOG_WARN, "a.b", x);'), "an event with another level")
+    must_refuse(walk_problems("host_step host.c", known), "a file's name without its path")
+    must_refuse(length_problems(["word " * USER_WORDS_MAX, "more"]), "too many words")
     must_accept(names_in("x", "`ghostnet kv put --ttl 5m x y | cat`", known), "a command")
-    problems, checked = tables(known), 0
+    problems, checked = tables(known) + walk_problems(text("docs/design/walks.md"), known), 0
+    problems += length_problems([text(name) for name in names if re.match(r"docs/(recipes|guides|operate)/.*\.md$", name)])
     for name in names:
         if name.startswith("tests/lint/docs.py") or name.startswith("tests/fuzz/corpus") or name.startswith("tests/vectors"):
             continue

@@ -40,7 +40,7 @@ gcc -std=c11 -o "$tmp/alone" "$tmp/user.c" $(pc --cflags) "$tmp/static/libghostn
 
 # the programs of the guide, as they stand there
 from_guide() { # NAME: the one that begins with its name
-    sed -n "/^\/\* $1\.c: /,/^\`\`\`\$/{/^\`\`\`/d;p}" "${GN_SOURCE_DIR:-.}"/{README.md,docs/guides/library.md} >"$tmp/$1.c"
+    sed -n "/^\/\* $1\.c: /,/^\`\`\`\$/{/^\`\`\`/d;p}" "${GN_SOURCE_DIR:-.}"/{README.md,docs/library/README.md} >"$tmp/$1.c"
 }
 from_guide peer
 # shellcheck disable=SC2046
@@ -81,7 +81,7 @@ says_hello() { # SCHEME [FILE...]
     : >"$tmp/url"
     "$tmp/hello" "$@" >"$tmp/url" &
     until [ -s "$tmp/url" ]; do kill -0 $!; sleep 0.05; done
-    says_it || { echo "the program of docs/guides/library.md does not say hello over $scheme"; exit 1; }
+    says_it || { echo "the program of docs/library/README.md does not say hello over $scheme"; exit 1; }
     if [ "$scheme" = https ]; then # the certificate is renewed: a client that trusts the new one alone is served
         rm "$tmp/cert.pem" "$tmp/key.pem"
         "$tmp/cert" "$tmp/cert.pem" "$tmp/key.pem"
@@ -97,7 +97,7 @@ says_hello https "$tmp/cert.pem" "$tmp/key.pem"
 
 mkdir "$tmp/project"
 cp "$tmp/hello.c" "$tmp/project/"
-sed -n '/^```cmake$/,/^```$/{/^```/d;p}' "${GN_SOURCE_DIR:-.}/docs/guides/library.md" >"$tmp/project/CMakeLists.txt"
+sed -n '/^```cmake$/,/^```$/{/^```/d;p}' "${GN_SOURCE_DIR:-.}/docs/library/README.md" >"$tmp/project/CMakeLists.txt"
 { cmake -S "$tmp/project" -B "$tmp/project/build" -DCMAKE_PREFIX_PATH="$tmp/usr" -G Ninja && cmake --build "$tmp/project/build"; } \
     >"$tmp/cmake.log" 2>&1 || { cat "$tmp/cmake.log"; exit 1; }
 cp "$tmp/project/build/hello" "$tmp/hello"

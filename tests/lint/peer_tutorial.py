@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""peer_tutorial.py - the program of docs/guides/peer-program.md compiles against the installed library, and behaves as the page says."""
+"""peer_tutorial.py - the program of docs/library/peer-program.md compiles against the installed library, and behaves as the page says."""
 import re
 
 from _tutorial import blocks_of, workspace
 
-PAGE = "docs/guides/peer-program.md"
+PAGE = "docs/library/peer-program.md"
 
 with workspace() as w:
     w.build("tally", PAGE)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""web_tutorial.py - the service of docs/guides/web-service.md builds against the installed library and works as described.
+"""web_tutorial.py - the service of docs/library/web-service.md builds against the installed library and works as described.
 
 The chat example and the server of the README must also compile outside the checkout."""
 import random
@@ -9,7 +9,7 @@ import subprocess
 from _lint import ROOT, skip
 from _tutorial import blocks_of, workspace
 
-PAGE = "docs/guides/web-service.md"
+PAGE = "docs/library/web-service.md"
 
 if subprocess.run(["pkg-config", "--exists", "sqlite3"], check=False).returncode:
     skip("SQLite's headers are not installed (Debian: libsqlite3-dev)")

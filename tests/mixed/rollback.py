@@ -44,7 +44,7 @@ class Site:
         for node in self.nodes:
             if node.running:
                 node.stop()
-            if program == OLD and release_of(OLD) < (0, 7):  # "Returning to 0.6.0" in docs/operate/upgrading.md has this step.
+            if program == OLD and release_of(OLD) < (0, 7):  # "Returning to 0.6.0" in docs/reference/upgrading-earlier.md has this step.
                 os.remove(f"{node.dir}/spaces.used")
         libswarm.PROGRAM = program
         for node in self.nodes:

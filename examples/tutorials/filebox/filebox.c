@@ -1,6 +1,6 @@
 /* examples/tutorials/filebox/filebox.c - an HTTPS service with logins, uploads and events.
  *
- * docs/guides/web-service.md explains this program.
+ * docs/library/web-service.md explains this program.
  */
 #include <ghostnet/web.h>
 #include <sodium.h>

@@ -1,6 +1,6 @@
 /* examples/tutorials/tally/tally.c - counts the votes of other nodes.
  *
- * docs/guides/peer-program.md explains this program.
+ * docs/library/peer-program.md explains this program.
  */
 #include <ghostnet/peer.h>
 #include <poll.h>
