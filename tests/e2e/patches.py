@@ -337,18 +337,46 @@ def a_missing_or_stalled_patch_is_given_up():
             publisher.process.send_signal(signal.SIGCONT)
 
 
+@contextlib.contextmanager
+def no_free_descriptors(node):
+    """The node replies BUSY to a request for a file that it has not yet opened."""
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    try:
+        yield
+    finally:
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+
+
 def a_busy_provider_does_not_hold_a_patch_beside_a_mirror():
-    """A node without free descriptors replies BUSY. The download's timeout is shorter than the wait for a patch without a mirror."""
+    """The download's timeout is shorter than the wait for a patch without a mirror."""
     with nodes(3) as (top, publisher, mirror, node):
         _, link = publish_two(top, publisher, {"a": noise(MIB)}, {"a": noise(MIB) + b"!"})
         publish(mirror, top / "v2")
-        limits = resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE)
-        resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
-        try:
+        with no_free_descriptors(publisher):
             update(node, f"{link}&peer={mirror.address}", top / "v2", top / "next", "--reuse", top / "v1", "--timeout", f"{25 * PATIENCE}s")
-        finally:
-            resource.prlimit(publisher.process.pid, resource.RLIMIT_NOFILE, limits)
         wait_for("the end of the patch", lambda: "files.patch.unused" in log_of(node))
+
+
+@extended
+def a_large_file_waits_for_a_busy_provider_beside_a_mirror():
+    """The restart lets the publisher close the patch, which it then cannot open. The node still has the patch's index."""
+    old = {"a": noise(MIB) + bytes(240 * MIB)}
+    with nodes(3) as (top, publisher, mirror, node):
+        _, link = publish_two(top, publisher, old, {"a": edited(noise(MIB), 1) + noise(MIB, 1) + bytes(240 * MIB)})
+        publish(mirror, top / "v2")
+        expect(publisher.cli("limits", "up=50kB"))
+        number = start(node, f"{link}&peer={mirror.address}", top / "next", reuse=str(top / "v1"))
+        wait_for("a part of the patch", lambda: transfer(node, number)["transferred"] > 100 * KIB, 30)
+        node.stop()
+        patch, = patches_of(publisher)
+        descriptors = pathlib.Path(f"/proc/{publisher.process.pid}/fd")
+        wait_for("the closing of the patch", lambda: patch.resolve() not in [path.resolve() for path in descriptors.iterdir()])
+        speed_up(publisher)
+        with no_free_descriptors(publisher):
+            node.start().wait_ready()
+            time.sleep(4)  # The time for which the publisher is busy.
+        check(outcome(node, number) == "done" and "files.patch.unused" not in log_of(node), node.tail())
 
 
 def a_repeated_download_does_not_request_the_patch():
@@ -604,6 +632,7 @@ if __name__ == "__main__":
          renamed_files_are_patched_in_the_target_and_through_a_linked_reuse, private_kept_and_unrelated_files_are_not_bases_of_added_files,
          a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_removed_file_has_few_pairs_and_an_unused_one_is_not_named,
          a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse, a_base_that_many_records_name_is_hashed_once,
+         a_large_file_waits_for_a_busy_provider_beside_a_mirror,
          moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,
          a_folder_keeps_both_its_bitmap_and_its_patch_and_does_not_name_a_lost_patch, regular_updates_of_a_file_leave_only_eight_patches,
          an_update_is_cancelled_or_stopped_in_any_stage_of_its_patch, killing_either_node_at_20_moments_damages_no_file,

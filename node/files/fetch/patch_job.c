@@ -9,11 +9,13 @@
 #include "node/files/fetch/availability.h"
 #include "node/limits/limits.h"
 
-/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. Unless a mirror is
- * known, a provider that is slow or serves other downloaders extends that time. */
+/* The patch is given up if less than PROGRESS_BYTES arrive in STALL_TIMEOUT and STALL_ROUND_TRIPS. A provider that
+ * serves other downloaders extends that time, and so does a slow provider unless a mirror is known. */
 #define PROGRESS_BYTES GN_MERKLE_LEAF
 #define STALL_TIMEOUT GN_MS(2000 - GN_FILES_TICK_MS)
 #define STALL_ROUND_TRIPS 4U
+/* Beside a mirror, the node queues only until a mirror of this speed would have sent the patched files. */
+#define MIRROR_BYTES_PER_US 20U
 #define SPARE_TIME GN_SECONDS(2)
 /* A patch may have this length even if the selected files are smaller. */
 #define LENGTH_ALWAYS_ALLOWED (UINT64_C(64) * 1024U * 1024U)
@@ -45,7 +47,8 @@ struct gn_files_patch_job {
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
     gn_time_us progress_at, queued_at, spares_until;
-    bool has_mirror; /* A provider has the whole version, but lacks the patch. */
+    bool has_mirror;        /* A provider has the whole version, but lacks the patch. */
+    gn_time_us queue_until; /* See MIRROR_BYTES_PER_US. */
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
@@ -210,6 +213,10 @@ static void on_bases_located(struct gn_job *w)
         end_download(job);
         return;
     }
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < gn_files_bases_len(job->bases); i++)
+        bytes += gn_files_bases_at(job->bases, i)->patch.record.base_length;
+    job->queue_until = gn_time_add(gn_os_clock_now(), STALL_TIMEOUT + bytes / MIRROR_BYTES_PER_US);
     gn_files_part_publish(job->part);
     schedule_patch(job, STAGE_PIECES);
     release_files(job);
@@ -580,8 +587,9 @@ static bool is_stalled(const struct gn_files_patch_job *job, gn_time_us now)
     const gn_time_us timeout = STALL_TIMEOUT + STALL_ROUND_TRIPS * gn_files_providers_rtt(job->providers);
     const gn_time_us waited = gn_time_sub(now, job->progress_at);
     const bool is_queued = waited < GN_FILES_PROVIDERS_PATIENCE && gn_time_sub(now, job->queued_at) < timeout;
-    return waited >= timeout &&
-           (job->has_mirror || !(is_queued || gn_files_providers_may_deliver(job->providers, waited)));
+    const bool may_wait = job->has_mirror ? is_queued && now < job->queue_until
+                                          : is_queued || gn_files_providers_may_deliver(job->providers, waited);
+    return waited >= timeout && !may_wait;
 }
 
 void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn_time_us now)
