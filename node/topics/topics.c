@@ -698,9 +698,16 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
 }
 
 enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data, bool is_prompt,
-                                       size_t following, const struct gn_gossip_packer *packer)
+                                       size_t following)
 {
     return publish_data(s->topics, s->topic, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST, following,
+                        NULL);
+}
+
+enum gn_err gn_topics_publish_packed(struct gn_topics_subscription *s, struct gn_slice record, bool is_prompt,
+                                     const struct gn_gossip_packer *packer)
+{
+    return publish_data(s->topics, s->topic, record, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST, 0,
                         packer);
 }
 

@@ -115,11 +115,12 @@ void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact
  */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
 /* Works like gn_topics_publish, and counts and flushes the message even if the subscribed topic has no name. With
- * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. Unless
- * `packer` is NULL, `data` is a record for gn_gossip_step_packed. */
+ * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. */
 GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data,
-                                                     bool is_prompt, size_t following,
-                                                     const struct gn_gossip_packer *packer);
+                                                     bool is_prompt, size_t following);
+/* Works like gn_topics_publish_for_user, but takes a record for gn_gossip_step_packed. */
+GN_MUST_CHECK enum gn_err gn_topics_publish_packed(struct gn_topics_subscription *s, struct gn_slice record,
+                                                   bool is_prompt, const struct gn_gossip_packer *packer);
 /* Returns true if the stream to a neighbour in the subscribed topic is full, but makes progress. */
 bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s);
 /* Returns true if a neighbour is so far behind that it can make a publisher wait. */

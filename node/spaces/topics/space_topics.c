@@ -337,7 +337,7 @@ static enum gn_err send_record(struct gn_space_topics *t, const struct waiting_m
     struct gn_gossip_packer packer;
     gn_envelope_packer(&packer, &t->permit, t->published + 1U, current_topic_key(t));
     const struct gn_slice record = gn_envelope_record(buffer, m->req.topic, m->req.data);
-    const enum gn_err err = gn_topics_publish_for_user(t->gossip, record, skips_wait(m), 0, &packer);
+    const enum gn_err err = gn_topics_publish_packed(t->gossip, record, skips_wait(m), &packer);
     sodium_memzero(&packer, sizeof packer);
     return err;
 }
@@ -354,7 +354,7 @@ static enum gn_err send_parts(struct gn_space_topics *t, const struct waiting_me
     do {
         e.data = gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
         const struct gn_slice sealed = gn_envelope_seal(buffer, &e, current_topic_key(t), t->env->rng);
-        err = gn_topics_publish_for_user(t->gossip, sealed, e.offset > 0 || skips_wait(m), following, NULL);
+        err = gn_topics_publish_for_user(t->gossip, sealed, e.offset > 0 || skips_wait(m), following);
         e.offset += GN_API_SPACE_MESSAGE_MAX;
     } while (!err && following-- > 0);
     return err;
