@@ -32,7 +32,10 @@ def read_until(client: socket.socket, end: bytes) -> bytes:
 
 def receive(client: socket.socket, messages: int) -> None:
     while messages > 0:
-        data = client.recv(1 << 20)
+        try:
+            data = client.recv(1 << 20)
+        except TimeoutError:
+            raise TimeoutError(f"the subscriber of {client.getpeername()} still lacks {messages} messages") from None
         check(data, "a server has closed a subscription")
         messages -= data.count(MARK)
 

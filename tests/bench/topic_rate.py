@@ -116,7 +116,8 @@ def compare(count: int, rounds: int) -> None:
         time.sleep(10)  # The nodes choose their neighbours.
         for publishers in [1, 3] * rounds:
             measure_commands(results, ours, rivals["nats"], publishers)
-        for cluster in clusters.values():
+        for system, cluster in clusters.items():
+            print(f"warming up {system} on {count} nodes", file=sys.stderr)
             cluster.burst(PAYLOAD, WARMING_MESSAGES, 1)
         for _ in range(rounds):
             for system, cluster in clusters.items():
