@@ -28,7 +28,9 @@ from libbrokers import MARK, Cluster, HttpCluster, NatsCluster, start  # noqa: E
 from libswarm import PROGRAM, Swarm, check  # noqa: E402
 
 MESSAGES, ROUNDS = 15000, 3
-WARMING_MESSAGES = 66000  # This many messages in each of the two topics fill a node's budget of 32 MiB.
+# This many bursts in each of the two topics fill a node's budget of 32 MiB. One burst of that size would exceed the topic's part of
+# the budget, and could lose messages (docs/reference/topics.md).
+WARMING_BURSTS = 5
 AWAITED_MESSAGES, SINGLE_SECONDS = 3000, 2
 PAYLOAD = b"x" * 255 + MARK
 JSON_PAYLOAD = (b"{" + b"".join(b'"field%02d":"value %03d",' % (i, i) for i in range(10)) + b'"end":"').ljust(253, b"x") + MARK + b'"}'
@@ -118,7 +120,8 @@ def compare(count: int, rounds: int) -> None:
             measure_commands(results, ours, rivals["nats"], publishers)
         for system, cluster in clusters.items():
             print(f"warming up {system} on {count} nodes", file=sys.stderr)
-            cluster.burst(PAYLOAD, WARMING_MESSAGES, 1)
+            for _ in range(WARMING_BURSTS):
+                cluster.burst(PAYLOAD, MESSAGES, 1)
         for _ in range(rounds):
             for system, cluster in clusters.items():
                 measure_raw_clients(results, system, cluster)
