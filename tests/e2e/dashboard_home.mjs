@@ -29,6 +29,8 @@ await page.goBack();
 const replaced = swarm("exec", "2", "id").slice(0, 52), names = await page.evaluateHandle(() => import("/ui/names.js"));
 swarm("churn", "--protect", "2");
 await page.waitForFunction(([{ nameOf }, id]) => nameOf(id) === "former node 2", [names, replaced]);
+// The page shows a change after 30 ms, and timers of equal length fire in order. Until then, the link below is that of the former node.
+await page.evaluate(() => new Promise((resolve) => { setTimeout(resolve, 30); }));
 await link(region("Peers"), "node 2").waitFor();
 assert.equal(await region("Peers").locator("li[data-status=ok]", { hasText: "former" }).count(), 0);
 assert.doesNotMatch(await region("Peers").locator("li").first().textContent(), /former/);
