@@ -274,7 +274,11 @@ static bool measure_until_closed(void *data)
 static struct iterations measure_session(const uint8_t *record, size_t len, size_t count)
 {
     open_stream(&readers[0], false);
-    send_frame(&readers[0], RANGES, repeat(record, len, count));
+    while (count > 0) {
+        const size_t bytes = repeat(record, len, count);
+        send_frame(&readers[0], RANGES, bytes);
+        count -= bytes / len;
+    }
     send_last_frames(&readers[0]);
     struct iterations it = {.last_ns = thread_cpu_ns()};
     assert_true(world_run_until(&sw.w, measure_until_closed, &it));
@@ -282,10 +286,14 @@ static struct iterations measure_session(const uint8_t *record, size_t len, size
     return it;
 }
 
-/* Checks that the session completes, and that no iteration of the event loop does a large part of its work. */
+/* Checks that the session completes, and that no iteration of the event loop does a large part of its work. A turn
+ * lasts 10 ms on any processor, and one iteration can have several turns, so a fast processor gets more records. */
 static void expect_many_iterations(const uint8_t *record, size_t len, size_t count)
 {
-    const struct iterations it = measure_session(record, len, count);
+    const uint64_t work_ns = 400000000U;
+    struct iterations it = measure_session(record, len, count);
+    if (it.total_ns < work_ns)
+        it = measure_session(record, len, (size_t)(count * work_ns / it.total_ns));
     assert_in_range(it.longest_ns, 0, it.total_ns / 3U);
 }
 
