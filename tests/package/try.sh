@@ -26,7 +26,9 @@ step "a package of the earlier release is upgraded under a node with a running d
 dpkg-deb -R ghostnet_*.deb /tmp/old
 install -m 755 old /tmp/old/usr/bin/ghostnet
 rm -r /tmp/old/etc /tmp/old/DEBIAN/conffiles /tmp/old/DEBIAN/md5sums
-sed -i 's/^Version: .*/Version: 0.1.0~old/; s/^Depends: /Depends: libinih1, /' /tmp/old/DEBIAN/control # it read its settings with that
+# The old program links these libraries too. Their names differ between Debian 12 and Debian 13.
+libraries='libinih1, libngtcp2-crypto-gnutls2 | libngtcp2-crypto-gnutls8, libnghttp3-3 | libnghttp3-9'
+sed -i "s/^Version: .*/Version: 0.1.0~old/; s/^Depends: /Depends: $libraries, /" /tmp/old/DEBIAN/control
 quietly dpkg-deb -b /tmp/old /tmp/ghostnet-old.deb
 get /tmp/ghostnet-old.deb python3 iproute2 util-linux
 cmp -s old /usr/bin/ghostnet || fail "the old program is not installed"
