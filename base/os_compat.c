@@ -8,6 +8,9 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#ifdef __FreeBSD__
+#include <sys/procctl.h>
+#endif
 
 #define ENTROPY_MAX 256U /* The largest request that getentropy accepts. */
 
@@ -84,6 +87,25 @@ int gn_os_compat_eventfd_read(int fd, eventfd_t *count)
 int gn_os_compat_eventfd_write(int fd)
 {
     return write(fd, "", 1) == 1 || errno == EAGAIN ? 0 : -1; /* A full FIFO is readable already. */
+}
+
+int gn_os_compat_parent_death_signal(int number)
+{
+#ifdef __FreeBSD__
+    return procctl(P_PID, 0, PROC_PDEATHSIG_CTL, &number);
+#else
+    (void)number;
+    return gn_os_compat_fail(ENOSYS);
+#endif
+}
+
+int gn_os_compat_pipe_cloexec(int fds[2])
+{
+    if (pipe(fds) != 0)
+        return -1;
+    (void)fcntl(fds[0], F_SETFD, FD_CLOEXEC);
+    (void)fcntl(fds[1], F_SETFD, FD_CLOEXEC);
+    return 0;
 }
 
 #endif

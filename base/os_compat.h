@@ -49,6 +49,7 @@
 
 #include <sched.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 
 /* Returns the number of processors that this process may use. */
@@ -101,6 +102,12 @@ const void *gn_os_compat_memrchr(const void *bytes, int byte, size_t len);
 #define getrandom(out, len, flags) gn_os_compat_getrandom(out, len)
 #define explicit_bzero(bytes, len) gn_os_compat_explicit_bzero(bytes, len)
 #define memrchr(bytes, byte, len) gn_os_compat_memrchr(bytes, byte, len)
+
+/* Requests a signal for when the parent exits. Fails with ENOSYS on systems other than FreeBSD. */
+int gn_os_compat_parent_death_signal(int number);
+int gn_os_compat_pipe_cloexec(int fds[2]);
+#define prctl(set_pdeathsig, number) gn_os_compat_parent_death_signal(number)
+#define pipe2(fds, flags) gn_os_compat_pipe_cloexec(fds)
 
 /* The replacement for an eventfd is an unlinked FIFO that is open for reading and writing. It never blocks, and it
  * does not count: a read reports 1 after any number of writes. */

@@ -28,6 +28,10 @@ int main(int argc, char **argv)
     if (argc == 4 && strcmp(argv[1], "--shared-peer") == 0)
         return gn_cli_shared_peer_run(argv[2], argv[3]);
     gn_cli_table_init(&table, gn_cli_sim_commands);
+    if (argc > 2 && strcmp(argv[1], "--json-errors") == 0) { /* The node starts its children with this argument. */
+        gn_cli_print_errors_as_json();
+        return gn_cli_main(argc - 1, argv + 1, table.commands, GN_COMMIT);
+    }
     if (!implies_run(argc, argv))
         return gn_cli_main(argc, argv, table.commands, GN_COMMIT);
     char words[][16] = {"ghostnet", "run", "--no-mdns", "--no-portmap"};

@@ -13,9 +13,6 @@ void gn_os_exec_self(char *const *argv)
 #include <errno.h>
 #include <fcntl.h>
 #include <uv.h>
-#ifdef __FreeBSD__
-#include <sys/procctl.h>
-#endif
 
 static volatile sig_atomic_t signal_fd = -1; /* The descriptor to which forward_signal writes. */
 
@@ -63,25 +60,6 @@ int gn_os_compat_accept_signal(const sigset_t *set)
         if (sigismember(set, number) == 1 && sigismember(&pending, number) == 1)
             return sigwait(set, &accepted) == 0 ? accepted : -1;
     return gn_os_compat_fail(EAGAIN);
-}
-
-int gn_os_compat_parent_death_signal(int number)
-{
-#ifdef __FreeBSD__
-    return procctl(P_PID, 0, PROC_PDEATHSIG_CTL, &number);
-#else
-    (void)number;
-    return gn_os_compat_fail(ENOSYS);
-#endif
-}
-
-int gn_os_compat_pipe_cloexec(int fds[2])
-{
-    if (pipe(fds) != 0)
-        return -1;
-    (void)fcntl(fds[0], F_SETFD, FD_CLOEXEC);
-    (void)fcntl(fds[1], F_SETFD, FD_CLOEXEC);
-    return 0;
 }
 
 #endif

@@ -21,7 +21,6 @@ void gn_os_exec_self(char *const *argv);
 
 #if GN_LINUX
 
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 
 #else
@@ -33,13 +32,8 @@ struct signalfd_siginfo {
 int gn_os_compat_signalfd(const sigset_t *set);
 /* Accepts one pending signal of `set` and returns its number. Returns -1 if no such signal is pending. */
 int gn_os_compat_accept_signal(const sigset_t *set);
-/* Requests a signal for when the parent exits. Fails with ENOSYS on systems other than FreeBSD. */
-int gn_os_compat_parent_death_signal(int number);
-int gn_os_compat_pipe_cloexec(int fds[2]);
 #define signalfd(fd, set, flags) gn_os_compat_signalfd(set)
 #define sigtimedwait(set, info, zero_timeout) gn_os_compat_accept_signal(set)
-#define prctl(set_pdeathsig, number) gn_os_compat_parent_death_signal(number)
-#define pipe2(fds, flags) gn_os_compat_pipe_cloexec(fds)
 
 #endif
 

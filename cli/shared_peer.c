@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_child.h"
 #include "base/os_clock.h"
 #include "base/os_compat_file.h"
 #include "cli/args/cli.h"
@@ -86,24 +87,38 @@ static bool wait_for_last_user(struct shared_files *f)
     return !has_lost_folder(f);
 }
 
-int gn_cli_shared_peer_run(const char *data_dir, const char *gate_number)
-{
+struct shared_node {
     struct shared_files files;
-    /* The node must not be a child of its first user, which may wait for all of its children. */
-    const pid_t node = open_shared_files(&files, data_dir) ? fork() : -1;
-    if (node < 0)
-        (void)dprintf(STDIN_FILENO, "SYSTEM cannot start the shared node in %s: %s", data_dir, strerror(errno));
-    if (node != 0)
-        return node < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
-    struct gn_peer *peer = gn_cli_child_peer_open(data_dir);
+    const char *data_dir;
+    int gate; /* The descriptor through which the first user holds the gate. */
+};
+
+static int run_shared_node(void *data)
+{
+    struct shared_node *n = data;
+    struct gn_peer *peer = gn_cli_child_peer_open(n->data_dir);
     if (!peer) {
-        (void)!ftruncate(files.node, 0);
+        (void)!ftruncate(n->files.node, 0);
         return EXIT_FAILURE;
     }
-    (void)close((int)strtol(gate_number, NULL, 10));
-    if (!wait_for_last_user(&files))
-        _exit(EXIT_FAILURE); /* A clean stop would delete the socket of the path's new node. */
+    (void)close(n->gate);
+    if (!wait_for_last_user(&n->files))
+        return EXIT_FAILURE; /* A clean stop would delete the socket of the path's new node. */
     return gn_peer_close(peer) ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+int gn_cli_shared_peer_run(const char *data_dir, const char *gate_number)
+{
+    struct shared_node node = {.data_dir = data_dir, .gate = (int)strtol(gate_number, NULL, 10)};
+    /* The node must not be a child of its first user, which may wait for all of its children. */
+    const struct gn_os_child_config config = {.run = run_shared_node, .data = &node, .outlives_parent = true};
+    struct gn_os_child *child = NULL;
+    if (!open_shared_files(&node.files, data_dir) || gn_os_child_start(&child, &config)) {
+        (void)dprintf(STDIN_FILENO, "SYSTEM cannot start the shared node in %s: %s", data_dir, strerror(errno));
+        return EXIT_FAILURE;
+    }
+    gn_os_child_detach(child);
+    return EXIT_SUCCESS;
 }
 
 bool gn_cli_shared_peer_is_running(const char *data_dir)

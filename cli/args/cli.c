@@ -10,8 +10,11 @@
 
 #include "base/check.h"
 #include "base/name.h"
+#include "rpc/json/json.h"
 
 #define MESSAGE_MAX (4U * PATH_MAX) /* A message can quote several paths. A longer message is truncated. */
+/* This setting is in the environment, because gn_cli_fail has no argument that could hold it. */
+#define JSON_ERRORS_VARIABLE "GHOSTNET_CHILD_JSON_ERRORS"
 
 const struct gn_cli_option gn_cli_globals[] = {
     {"data-dir", 0, "DIR",
@@ -36,11 +39,30 @@ __attribute__((format(printf, 2, 0))) static void print_message(const char *pref
     (void)fprintf(stderr, "%s%s\n", prefix, text);
 }
 
+void gn_cli_print_errors_as_json(void)
+{
+    (void)setenv(JSON_ERRORS_VARIABLE, "1", 1);
+}
+
+__attribute__((format(printf, 1, 0))) static void print_json_error(const char *format, va_list args)
+{
+    char text[MESSAGE_MAX];
+    (void)vsnprintf(text, sizeof text, format, args);
+    gn_name_mask(text, true);
+    json_auto_t *report = json_pack("{s:o}", "error", gn_json_text(text));
+    if (report && json_dumpf(report, stdout, JSON_COMPACT) == 0)
+        (void)putchar('\n');
+    (void)fflush(stdout);
+}
+
 int gn_cli_fail(int code, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    print_message("ghostnet: ", format, args);
+    if (getenv(JSON_ERRORS_VARIABLE))
+        print_json_error(format, args);
+    else
+        print_message("ghostnet: ", format, args);
     va_end(args);
     return code;
 }

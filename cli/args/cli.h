@@ -90,6 +90,9 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, co
 const char *gn_cli_value(const struct gn_cli *cli, const char *name);
 /* Prints "ghostnet: " and the formatted error as one line to stderr, and returns `code`. */
 __attribute__((format(printf, 2, 3))) int gn_cli_fail(int code, const char *format, ...);
+/* Makes gn_cli_fail print {"error": TEXT} to stdout instead, for the rest of this process. A child process calls this
+ * function, so that its parent need not recognize the errors among the messages for people. */
+void gn_cli_print_errors_as_json(void);
 /* Prints an informational line to stderr, unless --quiet was given. */
 __attribute__((format(printf, 2, 3))) void gn_cli_say(const struct gn_cli *cli, const char *format, ...);
 __attribute__((format(printf, 2, 0))) void gn_cli_vsay(const struct gn_cli *cli, const char *format, va_list args);

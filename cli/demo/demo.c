@@ -306,7 +306,7 @@ static enum gn_err on_progress(void *data, struct gn_slice line)
     /* Progress is reported every 100 ms, so a small transfer may send only one report. */
     bool begun = have > size * 0.05 || (size > 0 && d->file_bytes < FILE_BYTES / 2);
     if (last && d->link && !d->killed && progress && begun && have < size * 0.9 &&
-        d->swarm.nodes[FIRST_FETCHER].process.pid > 0 && d->swarm.nodes[SHARER].process.pid > 0 &&
+        d->swarm.nodes[FIRST_FETCHER].process.child && d->swarm.nodes[SHARER].process.child &&
         d->have_at_kill == UINT64_MAX) {
         gn_swarm_kill(&d->swarm, SHARER);
         d->killed = true;

@@ -1,36 +1,29 @@
-/* cli/demo/process.c - forks a node, and reads the line with which the node reports that it is ready. */
+/* cli/demo/process.c - starts a node, and reads the line with which the node reports that it is ready. */
 #include "cli/demo/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "base/os_clock.h"
 #include "base/os_tree.h"
 
-#define SIGNAL_POLL_MS 50
+#define SIGNAL_POLL GN_MS(50)
 
-static void mask_signals(int how)
+void gn_process_block_signals(void)
 {
     sigset_t set;
     (void)sigemptyset(&set);
     (void)sigaddset(&set, SIGINT);
     (void)sigaddset(&set, SIGTERM);
-    (void)sigprocmask(how, &set, NULL);
-}
-
-void gn_process_block_signals(void)
-{
-    mask_signals(SIG_BLOCK);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
 bool gn_process_interrupted(void)
@@ -52,8 +45,9 @@ void gn_process_exec_self(char *const argv[])
 }
 
 /* Replaces the forked child with `ghostnet run`. */
-static _Noreturn void exec_node(const struct gn_process_config *config, int out)
+static int exec_node(void *launch)
 {
+    const struct gn_process_config *config = launch;
     char log[PATH_MAX], data[PATH_MAX + 16], network[128], bootstrap[2][GN_CONTACT_TEXT_MAX + 16];
     char words[][24] = {"ghostnet", "run", "--listen=127.0.0.1:0", "--no-mdns", "--no-portmap"};
     char *argv[] = {words[0], words[1], data, words[2], words[3], words[4], network, NULL, NULL, NULL};
@@ -61,8 +55,8 @@ static _Noreturn void exec_node(const struct gn_process_config *config, int out)
     /* The log is outside the data folder, because a node rejects a folder that contains unrelated files. */
     (void)snprintf(log, sizeof log, "%s.log", config->dir);
     const int log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (log_fd < 0 || dup2(out, STDOUT_FILENO) < 0 || dup2(log_fd, STDERR_FILENO) < 0 || !config->prepare(config->data))
-        _exit(127);
+    if (log_fd < 0 || dup2(log_fd, STDERR_FILENO) < 0 || (config->prepare && !config->prepare(config->data)))
+        return GN_OS_CHILD_NOT_RUN;
     (void)snprintf(data, sizeof data, "--data-dir=%s", config->dir);
     (void)snprintf(network, sizeof network, "--network=%s", config->network);
     for (size_t i = 0, len = 7; i < 2; i++) {
@@ -71,75 +65,49 @@ static _Noreturn void exec_node(const struct gn_process_config *config, int out)
             argv[len++] = bootstrap[i];
         }
     }
-    mask_signals(SIG_UNBLOCK);
     gn_process_exec_self(argv);
     perror("cannot execute ghostnet");
-    _exit(127);
+    return GN_OS_CHILD_NOT_RUN;
 }
 
 bool gn_process_spawn(struct gn_process *p, const struct gn_process_config *config)
 {
-    uv_file fds[2];
+    struct gn_process_config launch = *config;
+    const struct gn_os_child_config child = {
+        .run = exec_node, .data = &launch, .pipes_stdout = true, .outlives_parent = config->outlives_parent};
 
     *p = (struct gn_process){0};
-    const int failed = uv_pipe(fds, 0, 0);
-    if (failed) {
-        errno = -failed;
+    if (mkdir(config->dir, 0700) != 0 && errno != EEXIST)
         return false;
-    }
-    const pid_t pid = mkdir(config->dir, 0700) == 0 || errno == EEXIST ? fork() : -1;
-    if (pid == 0)
-        exec_node(config, fds[1]);
-    const int error = errno;
-    (void)close(fds[1]);
-    if (pid < 0) {
-        (void)close(fds[0]);
-        errno = error;
-        return false;
-    }
-    p->pid = pid;
-    p->out = fds[0];
-    return true;
+    return gn_os_child_start(&p->child, &child) == GN_OK;
 }
 
 enum gn_err gn_process_await_ready(struct gn_process *p, gn_time_us until)
 {
-    char line[512];
-    size_t len = 0;
+    const char *line;
 
-    while (len < sizeof line - 1 && !memchr(line, '\n', len)) {
+    while (!(line = gn_os_child_next_line(p->child, GN_OS_CHILD_STDOUT))) {
         if (gn_process_interrupted())
             return GN_E_CANCELLED;
-        if (poll(&(struct pollfd){.fd = p->out, .events = POLLIN}, 1, SIGNAL_POLL_MS) <= 0) {
-            if (gn_os_clock_now() >= until)
-                return GN_E_TIMEOUT;
-            continue;
-        }
-        const ssize_t n = read(p->out, line + len, sizeof line - 1 - len);
-        if (n <= 0)
-            return gn_process_interrupted() ? GN_E_CANCELLED : GN_E_CLOSED;
-        len += (size_t)n;
+        if (gn_os_child_fd(p->child, GN_OS_CHILD_STDOUT) < 0)
+            return GN_E_CLOSED;
+        const bool is_silent = gn_os_child_wait(&p->child, 1, -1, gn_os_clock_now() + SIGNAL_POLL) != GN_OK;
+        if (is_silent && gn_os_clock_now() >= until)
+            return GN_E_TIMEOUT;
     }
-    line[len] = '\0';
     return sscanf(line, "ready id=%52s listen=%63s", p->id, p->listen) == 2 ? GN_OK : GN_E_MALFORMED;
 }
 
 void gn_process_release(struct gn_process *p)
 {
-    if (p->out > 0)
-        (void)close(p->out);
-    p->out = 0;
-    p->pid = 0;
+    gn_os_child_detach(p->child);
+    p->child = NULL;
 }
 
 void gn_process_kill(struct gn_process *p)
 {
-    if (p->pid <= 0)
-        return;
-    (void)kill(p->pid, SIGKILL);
-    while (waitpid(p->pid, NULL, 0) < 0 && errno == EINTR) {
-    }
-    gn_process_release(p);
+    gn_os_child_free(p->child);
+    p->child = NULL;
 }
 
 bool gn_process_remove_files(const char *path)

@@ -6,24 +6,24 @@
 #define GN_CLI_DEMO_PROCESS_H
 
 #include <stdbool.h>
-#include <sys/types.h>
 
 #include "base/contact.h"
 #include "base/err.h"
+#include "base/os_child.h"
 #include "base/time.h"
 
 struct gn_process_config {
     const char *dir; /* The node's data folder. The node writes its log to DIR.log. */
     const char *network;
     const char *bootstrap[2]; /* The nodes to join through, as ID@HOST:PORT. NULL and empty strings are skipped. */
-    /* Runs in the child process before the node starts. If it returns false, the child exits. */
+    /* Runs in the child process before the node starts, unless it is NULL. If it returns false, the child exits. */
     bool (*prepare)(const void *data);
     const void *data;
+    bool outlives_parent;
 };
 
 struct gn_process {
-    pid_t pid; /* The node's process id, or 0 if the node is not running. */
-    int out;   /* The read end of the node's stdout, or 0 if it is closed. */
+    struct gn_os_child *child; /* NULL if the node is not running. */
     char id[GN_ID_TEXT_LEN + 1];
     char listen[64];
 };
@@ -38,9 +38,9 @@ bool gn_process_spawn(struct gn_process *p, const struct gn_process_config *conf
 /* Waits until the node has joined its network, and fills p->id and p->listen. Returns GN_E_CLOSED if the node exits,
  * GN_E_TIMEOUT at the time `until`, GN_E_CANCELLED after a signal, or GN_E_MALFORMED for unexpected output. */
 GN_MUST_CHECK enum gn_err gn_process_await_ready(struct gn_process *p, gn_time_us until);
-/* Closes the node's stdout and clears p->pid. The process is not affected. */
+/* Closes the node's stdout and clears p->child. The process is not affected. */
 void gn_process_release(struct gn_process *p);
-/* Kills the node with SIGKILL, waits until it has exited, and releases it. Does nothing if p->pid is 0. */
+/* Kills the node with SIGKILL, waits until it has exited, and releases it. Does nothing if p->child is NULL. */
 void gn_process_kill(struct gn_process *p);
 
 /* Replaces this process with a new instance of the program. Returns only on failure, and then sets errno. */

@@ -36,25 +36,18 @@ enum gn_err gn_swarm_init(struct gn_swarm *s)
     return GN_OK;
 }
 
-/* Makes the kernel kill the node if the demo process dies. `data` points to the demo's process id. */
-static bool die_with_parent(const void *data)
-{
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    return getppid() == *(const pid_t *)data;
-}
-
 static enum gn_err spawn_node(struct gn_swarm *s)
 {
     if (s->len == GN_SWARM_MAX)
         return fail_swarm(s, GN_E_LIMIT, "too many nodes", "");
     struct gn_swarm_node *node = &s->nodes[s->len];
     char dir[sizeof node->dir], first[GN_ID_TEXT_LEN + 80];
-    const pid_t parent = getpid();
     if (snprintf(dir, sizeof dir, "%s/node%zu", s->dir, s->len) >= (int)sizeof dir)
         return fail_swarm(s, GN_E_LIMIT, "cannot start a node", "the path of its folder is too long");
     memcpy(node->dir, dir, sizeof dir);
     (void)snprintf(first, sizeof first, "%s@%s", s->nodes[0].process.id, s->nodes[0].process.listen);
-    const struct gn_process_config config = {dir, "ghostnet-demo", {s->len ? first : NULL}, die_with_parent, &parent};
+    const struct gn_process_config config = {
+        .dir = dir, .network = "ghostnet-demo", .bootstrap = {s->len ? first : NULL}};
     if (!gn_process_spawn(&node->process, &config))
         return fail_swarm(s, gn_err_from_errno(errno), "cannot start a node", strerror(errno));
     s->len++;
@@ -119,38 +112,31 @@ enum gn_err gn_swarm_request(struct gn_swarm *s, size_t node, const struct gn_rp
     return GN_OK;
 }
 
-static void forget_swarm_node(struct gn_swarm_node *node)
+void gn_swarm_kill(struct gn_swarm *s, size_t index)
 {
-    gn_process_release(&node->process);
+    struct gn_swarm_node *node = &s->nodes[index];
+    gn_process_kill(&node->process);
     gn_rpc_client_free(node->client);
     node->client = NULL;
 }
 
-void gn_swarm_kill(struct gn_swarm *s, size_t index)
-{
-    gn_process_kill(&s->nodes[index].process);
-    forget_swarm_node(&s->nodes[index]);
-}
-
 size_t gn_swarm_drain(struct gn_swarm *s, size_t *running, gn_time_us timeout)
 {
-    size_t clean = 0, left = 0;
-    gn_time_us until = gn_os_clock_now() + timeout;
-    for (size_t i = 0; i < s->len; i++)
-        if (s->nodes[i].process.pid > 0 && kill(s->nodes[i].process.pid, SIGTERM) == 0)
-            left++;
-    *running = left;
-    while (left > 0 && gn_os_clock_now() < until) {
-        int status = 0;
-        for (size_t i = 0; i < s->len; i++)
-            if (s->nodes[i].process.pid > 0 &&
-                waitpid(s->nodes[i].process.pid, &status, WNOHANG) == s->nodes[i].process.pid) {
-                clean += WIFEXITED(status) && WEXITSTATUS(status) == 0;
-                forget_swarm_node(&s->nodes[i]);
-                left--;
-            }
-        if (left > 0)
-            (void)poll(NULL, 0, 10);
+    const gn_time_us until = gn_os_clock_now() + timeout;
+    size_t clean = 0;
+    *running = 0;
+    for (size_t i = 0; i < s->len; i++) {
+        if (s->nodes[i].process.child) {
+            gn_os_child_signal(s->nodes[i].process.child, SIGTERM);
+            ++*running;
+        }
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        struct gn_os_child_exit exit;
+        if (s->nodes[i].process.child && gn_os_child_finish(s->nodes[i].process.child, &exit, until) == GN_OK) {
+            clean += exit.code == 0;
+            gn_swarm_kill(s, i);
+        }
     }
     return clean;
 }

@@ -12,8 +12,8 @@
 
 #include "base/units.h"
 #include "cli/os_compat.h"
+#include "cli/sim/children.h"
 #include "cli/sim/cli_sim.h"
-#include "cli/sim/os_children.h"
 #include "rpc/json/json.h"
 
 /* ---- Interrupts ---- */

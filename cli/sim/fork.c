@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "cli/sim/children.h"
 #include "cli/sim/cli_sim.h"
-#include "cli/sim/os_children.h"
 #include "sim/run/action.h"
 
 #define MOMENTS_MAX 100U

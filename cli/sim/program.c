@@ -12,7 +12,7 @@
 
 #define MIB_MAX 16U
 #define FILES_MAX 1000U
-#define HASHES_JSON_MAX 32768U /* A result must fit into GN_CHILDREN_OUT_MAX. */
+#define HASHES_JSON_MAX 32768U /* A result must fit into GN_OS_CHILD_TEXT_MAX. */
 #define ENTRIES_MAX 100000U    /* This limit ends the search in a large home folder, or in a cycle of links. */
 
 /* ---- Paths ---- */

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "cli/sim/os_children.h"
+#include "cli/sim/children.h"
 #include "cli/sim/study_folder.h"
 #include "rpc/json/json.h"
 

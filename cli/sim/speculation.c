@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
-#include "cli/sim/os_children.h"
+#include "cli/sim/children.h"
 
 #define PROGRESS_EVERY GN_MS(200)
 #define VERDICTS_MAX 10000000U

@@ -5,11 +5,11 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/os_child.h"
 #include "base/os_clock.h"
 #include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
@@ -169,35 +169,41 @@ static bool write_job(struct run *r, FILE *file)
     return ok && fflush(file) == 0 && lseek(fileno(file), 0, SEEK_SET) == 0;
 }
 
-/* Returns the stream of events, or NULL with errno set. */
-static FILE *start_world(struct run *r, pid_t *pid, const char *path)
+struct world_launch {
+    const char *path;
+    int job; /* The descriptor of the file with the job. */
+};
+
+static int exec_world(void *data)
+{
+    const struct world_launch *launch = data;
+    const int inherited = fcntl(launch->job, F_DUPFD, STDERR_FILENO + 1);
+    char number[16];
+
+    (void)snprintf(number, sizeof number, "%d", inherited);
+    if (inherited >= 0) {
+        gn_os_child_exec(launch->path, (const char *const[]){launch->path, "--job", number, NULL});
+    }
+    return GN_EXIT_FAILED;
+}
+
+/* Returns the stream of events, or NULL with errno set. The caller frees *world in both cases. */
+static FILE *start_world(struct run *r, struct gn_os_child **world, const char *path)
 {
     FILE *job = tmpfile(), *events = NULL;
-    int ends[2];
-    sigset_t none;
 
-    if (job && write_job(r, job) && pipe2(ends, O_CLOEXEC) == 0) {
-        *pid = fork();
-        if (*pid == 0) {
-            char number[16];
-            const int fd = fcntl(fileno(job), F_DUPFD, STDERR_FILENO + 1);
-            (void)snprintf(number, sizeof number, "%d", fd);
-            (void)sigemptyset(&none);
-            (void)sigprocmask(SIG_SETMASK, &none, NULL);
-            if (fd >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0) {
-                (void)execl(path, path, "--job", number, (char *)NULL);
-            }
-            _exit(GN_EXIT_FAILED);
-        }
-        (void)close(ends[1]);
-        events = *pid > 0 ? fdopen(ends[0], "r") : NULL;
-        if (!events) {
-            (void)close(ends[0]);
-        }
+    if (!job) {
+        return NULL;
     }
-    if (job) {
-        (void)fclose(job);
+    struct world_launch launch = {.path = path, .job = fileno(job)};
+    /* The process must outlive a killed command, in order to remove the folders of its machines. */
+    const struct gn_os_child_config config = {
+        .run = exec_world, .data = &launch, .pipes_stdout = true, .outlives_parent = true};
+    if (write_job(r, job) && gn_os_child_start(world, &config) == GN_OK) {
+        events = fdopen(fcntl(gn_os_child_fd(*world, GN_OS_CHILD_STDOUT), F_DUPFD_CLOEXEC, 0), "r");
+        gn_os_child_close(*world, GN_OS_CHILD_STDOUT);
     }
+    (void)fclose(job);
     return events;
 }
 
@@ -339,7 +345,8 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
                           : threads && strcmp(threads, "1") != 0 ? "threads"
                                                                  : NULL;
     char path[PATH_MAX];
-    pid_t pid = -1;
+    struct gn_os_child *world = NULL;
+    struct gn_os_child_exit exit;
 
     if (refused) {
         return gn_cli_fail(GN_EXIT_USAGE, "--%s does not apply to whole nodes", refused);
@@ -351,9 +358,11 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
     }
     r.job.keeps_folders = cli && gn_cli_value(cli, "keep-folders");
     gn_cli_sim_hold_interrupts();
-    FILE *events = start_world(&r, &pid, path);
+    FILE *events = start_world(&r, &world, path);
     if (!events) {
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot start %s: %s", path, strerror(errno));
+        const int error = errno;
+        gn_os_child_free(world);
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot start %s: %s", path, strerror(error));
     }
     if (options->recorder) {
         gn_timeline_init(&r.timeline, &r.job.head);
@@ -362,7 +371,8 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
     out->program_hashes = cli && gn_program_is_copy(r.job.head.workload.program) ? json_object() : NULL;
     int code = read_events(&r, events, tick, ctx);
     (void)fclose(events);
-    (void)waitpid(pid, NULL, 0);
+    (void)!gn_os_child_finish(world, &exit, GN_TIME_NEVER);
+    gn_os_child_free(world);
     out->took = code < 0 ? gn_os_clock_now() - began + 1U : 0;
     return code;
 }

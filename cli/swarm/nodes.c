@@ -190,7 +190,12 @@ static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *s
     for (unsigned i = 0; i < count && !code; i++) {
         char dir[GN_SWARM_FOLDER_PATH_MAX];
         const struct swarm_member member = {f, sides, nodes[i], getpid()};
-        const struct gn_process_config config = {dir, f->record.network, {contact, beyond_cut}, detach_member, &member};
+        const struct gn_process_config config = {.dir = dir,
+                                                 .network = f->record.network,
+                                                 .bootstrap = {contact, beyond_cut},
+                                                 .prepare = detach_member,
+                                                 .data = &member,
+                                                 .outlives_parent = true};
         gn_swarm_folder_path(dir, f, nodes[i], "");
         if (!gn_process_spawn(&batch[i], &config))
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot start node %u: %s", nodes[i],

@@ -5,8 +5,6 @@
 #include "base/err.h"
 #include "node/loop/loop.h"
 
-#define GN_CHILD_LINE_MAX 8192U /* Buffer size for a line. A longer line is truncated. */
-
 struct gn_child;
 
 struct gn_child_events {
@@ -20,7 +18,7 @@ struct gn_child_events {
 
 /* Runs args[0] with the arguments `args`, which end with NULL. The process sees the end of its stdin if this process
  * dies. Returns the error of the system if the program cannot be started. */
-GN_MUST_CHECK enum gn_err gn_child_start(struct gn_child **out, uv_loop_t *loop, char **args,
+GN_MUST_CHECK enum gn_err gn_child_start(struct gn_child **out, uv_loop_t *loop, const char *const *args,
                                          const struct gn_child_events *events);
 /* Writes a short line to the stdin of the process. Returns GN_E_CLOSED if the process does not read it. */
 GN_MUST_CHECK enum gn_err gn_child_write_line(struct gn_child *c, const char *text);

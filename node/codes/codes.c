@@ -15,7 +15,6 @@
 #define TEXT_MAX 1024U /* Buffer size for a message, a question or an error. */
 #define OPTION_MAX 320U
 #define QUESTION_TIMEOUT GN_MINUTES(10)
-#define ERROR_PREFIX "ghostnet: "
 #define STATUS_INTERRUPTED 130
 
 struct exchange {
@@ -89,6 +88,8 @@ static void apply_report(struct exchange *e, const json_t *report)
     const char *question = json_string_value(json_object_get(report, "question"));
     const json_t *peer = json_object_get(report, "id");
     copy_field(e->code, sizeof e->code, report, "code");
+    if (!e->error[0]) /* The first error names the cause. */
+        copy_field(e->error, sizeof e->error, report, "error");
     copy_field(e->stage, sizeof e->stage, report, "stage");
     if (json_object_get(report, "stage")) {
         e->view.done = (uint64_t)json_integer_value(json_object_get(report, "done"));
@@ -103,15 +104,13 @@ static void apply_report(struct exchange *e, const json_t *report)
 static void on_exchange_line(void *owner, const char *text, bool is_stderr)
 {
     struct exchange *e = owner;
-    if (!is_stderr) {
-        json_t *report = json_loads(text, 0, NULL);
-        apply_report(e, report);
-        json_decref(report);
-    } else if (strncmp(text, ERROR_PREFIX, strlen(ERROR_PREFIX)) != 0) {
+    if (is_stderr) {
         add_message(e, text);
-    } else if (!e->error[0]) {
-        (void)snprintf(e->error, sizeof e->error, "%s", text + strlen(ERROR_PREFIX));
+        return;
     }
+    json_t *report = json_loads(text, 0, NULL);
+    apply_report(e, report);
+    json_decref(report);
 }
 
 static void on_exchange_ended(void *owner, int status)
@@ -231,22 +230,22 @@ static struct exchange *new_exchange(struct gn_codes *all, const struct gn_api_c
 static enum gn_err spawn_command(struct exchange *e, const struct gn_api_code_start *req)
 {
     static const char *const commands[] = {"send", "receive", "pair"};
-    char program[PATH_MAX], command[8], data_dir[PATH_MAX + 16U], name[OPTION_MAX], via[OPTION_MAX];
-    char supervised[] = "--supervised", join[] = "--join", internet[] = "--internet", output[] = "--output";
-    char *args[GN_API_CODE_PATHS_MAX + 10U] = {program, command, supervised, data_dir};
-    size_t len = 4;
-    (void)snprintf(program, sizeof program, "%s", e->all->program);
-    (void)snprintf(command, sizeof command, "%s", commands[req->action]);
+    char data_dir[PATH_MAX + 16U], name[OPTION_MAX], via[OPTION_MAX];
+    const char *args[GN_API_CODE_PATHS_MAX + 10U] = {e->all->program, "--json-errors", commands[req->action],
+                                                     "--supervised", data_dir};
+    size_t len = 5;
     (void)snprintf(data_dir, sizeof data_dir, "--data-dir=%s", e->all->data_dir);
     if (req->name && snprintf(name, sizeof name, "--name=%s", req->name) > 0)
         args[len++] = name;
     if (req->via && snprintf(via, sizeof via, "--via=%s", req->via) > 0)
         args[len++] = via;
     if (req->internet && !req->code)
-        args[len++] = internet;
+        args[len++] = "--internet";
     if (req->code)
-        args[len++] = req->action == GN_API_CODE_PAIR ? join : output;
-    memcpy(args + len, e->paths, e->view.paths_len * sizeof *args);
+        args[len++] = req->action == GN_API_CODE_PAIR ? "--join" : "--output";
+    for (size_t i = 0; i < e->view.paths_len; i++)
+        args[len++] = e->paths[i];
+    GN_CHECK(len < GN_ARRAY_LEN(args));
     return gn_child_start(&e->child, e->all->group.loop, args,
                           &(struct gn_child_events){.line = on_exchange_line, .ended = on_exchange_ended, .owner = e});
 }

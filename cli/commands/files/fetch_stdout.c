@@ -11,9 +11,9 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/os_child.h"
 #include "base/os_clock.h"
 #include "cli/commands/files/transfer.h"
 #include "cli/term/progress.h"
@@ -44,9 +44,8 @@ struct piped {
     struct gn_rpc_target target;
     uint64_t size; /* The expected size for the progress bar, or 0. */
     uint64_t written;
-    uint64_t transfer; /* The id of the transfer that this command has started, or 0. */
-    pid_t cleaner;     /* The cleaning process, or 0 if there is none. */
-    int notes;         /* The pipe to that process. */
+    uint64_t transfer;           /* The id of the transfer that this command has started, or 0. */
+    struct gn_os_child *cleaner; /* The cleaning process, or NULL if there is none. */
     gn_time_us deadline;
     /* A truncated link may name a folder, so the first bytes are held back until they show that the content is not a
      * manifest. */
@@ -149,7 +148,7 @@ static void notify_cleaner(const struct piped *p, uint64_t transfer)
     note.transfer = transfer;
     memcpy(note.content, p->content, sizeof note.content);
     if (p->cleaner)
-        (void)!write(p->notes, &note, sizeof note);
+        (void)!gn_os_child_write(p->cleaner, &note, sizeof note);
 }
 
 static int start_transfer(struct piped *p)
@@ -252,14 +251,15 @@ static void remove_copy(struct piped *p, bool complete)
 }
 
 /* Waits until the command has ended, and removes the copy that it has left. */
-static void run_cleaner(struct piped *p, int notes)
+static int run_cleaner(void *data)
 {
+    struct piped *p = data;
     struct copy_note note, last = {0};
     (void)setsid();
     (void)signal(SIGTERM, SIG_IGN);
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        (void)dup2(notes, fd); /* The consumer must see end of file when the command ends. */
-    while (read(notes, &note, sizeof note) == (ssize_t)sizeof note)
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+        (void)dup2(STDIN_FILENO, fd); /* The consumer must see end of file when the command ends. */
+    while (read(STDIN_FILENO, &note, sizeof note) == (ssize_t)sizeof note)
         last = note;
     p->transfer = last.transfer;
     memcpy(p->content, last.content, sizeof p->content);
@@ -267,35 +267,27 @@ static void run_cleaner(struct piped *p, int notes)
     if (p->transfer && gn_cli_request(p->cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"},
                                       CALL_TIMEOUT, NULL, NULL) == GN_EXIT_DONE)
         remove_copy(p, false);
+    return GN_EXIT_DONE;
 }
 
 /* A signal handler could not do this work, because the command is often blocked in a write. If the process cannot be
  * started, the command works without it. A temporary node needs no such process. */
 static void start_cleaner(struct piped *p)
 {
-    int ends[2];
-    if (gn_cli_value(p->cli, "standalone") || pipe(ends) != 0)
-        return;
-    const pid_t pid = fork();
-    if (pid == 0) {
-        (void)close(ends[1]);
-        run_cleaner(p, ends[0]);
-        _exit(0);
-    }
-    (void)close(ends[0]);
-    if (pid < 0)
-        (void)close(ends[1]);
-    p->cleaner = pid < 0 ? 0 : pid;
-    p->notes = ends[1];
+    const struct gn_os_child_config config = {
+        .run = run_cleaner, .data = p, .pipes_stdin = true, .outlives_parent = true};
+    if (!gn_cli_value(p->cli, "standalone"))
+        (void)!gn_os_child_start(&p->cleaner, &config);
 }
 
 static void stop_cleaner(const struct piped *p)
 {
+    struct gn_os_child_exit exit;
     if (!p->cleaner)
         return;
     notify_cleaner(p, 0);
-    (void)close(p->notes);
-    (void)waitpid(p->cleaner, NULL, 0);
+    (void)!gn_os_child_finish(p->cleaner, &exit, GN_TIME_NEVER);
+    gn_os_child_free(p->cleaner);
 }
 
 /* ---- the command ---- */

@@ -6,15 +6,16 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/os_child.h"
 #include "base/os_file.h"
 #include "base/utf8.h"
 #include "cli/commands/common/cmd.h"
-#include "cli/commands/node/os_tool.h"
 #include "node/system/os_datadir.h"
 #include "rpc/routes/asset.h"
 
 #define UNIT "ghostnet.service"
 #define UNIT_MAX 65536U
+#define TOOL_OUTPUT_MAX 1024U
 #define MARK "# 'ghostnet autostart' replaces this file. Change it with 'systemctl --user edit ghostnet'.\n"
 #define PLACEHOLDER "@CMAKE_INSTALL_FULL_BINDIR@/ghostnet"
 #define SYSTEMCTL(out, ...) run_tool(out, (const char *const[]){"systemctl", "--user", __VA_ARGS__, NULL})
@@ -34,10 +35,27 @@ struct autostart {
 
 /* ---- systemd ---- */
 
-static int run_tool(char out[GN_TOOL_OUTPUT_MAX], const char *const *argv)
+/* Fills `out` with the start of the tool's stdout after a success, and otherwise with the reason for the failure. */
+static bool tool_succeeds(char out[TOOL_OUTPUT_MAX], const char *const *argv)
 {
-    char shown[GN_TOOL_OUTPUT_MAX];
-    if (gn_os_tool_run(out, argv))
+    const struct gn_os_child_config config = {.argv = argv, .pipes_stdout = true, .pipes_stderr = true};
+    struct gn_os_child *tool = NULL;
+    struct gn_os_child_exit exit;
+    if (gn_os_child_start(&tool, &config)) {
+        (void)snprintf(out, TOOL_OUTPUT_MAX, "%s", strerror(errno));
+        return false;
+    }
+    const bool succeeds = gn_os_child_finish(tool, &exit, GN_TIME_NEVER) == GN_OK && exit.code == 0;
+    (void)snprintf(out, TOOL_OUTPUT_MAX, "%s",
+                   gn_os_child_text(tool, succeeds ? GN_OS_CHILD_STDOUT : GN_OS_CHILD_STDERR));
+    gn_os_child_free(tool);
+    return succeeds;
+}
+
+static int run_tool(char out[TOOL_OUTPUT_MAX], const char *const *argv)
+{
+    char shown[TOOL_OUTPUT_MAX];
+    if (tool_succeeds(out, argv))
         return GN_EXIT_DONE;
     out[strcspn(out, "\n")] = '\0';
     gn_cli_sanitize(shown, sizeof shown, out);
@@ -46,7 +64,7 @@ static int run_tool(char out[GN_TOOL_OUTPUT_MAX], const char *const *argv)
 
 static int read_state(struct autostart *a)
 {
-    char out[GN_TOOL_OUTPUT_MAX];
+    char out[TOOL_OUTPUT_MAX];
     if (SYSTEMCTL(out, "show", "--property=UnitFileState,ActiveState", UNIT)) {
         gn_cli_say(
             a->cli,
@@ -56,7 +74,7 @@ static int read_state(struct autostart *a)
     a->is_enabled = strstr(out, "UnitFileState=enabled\n") != NULL;
     a->is_active = strstr(out, "ActiveState=active\n") != NULL;
     a->lingers =
-        gn_os_tool_run(out, (const char *const[]){"loginctl", "show-user", "--property=Linger", a->uid, NULL}) &&
+        tool_succeeds(out, (const char *const[]){"loginctl", "show-user", "--property=Linger", a->uid, NULL}) &&
         strstr(out, "Linger=yes");
     return GN_EXIT_DONE;
 }
@@ -168,7 +186,7 @@ static int write_unit(const struct autostart *a)
 
 static int turn_on(const struct autostart *a)
 {
-    char out[GN_TOOL_OUTPUT_MAX];
+    char out[TOOL_OUTPUT_MAX];
     const bool wants_boot = gn_cli_value(a->cli, "boot") != NULL;
     if (wants_boot && !a->lingers && run_tool(out, (const char *const[]){"loginctl", "enable-linger", a->uid, NULL}))
         return gn_cli_fail(GN_EXIT_REFUSED,
@@ -193,7 +211,7 @@ static int turn_on(const struct autostart *a)
 
 static int turn_off(const struct autostart *a)
 {
-    char out[GN_TOOL_OUTPUT_MAX];
+    char out[TOOL_OUTPUT_MAX];
     const int code =
         a->is_generated || a->is_enabled || a->is_active ? SYSTEMCTL(out, "disable", "--now", UNIT) : GN_EXIT_DONE;
     if (code || !a->is_generated)
@@ -206,8 +224,8 @@ static int turn_off(const struct autostart *a)
 /* The program is run, because the wheel's launcher can exist without its interpreter or its package. */
 static bool is_program_missing(const struct autostart *a)
 {
-    char out[GN_TOOL_OUTPUT_MAX];
-    return *a->program && !gn_os_tool_run(out, (const char *const[]){a->program, "version", NULL});
+    char out[TOOL_OUTPUT_MAX];
+    return *a->program && !tool_succeeds(out, (const char *const[]){a->program, "version", NULL});
 }
 
 static void print_state(const struct autostart *a)

@@ -1,39 +1,29 @@
-/* cli/sim/os_children.h - runs copies of this program in parallel and collects their output.
+/* cli/sim/children.h - runs copies of this program in parallel and collects their output.
  *
  * A child is killed when its parent exits for any reason. Children stay in the parent's process group, so Ctrl-C on
  * a terminal reaches them too.
  */
-#ifndef GN_CLI_SIM_OS_CHILDREN_H
-#define GN_CLI_SIM_OS_CHILDREN_H
+#ifndef GN_CLI_SIM_CHILDREN_H
+#define GN_CLI_SIM_CHILDREN_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #include "base/err.h"
+#include "base/os_child.h"
 #include "base/time.h"
 
-#define GN_CHILDREN_MAX 64U
-#define GN_CHILDREN_OUT_MAX 65536U /* Bytes of stdout kept per child. Further output is discarded. */
-#define GN_CHILDREN_ERR_MAX 2048U  /* Buffer size for the end of a child's stderr. */
-
-struct gn_child {
-    uint64_t number; /* An identifier that the caller chose. */
-    pid_t pid;       /* The child's process id, or 0 if this entry is unused. */
-    int out, err;    /* Pipes from stdout and stderr, or -1 after end of file. */
-    char *text;      /* Buffer of GN_CHILDREN_OUT_MAX bytes for stdout. */
-    size_t text_len;
-    char err_text[GN_CHILDREN_ERR_MAX];
-    size_t err_len;
-};
+#define GN_CHILDREN_MAX GN_OS_CHILD_WAIT_MAX
 
 struct gn_children {
-    struct gn_child children[GN_CHILDREN_MAX];
+    struct gn_os_child *children[GN_CHILDREN_MAX];
+    uint64_t numbers[GN_CHILDREN_MAX]; /* The identifiers that the caller chose. */
     size_t running;
+    struct gn_os_child *ended; /* The child whose output the caller is reading, or NULL. */
 };
 
-/* The exit status and output of a child. The strings are NUL-terminated and valid until the next child is started. */
+/* The exit status and output of a child. The strings are NUL-terminated and valid until the next wait. */
 struct gn_child_end {
     uint64_t number;
     bool killed; /* If true, `code` is the signal that killed the child. Otherwise `code` is its exit code. */
