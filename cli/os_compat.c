@@ -39,6 +39,7 @@ int gn_os_compat_signalfd(const sigset_t *set)
     struct sigaction action = {.sa_handler = forward_signal, .sa_flags = SA_RESTART};
     if (gn_os_compat_pipe_cloexec(fds) != 0)
         return -1;
+    (void)fcntl(fds[0], F_SETFL, O_NONBLOCK);
     (void)fcntl(fds[1], F_SETFL, O_NONBLOCK);
     signal_fd = fds[1];
     (void)sigemptyset(&action.sa_mask);

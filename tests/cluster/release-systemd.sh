@@ -102,19 +102,49 @@ done
 expect_starts 1 2 3 4
 passed "a failing command is repeated"
 
+# The program writes a database into version 4. The versions 5 and 6 are bad, and each is rolled back.
+for host in "${servers[@]}"; do on "$host" 'echo orders >app/current/db.sqlite3'; done
+publish 5
+expect_starts 1 2 3 4 5
 on host1 "$(block console 4)"
-expect_starts 1 2 3 4 3
-on host1 'echo 3 >dist/version'
-expect_copies
+expect_starts 1 2 3 4 5 4
 passed "a rollback. $(journal host2 | grep switched | tail -n 1)"
 
-ssh host2 systemctl stop user@1000
-publish 5
-ssh host2 systemctl start user@1000
-expect_starts 1 2 3 4 3 5
+for host in "${servers[@]}"; do on "$host" touch broken; done
 publish 6
-expect_starts 1 2 3 4 3 5 6
+for host in "${servers[@]}"; do wait_for "the switch to version 6 on $host" on "$host" grep 6 app/current/version; done
+on host1 "$(block console 4)"
+for host in "${servers[@]}"; do
+    wait_for "the second rollback on $host" on "$host" grep orders app/current/db.sqlite3
+    on "$host" rm broken
+done
+expect_starts 1 2 3 4 5 4 4
+passed "a second rollback skips both bad versions, and keeps the program's database"
+
+on host2 'echo a long passphrase >passphrase && ghostnet backup nightly --passphrase-file passphrase'
+publish 7
+expect_starts 1 2 3 4 5 4 4 7
+for host in host1 "${servers[@]}"; do on "$host" systemctl --user stop ghostnet; done
+ssh host1 systemctl stop follow-root ghostnet
+on host2 'rm -r .local/share/ghostnet && ghostnet restore nightly --passphrase-file passphrase --data-dir .local/share/ghostnet'
+on host2 systemctl --user start ghostnet
+wait_for "the warning of the restored server" has_logged host2 "as after a restore"
+expect_copies
+for host in host1 host3 host4; do on "$host" systemctl --user start ghostnet; done
+passed "a restored server that is alone keeps its version"
+
+ssh host2 systemctl stop user@1000
+publish 8
+ssh host2 systemctl start user@1000
+expect_starts 1 2 3 4 5 4 4 7 8
+publish 9
+expect_starts 1 2 3 4 5 4 4 7 8 9
+expect_copies
+for host in "${servers[@]}"; do
+    wait_for "the removal of the old versions on $host" on "$host" '[ "$(ls -d app/*/version | wc -l)" = 3 ]'
+    [ "$(on "$host" 'find app/saved -type f -exec cat {} +')" = orders ] || fail "$host has not saved exactly the database"
+done
 on host1 "$(block console 5)"
 [ "$(on host1 ghostnet files --json | wc -l)" = 5 ] || fail "the build machine does not keep five versions"
-passed "a restarted server catches up, and the build machine keeps five versions"
+passed "a restarted server catches up, every database is saved, and the build machine keeps five versions"
 journal host2 >/var/log/follow.log

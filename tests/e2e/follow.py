@@ -92,8 +92,8 @@ class Site(Swarm):
     def share(self, number, size=2000):
         return expect(self.build.cli("share", write_tree(self.top / "dist", files_of(number, size)), "--copy"))
 
-    def dead_link(self):
-        link = self.share(999)
+    def dead_link(self, number=999):
+        link = self.share(number)
         expect(self.build.cli("files", "--unshare", root_of(link)))
         return link
 
@@ -114,11 +114,35 @@ class Site(Swarm):
         wait_for(f"the commands of {numbers}", lambda: len(self.ran()) >= len(numbers), 40)
         check(self.ran() == list(numbers), f"the command has run for {self.ran()}, expected {numbers}")
 
+    def state(self):
+        """Repeats a read that has met a write."""
+        def parse():
+            with contextlib.suppress(ValueError):
+                return json.loads((self.app / ".ghostnet-follow").read_text().partition("\n")[0] or '{"versions": []}')
+        wait_for("a complete state", parse)
+        return parse() or self.state()
+
+    def roots(self):
+        return {version["directory"]: version["root"] for version in self.state()["versions"]}
+
+    def path_of(self, link):
+        return next(self.app / name for name, root in self.roots().items() if root == root_of(link) and (self.app / name).exists())
+
     def current(self):
-        return os.readlink(self.app / "current")
+        return self.roots()[os.readlink(self.app / "current")]
 
     def versions(self):
-        return {name for name in os.listdir(self.app) if len(name) == 52}
+        """Returns the content ids of the versions, and the names of the directories that the state lacks."""
+        roots = self.roots()
+        return {roots.get(name, name) for name in os.listdir(self.app) if len(name) >= 52}
+
+    def saved(self):
+        return [read_tree(path) for path in sorted(self.app.glob("saved/*"))]
+
+    def deploy(self, number, *options):
+        link = self.put(self.share(number))
+        expect(self.once(*options))
+        return link
 
     def listed(self, node=None):
         return {file["root"]: file["state"] for file in (node or self.web).json("GET", "/v1/files")["files"]}
@@ -161,10 +185,12 @@ def the_newest_link_wins_and_two_versions_are_kept():
         kept = {root_of(second), root_of(third)}
         wait_for("the deletion", lambda: s.versions() == kept)
         check(s.listed() == dict.fromkeys(kept, "complete"), s.listed())
-        (s.app / root_of(second) / "log").write_text("written by the program")
+        (s.path_of(second) / "log").write_text("written by the program")
         s.put(second)
         s.wait_ran(1, 2, 3, 2)
-        check(read_tree(s.app / "current") == files_of(2) and follower.events("switched")[-1]["transferred"] < 1000, follower.events("switched"))
+        check(read_tree(s.app / "current") == {**files_of(2), "log": b"written by the program"}, "the rollback has changed the version")
+        check(follower.events("switched")[-1]["transferred"] == 0 and not s.saved(), follower.events("switched"))
+        check(not kept & set(os.listdir(s.app)), "the name of a directory is a content id")
         follower.stop()
         check(follower.errors.read_text().startswith(first + "\n") and not follower.events("failed"), "wrong output")
         check(expect(s.once("--exec", RECORD)) == "" and s.ran() == [1, 2, 3, 2] and s.versions() == kept, "a restart repeats the command")
@@ -196,13 +222,14 @@ def a_failed_command_is_repeated_until_it_succeeds_or_is_replaced():
         expect(s.once("--exec", "kill $$"), 143)
         s.put(s.share(4))
         expect(s.once("--exec", RECORD + "; false"), 1)
-        check(s.ran() == [1, 1, 4] and len(s.versions()) == 4, f"{s.ran()} {s.versions()}")
+        check(s.ran() == [1, 1, 4] and len(s.versions()) == 3, f"{s.ran()} {s.versions()}")
         follower = s.follow("--exec", f"test -e ../../repaired && {RECORD}")
         failures = follower.wait_for("failed", 2)[:2]
         check([(event["step"], event["retry_ms"]) for event in failures] == [("command", 2000), ("command", 4000)], failures)
         (s.top / "repaired").touch()
         s.wait_ran(1, 1, 4, 4)
         wait_for("the deletion", lambda: len(s.versions()) == 2)
+        check(root_of(first) in s.versions(), "a failed version was kept instead of the last good one")
         shutil.rmtree(s.app)
         s.put(first)
         check(follower.process.wait(20 * PATIENCE) == 1 and "was deleted" in follower.errors.read_text(), "a deleted directory is not noticed")
@@ -219,6 +246,9 @@ def a_running_command_delays_the_switch_even_after_a_kill():
         second = s.put(s.share(2))
         wait_for("the download", lambda: s.listed().get(root_of(second)) == "complete")
         expect(s.once(), 6, "another 'ghostnet follow'")
+        for child in read_text(pathlib.Path(f"/proc/{follower.process.pid}/task/{follower.process.pid}/children")).split():
+            if os.path.realpath(f"/proc/{child}/exe") == os.path.realpath(PROGRAM):
+                os.kill(int(child), signal.SIGKILL)
         follower.process.kill()
         follower.process.wait()
         follower = s.follow("--exec", command)
@@ -283,13 +313,15 @@ def a_replaced_directory_is_left_alone():
 
 def an_abandoned_download_is_deleted_before_the_next_one():
     with new_site() as s:
-        dead, kept = s.dead_link(), set()
-        expect(s.once(), 3)
+        dead, abandoned, kept = s.dead_link(), s.dead_link(998), set()
         for number in range(3):
-            abandoned = write_tree(s.app / ("a" * 52), {"large": b"fills the disk"})
+            s.put(abandoned)
+            expect(s.once("--timeout", "300ms"), 5)
+            directory = s.app / s.state()["versions"][-1]["directory"]
+            write_tree(directory, {"large": b"fills the disk"})
             s.put(dead)
             expect(s.once("--timeout", "300ms"), 5)
-            check(not abandoned.exists() and s.versions() >= kept, f"before version {number}: {s.versions()}")
+            check(not directory.exists() and not s.saved() and s.versions() >= kept, f"before version {number}: {s.versions()}")
             kept.add(root_of(s.put(s.share(number))))
             expect(s.once("--exec", "true" if number < 2 else "false"), 0 if number < 2 else 1)
         s.put(dead)
@@ -297,25 +329,202 @@ def an_abandoned_download_is_deleted_before_the_next_one():
         check(s.versions() >= kept, "a version that may still be running was deleted")
 
 
-def the_state_file_has_format_1():
+def the_state_file_has_format_2():
     with new_site() as s:
-        first, second, state = s.share(1), s.share(2), s.app / ".ghostnet-follow"
-        for link in first, second:
-            s.put(link)
-            expect(s.once())
-        text = f'{{"format":1,"done":true,"previous":"{root_of(first)}","link":"{second}"}}\n'
-        check(state.read_text() == text and state.stat().st_mode & 0o777 == 0o600, state.read_text())
-        interrupted_switch = text.replace(second, first).replace("true", "false")
-        for runs, stored in enumerate((text + "rest", text.replace("true", "false"), interrupted_switch, text[:50], "")):
-            state.write_text(stored)
+        first, second, path = s.deploy(1), s.deploy(2), s.app / ".ghostnet-follow"
+        state, text, names = s.state(), path.read_text(), [s.path_of(link).name for link in (first, second)]
+        key, versions = state.pop("key"), state.pop("versions")
+        check(state == {"format": 2, "done": True, "previous": root_of(first), "link": second, "directory": names[1],
+                        "previous_directory": names[0], "process": ""} and path.stat().st_mode & 0o777 == 0o600, text)
+        check(list(key) == ["hash", "version", "cursor"] and all(key.values()), key)
+        check([list(version) for version in versions] == [["directory", "root", "access", "used", "installed"]] * 2, versions)
+        interrupted_switch = json.dumps({**json.loads(text), "link": first, "directory": names[0], "done": False}) + "\n"
+        for runs, stored in enumerate((text + "rest", text.replace('"done":true', '"done":false'), interrupted_switch, text[:50], "")):
+            (s.app / "current/data").write_text(str(runs))
+            path.write_text(stored)
             expect(s.once("--exec", RECORD))
             check(s.ran() == [2] * runs, f"{stored}: {s.ran()}")
-        shutil.rmtree(s.app / root_of(second))
+        check({tree.get("data") for tree in s.saved()} >= {b"3", b"4"}, "a damaged state has cost the program's files")
+        shutil.rmtree(s.path_of(second))
         expect(s.once())
         check(read_tree(s.app / "current") == files_of(2), "a deleted version is not restored")
-        state.write_text('{"format":2}\n')
+        path.write_text('{"format":3}\n')
         expect(s.once(), 6, "a later release")
-        check(state.read_text() == '{"format":2}\n', "a later format was overwritten")
+        check(path.read_text() == '{"format":3}\n', "a later format was overwritten")
+
+
+def a_directory_of_format_1_keeps_its_names_and_its_files():
+    with new_site() as s:
+        first, second = s.share(1), s.put(s.share(2))
+        for number, link in (1, first), (2, second):
+            expect(s.web.cli("fetch", link, "-o", s.app / root_of(link)))
+            (s.app / root_of(link) / "database").write_bytes(b"%d" % number)
+        (s.app / "current").symlink_to(root_of(second))
+        (s.app / ".ghostnet-follow").write_text(f'{{"format":1,"done":true,"previous":"{root_of(first)}","link":"{second}"}}\n')
+        expect(s.once("--exec", RECORD))
+        s.put(first)
+        expect(s.once("--exec", RECORD))
+        check(s.ran() == [1] and os.readlink(s.app / "current") == root_of(first), "the rollback has not used the old directory")
+        kept = {root_of(s.deploy(number)) for number in (3, 4)}
+        check(s.versions() == kept == set(s.listed()), f"{s.versions()} {s.listed()}")
+        check(sorted(s.saved(), key=lambda tree: tree["version"]) == [{**files_of(n), "database": b"%d" % n} for n in (1, 2)], "files were lost")
+        check(not any(root_of(link) in str(list(s.app.rglob("*"))) for link in (first, second)), "a saved name is a content id")
+
+
+def only_the_files_that_a_program_has_written_are_saved():
+    install = f"mkdir -p modules/bin && echo m > modules/m && ln modules/m modules/bin/m && ln ../../store modules/linked && {RECORD}"
+    with new_site() as s:
+        (s.top / "store").write_text("a module that every version links")
+        uploads = write_tree(s.top / "uploads", {"photo": b"older than the version"})
+        s.deploy(1, "--exec", install)
+        current = s.app / "current"
+        (current / "changed").write_bytes(b"edited")
+        write_tree(current / "private", {"database": b"orders"}).chmod(0o700)
+        write_tree(current / "only/__pycache__", {"code.pyc": b"cache"})
+        uploads.rename(current / "uploads")
+        os.mkfifo(current / "control")
+        (current / "outside").symlink_to(s.top / "ran")
+        s.deploy(2, "--exec", install)
+        s.put(s.share(3))
+        expect(s.once("--exec", install), 0, "saved the files that were written into an old version in " + str(s.app / "saved"))
+        saved, = s.app.glob("saved/*")
+        names = {str(path.relative_to(saved)) for path in saved.rglob("*")}
+        check(names == {"changed", "private", "private/database", "uploads", "uploads/photo", "outside"}, names)
+        check((saved / "private").stat().st_mode & 0o777 == 0o700 and (saved / "changed").read_bytes() == b"edited", "wrong mode or content")
+        for number in 4, 5:
+            s.deploy(number, "--exec", install)
+        check(len(s.saved()) == 1 and len(s.versions()) == 2, f"installed files were saved: {s.saved()}")
+
+
+def a_file_that_is_written_between_two_runs_of_the_command_is_saved():
+    with new_site() as s:
+        s.put(s.share(1))
+        expect(s.once("--exec", "touch module; false"), 1)
+        (s.app / "current/database").write_bytes(b"orders")
+        expect(s.once("--exec", "true"))
+        s.put(s.share(2))
+        expect(s.once("--exec", "kill -KILL $PPID"), -signal.SIGKILL)
+        (s.app / "current/database").write_bytes(b"more orders")
+        expect(s.once("--exec", "true"))
+        for number in 3, 4:
+            s.deploy(number)
+        check(sorted(s.saved(), key=str) == [{"database": b"more orders"}, {"database": b"orders"}], s.saved())
+
+
+def an_interrupted_removal_continues_and_is_never_switched_to():
+    with new_site() as s:
+        first, _ = s.deploy(1), s.deploy(2)
+        old = s.path_of(first)
+        (old / "database").write_bytes(b"orders")
+        s.put(s.share(3))
+        expect(s.once("--exec", "false"), 1)
+        (old / "same").unlink()
+        old.rename(f"{old}.old")
+        s.put(first)
+        expect(s.once())
+        check(read_tree(s.app / "current") == files_of(1) and s.saved() == [{"database": b"orders"}], s.saved())
+
+
+def new_permissions_install_the_same_content_again():
+    with new_site() as s:
+        first, _ = s.deploy(1, "--exec", RECORD), s.deploy(2, "--exec", RECORD)
+        for mode in 0o600, 0o644:
+            (s.top / "dist/changed").chmod(mode)
+            link = s.put(expect(s.build.cli("share", s.top / "dist", "--copy")))
+            expect(s.once("--exec", RECORD))
+            check((s.app / "current/changed").stat().st_mode & 0o077 == mode & 0o077, f"the mode is not {mode:o}")
+            check(len(list(s.app.glob("[a-z2-7]*/version"))) == 3, "the copy with the other permissions is still there")  # one is `current`
+            check(s.versions() == set(s.listed()) == {root_of(first), root_of(link)}, s.listed())
+        check(s.ran() == [1, 2, 2, 2], s.ran())
+        expect(s.build.cli("files", "--unshare", root_of(link)))
+        s.put(expect(s.build.cli("share", s.top / "dist", "--copy", "--to", s.web.id)))
+        expect(s.once())
+        s.build.stop()
+        stranger, = s.start(1)
+        done = stranger.cli("fetch", f"ghost:{root_of(link)}?kind=folder&peer={s.web.id}@{s.web.listen}", "-o", s.top / "copy", "--timeout", "2s")
+        check(done.returncode != 0 and not (s.top / "copy/changed").exists(), "the server still serves the restricted version")
+        s.build.start().wait_ready()
+        expect(s.web.cli("connect", f"{s.build.id}@{s.build.listen}"))
+        kept = {root_of(s.deploy(number)) for number in (3, 4)}
+        check(s.versions() == set(s.listed()) == kept and not s.saved(), s.listed())
+
+
+@extended
+def read_only_versions_are_removed_for_an_ordinary_user():
+    if os.getuid() != 0:
+        return "SKIPPED: dropping a capability requires root"
+    with new_site() as s:
+        for number in range(4):
+            s.put(s.share(number))
+            expect(subprocess.run(["setpriv", "--bounding-set", "-dac_override,-dac_read_search", PROGRAM, "--data-dir", s.web.dir, "follow", KEY,
+                                   s.app, "--once", "--exec", "chmod -R a-w ."], capture_output=True, timeout=30 * PATIENCE))
+            if number == 0:
+                (s.app / "current/only/database").write_bytes(b"orders")
+        saved, = s.app.glob("saved/*")
+        check(len(s.versions()) == 2 and s.saved() == [{"only/database": b"orders"}], s.saved())
+        check(not any(path.stat().st_mode & 0o222 for path in (saved, saved / "only")), "the saved directories have become writable")
+
+
+@extended
+def a_hanging_command_is_named_while_it_delays_the_next_version():
+    with new_site() as s:
+        s.put(s.share(1))
+        follower = s.follow("--exec", f"{RECORD}; test -e only/2 || exec sleep 300")
+        s.wait_ran(1)
+        s.put(s.share(2))
+        wait_for("the notice", lambda: "end process" in follower.errors.read_text(), 40)
+        os.kill(int(re.search(r"end process (\d+)", follower.errors.read_text())[1]), signal.SIGTERM)
+        s.wait_ran(1, 2)
+
+
+def a_restored_node_that_is_alone_keeps_the_current_version():
+    with new_site() as s:
+        first = s.deploy(1, "--exec", RECORD)
+        backup = s.top / "nightly", "--passphrase-file", write_tree(s.top / "secret", {"words": b"a long passphrase"}) / "words"
+        expect(s.web.cli("backup", *backup))
+        s.deploy(2, "--exec", RECORD)
+        s.build.stop()
+        s.web.stop()
+        shutil.rmtree(s.web.dir)
+        expect(s.web.cli("restore", *backup))
+        s.web.start().wait_ready()
+        follower = s.follow("--exec", RECORD)
+        check("as after a restore" in follower.wait_for("warning")[0]["warning"] and s.ran() == [1, 2], s.ran())
+        s.build.start().wait_ready()
+        expect(s.web.cli("connect", f"{s.build.id}@{s.build.listen}"))
+        s.put(first)
+        s.wait_ran(1, 2, 1)
+
+
+@extended
+def a_node_that_joins_again_through_an_outdated_member_keeps_the_current_version():
+    with new_site() as s:
+        outdated, = s.start(1)
+        expect(outdated.cli("kv", "space", "join", expect(s.build.cli("kv", "space", "invite", "releases"))))
+        s.put(s.share(1), wait=3)
+        ticket = expect(outdated.cli("kv", "space", "invite", "releases"))
+        outdated.stop()
+        second = s.deploy(2)
+        s.build.stop()
+        expect(s.web.cli("kv", "space", "leave", "releases", "--force"))
+        outdated.start().wait_ready()
+        expect(s.web.cli("kv", "space", "join", ticket))
+        expect(s.once(), 1, "as after a restore")
+        check(s.current() == root_of(second), "the server has rolled itself back")
+
+
+def erasing_a_writer_restores_the_earlier_version():
+    with new_site() as s:
+        thief, = s.start(1)
+        expect(thief.cli("kv", "space", "join", expect(s.build.cli("kv", "space", "invite", "releases", "--write"))))
+        first = s.put(s.share(1), wait=3)
+        expect(thief.cli("kv", "put", KEY, s.share(2), "--wait", "3"))
+        expect(s.once("--exec", RECORD))
+        writer = s.web.json("GET", f"/v1/kv/{s.space}?writers=1")["entries"][0]["writer"]
+        expect(s.build.cli("kv", "space", "revoke", "releases", writer, "--erase"))
+        wait_for("the earlier value", lambda: s.web.cli("kv", "get", KEY).stdout.decode() == first, 40)
+        expect(s.once("--exec", RECORD))
+        check(s.ran() == [2, 1], s.ran())
 
 
 def a_restored_replica_does_not_roll_the_server_back():
@@ -382,11 +591,10 @@ def a_mount_inside_an_old_version_is_not_emptied():
             expect(s.once())
         s.put(links[2])
         expect(subprocess.run(["unshare", "-m", "sh", "-c", 'mount --bind "$1" "$2" && shift 2 && exec "$@"', "sh", disk,
-                               s.app / root_of(links[0]) / "only", PROGRAM, "--data-dir", s.web.dir, "follow", KEY, s.app, "--once"],
-                              capture_output=True, timeout=30 * PATIENCE), 6, "mount point")
+                               s.path_of(links[0]) / "only", PROGRAM, "--data-dir", s.web.dir, "follow", KEY, s.app, "--once"],
+                              capture_output=True, timeout=30 * PATIENCE), 0, "saved the files")
         check(os.listdir(disk) == ["upload"], "the mounted directory was emptied")
-        expect(s.once())
-        check(s.versions() == set(map(root_of, links[1:])), "the deletion is not repeated")
+        check(s.versions() == set(map(root_of, links[1:])), s.versions())
 
 
 def current_is_complete_after_random_kills():
@@ -408,7 +616,7 @@ def current_is_complete_after_random_kills():
             else:
                 (os.kill if victim == "follow" else os.killpg)(follower.process.pid, signal.SIGKILL)
                 follower.process.wait()
-            tree = read_tree(s.app / s.current())
+            tree = read_tree((s.app / "current").resolve())
             check(tree in (files_of(before, size), files_of(number, size)), f"kill {kill} of {victim} has left an incomplete version")
             phase = "before the switch" if tree != files_of(number, size) else "after the command" if s.ran()[runs:] else "before the command"
             phases[phase] = phases.get(phase, 0) + 1
@@ -421,7 +629,7 @@ def current_is_complete_after_random_kills():
             kept = {root_of(links[before]), root_of(links[number])}
             wait_for(f"the deletion after kill {kill} of {victim}", lambda: s.versions() == kept, 60)
             check(read_tree(s.app / "current") == files_of(number, size), f"the version after kill {kill} of {victim} is wrong")
-        check(set(s.listed()) == kept, f"the node lists {s.listed()}")
+        check(set(s.listed()) == kept and not s.saved(), f"the node lists {s.listed()}, and {len(s.saved())} versions were saved")
         return f"{kills} kills: {phases}"
 
 
@@ -462,6 +670,8 @@ def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
         build(8)
         type_block(s.build, "set -eo pipefail\n" + publish)
         s.wait_ran(*range(8), 6, 8)
+        type_block(s.build, roll_back)
+        s.wait_ran(*range(8), 6, 8, 6)
         sizes = [event["transferred"] for event in follower.events("switched")]
         check(max(sizes[1:]) < sizes[0] / 10, f"the updates have used no patch: {sizes}")
         check(not (s.app / "current/.env").exists(), "the excluded file has arrived")
@@ -470,13 +680,18 @@ def the_recipe_uses_patches_and_keeps_five_versions_and_the_latest():
         for _ in range(2):
             type_block(s.build, "set -eo pipefail\n" + clean)
             check(set(s.listed(s.build)) == set(map(root_of, [links[1], *links[4:]])), s.listed(s.build))
-        s.wait_ran(*range(8), 6, 8, 1)
+        s.wait_ran(*range(8), 6, 8, 6, 1)
 
 
 if __name__ == "__main__":
     main(the_newest_link_wins_and_two_versions_are_kept, an_unfinished_download_is_cancelled_and_deleted,
          a_failed_command_is_repeated_until_it_succeeds_or_is_replaced,
-         a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_1,
+         a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_2,
+         a_directory_of_format_1_keeps_its_names_and_its_files, only_the_files_that_a_program_has_written_are_saved,
+         a_file_that_is_written_between_two_runs_of_the_command_is_saved, an_interrupted_removal_continues_and_is_never_switched_to,
+         new_permissions_install_the_same_content_again, read_only_versions_are_removed_for_an_ordinary_user,
+         a_hanging_command_is_named_while_it_delays_the_next_version, a_restored_node_that_is_alone_keeps_the_current_version,
+         a_node_that_joins_again_through_an_outdated_member_keeps_the_current_version, erasing_a_writer_restores_the_earlier_version,
          a_publisher_that_follows_keeps_sharing_its_own_folders, a_replaced_directory_is_left_alone,
          an_abandoned_download_is_deleted_before_the_next_one,
          a_restored_replica_does_not_roll_the_server_back, a_public_space_is_followed_without_joining,

@@ -1,403 +1,294 @@
 /* cli/commands/files/follow.c - the command `follow`, which keeps a directory at the version that a key names.
  *
- * This process only decides which jobs must run, and switches `current`. The jobs are its child processes.
+ * update() has the steps of one update, in their order. A step that blocks runs in a child process, so that a new link
+ * or a signal can end it. The key and the command are the work of follow_loop.c.
  */
-#include <errno.h>
-#include <poll.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/args/service.h"
 #include "cli/commands/common/cmd.h"
-#include "cli/commands/files/follow_dir.h"
-#include "cli/commands/files/follow_job.h"
-#include "cli/commands/files/follow_key.h"
-#include "cli/os_compat.h"
-#include "node/loop/loop.h"
+#include "cli/commands/files/follow_command.h"
+#include "cli/commands/files/follow_loop.h"
+#include "cli/commands/files/follow_retire.h"
 #include "rpc/json/json.h"
 
-#define ERROR_PREFIX "ghostnet: "
-#define ERROR_MAX 2048U
-#define NOT_RUN 127 /* Shells use this exit code for a command that could not be started. */
-
-enum job { WATCH, CANCEL, COMMAND, PRUNE, FETCH, JOBS };
+#define WORDS_MAX 16U
+#define COMMAND_NOTICE_DELAY GN_SECONDS(5) /* A usual command ends sooner, and needs no notice. */
 
 struct follower {
     struct gn_cli *cli;
-    pid_t pid;
-    struct gn_follow_dir dir;
-    struct gn_follow_job jobs[JOBS];
-    char errors[JOBS][ERROR_MAX];        /* The error that each job's child has printed. */
-    struct gn_follow_version wanted;     /* The version that the key names. */
-    char abandoned[GN_ID_TEXT_LEN + 1U]; /* A version that the system service may still be downloading. */
-    json_t *fetched;                     /* The output of `fetch --json`. */
-    bool has_read_key;
-    bool is_fetched; /* The directory of `wanted` is complete, and waits for the switch. */
-    bool is_pruned;  /* The old versions were deleted after the last switch. */
-    bool is_stopping;
-    int exit_code;
+    struct gn_follow_dir *dir;
+    struct gn_follow_loop *loop;
+    struct gn_follow_release release;     /* The release that this update installs, which can be empty. */
+    char name[GN_FOLLOW_NAME_MAX];        /* The directory of that release. */
+    char unfinished[GN_ID_TEXT_LEN + 1U]; /* The content id of the last download that has begun but not succeeded. */
+    struct gn_follow_job job;
+    json_t *result; /* The last report of `job`, or NULL. */
+    struct gn_follow_retry retry;
 };
 
-/* ---- The jobs, which run in child processes ---- */
+/* ---- The work of the child processes ---- */
 
-static int run_watch(void *data)
-{
-    struct follower *f = data;
-    f->cli->timeout_us = 0;
-    return gn_follow_key_watch(f->cli);
-}
-
-/* Runs another command of this program without exec, so that the list of processes does not show the link. */
-static int run_subcommand(const struct gn_cli *cli, const char **words, size_t len)
+/* Runs another command of this program without exec, so that the list of processes does not show the link. `words` has
+ * WORDS_MAX elements, of which the unused ones are NULL. */
+static int run_subcommand(const struct gn_cli *cli, const char **words)
 {
     char **argv; /* The parser reorders the arguments, but does not change their text. */
+    size_t len = 0;
+    while (words[len])
+        len++;
+    words[len++] = "--data-dir";
+    words[len++] = cli->data_dir;
+    if (cli->quiet)
+        words[len++] = "--quiet";
+    GN_CHECK(len < WORDS_MAX);
     memcpy(&argv, &words, sizeof argv);
-    return gn_cli_main((int)len - 1, argv, cli->commands, cli->commit);
+    return gn_cli_main((int)len, argv, cli->commands, cli->commit);
 }
+
+static int run_cancel(void *follower)
+{
+    const struct follower *f = follower;
+    const char *words[WORDS_MAX] = {"ghostnet", "files", "--json", "--cancel", f->unfinished};
+    return run_subcommand(f->cli, words);
+}
+
+static int run_fetch(void *follower)
+{
+    const struct follower *f = follower;
+    char target[GN_FOLLOW_PATH_MAX], reuse[GN_FOLLOW_PATH_MAX], timeout[48];
+    /* The node keeps serving an unrestricted download, even if the same content arrives under a restricted link. */
+    const int code = f->release.is_restricted ? gn_follow_retire_download(f->dir, f->cli, f->release.id, f->name) : 0;
+    if (code)
+        return code;
+    gn_follow_dir_join(f->dir, target, f->name);
+    gn_follow_dir_join(f->dir, reuse, "current");
+    (void)snprintf(timeout, sizeof timeout, "--timeout=%llums", (unsigned long long)(f->cli->timeout_us / 1000U));
+    const char *words[WORDS_MAX] = {"ghostnet",
+                                    "fetch",
+                                    f->release.link,
+                                    "--json",
+                                    "-o",
+                                    target,
+                                    "--force",
+                                    "--delete",
+                                    "--reuse",
+                                    reuse,
+                                    f->cli->timeout_us ? timeout : NULL};
+    return run_subcommand(f->cli, words);
+}
+
+static int run_retire(void *follower)
+{
+    const struct follower *f = follower;
+    f->cli->timeout_us = 0; /* --timeout limits only the downloads. */
+    return gn_follow_retire_versions(f->dir, f->cli, &f->release);
+}
+
+/* ---- Waiting ---- */
+
+static bool is_stopping(const struct follower *f)
+{
+    return gn_follow_loop_is_stopping(f->loop);
+}
+
+/* Any change of the link counts, because the new link can name other peers. */
+static bool is_superseded(const struct follower *f)
+{
+    return is_stopping(f) || strcmp(gn_follow_loop_wanted(f->loop)->link, f->release.link) != 0;
+}
+
+/* Runs `run` in a child process. Returns false if `interrupts` has ended that child. Otherwise, f->job has its exit
+ * code and f->result its last report. */
+static bool run_job(struct follower *f, const char *description, int (*run)(void *follower),
+                    bool (*interrupts)(const struct follower *f))
+{
+    json_decref(f->result);
+    f->result = NULL;
+    if (interrupts(f))
+        return false;
+    gn_follow_job_start(&f->job, description, run, f);
+    while (f->job.child) {
+        gn_follow_loop_wait(f->loop, f->job.child, GN_TIME_NEVER);
+        if (interrupts(f)) {
+            gn_follow_job_kill(&f->job);
+            return false;
+        }
+        for (json_t *report; (report = gn_follow_job_next_report(&f->job)); f->result = report)
+            json_decref(f->result);
+    }
+    return true;
+}
+
+/* Returns true if the job has succeeded, and otherwise reports its failure. */
+static bool check_job(struct follower *f, const char *step)
+{
+    if (f->job.code)
+        gn_follow_loop_fail(f->loop, &f->retry, step, f->job.code, "%s", f->job.error);
+    return f->job.code == GN_EXIT_DONE;
+}
+
+/* ---- The steps of an update. Each returns false if the update must end. ---- */
 
 /* The system service continues a download after `fetch` has ended, and would search for a dead link forever. */
-static int run_cancel(void *data)
+static bool cancel_abandoned_download(struct follower *f)
 {
-    const struct follower *f = data;
-    const char *words[] = {"ghostnet", "files", "--data-dir", f->cli->data_dir, "--cancel", f->abandoned, NULL};
-    return run_subcommand(f->cli, words, GN_ARRAY_LEN(words));
+    if (!f->unfinished[0] || strcmp(f->unfinished, f->release.id) == 0)
+        return true;
+    /* The exit code is ignored, because the cancellation also fails if the download has already ended. */
+    if (gn_cli_service_is_other_user(f->cli) && !run_job(f, "the cancellation of a download", run_cancel, is_stopping))
+        return false;
+    f->unfinished[0] = '\0';
+    return true;
 }
 
-static int run_prune(void *data)
+static bool download(struct follower *f)
 {
-    struct follower *f = data;
-    f->cli->timeout_us = 0;
-    return gn_follow_dir_prune(&f->dir, f->cli, f->wanted.id);
+    /* An abandoned download may have filled the disk. The removal after the switch reports any lasting failure. */
+    if (gn_follow_dir_is_settled(f->dir) && !run_job(f, "the removal of old versions", run_retire, is_stopping))
+        return false;
+    const enum gn_err err = gn_follow_dir_prepare(f->dir, f->name, &f->release);
+    if (err) {
+        gn_follow_loop_fail(f->loop, &f->retry, "fetch", gn_cli_exit_of(err),
+                            "follow: cannot record a new version in %s: %s", gn_follow_dir_path(f->dir),
+                            gn_err_text(err));
+        return false;
+    }
+    memcpy(f->unfinished, f->release.id, sizeof f->unfinished);
+    if (!run_job(f, "the download", run_fetch, is_superseded) || !check_job(f, "fetch"))
+        return false;
+    f->unfinished[0] = '\0';
+    return true;
 }
 
-static int run_fetch(void *data)
+/* A version that has been current is used as it is, because its program and its data may still be in use. */
+static bool find_or_download(struct follower *f)
 {
-    const struct follower *f = data;
-    char target[GN_FOLLOW_PATH_MAX], reuse[GN_FOLLOW_PATH_MAX], timeout[48];
-    gn_follow_dir_join(&f->dir, target, f->wanted.id);
-    gn_follow_dir_join(&f->dir, reuse, "current");
-    (void)snprintf(timeout, sizeof timeout, "--timeout=%llums", (unsigned long long)(f->cli->timeout_us / 1000U));
-    const char *last = f->cli->timeout_us ? timeout : NULL;
-    const char *words[] = {"ghostnet", "fetch", f->wanted.link, "--data-dir", f->cli->data_dir,
-                           "--json",   "-o",    target,         "--force",    "--delete",
-                           "--reuse",  reuse,   last,           NULL};
-    /* An abandoned download may have filled the disk. The deletion after the switch reports any lasting failure. */
-    if (gn_follow_dir_is_settled(&f->dir))
-        (void)run_prune(data);
-    return run_subcommand(f->cli, words, GN_ARRAY_LEN(words) - !last);
+    const struct gn_follow_version *kept = gn_follow_dir_find_used(f->dir, &f->release);
+    if (!kept)
+        return download(f);
+    memcpy(f->name, kept->name, sizeof f->name);
+    json_decref(f->result);
+    f->result = json_pack("{s:o,s:o,s:i}", "size", gn_json_u64(f->release.size), "reused", gn_json_u64(f->release.size),
+                          "transferred", 0);
+    return true;
 }
 
-static _Noreturn void exec_shell(const struct follower *f)
+/* The command is never killed, because it can be a migration. */
+static bool await_running_command(struct follower *f)
 {
-    char path[GN_FOLLOW_PATH_MAX];
-    const char *pool_size = getenv("UV_THREADPOOL_SIZE");
-    if (pool_size && strcmp(pool_size, GN_JOB_POOL_SIZE) == 0) /* main sets this variable, and Node.js reads it too. */
-        (void)unsetenv("UV_THREADPOOL_SIZE");
-    gn_follow_dir_join(&f->dir, path, f->dir.current);
-    gn_follow_job_reset_signals();
-    (void)signal(SIGPIPE, SIG_DFL);
-    if (chdir(path) == 0 && setenv("GHOSTNET_LINK", f->dir.state.version.link, 1) == 0 &&
-        (!f->cli->json || dup2(STDERR_FILENO, STDOUT_FILENO) >= 0))
-        (void)execl("/bin/sh", "sh", "-c", gn_cli_value(f->cli, "exec"), (char *)NULL);
-    _exit(gn_cli_fail(NOT_RUN, "follow: cannot start /bin/sh in %s: %s", path, strerror(errno)));
-}
-
-/* Holds the lock while the shell runs, even if `follow` is killed. A daemon that the shell starts holds no lock. */
-static int run_command(void *data)
-{
-    const struct follower *f = data;
-    const bool is_locked = gn_follow_dir_lock_command(&f->dir);
-    if (getppid() != f->pid)
-        return NOT_RUN;
-    const pid_t shell = is_locked ? fork() : -1;
-    if (shell == 0)
-        exec_shell(f);
-    return shell > 0 ? gn_follow_job_wait(shell)
-                     : gn_cli_fail(NOT_RUN, "follow: cannot start the command: %s", strerror(errno));
-}
-
-static const struct {
-    const char *step, *description;
-    int (*run)(void *data);
-} job_types[JOBS] = {
-    [WATCH] = {"key", "the watch of the key", run_watch},
-    [CANCEL] = {"fetch", "the cancellation of a download", run_cancel},
-    [COMMAND] = {"command", "the command", run_command},
-    [PRUNE] = {"delete", "the deletion of old versions", run_prune},
-    [FETCH] = {"fetch", "the download", run_fetch},
-};
-
-/* ---- Reports ---- */
-
-static bool is_once(const struct follower *f)
-{
-    return gn_cli_value(f->cli, "once") != NULL;
-}
-
-static void stop_following(struct follower *f, int code)
-{
-    f->exit_code = f->is_stopping ? f->exit_code : code;
-    f->is_stopping = true;
-}
-
-/* Takes `event`. */
-static void print_event(json_t *event)
-{
-    if (event)
-        gn_cli_print_json(event);
-    json_decref(event);
-    (void)fflush(stdout);
-}
-
-/* Prints a failure, and schedules the retry. With --once, the failure ends the command instead. */
-__attribute__((format(printf, 4, 5))) static void fail_job(struct follower *f, enum job job, int code,
-                                                           const char *format, ...)
-{
-    char text[ERROR_MAX], pause[GN_UNITS_TEXT_MAX];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    if (is_once(f))
-        stop_following(f, code);
-    gn_follow_job_delay(&f->jobs[job]);
-    gn_units_show_duration(pause, f->jobs[job].pause);
-    if (f->cli->json)
-        print_event(json_pack("{s:s,s:s,s:i,s:o,s:o}", "event", "failed", "step", job_types[job].step, "code", code,
-                              "error", gn_json_text(text), "retry_ms",
-                              f->is_stopping ? json_null() : gn_json_u64(f->jobs[job].pause / 1000U)));
-    else
-        (void)gn_cli_fail(code, "%s%s%s", text, f->is_stopping ? "" : ". Retrying in ", f->is_stopping ? "" : pause);
+    gn_time_us notice_due = gn_os_clock_now() + COMMAND_NOTICE_DELAY;
+    while (gn_follow_loop_command(f->loop) && !is_superseded(f)) {
+        if (gn_os_clock_now() >= notice_due) {
+            gn_cli_say(f->cli,
+                       "the next version is ready, but the command of the current version is still running. "
+                       "If that command hangs, end process %ld",
+                       (long)gn_follow_loop_command(f->loop));
+            notice_due = GN_TIME_NEVER;
+        }
+        gn_follow_loop_wait(f->loop, NULL, notice_due);
+    }
+    return !is_superseded(f);
 }
 
 static void print_switch(const struct follower *f)
 {
     char path[GN_FOLLOW_PATH_MAX], reused[GN_UNITS_TEXT_MAX], transferred[GN_UNITS_TEXT_MAX];
-    const json_t *done = f->fetched;
-    gn_follow_dir_join(&f->dir, path, f->dir.current);
+    const json_t *done = f->result;
+    gn_follow_dir_join(f->dir, path, f->name);
     gn_units_show_size(reused, (uint64_t)gn_cli_number(done, "reused"));
     gn_units_show_size(transferred, (uint64_t)gn_cli_number(done, "transferred"));
     if (*gn_cli_text(done, "detail"))
         gn_cli_say(f->cli, "%s", gn_cli_text(done, "detail"));
     if (f->cli->json)
-        print_event(json_pack("{s:s,s:s,s:s,s:O?,s:O?,s:O?}", "event", "switched", "root", f->dir.current, "path", path,
-                              "size", json_object_get(done, "size"), "reused", json_object_get(done, "reused"),
-                              "transferred", json_object_get(done, "transferred")));
+        gn_follow_loop_print_event(json_pack("{s:s,s:s,s:s,s:O?,s:O?,s:O?}", "event", "switched", "root", f->release.id,
+                                             "path", path, "size", json_object_get(done, "size"), "reused",
+                                             json_object_get(done, "reused"), "transferred",
+                                             json_object_get(done, "transferred")));
     else
-        (void)printf("switched to %s: %s reused, %s transferred\n", f->dir.current, reused, transferred);
+        (void)printf("switched to %s: %s reused, %s transferred\n", f->release.id, reused, transferred);
     (void)fflush(stdout);
 }
 
-/* ---- The results of the jobs ---- */
-
-static bool is_up_to_date(const struct follower *f)
+static bool switch_current(struct follower *f)
 {
-    return gn_follow_dir_is_switched(&f->dir) && strcmp(f->dir.current, f->wanted.id) == 0;
-}
-
-static void set_wanted(struct follower *f, const struct gn_follow_version *version)
-{
-    f->has_read_key = true;
-    if (f->jobs[WATCH].pause) /* The node has returned, so the download need not finish its pause. */
-        gn_follow_job_reset(&f->jobs[FETCH]);
-    gn_follow_job_reset(&f->jobs[WATCH]);
-    if (strcmp(version->link, f->wanted.link) == 0)
-        return;
-    if (strcmp(version->id, f->wanted.id) != 0 && !is_up_to_date(f) && gn_cli_service_is_other_user(f->cli)) {
-        gn_follow_job_kill(&f->jobs[CANCEL]);
-        memcpy(f->abandoned, f->wanted.id, sizeof f->abandoned);
-    }
-    gn_follow_job_kill(&f->jobs[FETCH]);
-    gn_follow_job_reset(&f->jobs[FETCH]);
-    f->wanted = *version;
-    f->is_fetched = false;
-}
-
-static void on_value(struct follower *f, const char *line)
-{
-    struct gn_follow_version version = {.id = ""};
-    const bool is_link =
-        *line == GN_FOLLOW_KEY_LINK && gn_follow_version_parse(&version, line + 1, strlen(line + 1)) == GN_OK;
-    if (is_once(f) && is_up_to_date(f))
-        return;
-    set_wanted(f, &version);
-    if (is_link)
-        return;
-    if (is_once(f))
-        fail_job(f, WATCH, *line == GN_FOLLOW_KEY_MISSING ? GN_EXIT_NOT_FOUND : GN_EXIT_USAGE, "follow: %s", line + 1);
-    else if (f->cli->json)
-        print_event(json_pack("{s:s,s:o}", "event", "warning", "warning", gn_json_text(line + 1)));
-    else
-        gn_cli_warn("%s. %s", line + 1, f->dir.current[0] ? "The current version stays" : "Waiting for a link");
-}
-
-struct job_output {
-    struct follower *follower;
-    enum job job;
-};
-
-static void on_line(void *data, const char *line)
-{
-    const struct job_output *from = data;
-    struct follower *f = from->follower;
-    if (strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0) {
-        (void)snprintf(f->errors[from->job], ERROR_MAX, "%s", line + strlen(ERROR_PREFIX));
-    } else if (from->job == WATCH &&
-               (*line == GN_FOLLOW_KEY_LINK || *line == GN_FOLLOW_KEY_MISSING || *line == GN_FOLLOW_KEY_INVALID)) {
-        on_value(f, line);
-    } else if (from->job == FETCH && *line == '{') {
-        json_decref(f->fetched);
-        f->fetched = json_loads(line, 0, NULL);
-    } else {
-        gn_cli_say(f->cli, "%s", line);
-    }
-}
-
-static void record_success(struct follower *f)
-{
-    const enum gn_err err = gn_follow_dir_mark_done(&f->dir);
-    if (err)
-        fail_job(f, COMMAND, gn_cli_exit_of(err), "follow: cannot record the command's success in %s: %s", f->dir.path,
-                 gn_err_text(err));
-}
-
-static void on_job_ended(struct follower *f, enum job job, int code)
-{
-    if (job == CANCEL) /* The cancellation also fails if the download had not begun. */
-        f->abandoned[0] = '\0';
-    else if (code && f->errors[job][0])
-        fail_job(f, job, code, "%s", f->errors[job]);
-    else if (code)
-        fail_job(f, job, code, "follow: %s has failed with exit code %d", job_types[job].description, code);
-    else if (job == FETCH)
-        f->is_fetched = true;
-    else if (job == COMMAND)
-        record_success(f);
-    else if (job == PRUNE)
-        f->is_pruned = true;
-}
-
-static void switch_version(struct follower *f)
-{
-    const enum gn_err err = gn_follow_dir_switch(&f->dir, &f->wanted);
-    f->is_fetched = false;
+    GN_CHECK(!gn_follow_loop_command(f->loop));
+    const enum gn_err err = gn_follow_dir_switch(f->dir, f->name, &f->release);
     if (err) {
-        fail_job(f, FETCH, gn_cli_exit_of(err), "follow: cannot point %s/current at the directory %s: %s", f->dir.path,
-                 f->wanted.id, gn_err_text(err));
-        return;
+        gn_follow_loop_fail(f->loop, &f->retry, "fetch", gn_cli_exit_of(err),
+                            "follow: cannot point %s/current at the directory %s: %s", gn_follow_dir_path(f->dir),
+                            f->name, gn_err_text(err));
+        return false;
     }
-    f->is_pruned = false;
-    gn_follow_job_reset(&f->jobs[COMMAND]);
-    gn_follow_job_reset(&f->jobs[PRUNE]);
+    f->retry = (struct gn_follow_retry){0};
+    gn_follow_loop_restart_command(f->loop);
     print_switch(f);
-}
-
-/* ---- The loop ---- */
-
-static bool is_needed(const struct follower *f, enum job job)
-{
-    /* With --once, the failing command of an earlier version must not keep the next version from being installed. */
-    const bool is_switched = is_once(f) ? is_up_to_date(f) : gn_follow_dir_is_switched(&f->dir);
-    switch (job) {
-    case WATCH:
-        return !is_once(f) || !is_up_to_date(f);
-    case CANCEL:
-        return f->abandoned[0];
-    case FETCH: /* A rollback must not download into a directory that is being deleted. */
-        return f->wanted.id[0] && !is_up_to_date(f) && !f->is_fetched && !f->abandoned[0] && !f->jobs[PRUNE].pid;
-    case COMMAND:
-        return is_switched && !f->dir.state.done;
-    case PRUNE: /* The key tells which unfinished download is still needed. */
-        return is_switched && f->dir.state.done && !f->is_pruned && f->has_read_key;
-    case JOBS:
-        break;
-    }
-    return false;
-}
-
-/* Starts the jobs that are due. Returns the milliseconds until the next retry, or -1. */
-static int start_jobs(struct follower *f)
-{
-    gn_time_us wait = UINT64_MAX;
-    for (enum job job = WATCH; job < JOBS && !f->is_stopping; job++) {
-        struct gn_follow_job *j = &f->jobs[job];
-        if (!j->pid && is_needed(f, job) && j->retry_at <= gn_os_clock_now()) {
-            f->errors[job][0] = '\0';
-            if (job == COMMAND && !gn_cli_value(f->cli, "exec"))
-                record_success(f);
-            else if (!gn_follow_job_start(j, job == COMMAND, job_types[job].run, f))
-                fail_job(f, job, GN_EXIT_FAILED, "follow: cannot start a process: %s", strerror(errno));
-        }
-        if (!j->pid && is_needed(f, job))
-            wait = gn_time_min(wait, gn_time_sub(j->retry_at, gn_os_clock_now()));
-    }
-    return wait == UINT64_MAX ? -1 : (int)(wait / 1000U) + 1;
-}
-
-/* Returns false if `follow` must exit without waiting for its command. */
-static bool on_signal(struct follower *f, int signals)
-{
-    struct signalfd_siginfo info;
-    if (read(signals, &info, sizeof info) < 0 || f->is_stopping)
-        return false;
-    stop_following(f, is_once(f) ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE);
-    if (f->jobs[COMMAND].pid)
-        gn_cli_say(f->cli, "waiting for the command to finish");
     return true;
 }
 
-/* Waits for one event. Returns false when `follow` must exit. */
-static bool run_step(struct follower *f, int signals)
+/* The loop runs the command, and repeats it after each failure. */
+static bool await_successful_command(struct follower *f)
 {
-    struct pollfd fds[JOBS + 1] = {[JOBS] = {.fd = signals, .events = POLLIN}};
-    if (!f->is_stopping && gn_follow_dir_was_deleted(&f->dir))
-        stop_following(f,
-                       gn_cli_fail(GN_EXIT_FAILED, "follow: %s or its state file was deleted or moved", f->dir.path));
-    if (f->is_fetched && !f->is_stopping && !f->jobs[COMMAND].pid && !f->jobs[PRUNE].pid)
-        switch_version(f);
-    if (is_once(f) && f->is_pruned)
-        stop_following(f, GN_EXIT_DONE);
-    const int timeout_ms = start_jobs(f);
-    for (enum job job = WATCH; job < JOBS; job++) {
-        if (f->is_stopping ? job != COMMAND : job == WATCH && !is_needed(f, job))
-            gn_follow_job_kill(&f->jobs[job]);
-        fds[job] = (struct pollfd){.fd = f->jobs[job].pid ? f->jobs[job].fd : -1, .events = POLLIN};
-    }
-    if (f->is_stopping && !f->jobs[COMMAND].pid)
-        return false;
-    if (poll(fds, GN_ARRAY_LEN(fds), timeout_ms) <= 0)
-        return true;
-    if (fds[JOBS].revents)
-        return on_signal(f, signals);
-    for (enum job job = WATCH; job < JOBS; job++) {
-        if (!fds[job].revents || !f->jobs[job].pid)
-            continue;
-        const int code = gn_follow_job_read(&f->jobs[job], on_line, &(struct job_output){f, job});
-        if (code >= 0)
-            on_job_ended(f, job, code);
-    }
-    return true;
+    while (!gn_follow_dir_is_settled(f->dir) && !is_superseded(f))
+        gn_follow_loop_wait(f->loop, NULL, GN_TIME_NEVER);
+    return !is_superseded(f);
 }
 
-static int run_loop(struct follower *f)
+static bool remove_old_versions(struct follower *f)
 {
-    sigset_t set;
-    (void)signal(SIGCHLD, SIG_DFL); /* An inherited SIG_IGN would discard the exit codes. */
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGINT);
-    (void)sigaddset(&set, SIGTERM);
-    (void)sigprocmask(SIG_BLOCK, &set, NULL);
-    const int signals = signalfd(-1, &set, SFD_CLOEXEC);
-    if (signals < 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "follow: cannot receive signals: %s", strerror(errno));
-    while (run_step(f, signals))
-        continue;
-    (void)close(signals);
-    return f->exit_code;
+    if (!run_job(f, "the removal of old versions", run_retire, is_stopping) || !check_job(f, "delete"))
+        return false;
+    const enum gn_err err = gn_follow_dir_flush(f->dir);
+    if (err)
+        gn_follow_loop_fail(f->loop, &f->retry, "delete", gn_cli_exit_of(err),
+                            "follow: cannot write the state in %s: %s", gn_follow_dir_path(f->dir), gn_err_text(err));
+    return !err;
+}
+
+/* Brings the directory to f->release. Returns false after a failure, a new link or a signal. */
+static bool update(struct follower *f)
+{
+    if (!cancel_abandoned_download(f))
+        return false;
+    if (f->release.id[0] && !gn_follow_loop_is_up_to_date(f->loop)) {
+        if (!find_or_download(f))
+            return false;
+        if (!await_running_command(f))
+            return false;
+        if (!switch_current(f))
+            return false;
+    }
+    if (!await_successful_command(f))
+        return false;
+    return remove_old_versions(f);
+}
+
+/* ---- The command ---- */
+
+/* Waits for the next report about the key, or until `deadline`. The node's return also causes a report, so a download
+ * need not finish its pause. */
+static void await_report(struct follower *f, uint64_t reports, gn_time_us deadline)
+{
+    while (!is_stopping(f) && gn_follow_loop_reports(f->loop) == reports && gn_os_clock_now() < deadline)
+        gn_follow_loop_wait(f->loop, NULL, deadline);
+    if (gn_follow_loop_reports(f->loop) != reports)
+        f->retry = (struct gn_follow_retry){0};
+}
+
+static void follow_key(struct follower *f)
+{
+    await_report(f, 0, GN_TIME_NEVER);
+    while (!is_stopping(f)) {
+        const uint64_t reports = gn_follow_loop_reports(f->loop);
+        f->release = *gn_follow_loop_wanted(f->loop);
+        const bool is_complete = update(f);
+        if (is_complete && gn_cli_value(f->cli, "once"))
+            return;
+        await_report(f, reports, is_complete ? GN_TIME_NEVER : f->retry.due);
+    }
 }
 
 static int cmd_follow(struct gn_cli *cli)
@@ -407,12 +298,19 @@ static int cmd_follow(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid key '%.80s': expected KEY or SPACE/KEY", key);
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    struct follower f = {.cli = cli, .pid = getpid()};
-    int code = gn_follow_dir_open(&f.dir, cli, cli->args[1]);
-    if (!code)
-        code = run_loop(&f);
-    gn_follow_dir_close(&f.dir);
-    json_decref(f.fetched);
+    struct follower f = {.cli = cli};
+    int code = gn_follow_dir_open(&f.dir, cli->args[1]);
+    if (!code) {
+        gn_follow_command_await_earlier(f.dir, cli);
+        f.loop = gn_follow_loop_new(cli, f.dir);
+        code = GN_EXIT_FAILED;
+    }
+    if (f.loop) {
+        follow_key(&f);
+        code = gn_follow_loop_finish(f.loop);
+    }
+    gn_follow_dir_close(f.dir);
+    json_decref(f.result);
     return code;
 }
 
@@ -427,11 +325,12 @@ const struct gn_cli_command gn_cli_cmd_follow = {
     .name = "follow",
     .args = "KEY DIR",
     .summary = "keep a directory at the version that a key names",
-    .help = "KEY, or SPACE/KEY, holds the link of a shared folder. The command downloads each version into DIR/ID,\n"
-            "and then points the symbolic link DIR/current at that directory, so DIR/current is always complete.\n"
+    .help = "KEY, or SPACE/KEY, holds the link of a shared folder. The command downloads each version into DIR,\n"
+            "and then points the symbolic link DIR/current at that version, so DIR/current is always complete.\n"
             "DIR must be new or empty at first. To roll back, store an earlier link in KEY.\n\n"
             "COMMAND runs through 'sh -c', with the link in GHOSTNET_LINK. After it has succeeded, all versions but\n"
-            "the current and the previous one are deleted, including any files that a program has added to them.\n\n"
+            "the current and the previous one are deleted. The files that a program has written into those\n"
+            "versions are moved to DIR/saved.\n\n"
             "Failures are printed and retried, after pauses from 2 seconds to 5 minutes. --timeout limits each\n"
             "attempt to download a version.\n\n"
             "Every writer of the space can replace the files, and can therefore run code on this machine.\n"

@@ -1,102 +1,73 @@
-/* cli/commands/files/follow_job.c - forks the child processes of `follow`, and reads their output. */
+/* cli/commands/files/follow_job.c - starts the children of `follow`, and separates their errors from their results. */
 #include "cli/commands/files/follow_job.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
-#include "cli/os_compat.h"
+#include "cli/args/cli.h"
 
 #define PAUSE_MIN GN_SECONDS(2)
 #define PAUSE_MAX GN_MINUTES(5)
 
-void gn_follow_job_reset_signals(void)
+struct step {
+    int (*run)(void *data);
+    void *data;
+};
+
+static int run_step(void *data)
 {
-    sigset_t none;
-    (void)signal(SIGINT, SIG_DFL);
-    (void)signal(SIGTERM, SIG_DFL);
-    (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    const struct step *step = data;
+    gn_cli_print_errors_as_json();
+    return step->run(step->data);
 }
 
-static bool attach_to_parent(pid_t parent, int output)
+void gn_follow_job_start(struct gn_follow_job *job, const char *description, int (*run)(void *data), void *data)
 {
-    gn_follow_job_reset_signals();
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    return getppid() == parent && dup2(output, STDOUT_FILENO) >= 0 && dup2(output, STDERR_FILENO) >= 0;
-}
-
-bool gn_follow_job_start(struct gn_follow_job *job, bool is_detached, int (*run)(void *data), void *data)
-{
-    const pid_t parent = getpid();
-    int fds[2];
-    if (pipe2(fds, O_CLOEXEC) != 0)
-        return false;
-    const pid_t pid = fork();
-    if (pid == 0)
-        _exit(is_detached || attach_to_parent(parent, fds[1]) ? run(data) : 1);
-    const int error = errno;
-    (void)close(fds[1]);
-    if (pid < 0) {
-        (void)close(fds[0]);
-        errno = error;
-        return false;
+    struct step step = {run, data};
+    GN_CHECK(!job->child);
+    *job = (struct gn_follow_job){.description = description};
+    if (gn_os_child_start(&job->child,
+                          &(struct gn_os_child_config){.run = run_step, .data = &step, .pipes_stdout = true})) {
+        job->code = GN_EXIT_FAILED;
+        (void)snprintf(job->error, sizeof job->error, "follow: cannot start a process: %s", strerror(errno));
     }
-    job->pid = pid;
-    job->fd = fds[0];
-    job->line_len = 0;
-    return true;
 }
 
-int gn_follow_job_wait(pid_t pid)
+json_t *gn_follow_job_next_report(struct gn_follow_job *job)
 {
-    int status = 0;
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return 1;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
-static int reap_child(struct gn_follow_job *job)
-{
-    const int code = gn_follow_job_wait(job->pid);
-    (void)close(job->fd);
-    job->pid = 0;
-    return code;
-}
-
-int gn_follow_job_read(struct gn_follow_job *job, void (*on_line)(void *data, const char *line), void *data)
-{
-    char bytes[4096];
-    const ssize_t len = read(job->fd, bytes, sizeof bytes);
-    for (ssize_t i = 0; i < len; i++) {
-        if (bytes[i] != '\n')
-            job->line[job->line_len++] = bytes[i];
-        if (bytes[i] != '\n' && job->line_len < sizeof job->line - 1U)
-            continue;
-        job->line[job->line_len] = '\0';
-        job->line_len = 0;
-        on_line(data, job->line);
+    struct gn_os_child_exit exit;
+    if (!job->child)
+        return NULL;
+    for (const char *line; (line = gn_os_child_next_line(job->child, GN_OS_CHILD_STDOUT));) {
+        json_t *report = json_loads(line, 0, NULL);
+        /* A result can have a field of that name too, so only an object without other fields is an error. */
+        const char *error = json_object_size(report) == 1 ? json_string_value(json_object_get(report, "error")) : NULL;
+        if (report && !error)
+            return report;
+        if (error)
+            (void)snprintf(job->error, sizeof job->error, "%s", error);
+        json_decref(report);
     }
-    return len > 0 || (len < 0 && errno == EINTR) ? -1 : reap_child(job);
+    if (!gn_os_child_has_ended(job->child, &exit))
+        return NULL;
+    gn_follow_job_kill(job);
+    job->code = exit.code;
+    if (job->code && !job->error[0])
+        (void)snprintf(job->error, sizeof job->error, "follow: %s has failed with exit code %d", job->description,
+                       job->code);
+    return NULL;
 }
 
 void gn_follow_job_kill(struct gn_follow_job *job)
 {
-    if (job->pid && kill(job->pid, SIGKILL) == 0)
-        (void)reap_child(job);
+    gn_os_child_free(job->child);
+    job->child = NULL;
 }
 
-void gn_follow_job_delay(struct gn_follow_job *job)
+void gn_follow_job_delay(struct gn_follow_retry *retry)
 {
-    job->pause = job->pause ? gn_time_min(2U * job->pause, PAUSE_MAX) : PAUSE_MIN;
-    job->retry_at = gn_os_clock_now() + job->pause;
-}
-
-void gn_follow_job_reset(struct gn_follow_job *job)
-{
-    job->pause = job->retry_at = 0;
+    retry->pause = retry->pause ? gn_time_min(2U * retry->pause, PAUSE_MAX) : PAUSE_MIN;
+    retry->due = gn_os_clock_now() + retry->pause;
 }

@@ -1,43 +1,37 @@
-/* cli/commands/files/follow_job.h - runs one step of `follow` in a child process, and schedules its retries.
+/* cli/commands/files/follow_job.h - runs a blocking step of `follow` in a child process, and reads its reports.
  *
- * The steps block, so each runs in a forked copy of the process, which must have only one thread. A struct of zeros is
- * an idle job that may start immediately.
+ * The child is a copy of this process. Its stdout has only JSON objects, one on each line, and its errors are among
+ * them. Its notices for people go straight to stderr. A struct of zeros is an idle job.
  */
 #ifndef GN_CLI_COMMANDS_FILES_FOLLOW_JOB_H
 #define GN_CLI_COMMANDS_FILES_FOLLOW_JOB_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <sys/types.h>
+#include <jansson.h>
 
-#include "base/time.h"
+#include "base/os_child.h"
 
-#define GN_FOLLOW_LINE_MAX 16384U /* A longer line of output is split. */
+#define GN_FOLLOW_ERROR_MAX 2048U
 
 struct gn_follow_job {
-    pid_t pid; /* The child, or 0 if the job is idle. */
-    int fd;    /* While the child runs, this pipe has its stdout and stderr. */
-    char line[GN_FOLLOW_LINE_MAX];
-    size_t line_len;
-    gn_time_us pause, retry_at; /* The pause after the last failure, and the end of that pause. */
+    struct gn_os_child *child;       /* NULL if the job is idle. */
+    const char *description;         /* Names the job in a message, as in "the download". */
+    int code;                        /* The exit code of the last run. */
+    char error[GN_FOLLOW_ERROR_MAX]; /* The reason if `code` is not 0. */
 };
 
-/* Forks a child that exits with the result of run(data). The child is killed when this process dies. If `is_detached`
- * is true, the child instead survives, and keeps this process's output and signal mask. Returns false and sets errno
- * on failure. */
-bool gn_follow_job_start(struct gn_follow_job *job, bool is_detached, int (*run)(void *data), void *data);
-/* Reads from job->fd once, and passes each complete line to `on_line`. Returns -1 while the child runs, and then its
- * exit code. */
-int gn_follow_job_read(struct gn_follow_job *job, void (*on_line)(void *data, const char *line), void *data);
+/* The pause before a failed step is repeated. A struct of zeros lets the step start immediately. */
+struct gn_follow_retry {
+    gn_time_us pause, due;
+};
+
+/* Starts a child that exits with the result of run(data). If that fails, the job stays idle with an error. */
+void gn_follow_job_start(struct gn_follow_job *job, const char *description, int (*run)(void *data), void *data);
+/* Gives the next report that gn_os_child_wait has read, or NULL. If the child has ended after its last report, the job
+ * becomes idle. */
+json_t *gn_follow_job_next_report(struct gn_follow_job *job);
 /* Kills a running child, and waits for it. */
 void gn_follow_job_kill(struct gn_follow_job *job);
 /* Schedules the next attempt after a pause that doubles from 2 s to 5 minutes. */
-void gn_follow_job_delay(struct gn_follow_job *job);
-/* Forgets earlier failures, so that the job may start immediately. */
-void gn_follow_job_reset(struct gn_follow_job *job);
-/* Waits for the child `pid`. Returns its exit code, or 128 plus the number of the signal that has killed it. */
-int gn_follow_job_wait(pid_t pid);
-/* Unblocks all signals in a child, and restores the default action of those that `follow` handles. */
-void gn_follow_job_reset_signals(void);
+void gn_follow_job_delay(struct gn_follow_retry *retry);
 
 #endif

@@ -2,17 +2,22 @@
 #ifndef GN_CLI_COMMANDS_FILES_FOLLOW_KEY_H
 #define GN_CLI_COMMANDS_FILES_FOLLOW_KEY_H
 
-#include "cli/args/cli.h"
+#include <jansson.h>
 
-/* The first character of each line that gn_follow_key_watch prints. */
-enum gn_follow_key_line {
-    GN_FOLLOW_KEY_LINK = '=',    /* The canonical link of a folder follows. */
-    GN_FOLLOW_KEY_MISSING = '-', /* The key does not exist. A message follows. */
-    GN_FOLLOW_KEY_INVALID = '!', /* The value is not the link of a folder. A message follows. */
+#include "cli/args/cli.h"
+#include "cli/commands/files/follow_state.h"
+
+/* The meaning of one line that gn_follow_key_watch has printed. */
+struct gn_follow_key_report {
+    struct gn_follow_release release; /* Empty if the key's value cannot be used. */
+    const char *problem;              /* The reason for an empty release. The text is borrowed from the line. */
+    int code;                         /* The exit code for that problem. */
+    struct gn_follow_mark mark;       /* Empty unless the link comes from a replica. */
 };
 
-/* Prints a line to stdout for the key in cli->args[0], and another line whenever its value changes. Returns only after
- * a failure, with an exit code, and has then printed the error. */
-int gn_follow_key_watch(struct gn_cli *cli);
+/* Prints a line of JSON for the key in cli->args[0], and another line whenever that key changes. `seen` is the mark of
+ * an earlier report. Returns only after a failure, with an exit code, and has then printed the error. */
+int gn_follow_key_watch(struct gn_cli *cli, const struct gn_follow_mark *seen);
+void gn_follow_key_read_report(struct gn_follow_key_report *out, const json_t *line);
 
 #endif

@@ -1,0 +1,267 @@
+/* cli/commands/files/follow_retire.c - unshares old versions, deletes their installed files, and saves the rest. */
+#include "cli/commands/files/follow_retire.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/path.h"
+#include "cli/commands/common/cmd.h"
+#include "storage/folder/os_tree.h"
+
+#define SAVED_NAME "saved"
+#define SAVED_NAME_MAX 128U
+#define REQUEST_TIMEOUT GN_SECONDS(30)
+#define LINKED_FILES_MAX 1000000U /* Further files with several hard links are saved instead of deleted. */
+
+/* A closed range of status change times. */
+struct period {
+    int64_t from, until;
+};
+
+static const struct period always = {INT64_MIN, INT64_MAX};
+
+struct sweep {
+    struct gn_os_tree tree;
+    char path[PATH_MAX]; /* The entry that is being examined, relative to the directory. */
+    /* The inodes of installed files that have lost a hard link to this sweep, which has changed their status. */
+    struct gn_map unlinked;
+};
+
+/* ---- Deleting the installed files ---- */
+
+static bool is_disposable(struct sweep *s, const struct stat *st, struct period installed)
+{
+    const uint64_t inode = st->st_ino;
+    const int64_t changed_at = gn_follow_dir_changed_at(st);
+    const bool is_installed = changed_at >= installed.from && changed_at <= installed.until;
+    if (S_ISSOCK(st->st_mode) || S_ISFIFO(st->st_mode))
+        return true;
+    /* The data stays under its other name. pnpm and uv link their modules, and each new link changes the status. */
+    if (st->st_nlink > 1) {
+        if (is_installed)
+            (void)!gn_map_set(&s->unlinked, &inode, NULL);
+        return true;
+    }
+    /* The entry is removed, because a new file can get the number of a deleted inode. */
+    return gn_map_remove(&s->unlinked, &inode) || is_installed;
+}
+
+/* Lets the owner change a directory that a command has made read-only. Returns true if the mode must be restored. */
+static bool make_writable(int parent, const char *name, const struct stat *st)
+{
+    if (!S_ISDIR(st->st_mode) || faccessat(parent, name, R_OK | W_OK | X_OK, AT_EACCESS) == 0)
+        return false;
+    return fchmodat(parent, name, (st->st_mode & ALLPERMS) | S_IRWXU, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+static void restore_mode(int parent, const char *name, const struct stat *st)
+{
+    (void)fchmodat(parent, name, st->st_mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+}
+
+static void sweep_entry(struct sweep *s, int parent, const char *name, struct period installed);
+
+/* NOLINTNEXTLINE(misc-no-recursion): PATH_MAX limits the depth. */
+static void sweep_contents(struct sweep *s, struct period installed)
+{
+    const size_t len = strlen(s->path);
+    int fd = -1;
+    if (gn_os_tree_open(&s->tree, &fd, s->path, O_RDONLY | O_DIRECTORY))
+        return;
+    DIR *dir = fdopendir(fd);
+    if (!dir) {
+        (void)close(fd);
+        return;
+    }
+    for (const struct dirent *entry; (entry = readdir(dir)); s->path[len] = '\0') {
+        const char *name = entry->d_name;
+        const bool fits = (size_t)snprintf(s->path + len, sizeof s->path - len, "/%s", name) < sizeof s->path - len;
+        if (fits && strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+            sweep_entry(s, fd, name, installed);
+    }
+    (void)closedir(dir);
+}
+
+/* Deletes the disposable files at s->path, and the directories that become empty. Follows no symbolic link, and enters
+ * no mount. An entry that cannot be examined or deleted stays, and is saved with the program's files. */
+static void sweep_entry(struct sweep *s, int parent, const char *name, /* NOLINT(misc-no-recursion) */
+                        struct period installed)
+{
+    struct stat st;
+    bool is_mount = false;
+    if (gn_os_tree_stat(&s->tree, &st, &is_mount, s->path) || is_mount)
+        return;
+    if (!S_ISDIR(st.st_mode)) {
+        if (is_disposable(s, &st, installed))
+            (void)unlinkat(parent, name, 0);
+        return;
+    }
+    const bool was_read_only = make_writable(parent, name, &st);
+    /* Python writes this cache whenever it runs, so every version would otherwise leave files behind. */
+    sweep_contents(s, strcmp(name, "__pycache__") == 0 ? always : installed);
+    if (unlinkat(parent, name, AT_REMOVEDIR) != 0 && was_read_only)
+        restore_mode(parent, name, &st);
+}
+
+/* ---- Saving the rest ---- */
+
+/* The name has only the start of the version's name, which can be a content id. */
+static void choose_saved_name(char out[SAVED_NAME_MAX], const char *name)
+{
+    char date[32] = "";
+    const time_t now = time(NULL);
+    struct tm utc;
+    if (gmtime_r(&now, &utc))
+        (void)strftime(date, sizeof date, "%Y-%m-%dT%H%M%SZ", &utc);
+    (void)snprintf(out, SAVED_NAME_MAX, SAVED_NAME "/%s-%.8s%.8s", date, name, name + GN_ID_TEXT_LEN);
+}
+
+static enum gn_err move_to_saved(struct sweep *s, const struct stat *st, const char *saved)
+{
+    if (mkdirat(s->tree.fd, SAVED_NAME, 0700) != 0 && errno != EEXIST)
+        return gn_err_from_errno(errno);
+    /* A directory must be writable to get another parent. */
+    const bool was_read_only = make_writable(s->tree.fd, s->path, st);
+    const enum gn_err err = gn_os_tree_rename(&s->tree, s->path, saved);
+    if (was_read_only)
+        restore_mode(s->tree.fd, err ? s->path : saved, st);
+    return err;
+}
+
+/* `entry` is the version's directory, which either has the name `name` or is already retired. */
+static int retire_version(struct sweep *s, const struct gn_cli *cli, const struct gn_follow_version *record,
+                          const char *entry, const char *name)
+{
+    char saved[SAVED_NAME_MAX];
+    struct stat st;
+    (void)snprintf(s->path, sizeof s->path, "%s" GN_FOLLOW_RETIRED_SUFFIX, name);
+    enum gn_err err = strcmp(entry, name) == 0 ? gn_os_tree_rename(&s->tree, name, s->path) : GN_OK;
+    if (!err) /* A power cut must not restore the name of a version that has lost files. */
+        err = gn_os_tree_sync(&s->tree, (const char *const[]){""}, 1);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "follow: cannot rename %s/%s: %s", s->tree.root, entry,
+                           gn_err_text(err));
+
+    /* No program has written into an unused version. Without a record, any file can be a program's. */
+    const bool is_unused = record && !record->is_used;
+    const bool has_period = record && record->installed_from != 0;
+    if (is_unused)
+        sweep_entry(s, s->tree.fd, s->path, always);
+    else if (has_period)
+        sweep_entry(s, s->tree.fd, s->path, (struct period){record->installed_from, record->installed_until});
+    if (fstatat(s->tree.fd, s->path, &st, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
+        return GN_EXIT_DONE;
+
+    choose_saved_name(saved, name);
+    err = move_to_saved(s, &st, saved);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "follow: cannot move %s/%s to %s: %s", s->tree.root, s->path, saved,
+                           gn_err_text(err));
+    gn_cli_say(cli, "%s in %s/%s. Delete that directory if you do not need it",
+               has_period ? "saved the files that were written into an old version"
+                          : "saved an old version whose installation was not recorded",
+               s->tree.root, saved);
+    return GN_EXIT_DONE;
+}
+
+/* ---- Choosing the versions ---- */
+
+static bool keeps_content(const struct gn_follow_dir *d, const char *id, const struct gn_follow_release *wanted)
+{
+    const struct gn_follow_state *state = gn_follow_dir_state(d);
+    for (size_t i = 0; i < state->versions_len; i++)
+        if (strcmp(state->versions[i].id, id) == 0 && gn_follow_dir_keeps(d, state->versions[i].name, wanted))
+            return true;
+    return false;
+}
+
+/* Returns the version that holds a finished download of the node's list, or NULL. A publisher's own share also lists
+ * the path of a version after a download, but has the state "shared". */
+static const char *version_of_download(const struct gn_follow_dir *d, const json_t *file)
+{
+    const char *name = gn_path_below(gn_follow_dir_path(d), gn_cli_text(file, "path"));
+    const char *state = gn_cli_text(file, "state");
+    const bool is_download = strcmp(state, "fetching") != 0 && strcmp(state, "shared") != 0;
+    return is_download && name && gn_follow_is_version_name(name) ? name : NULL;
+}
+
+static int unshare_old_versions(const struct gn_follow_dir *d, struct gn_cli *cli,
+                                const struct gn_follow_release *wanted)
+{
+    json_auto_t *listing = NULL;
+    int code = gn_cli_requestf(cli, &listing, REQUEST_TIMEOUT, "GET", "/v1/files");
+    const json_t *files = json_object_get(listing, "files");
+    for (size_t i = 0; !code && i < json_array_size(files); i++) {
+        const json_t *file = json_array_get(files, i);
+        const char *name = version_of_download(d, file), *id = gn_cli_text(file, "root");
+        /* Two versions have the same content if only their permissions differ. */
+        if (name && !gn_follow_dir_keeps(d, name, wanted) && !keeps_content(d, id, wanted))
+            code = gn_cli_delete(cli, "/v1/files/", id);
+    }
+    return code;
+}
+
+int gn_follow_retire_download(const struct gn_follow_dir *d, struct gn_cli *cli, const char *id, const char *name)
+{
+    json_auto_t *listing = NULL;
+    const int code = gn_cli_requestf(cli, &listing, REQUEST_TIMEOUT, "GET", "/v1/files");
+    const json_t *files = json_object_get(listing, "files");
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const json_t *file = json_array_get(files, i);
+        const char *holder = version_of_download(d, file);
+        if (holder && strcmp(holder, name) != 0 && strcmp(gn_cli_text(file, "root"), id) == 0)
+            return gn_cli_delete(cli, "/v1/files/", id);
+    }
+    return code;
+}
+
+/* Returns true if `entry` is a version that must be removed, and fills `name` with the name of that version. */
+static bool is_old_version(const struct gn_follow_dir *d, char name[GN_FOLLOW_NAME_MAX], const char *entry,
+                           const struct gn_follow_release *wanted)
+{
+    const char *dot = strrchr(entry, '.');
+    const bool is_retired = dot && strcmp(dot, GN_FOLLOW_RETIRED_SUFFIX) == 0;
+    const size_t len = is_retired ? (size_t)(dot - entry) : strlen(entry);
+    if (len >= GN_FOLLOW_NAME_MAX)
+        return false;
+    memcpy(name, entry, len);
+    name[len] = '\0';
+    return gn_follow_is_version_name(name) && (is_retired || !gn_follow_dir_keeps(d, name, wanted));
+}
+
+int gn_follow_retire_versions(const struct gn_follow_dir *d, struct gn_cli *cli, const struct gn_follow_release *wanted)
+{
+    struct sweep s = {.tree = {.root = gn_follow_dir_path(d), .fd = -1}};
+    struct dirent **entries = NULL;
+    bool has_unshared = false;
+    int code = GN_EXIT_DONE;
+    GN_CHECK(gn_follow_dir_is_settled(d));
+    /* The list is read first, because the loop renames entries. */
+    const int len = gn_os_tree_attach(&s.tree) ? -1 : scandir(s.tree.root, &entries, NULL, NULL);
+    if (len < 0)
+        code = gn_cli_fail(GN_EXIT_FAILED, "follow: cannot read %s: %s", s.tree.root, strerror(errno));
+    gn_map_init(&s.unlinked, gn_alloc_default(), sizeof(uint64_t), 0, LINKED_FILES_MAX);
+    for (int i = 0; i < len; i++) {
+        char name[GN_FOLLOW_NAME_MAX];
+        const char *entry = entries[i]->d_name;
+        if (!code && is_old_version(d, name, entry, wanted)) {
+            if (!has_unshared)
+                code = unshare_old_versions(d, cli, wanted);
+            has_unshared = true;
+            if (!code)
+                code = retire_version(&s, cli, gn_follow_state_find(gn_follow_dir_state(d), name), entry, name);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    gn_map_fini(&s.unlinked);
+    gn_os_tree_detach(&s.tree);
+    return code;
+}
