@@ -821,10 +821,11 @@ GN_EXPORT void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us 
 /* Serves static files from a folder, with media types, ranges, conditional
  * requests and compression.
  *
- * If NAME.br, NAME.zst or NAME.gz exists and the client accepts that coding, it is sent instead of NAME. A request
- * for a folder gets its index.html, after a redirect if the trailing slash is missing. Names that start with a dot
- * get 404, and so do paths that contain "%2F" or "//". A request path cannot escape the folder, but a symbolic link in
- * the folder can. A file system that ignores case also serves "/ADMIN/a", which does not match a route for "/admin".
+ * If NAME.br, NAME.zst or NAME.gz exists and the client accepts that coding, it is sent instead of NAME, unless its
+ * modification time is more than a minute earlier than that of NAME. A request for a folder gets its index.html, after
+ * a redirect if the trailing slash is missing. Names that start with a dot get 404, and so do paths that contain "%2F"
+ * or "//". A request path cannot escape the folder, but a symbolic link in the folder can. A file system that ignores
+ * case also serves "/ADMIN/a", which does not match a route for "/admin".
  *
  * Files are read synchronously on the event loop's thread. This suits files in the page cache, but a slow disk
  * blocks the loop.

@@ -121,6 +121,19 @@ def packed_forms_go_out_where_they_are_taken():
             check(fields["vary"] == "Accept-Encoding", "caches must know")
 
 
+def an_outdated_compressed_copy_is_ignored():
+    with site() as (s, folder):
+        def coding():
+            return get(f"http://127.0.0.1:{s.http}/files/packed.css", "-H", "Accept-Encoding: br, gzip")[1].get("content-encoding")
+        changed = int(os.stat(f"{folder}/packed.css").st_mtime)
+        for brotli_age, gzip_age, expected in ((-3600, 0, "br"), (60, 0, "br"), (61, 0, "gzip"), (61, 61, None)):
+            for suffix, age in (("br", brotli_age), ("gz", gzip_age)):
+                os.utime(f"{folder}/packed.css.{suffix}", (changed - age, changed - age))
+            check(coding() == expected, f"copies of the ages {brotli_age} s and {gzip_age} s gave {coding()}")
+        os.unlink(f"{folder}/packed.css")
+        check(coding() == "br", "a copy without its file was not sent")
+
+
 def a_lack_of_descriptors_is_not_reported_as_a_missing_file():
     with site() as (s, _), contextlib.closing(http.client.HTTPConnection("127.0.0.1", s.http, timeout=60 * PATIENCE)) as conn:
         def status(path):
@@ -138,4 +151,4 @@ def a_lack_of_descriptors_is_not_reported_as_a_missing_file():
 
 
 main(a_file_arrives_whole_on_every_version, names_types_and_what_is_not_there, types_whatever_the_case, parts_and_conditions,
-     packed_forms_go_out_where_they_are_taken, a_lack_of_descriptors_is_not_reported_as_a_missing_file)
+     packed_forms_go_out_where_they_are_taken, an_outdated_compressed_copy_is_ignored, a_lack_of_descriptors_is_not_reported_as_a_missing_file)

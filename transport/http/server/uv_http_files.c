@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -21,6 +22,8 @@
 #define PIECE 32768U
 #define COMPRESS_MIN 1024 /* Files smaller than this many bytes are not worth compressing. */
 #define FIELDS_MAX 8U
+/* A deployment or a checkout can write a compressed copy shortly before its file, so such a copy is still current. */
+#define COPY_AGE_MAX_S 60
 #define EXTENSION_MAX 16U /* No known file extension is this long. */
 
 struct type {
@@ -218,6 +221,13 @@ static int open_file(const char *path, struct stat *st)
     return fd;
 }
 
+/* Returns true if the file at `path` was replaced after its compressed copy was made. */
+static bool is_outdated(const struct stat *copy, const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) && difftime(st.st_mtime, copy->st_mtime) > COPY_AGE_MAX_S;
+}
+
 /* Opens the precompressed variant that the client prefers, or the file itself if there is no acceptable variant.
  * Returns -1 and sets errno on failure. */
 static int open_best(char *path, size_t cap, struct gn_http_headers headers, struct stat *st,
@@ -237,6 +247,10 @@ static int open_best(char *path, size_t cap, struct gn_http_headers headers, str
         path[len] = '\0';
         if (fd < 0)
             continue;
+        if (is_outdated(&one, path)) {
+            (void)close(fd);
+            continue;
+        }
         if (best >= 0)
             (void)close(best);
         best = fd;
