@@ -299,8 +299,8 @@ static void show_page(struct gn_exchange *x, const struct gn_router_match *match
     gn_exchange_respond(x, 200, (struct gn_http_headers){&type, 1}, gn_slice_str(chat_page));
 }
 
-/* Returns true if the request has no Origin header or comes from this server's own page. The server must check this
- * itself, because browsers let any website open a WebSocket to any server. */
+/* Returns true if the request has no Origin header or comes from this server's own page. gn_uv_ws_accept makes a
+ * similar check, but browsers also let any website send a POST to any server. */
 static bool is_own_page(const struct gn_exchange *x, void *data)
 {
     const struct gn_http_header *origin = gn_http_headers_find(x->request.headers, "origin");

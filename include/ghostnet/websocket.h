@@ -115,6 +115,9 @@ struct gn_uv_ws_config {
 /* Accepts a WebSocket request and takes over `x`. It may be called inside on_request or later. No message is
  * delivered before it returns. `handler` is borrowed, and gn_uv_ws_app returns `app`.
  *
+ * A browser lets a page of any site open a WebSocket, and names that site in the Origin field. The function therefore
+ * returns GN_E_PERMISSION if the request has an Origin whose host or port differs from the Host field.
+ *
  * Returns GN_E_UNSUPPORTED if the request does not ask for a WebSocket, GN_E_VERSION if its WebSocket version is not
  * 13, and GN_E_MALFORMED if its handshake is invalid. Returns GN_E_INVALID if `loop` or on_close is NULL.
  * Also returns the errors of gn_exchange_tunnel. After an error, `x` is unchanged and
@@ -123,7 +126,18 @@ struct gn_uv_ws_config {
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x,
                                                     const struct gn_uv_ws_config *config,
                                                     const struct gn_uv_ws_handler *handler, void *app);
-/* Responds with 426, 400 or 503, depending on the error `err` from gn_uv_ws_accept. */
+/* Works like gn_uv_ws_accept, but also accepts the pages of `origins`. Use it for a front end on another host or port,
+ * and behind a proxy that rewrites the Host field.
+ *
+ * `origins` is NULL or a NULL-terminated list. Write each origin as browsers send it, without a default port or a final
+ * slash, as in "https://app.example" or "http://localhost:5173". The origin "*" allows every site, which is safe only
+ * if neither a cookie nor the client's address grants any access.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_accept_from(struct gn_uv_ws **out, struct gn_exchange *x,
+                                                         const char *const *origins,
+                                                         const struct gn_uv_ws_config *config,
+                                                         const struct gn_uv_ws_handler *handler, void *app);
+/* Responds with 426, 400, 403 or 503, depending on the error `err` from gn_uv_ws_accept. */
 GN_EXPORT void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err);
 
 /* Returns the application pointer of the WebSocket. */

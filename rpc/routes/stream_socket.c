@@ -229,7 +229,7 @@ void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request)
     *s = (struct stream_socket){.task = t, .credit = open->credit, .needs_confirmation = open->confirm};
     t->route_state = s;
     t->on_free = free_state;
-    const enum gn_err err = gn_uv_ws_accept(&s->ws, t->x, &config, &handler, s);
+    const enum gn_err err = gn_uv_ws_accept_from(&s->ws, t->x, GN_RPC_CHECKED_ORIGINS, &config, &handler, s);
     if (err == GN_E_UNSUPPORTED || err == GN_E_VERSION) {
         gn_rpc_task_fail_as(t, 426, err, "this route requires a WebSocket upgrade (version 13)");
     } else if (err) {

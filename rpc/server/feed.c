@@ -308,7 +308,7 @@ static bool open_ws(struct gn_rpc_task *t)
                                            .message_max = MESSAGE_MAX,
                                            .out_max = GN_RPC_FEED_ROOM,
                                            .terms = {.protocols = protocols}};
-    enum gn_err err = gn_uv_ws_accept(&t->feed.ws, t->x, &config, &handler, t);
+    enum gn_err err = gn_uv_ws_accept_from(&t->feed.ws, t->x, GN_RPC_CHECKED_ORIGINS, &config, &handler, t);
     if (err == GN_E_UNSUPPORTED || err == GN_E_VERSION)
         gn_rpc_task_fail_as(
             t, 426, err,

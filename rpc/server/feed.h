@@ -26,6 +26,8 @@ struct gn_uv_ws;
     262144U /* Bytes that are buffered for a slow WebSocket client before messages are dropped. \
              */
 #define GN_RPC_FEED_PROTOCOL "ghostnet.v1"
+/* The list for gn_uv_ws_accept_from. The server has compared Origin with the token's origins before a route runs. */
+#define GN_RPC_CHECKED_ORIGINS ((const char *const[]){"*", NULL})
 
 struct gn_rpc_feed {
     struct gn_uv_ws *ws;      /* The WebSocket, or NULL if the events are sent as JSON lines. */

@@ -402,6 +402,13 @@ void gn_uv_ws_handle(struct gn_uv_ws *ws, const struct gn_uv_ws_handler *handler
 enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const struct gn_uv_ws_config *config,
                             const struct gn_uv_ws_handler *handler, void *app)
 {
+    return gn_uv_ws_accept_from(out, x, NULL, config, handler, app);
+}
+
+enum gn_err gn_uv_ws_accept_from(struct gn_uv_ws **out, struct gn_exchange *x, const char *const *origins,
+                                 const struct gn_uv_ws_config *config, const struct gn_uv_ws_handler *handler,
+                                 void *app)
+{
     struct gn_ws_agreement agreement;
     struct gn_http_header fields[GN_WS_HANDSHAKE_FIELDS];
     const struct gn_exchange_handler *before = x->handler;
@@ -410,6 +417,8 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
     if (!config->loop || !handler || !handler->on_close)
         return GN_E_INVALID;
     enum gn_err err = gn_ws_handshake_accept(&agreement, &x->request, &config->terms);
+    if (!err && !gn_ws_handshake_allows_origin(&x->request, origins))
+        err = GN_E_PERMISSION;
     if (!err)
         err = gn_uv_ws_begin(out, x, config, &agreement, NULL);
     if (err)
@@ -435,6 +444,11 @@ void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err)
     const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", "application/problem+json"),
                                             gn_http_header_of("Sec-WebSocket-Version", "13"),
                                             gn_http_header_of("Upgrade", "websocket")};
+    if (err == GN_E_PERMISSION) {
+        gn_exchange_refuse(x, 403,
+                           "the Origin field differs from the Host field, and the server does not list that origin");
+        return;
+    }
     unsigned status = err == GN_E_UNSUPPORTED || err == GN_E_VERSION ? 426 : err == GN_E_MALFORMED ? 400 : 503;
     const struct gn_http_headers headers = {.items = fields, .len = GN_ARRAY_LEN(fields) - (status != 426)};
     gn_exchange_respond(x, status, headers, gn_slice_of(body, sizeof body - 1));

@@ -7,6 +7,7 @@
 
 #include "base/nettle_digest.h"
 #include "base/rng.h"
+#include "transport/http/uri.h"
 #include "transport/ws/ws_extension.h"
 
 static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -68,6 +69,39 @@ static struct gn_slice choose_protocol(struct gn_http_headers headers, const str
         if (is_offered(headers, gn_slice_str(*p)))
             return gn_slice_str(*p);
     return gn_slice_of(NULL, 0);
+}
+
+/* Returns true if `origin`, such as "https://example.org:8443", has the host and the port of `authority`. The scheme is
+ * not compared with that of the connection, because a proxy may have ended the TLS connection. */
+static bool is_origin_of(struct gn_slice origin, struct gn_slice authority)
+{
+    static const char http[] = "http://", https[] = "https://";
+    const bool is_https =
+        origin.len >= strlen(https) && gn_http_same_letters(gn_slice_str(https), (const char *)origin.data);
+    const struct gn_slice scheme = gn_slice_str(is_https ? https : http);
+    const uint16_t default_port = is_https ? 443 : 80;
+    struct gn_slice page_host, own_host;
+    uint16_t page_port = 0, own_port = 0;
+    if (origin.len < scheme.len || !gn_http_same_letters(scheme, (const char *)origin.data) ||
+        gn_uri_parse_authority(&page_host, &page_port,
+                               gn_slice_of(origin.data + scheme.len, origin.len - scheme.len)) ||
+        gn_uri_parse_authority(&own_host, &own_port, authority))
+        return false;
+    const bool has_same_port = (page_port ? page_port : default_port) == (own_port ? own_port : default_port);
+    return has_same_port && page_host.len == own_host.len &&
+           gn_http_same_letters(page_host, (const char *)own_host.data);
+}
+
+bool gn_ws_handshake_allows_origin(const struct gn_exchange_request *request, const char *const *origins)
+{
+    struct gn_slice origin = gn_slice_str("");
+    const enum gn_err err = gn_http_headers_one(&origin, request->headers, "origin");
+    if (err == GN_E_NOT_FOUND) /* Browsers always send the field, and other clients could forge it anyway. */
+        return true;
+    for (const char *const *listed = origins; listed && *listed; listed++)
+        if (strcmp(*listed, "*") == 0 || (!err && gn_http_slice_like(origin, *listed)))
+            return true;
+    return !err && is_origin_of(origin, request->host);
 }
 
 enum gn_err gn_ws_handshake_accept(struct gn_ws_agreement *out, const struct gn_exchange_request *request,

@@ -42,6 +42,9 @@ struct gn_ws_agreement {
  * "Sec-WebSocket-Version: 13". Returns GN_E_MALFORMED if the request is invalid, which calls for status 400. */
 GN_MUST_CHECK enum gn_err gn_ws_handshake_accept(struct gn_ws_agreement *out, const struct gn_exchange_request *request,
                                                  const struct gn_ws_terms *terms);
+/* Returns true if the request has no Origin field, or if that field names the requested host or one of `origins` (RFC
+ * 6455 section 10.2). `origins` is the list of gn_uv_ws_accept_from. */
+bool gn_ws_handshake_allows_origin(const struct gn_exchange_request *request, const char *const *origins);
 /* Fills `out` with the response fields for gn_exchange_tunnel and returns their number. The fields point into `a`. */
 size_t gn_ws_handshake_fields(struct gn_http_header out[GN_WS_HANDSHAKE_FIELDS], const struct gn_ws_agreement *a);
 

@@ -16,6 +16,14 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
     return GN_E_UNSUPPORTED;
 }
 
+enum gn_err gn_uv_ws_accept_from(struct gn_uv_ws **out, struct gn_exchange *x, const char *const *origins,
+                                 const struct gn_uv_ws_config *config, const struct gn_uv_ws_handler *handler,
+                                 void *app)
+{
+    (void)origins;
+    return gn_uv_ws_accept(out, x, config, handler, app);
+}
+
 void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err)
 {
     (void)err;

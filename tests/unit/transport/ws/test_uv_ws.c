@@ -21,6 +21,7 @@ struct app {
     struct gn_uv_http_server *server;
     struct gn_uv_http_server_config config;
     struct gn_uv_ws_config ws_config;
+    const char *const *origins;
     struct gn_addr addr;
     struct gn_uv_ws *ws;
     bool echo;
@@ -75,7 +76,8 @@ static void on_request(struct gn_exchange *x)
     static const struct gn_exchange_handler refuse = {.on_close = on_refused};
     struct app *a = x->server_app;
     x->handler = &refuse;
-    enum gn_err err = gn_uv_ws_accept(&a->ws, x, &a->ws_config, &talk, a);
+    enum gn_err err = a->origins ? gn_uv_ws_accept_from(&a->ws, x, a->origins, &a->ws_config, &talk, a)
+                                 : gn_uv_ws_accept(&a->ws, x, &a->ws_config, &talk, a);
     if (err)
         gn_uv_ws_refuse(x, err);
 }
@@ -220,6 +222,56 @@ static void other_requests_are_refused_with_a_reason(void **state)
         finish(&a);
         assert_int_equal(a.refused, 1);
         assert_int_equal(a.closed, 0);
+    }
+}
+
+static void a_page_of_another_site_is_refused_unless_it_is_listed(void **state)
+{
+    static const char *const listed[] = {"https://app.example", "null", NULL}, *const all[] = {"*", NULL};
+    static const struct {
+        const char *host, *origin;
+        const char *const *origins;
+        bool is_accepted;
+    } cases[] = {
+        {"a", "http://a", NULL, true},
+        {"a", "https://a", NULL, true}, /* A proxy has ended the TLS connection. */
+        {"a:443", "https://a", NULL, true},
+        {"a", "http://a:80", NULL, true},
+        {"A.example:8080", "HTTP://a.Example:8080", NULL, true},
+        {"[::1]:8080", "http://[::1]:8080", NULL, true},
+        {"a", "http://b", NULL, false},
+        {"a", "http://a.b", NULL, false},
+        {"a:8080", "http://a:5173", NULL, false},
+        {"a:8080", "http://a", NULL, false},
+        {"a:443", "http://a", NULL, false},
+        {"a", "http://a@b", NULL, false},
+        {"a", "app://a", NULL, false},
+        {"a", "null", NULL, false},
+        {"a", "", NULL, false},
+        {"a", "http://a\r\nOrigin: http://b", NULL, false},
+        {"a", "http://a", listed, true},
+        {"a", "https://app.example", listed, true},
+        {"a", "null", listed, true},
+        {"a", "http://app.example", listed, false},
+        {"a", "https://app.example.b", listed, false},
+        {"a", "http://b", all, true},
+    };
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
+        static struct app a;
+        char request[512];
+        (void)snprintf(request, sizeof request,
+                       "GET / HTTP/1.1\r\nHost: %s\r\nOrigin: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                       "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n",
+                       cases[i].host, cases[i].origin);
+        begin(&a);
+        a.origins = cases[i].origins;
+        start(&a);
+        assert_true(gn_http_peer_say(&a.peer, request));
+        assert_true(gn_http_peer_expect(&a.peer, "\r\n\r\n"));
+        if (!strstr(a.peer.got, cases[i].is_accepted ? "HTTP/1.1 101 " : "HTTP/1.1 403 "))
+            fail_msg("the origin '%s' of the host '%s' got %.12s", cases[i].origin, cases[i].host, a.peer.got);
+        finish(&a);
     }
 }
 
@@ -493,6 +545,7 @@ int main(void)
         cmocka_unit_test(websocket_messages_come_back),
         cmocka_unit_test(a_hasty_client_is_understood),
         cmocka_unit_test(other_requests_are_refused_with_a_reason),
+        cmocka_unit_test(a_page_of_another_site_is_refused_unless_it_is_listed),
         cmocka_unit_test(a_client_that_breaks_the_rules_is_told_and_cut_off),
         cmocka_unit_test(a_client_that_does_not_read_is_slowed_down),
         cmocka_unit_test(a_pause_holds_messages_back),
