@@ -37,6 +37,7 @@ struct waiter {
     struct gn_api_call *call;
     gn_time_us since;    /* When the members were asked, or 0 if the call waits for the next worker to start. */
     const char *warning; /* A static sentence, the folder's `warning`, or NULL. */
+    bool has_started_scan;
 };
 
 struct gn_synced_folder {
@@ -378,14 +379,14 @@ static void log_findings(struct gn_synced_folder *f)
 
 /* ---- Calls that wait ---- */
 
-static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us since, const char *warning)
+static void add_waiter(struct gn_synced_folder *f, struct waiter w)
 {
     if (f->waiters_len == WAITERS_MAX) {
-        gn_api_fail(call, GN_E_FULL, "too many requests are waiting for this folder. Try again");
+        gn_api_fail(w.call, GN_E_FULL, "too many requests are waiting for this folder. Try again");
         return;
     }
-    f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since, .warning = warning};
-    if (since > 0)
+    f->waiters[f->waiters_len++] = w;
+    if (w.since > 0)
         gn_folders_delivery_recheck(f->delivery);
     update_soon(f);
 }
@@ -402,7 +403,7 @@ static bool must_wait(const struct gn_synced_folder *f, const struct local *l, c
     const bool is_busy = gn_folders_state_is_busy(l->own.state);
     return gn_os_clock_now() - w->since < STATUS_WAIT &&
            (l->own.is_settling || gn_folders_delivery_is_surveying(f->delivery) ||
-            (l->own.state == GN_FOLDERS_SCANNING && f->last.polling) ||
+            (l->own.state == GN_FOLDERS_SCANNING && (f->last.polling || w->has_started_scan)) ||
             (!is_busy && gn_probes_are_pending(f->probes, w->since)));
 }
 
@@ -442,9 +443,10 @@ static void scan_unwatched(void *data)
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan)
 {
     const gn_time_us since = gn_os_clock_now();
+    /* Only this node scans all files. Otherwise, each member's requests would keep the slowest member scanning. */
     gn_probes_refresh(f->probes, scan);
-    if (notify_worker(f, GN_FOLDERS_CHECK, scan))
-        add_waiter(f, call, since, NULL);
+    if (notify_worker(f, scan ? GN_FOLDERS_RESCAN : GN_FOLDERS_CHECK, false))
+        add_waiter(f, (struct waiter){.call = call, .since = since, .has_started_scan = scan});
     else
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
 }
@@ -505,7 +507,7 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     if (m->err)
         gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
     else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)
-        add_waiter(f, m->call, 0, NULL);
+        add_waiter(f, (struct waiter){.call = m->call});
     else if (m->type == GN_FOLDERS_UNDELETE || m->type == GN_FOLDERS_RESTORE)
         gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number});
     else if (m->type == GN_FOLDERS_REWIND)
@@ -579,7 +581,7 @@ static void apply_settings(struct gn_synced_folder *f, struct gn_api_call *call,
     f->settings = *settings;
     f->is_restored &= settings->paused;
     f->restart_at = 0;
-    add_waiter(f, call, 0, warns ? warning : NULL);
+    add_waiter(f, (struct waiter){.call = call, .warning = warns ? warning : NULL});
 }
 
 static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,

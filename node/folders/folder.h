@@ -75,7 +75,7 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_i
 /* Returns the reason why the directory may lack some of the folder's known files, or NULL. */
 const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f);
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
- * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
+ * `scan`, this node first scans all files, and the members scan their unwatched directories. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
 /* Waits up to 20 s for running transfers, and finishes `call` with a struct gn_api_folder whose warning
  * names the unsent files. */

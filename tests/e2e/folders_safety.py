@@ -1,6 +1,7 @@
 """A synced folder can hold the only copy of a file, so it reports no false success and spreads no change that no user made."""
 import contextlib
 import json
+import mmap
 import os
 import pathlib
 import re
@@ -117,6 +118,22 @@ def the_refusal_of_an_ignore_file_names_the_file_and_the_limit():
         (a.root / "key").write_text("secret")
         check(a.reach("alone")["files"] == 0 and "line 2 uses syntax of Syncthing" in a.folder("status"), f"{a.status()}")
         swarm.drain()
+
+
+def wait_finds_edits_through_a_hard_link_and_a_mapping():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        outside = pathlib.Path(swarm.dir, "outside")
+        outside.write_text("old")
+        os.link(outside, a.root / "linked")
+        (a.root / "mapped").write_text("old")
+        with open(a.root / "mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
+            b.reach("synced")
+            settle(a, b)
+            outside.write_text("new")
+            mapping[:] = b"new"
+            a.folder("status", "--wait", "--timeout", "60s")
+            check([(b.root / name).read_text() for name in ("linked", "mapped")] == ["new", "new"], "an edit is missing")
 
 
 def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
@@ -561,4 +578,5 @@ if __name__ == "__main__":
         warnings_name_held_deletions_a_stuck_folder_and_each_file_once,
         a_node_restarts_and_repairs_a_database_that_has_crashed_it,
         members_have_names_and_disappear_when_they_leave,
+        wait_finds_edits_through_a_hard_link_and_a_mapping,
     )

@@ -579,7 +579,7 @@ class Folder:
         return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/confirm", self.id)))
 
     async def scan(self) -> FolderInfo:
-        """Makes all reachable members look for changes that cause no event, so that a later "synced" covers them."""
+        """Scans this node's files and the members' unwatched directories, so that a later "synced" covers changes without an event."""
         return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/scan", self.id)))
 
     async def check(self) -> FolderInfo:

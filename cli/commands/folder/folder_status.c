@@ -180,7 +180,7 @@ static bool is_progressing(const json_t *folder)
            (strcmp(state, "alone") == 0 && !has_unkept_files(folder));
 }
 
-/* Makes the members scan the directories that they cannot watch. A node of an earlier release lacks this route. */
+/* Finds the changes that cause no event, such as an edit through a hard link. Earlier releases lack this route. */
 static int request_scan(struct gn_cli *cli, const struct gn_cli_folder *folder)
 {
     char target[GN_ID_TEXT_LEN + 32];
@@ -298,7 +298,7 @@ static int cmd_folder_status(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option folder_status_options[] = {
-    {"wait", 0, NULL, "wait until the folder is synced; fail if it needs attention or --timeout expires"},
+    {"wait", 0, NULL, "scan the folder, and wait until it is synced; fail if it needs attention or --timeout expires"},
     {"selected", 0, NULL, "like --wait, but only for the files that the other members have selected"},
     {0},
 };
