@@ -44,8 +44,8 @@ static const struct {
     {",send,receive,", "  alice$ ghostnet send report.pdf        # prints CODE and keeps running\n"
                        "  bob$   ghostnet receive CODE --yes -o Downloads\n"
                        "  alice$ ghostnet send report.pdf --web  # prints URL and keeps running\n"
-                       "  bob$   curl -fsS -c cookies -d '' URL  # or open the link in a browser\n"
-                       "  bob$   curl -fsS -b cookies -o copy.pdf URL/file/1\n"},
+                       "  bob$   curl -fksS -c cookies -d '' URL  # or open the link in a browser\n"
+                       "  bob$   curl -fksS -b cookies -o copy.pdf URL/file/1\n"},
     {",share,fetch,ls,", "  alice$ ghostnet share Photos  # prints LINK\n"
                          "  bob$   ghostnet ls 'LINK'\n"
                          "  bob$   ghostnet fetch 'LINK' -o Holiday\n"},
@@ -94,7 +94,7 @@ static const struct {
     {",pipe,", "  alice$ ghostnet pipe --listen drop --anyone  # keeps running\n"
                "  alice$ ghostnet id                           # prints ADDRESS\n"
                "  bob$   ghostnet pipe ADDRESS drop\n"},
-    {",token,token new,", "  $ ghostnet token new prometheus --read-only --ttl 90d\n"
+    {",token,token new,", "  $ ghostnet token new prometheus --metrics --ttl 90d\n"
                           "  $ ghostnet token revoke prometheus\n"},
     {",access,", "  $ ghostnet access\n"},
     {",demo,", "  $ ghostnet demo --nodes 8 --size 1MiB\n"},

@@ -354,8 +354,8 @@ const struct gn_cli_command gn_cli_cmd_send = {
             "receiver has verified all files. The path '-' sends stdin, which is first stored under TMPDIR.\n"
             "Anyone who has the code can fetch the files, so pass it on privately.\n\n"
             "With --web, prints a secret link and a QR code instead, and the other side needs only a browser.\n"
-            "The link works in the first browser that opens it. It is plain HTTP, which others in the LAN can read,\n"
-            "unless you pass --tls or --cert. With --via GATEWAY, the link works across the Internet, and the\n"
+            "The link works in the first browser that opens it. It is encrypted with a self-signed certificate, so\n"
+            "the visitor must pass a warning. With --via GATEWAY, the link works across the Internet, and the\n"
             "gateway sees the files. The command exits with 0 one minute after every file has been sent.",
     .options = send_options,
     .args_max = -1,

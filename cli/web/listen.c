@@ -4,6 +4,7 @@
 #include "base/os_clock.h"
 #include "cli/commands/common/cmd.h"
 #include "node/host/addrs.h"
+#include "transport/http/server/admission.h"
 
 #define CERT_DAYS 30U
 
@@ -86,8 +87,16 @@ static int enable_tls(struct gn_tls_cert_summary *out, struct gn_uv_http_server 
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot create a certificate: %s", gn_err_text(err));
     gn_uv_http_server_set_tls(server, cred);
+    gn_uv_http_server_admit_plaintext(server); /* The gate redirects a visitor who omits https://. */
     gn_tls_cred_free(cred);
     return GN_EXIT_DONE;
+}
+
+static bool uses_tls(const struct gn_cli *cli, const struct gn_addr *addr)
+{
+    if (gn_cli_value(cli, "tls") || gn_cli_value(cli, "cert"))
+        return true;
+    return !gn_cli_value(cli, "plain") && !gn_addr_is_loopback(addr); /* No network carries loopback's packets. */
 }
 
 int gn_web_listen(struct gn_web_listener *out, struct gn_uv_http_server *server, const struct gn_cli *cli)
@@ -95,10 +104,10 @@ int gn_web_listen(struct gn_web_listener *out, struct gn_uv_http_server *server,
     char host[GN_ADDR_TEXT_MAX], text[GN_ADDR_TEXT_MAX];
     struct gn_tls_cert_summary cert = {.host = ""};
     struct gn_addr addr, bound;
-    *out = (struct gn_web_listener){.is_encrypted = gn_cli_value(cli, "tls") || gn_cli_value(cli, "cert")};
     int code = choose_address(&addr, cli);
     if (code)
         return code;
+    *out = (struct gn_web_listener){.is_encrypted = uses_tls(cli, &addr)};
     print_host(host, &addr);
     code = out->is_encrypted ? enable_tls(&cert, server, cli, host) : GN_EXIT_DONE;
     if (code)

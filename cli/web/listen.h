@@ -13,7 +13,7 @@ struct gn_web_listener {
     bool is_encrypted;
 };
 
-/* Makes `server` listen as --listen, --port, --tls, --cert and --key request, and fills `out`. */
+/* Makes `server` listen as --listen, --port, --plain, --tls, --cert and --key request, and fills `out`. */
 int gn_web_listen(struct gn_web_listener *out, struct gn_uv_http_server *server, const struct gn_cli *cli);
 
 #endif

@@ -11,7 +11,7 @@ static const char *find_given(const struct gn_cli *cli, const char *const *names
 
 static const char *find_web_option(const struct gn_cli *cli)
 {
-    static const char *const names[] = {"web", "many", "port", "tls", "cert", "key", "max-size", NULL};
+    static const char *const names[] = {"web", "many", "port", "plain", "tls", "cert", "key", "max-size", NULL};
     return find_given(cli, names);
 }
 
@@ -23,7 +23,8 @@ bool gn_web_is_requested(const struct gn_cli *cli)
 int gn_web_options_check(const struct gn_cli *cli)
 {
     static const char *const for_codes[] = {"text", "internet", "mainline-bootstrap", NULL};
-    static const char *const for_listener[] = {"port", "tls", "cert", "key", NULL};
+    static const char *const for_listener[] = {"port", "plain", "tls", "cert", "key", NULL};
+    static const char *const for_tls[] = {"tls", "cert", "key", NULL};
     static const char *const for_gateway[] = {"network", "network-key", NULL};
     const bool has_gateway = gn_cli_value(cli, "via") != NULL;
     if (!gn_cli_value(cli, "web"))
@@ -35,6 +36,8 @@ int gn_web_options_check(const struct gn_cli *cli)
                            find_given(cli, for_listener));
     if (!has_gateway && find_given(cli, for_gateway))
         return gn_cli_fail(GN_EXIT_USAGE, "--%s has no effect on --web without --via", find_given(cli, for_gateway));
+    if (gn_cli_value(cli, "plain") && find_given(cli, for_tls))
+        return gn_cli_fail(GN_EXIT_USAGE, "--plain cannot be combined with --%s", find_given(cli, for_tls));
     if (!gn_cli_value(cli, "cert") != !gn_cli_value(cli, "key"))
         return gn_cli_fail(GN_EXIT_USAGE, "--cert and --key must be given together");
     if (gn_cli_value(cli, "listen") && gn_cli_value(cli, "port"))

@@ -57,7 +57,18 @@ static void list_folder(struct gn_web_page *page, size_t *budget, const struct g
     *budget -= listed;
 }
 
-static void show_files(const struct gn_web_outbox *o, const struct gn_web_request *r, bool is_plain_http)
+static const char *download_advice(const struct gn_web_site *site)
+{
+    /* Chromium applies the visitor's exception for the certificate only to the page's own connections, so a download
+     * can resume only over a connection that page/link.js has opened. */
+    if (site->listener.fingerprint[0])
+        return "<p>Keep this page open, so that your browser can resume an interrupted download.</p>\n";
+    if (!site->via && !site->listener.is_encrypted)
+        return "<p>If your browser blocks a download as insecure, choose Keep in its list of downloads.</p>\n";
+    return "";
+}
+
+static void show_files(const struct gn_web_outbox *o, const struct gn_web_request *r, const char *advice)
 {
     char size[GN_UNITS_TEXT_MAX];
     struct gn_web_page page;
@@ -66,9 +77,7 @@ static void show_files(const struct gn_web_outbox *o, const struct gn_web_reques
     gn_web_page_init(&page, "Files for you");
     gn_web_page_markup(&page, GN_WEB_LINK_WATCHER "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n",
                        r->notice, o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
-    if (is_plain_http)
-        gn_web_page_markup(
-            &page, "<p>If your browser blocks a download as insecure, choose Keep in its list of downloads.</p>\n");
+    gn_web_page_markup(&page, "%s", advice);
     if (o->items[0].is_folder)
         gn_web_page_markup(&page, "<p><a class=\"button\" href=\"zip/0\">Download all</a></p>\n");
     gn_web_page_markup(&page, "<ul class=\"files\">\n");
@@ -107,7 +116,7 @@ static void on_send_request(void *data, const struct gn_web_request *r)
     else if ((resource.file && resource.file->has_failed) || (resource.archive && resource.archive->has_failed))
         gn_web_respond_text(r->x, 410, "A file was changed or cannot be read. Ask for a new link.\n");
     else if (match.status == 200 && match.route->id == PAGE)
-        show_files(o, r, !s->site.via && !s->site.listener.is_encrypted);
+        show_files(o, r, download_advice(&s->site));
     else if (!resource.file && !resource.archive)
         gn_web_respond_ended(r->x, 404);
     else if (s->downloads.len == GN_WEB_DOWNLOADS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)

@@ -24,6 +24,7 @@
 #define IDLE_TIMEOUT GN_SECONDS(20)
 #define QUEUE_MAX (128U * 1024U)
 #define VISITORS_SHOWN_MAX 100U
+#define PASS_WARNING "to select 'Advanced' or 'Show Details', and then to proceed to the site"
 
 static void on_site_request(struct gn_exchange *x)
 {
@@ -67,15 +68,25 @@ static void end_site(struct gn_web_site *s, int code)
     s->code = s->status.code ? s->status.code : s->status.is_complete ? GN_EXIT_DONE : code;
 }
 
-static void show_progress(struct gn_web_site *s, gn_time_us now)
+/* Explains why no request has arrived. A browser that shows its certificate warning has connected, but sent nothing. */
+static void print_hint(const struct gn_web_site *s)
 {
-    if (!s->has_hinted && !s->gate.was_reached && !s->via && now - s->began >= HINT_DELAY) {
-        s->has_hinted = true;
+    if (s->listener.fingerprint[0] && gn_uv_http_server_counters(s->server)->accepted > 0)
+        gn_cli_say(s->cli, "a device has connected, but has not opened the link yet. If its browser warns about the "
+                           "certificate, tell the visitor " PASS_WARNING);
+    else
         gn_cli_say(s->cli,
                    "no browser has connected yet. The other device may be in another Wi-Fi network or in a guest "
                    "network, or this machine's firewall may block TCP port %u. Use --port or --listen to choose the "
                    "address",
                    s->listener.port);
+}
+
+static void show_progress(struct gn_web_site *s, gn_time_us now)
+{
+    if (!s->has_hinted && !s->gate.was_reached && !s->via && now - s->began >= HINT_DELAY) {
+        s->has_hinted = true;
+        print_hint(s);
     }
     if (s->status.is_busy && !s->status.is_asking)
         gn_progress_update(&s->bar, s->app->activity, s->status.done, s->status.total, 0);
@@ -149,7 +160,9 @@ static int print_link(const struct gn_web_site *s)
         gn_cli_warn("this link is not encrypted, so others in the network can read the files. Use it only on a network "
                     "that you trust");
     else if (s->listener.fingerprint[0])
-        gn_cli_say(cli, "the browser will warn about the self-signed certificate, whose SHA-256 fingerprint is\n%s",
+        gn_cli_say(cli,
+                   "the link is encrypted with a self-signed certificate, so the browser will show a warning. Tell the "
+                   "visitor " PASS_WARNING ". The certificate's SHA-256 fingerprint is\n%s",
                    s->listener.fingerprint);
     return GN_EXIT_DONE;
 }

@@ -14,7 +14,8 @@
     {"web", 0, NULL, "use a browser as the other side, at the TCP address --listen or through the gateway --via"}, \
     {"many", 0, NULL, "with --web: admit every browser that has the link, until --timeout or Ctrl-C"}, \
     {"port", 0, "PORT", "with --web: TCP port to listen on (default: a free port)"}, \
-    {"tls", 0, NULL, "with --web: use HTTPS with a new self-signed certificate"}, \
+    {"plain", 0, NULL, "with --web: use plain HTTP, which others in the network can read and change"}, \
+    {"tls", 0, NULL, "with --web: use HTTPS with a new self-signed certificate (the default, except on loopback)"}, \
     {"cert", 0, "FILE", "with --web: use HTTPS with this certificate chain (PEM)"}, \
     {"key", 0, "FILE", "with --web: the private key of --cert"}
 /* clang-format on */

@@ -127,6 +127,25 @@ static void redirect_to_page(const struct gn_web_gate *g, struct gn_exchange *x,
     gn_web_respond(x, 303, &fields, gn_slice_str(""));
 }
 
+/* A browser uses plain HTTP if its user omits the scheme. Only the page is redirected, because `curl -f` would take the
+ * redirect of a download for a success. */
+static void redirect_to_https(const struct gn_web_gate *g, const struct gn_web_request *r)
+{
+    char url[2U * GN_WEB_ORIGIN_MAX];
+    struct gn_web_fields fields;
+    const struct gn_exchange_request *request = &r->x->request;
+    const bool opens_page = r->path.len <= 1 && (request->method == GN_HTTP_GET || request->method == GN_HTTP_HEAD);
+    if (!opens_page) {
+        gn_web_respond_text(r->x, 400, "This link is encrypted. Write https:// at the start of the address.\n");
+        return;
+    }
+    (void)snprintf(url, sizeof url, "https://%.*s/%s/", (int)request->host.len, (const char *)request->host.data,
+                   g->secret);
+    gn_web_fields_init(&fields, "text/plain; charset=utf-8");
+    gn_web_fields_add(&fields, "Location", url);
+    gn_web_respond(r->x, 307, &fields, gn_slice_str(""));
+}
+
 static void refuse_visitor(struct gn_exchange *x)
 {
     struct gn_web_page page;
@@ -215,7 +234,6 @@ bool gn_web_gate_admit(struct gn_web_gate *g, struct gn_web_request *out, struct
         gn_web_respond_ended(x, 404);
         return false;
     }
-    g->was_reached = true;
     *out = (struct gn_web_request){
         .x = x, .path = gn_slice_of(path.data + prefix_len, path.len - prefix_len), .notice = notice_of(g)};
     /* The link ends in a slash, and a user who appends a path often types another one. */
@@ -223,8 +241,12 @@ bool gn_web_gate_admit(struct gn_web_gate *g, struct gn_web_request *out, struct
         out->path = gn_slice_of(out->path.data + 1, out->path.len - 1U);
     read_visitor_cookie(out->visitor, x->request.headers);
     read_address(out->address, g, x);
+    const bool lacks_tls = is_https(g) && !g->is_behind_gateway && !x->request.secure;
+    g->was_reached |= !lacks_tls;
     if (!is_same_site(g, out))
         gn_web_respond_text(x, 403, "The request names another host, or comes from another site.\n");
+    else if (lacks_tls)
+        redirect_to_https(g, out);
     else if (out->path.len == 0)
         redirect_to_page(g, x, NULL);
     else

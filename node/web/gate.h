@@ -1,4 +1,4 @@
-/* node/web/gate.h - decides which requests reach the files: the secret path, the first visitor, Host and Origin.
+/* node/web/gate.h - decides which requests reach the files: the secret path, TLS, the first visitor, Host and Origin.
  *
  * Chat programs fetch a link to show a preview, so a GET changes nothing. The first page has one button, whose POST
  * binds the link to that browser with a cookie.
@@ -25,7 +25,7 @@ struct gn_web_gate {
     void (*on_visitor)(void *data, const char *address, bool is_admitted);
     void *data;
     char visitor[GN_WEB_TOKEN_LEN + 1U]; /* The cookie of the first visitor, or an empty string. */
-    bool was_reached;                    /* A request for the secret path has arrived. */
+    bool was_reached;                    /* A request for the secret path has arrived with the link's scheme. */
 };
 
 /* A request of an admitted visitor. */

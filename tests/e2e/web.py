@@ -282,6 +282,20 @@ def secrets_stay_out_and_tls_uses_the_stated_certificate():
         interrupt(alice, process, 130, hashlib.sha256(shown).digest().hex(":").upper() + "\n")
 
 
+def plain_http_on_an_encrypted_link_is_redirected_and_gets_no_file():
+    with computer({"a": b"the content"}) as alice:
+        process, url = alice.host("send", "--web", "a", "--many", "--tls", *LOOPBACK)
+        plain = Visitor(url.replace("https:", "http:"))
+        for target in ("", plain.url.path.rstrip("/")):
+            check(plain.ask("GET", target, expect=307).getheader("Location") == url, "the redirect has another target")
+        for method, target in (("GET", "file/1"), ("GET", "style.css"), ("POST", "")):
+            check(b"https://" in plain.ask(method, target, expect=400).body, f"{method} {target} is not explained")
+        check(not plain.ask("GET", "/", expect=404).getheader("Location"), "a stranger has learned the link")
+        plain.ask("GET", headers={"Host": "other.example"}, expect=403)
+        check(Visitor(url).ask("GET", "file/1").body == b"the content", "wrong content")
+        interrupt(alice, process, 0, "select 'Advanced'")
+
+
 def slips_are_refused_before_a_link_is_printed():
     with computer({"a": b"a"}) as alice, socket.create_server(("127.0.0.1", 0)) as taken:
         for args, code, text in ((("send", "a", "--many"), 2, "--many requires --web"),
@@ -291,6 +305,9 @@ def slips_are_refused_before_a_link_is_printed():
                                  (("send", "--web", "a", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"), 1, "cannot listen"),
                                  (("send", "--web", "a", "--cert", "a", *LOOPBACK), 2, "together"),
                                  (("send", "--web", "a", "--via", "127.0.0.1:1", "--tls"), 2, "cannot be combined with --via"),
+                                 (("send", "--web", "a", "--via", "127.0.0.1:1", "--plain"), 2, "cannot be combined with --via"),
+                                 (("send", "--web", "a", "--plain", "--tls", *LOOPBACK), 2, "--plain cannot be combined with --tls"),
+                                 (("send", "a", "--plain"), 2, "--plain requires --web"),
                                  (("send", "--web", "a", "--via", "127.0.0.1:1"), 6, "no identity"),
                                  (("receive", "--web", *LOOPBACK), 2, "Pass --yes"),
                                  (("receive", "--web", "--yes", "Inbox", *LOOPBACK), 2, "-o"),
@@ -640,6 +657,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      unread_responses_hold_a_limited_amount_of_header_fields, a_lack_of_descriptors_does_not_end_the_download_of_a_file,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
+     plain_http_on_an_encrypted_link_is_redirected_and_gets_no_file,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
      folders_and_stalled_uploads_cannot_exceed_the_size,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,

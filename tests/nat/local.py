@@ -9,7 +9,8 @@ import tempfile
 import time
 
 from libnat import PORT, DefaultNode, Lab, NatSwarm, enter
-from libswarm import check, main, wait_for
+from libsend import Machine
+from libswarm import Swarm, check, main, wait_for
 
 # avahi-daemon wants a bus, a user and places in /run: all of them in a mount namespace that ends with it
 BROWSE = """
@@ -174,8 +175,20 @@ def nor_from_one_of_a_hidden_network():
         silent("--listen", f"0.0.0.0:{PORT}", "--network-key", key.name, "--network-hidden", "yes", "--no-portmap")
 
 
+def a_link_for_browsers_is_encrypted_except_on_loopback_or_on_request():
+    with Lab("portres/same", pubs=1) as lab, Swarm() as swarm, Machine(swarm, "alice", None, lab.inside("a")) as alice:
+        (alice.home / "note").write_text("note")
+        for command in (("send", "note"), ("receive", "--yes")):
+            for options, scheme in (((), "https"), (("--listen", "0.0.0.0:0"), "https"), (("--tls",), "https"), (("--plain",), "http"),
+                                    (("--listen", "127.0.0.1:0"), "http")):
+                _, url = alice.host(*command, "--web", *options)
+                page = subprocess.run([*lab.inside("a"), "curl", "-fsSk", "--noproxy", "*", url], capture_output=True, text=True, check=True)
+                check(url.startswith(scheme + "://") and "Continue" in page.stdout, f"{command} {options}: {url}")
+
+
 if __name__ == "__main__":
     enter()
     main(two_nodes_without_a_seed_find_each_other_and_fetch_a_file, they_do_over_ipv6_too, who_comes_into_the_network_later_is_found,
          two_nodes_of_one_machine_find_each_other, avahi_sees_them, a_network_with_a_key_is_found_by_members_and_tells_others_nothing,
-         nothing_leaves_the_machine_from_a_node_on_loopback, nor_from_one_that_may_not_ask, nor_from_one_of_a_hidden_network)
+         nothing_leaves_the_machine_from_a_node_on_loopback, nor_from_one_that_may_not_ask, nor_from_one_of_a_hidden_network,
+         a_link_for_browsers_is_encrypted_except_on_loopback_or_on_request)

@@ -22,10 +22,12 @@ def environment(home):
 
 
 class Chromium:
+    device = ()
+
     def __init__(self, lab, host, home):
         self.downloads = home / "downloads"
         self.downloads.mkdir(parents=True)
-        self.process = lab.popen(host, "node", str(HERE / "web_chromium.mjs"), str(home), env=environment(home), text=True,
+        self.process = lab.popen(host, "node", str(HERE / "web_chromium.mjs"), str(home), *self.device, env=environment(home), text=True,
                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def call(self, *command):
@@ -35,8 +37,15 @@ class Chromium:
         return response["result"]
 
     def visit(self, url, scripts=True):
-        self.call("newVisitor", scripts)
+        """Returns true if the browser has warned about the certificate."""
+        return self.call("newVisitor", url, scripts)
+
+    def reopen(self, url):
         self.call("open", url)
+
+    def type_address(self, text):
+        """Headless Chromium has no address bar, which would add this scheme to an IP address."""
+        self.visit("http://" + text)
 
     def click(self, selector):
         self.call("click", selector)
@@ -63,6 +72,11 @@ class Chromium:
         self.process.wait(60)
 
 
+class Phone(Chromium):
+    """Chromium with the screen, the touch input and the user agent of a phone."""
+    device = ("Pixel 7",)
+
+
 class Firefox:
     """Drives Firefox with its protocol Marionette, whose messages are a length, a colon and JSON."""
 
@@ -71,8 +85,7 @@ class Firefox:
         self.downloads.mkdir(parents=True)
         (home / "profile").mkdir()
         settings = {"browser.download.folderList": 2, "browser.download.dir": str(self.downloads), "network.proxy.type": 0,
-                    "browser.download.alwaysOpenPanel": False, "dom.security.https_first": False,
-                    "security.dialog_enable_delay": 0}
+                    "browser.download.alwaysOpenPanel": False, "security.dialog_enable_delay": 0}
         (home / "profile/user.js").write_text("".join(f'user_pref("{name}", {json.dumps(value)});\n' for name, value in settings.items()))
         self.process = lab.popen(host, "firefox-esr", "--headless", "--marionette", "--remote-allow-system-access", "--no-remote",
                                  "--profile", str(home / "profile"), env=environment(home), stdout=subprocess.DEVNULL,
@@ -80,7 +93,7 @@ class Firefox:
         with concurrent.futures.ThreadPoolExecutor(1) as thread:
             self.stream = thread.submit(self.connect, f"/run/netns/{lab.id}-{host}").result().makefile("rwb")
         self.receive()
-        self.call("WebDriver:NewSession", acceptInsecureCerts=True, unhandledPromptBehavior="ignore",
+        self.call("WebDriver:NewSession", unhandledPromptBehavior="ignore",
                   timeouts={"implicit": 60000, "script": 60000})
 
     @staticmethod
@@ -109,7 +122,7 @@ class Firefox:
         self.stream.flush()
         _, _, error, result = self.receive()
         if error:
-            raise Failure(f"{command}: {error['message']}")
+            raise Failure(f"{command}: {error['error']}: {error['message']}")
         return result.get("value") if isinstance(result, dict) else result
 
     def find(self, selector):
@@ -117,7 +130,32 @@ class Firefox:
 
     def visit(self, url, scripts=True):
         self.run_privileged("Services.prefs.setBoolPref('javascript.enabled', arguments[0])", scripts)
-        self.call("WebDriver:Navigate", url=url)
+        try:
+            self.call("WebDriver:Navigate", url=url)
+            return False
+        except Failure as failure:
+            check("insecure certificate" in str(failure), failure)
+        self.pass_warning()
+        return True
+
+    def reopen(self, url):
+        self.visit(url)
+
+    def type_address(self, text):
+        self.run_privileged("gURLBar.focus(); gURLBar.value = arguments[0]; gURLBar.handleCommand()", text)
+        self.find("net-error-card, #advancedButton")
+        self.pass_warning()
+
+    def pass_warning(self):
+        """Presses the two buttons of the certificate warning. Newer versions keep them in a shadow tree."""
+        def press(selector):
+            button = self.call("WebDriver:ExecuteScript", args=[selector], script="""
+                const button = (document.querySelector("net-error-card")?.shadowRoot ?? document).querySelector(arguments[0]);
+                return button?.checkVisibility() && !button.disabled ? button : null""")
+            return button and self.call("WebDriver:ElementClick", id=next(iter(button.values()))) is None
+        for selector in ("#advanced-button, #advancedButton", "#exception-button, #exceptionDialogButton"):
+            wait_for(selector, lambda selector=selector: press(selector), 60)
+        self.find("form[method=post]")
 
     def click(self, selector):
         self.call("WebDriver:ElementClick", id=self.find(selector))

@@ -18,7 +18,7 @@ import zipfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from libnat import Lab, NatSwarm, enter  # noqa: E402 - the path comes first
-from libbrowsers import Chromium, Firefox  # noqa: E402
+from libbrowsers import Chromium, Firefox, Phone  # noqa: E402
 from libsend import Machine  # noqa: E402
 from libswarm import Swarm, check, main, wait_for  # noqa: E402
 from libweb import LOOPBACK, Terminal, Visitor, create_certificate, interrupt, peak_memory_mb, read_tree, write_tree  # noqa: E402
@@ -53,7 +53,7 @@ class Scene:
 
     def start(self, *args):
         terminal = Terminal(self.alice, *args, "--web", *self.options)
-        url = scan_qr_code(terminal.expect("warning: "), self.phone)
+        url = scan_qr_code(terminal.expect("keep this command running"), self.phone)
         check(url == terminal.url and "127.0.0.1" not in url, f"the QR code has {url}, and stdout has {terminal.url}")
         return terminal
 
@@ -85,25 +85,29 @@ class Scene:
 
 
 def enter_page(browser, url, scripts=True):
-    browser.visit(url, scripts)
+    has_warned = browser.visit(url, scripts)
     browser.click("button")
+    return has_warned
 
 
 def download_everything(scene, browser):
     terminal = scene.start("send", "big.bin", NOTE, "Trip")
-    enter_page(browser, terminal.url, scripts=False)
+    has_warned = enter_page(browser, terminal.url, scripts=False)
+    check(has_warned == ("--plain" not in scene.options), f"a certificate warning was shown: {has_warned}")
     terminal.expect("has opened the link")
-    with scene.interruption(0, terminal.url) as check_resumed:
-        browser.click("a[href='file/1']")
 
     def is_saved(name, size=1):
         browser.retry_downloads()
         return (browser.downloads / name).exists() and (browser.downloads / name).stat().st_size >= size
-    wait_for("the resumed download", lambda: is_saved("big.bin", BIG), 60)
-    check_resumed()
     for target, name in (("file/2", NOTE), ("zip/3", "Trip.zip")):
         browser.click(f"a[href='{target}']")
         wait_for(name, lambda name=name: is_saved(name), 60)
+    with scene.interruption(0, terminal.url) as check_resumed:
+        browser.click("a[href='file/1']")
+    if has_warned:  # After a warning, Chromium resumes a download only while the page's script runs.
+        browser.reopen(terminal.url)
+    wait_for("the resumed download", lambda: is_saved("big.bin", BIG), 60)
+    check_resumed()
     subprocess.run(["unzip", "-q", "Trip.zip"], cwd=browser.downloads, check=True)
     (browser.downloads / "Trip.zip").unlink()
     check(read_tree(browser.downloads) == scene.files, f"the downloads differ: {list(read_tree(browser.downloads))}")
@@ -135,9 +139,9 @@ def upload_everything(scene, browser):
 
 
 @contextlib.contextmanager
-def lan(kind):
+def lan(kind, *options):
     with Lab("portres/same", pubs=1) as lab, Swarm() as swarm, Machine(swarm, "alice", None, lab.inside("a")) as alice:
-        scene = Scene(lab, swarm, alice)
+        scene = Scene(lab, swarm, alice, options=options)
         with contextlib.closing(kind(lab, "b", scene.phone)) as browser:
             yield scene, browser
 
@@ -148,10 +152,32 @@ def chromium_downloads_and_uploads_with_interruptions():
         upload_everything(scene, browser)
 
 
+def a_phone_downloads_and_uploads_with_interruptions():
+    with lan(Phone) as (scene, browser):
+        download_everything(scene, browser)
+        upload_everything(scene, browser)
+
+
 def firefox_downloads_and_uploads_with_interruptions():
     with lan(Firefox) as (scene, browser):
         download_everything(scene, browser)
         upload_everything(scene, browser)
+
+
+def chromium_does_the_same_with_plain_http():
+    with lan(Chromium, "--plain") as (scene, browser):
+        download_everything(scene, browser)
+        upload_everything(scene, browser)
+
+
+def a_visitor_who_omits_the_scheme_gets_the_encrypted_page():
+    for kind in (Chromium, Firefox):
+        with lan(kind) as (scene, browser):
+            terminal = scene.start("send", NOTE)
+            browser.type_address(terminal.url.removeprefix("https://").rstrip("/"))
+            browser.click("button")
+            browser.click("a[href='file/1']")
+            terminal.expect("every file has been sent")
 
 
 def chromium_does_the_same_through_a_gateway_that_then_restarts():
@@ -182,7 +208,7 @@ def a_reloaded_page_keeps_only_unchanged_bytes():
             before, times = scene.traffic(8), path.stat()
             browser.choose_files([path])
             wait_for("half of the file", lambda before=before: scene.traffic(8) - before > BIG / 2, 60)
-            browser.call("open", terminal.url)
+            browser.reopen(terminal.url)
             path.write_bytes(data)
             os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
             browser.choose_files([path])
@@ -280,6 +306,9 @@ def a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute():
         os.truncate(alice.home / "big", size)
         sender, url = alice.host("send", "--web", "note", *LOOPBACK)
         unvisited, _ = alice.host("send", "--web", "note", "--timeout", "35s", *LOOPBACK)
+        hesitant, warned_url = alice.host("send", "--web", "note", "--timeout", "35s", "--tls", *LOOPBACK)
+        with contextlib.closing(Visitor(warned_url).connect()) as conn:
+            conn.connect()  # A browser that shows its certificate warning sends no request.
         patient, chooser_url = alice.host("receive", "--web", "--yes", "-o", "more", *LOOPBACK)
         chooser = Visitor(chooser_url).enter()
         chooser.ask("HEAD", "link", expect=204)
@@ -297,6 +326,7 @@ def a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute():
         check(filecmp.cmp(alice.home / "big", alice.home / "in/big", shallow=False), "the upload differs")
         check(memory < MEMORY_MAX_MB, f"the receiver used {memory:.1f} MB")
         alice.ends(unvisited, 5, "firewall")
+        alice.ends(hesitant, 5, "has not opened the link yet")
         alice.ends(sender, 0, "4 B sent")
         check(time.monotonic() - sent_at > 59, "the link was closed early")
         alice.ends(receiver, 0, "received in 1 file")
@@ -310,7 +340,9 @@ if __name__ == "__main__":
     if missing:
         sys.exit(f"{', '.join(missing)} not found. ./dev nat web installs them")
     enter()
-    main(chromium_downloads_and_uploads_with_interruptions, firefox_downloads_and_uploads_with_interruptions,
+    main(chromium_downloads_and_uploads_with_interruptions, a_phone_downloads_and_uploads_with_interruptions,
+         firefox_downloads_and_uploads_with_interruptions, chromium_does_the_same_with_plain_http,
+         a_visitor_who_omits_the_scheme_gets_the_encrypted_page,
          chromium_does_the_same_through_a_gateway_that_then_restarts, the_pages_fit_a_phone_and_pass_axe,
          a_reloaded_page_keeps_only_unchanged_bytes, an_archive_holds_a_file_of_more_than_4_gib, an_archive_holds_50000_and_70000_files,
          a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute)

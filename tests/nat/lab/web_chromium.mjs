@@ -1,4 +1,5 @@
-// web_chromium.mjs HOME - runs headless Chromium for libbrowsers.py. Each line of stdin is a command, and gets one line of JSON.
+// web_chromium.mjs HOME [DEVICE] - runs headless Chromium for libbrowsers.py. Each line of stdin is a command, and gets one line of JSON.
+// DEVICE names a phone that Playwright emulates.
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,10 +8,12 @@ const require = createRequire(`${process.env.GN_TOOLS}/`);
 const home = process.argv[2];
 mkdirSync(`${home}/profile/Default`, { recursive: true });
 writeFileSync(`${home}/profile/Default/Preferences`, JSON.stringify({ download: { default_directory: `${home}/downloads` } }));
-const browser = await require("playwright-core").chromium.launchPersistentContext(`${home}/profile`, {
+const { chromium, devices } = require("playwright-core");
+const browser = await chromium.launchPersistentContext(`${home}/profile`, {
   executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--no-first-run", "--no-proxy-server", "--ignore-certificate-errors"],
+  args: ["--disable-gpu", "--no-first-run", "--no-proxy-server"],
   viewport: { width: 360, height: 640 },
+  ...devices[process.argv[3]],
 });
 browser.setDefaultTimeout(120000);
 const page = browser.pages()[0];
@@ -24,9 +27,11 @@ page.on("dialog", (dialog) => dialog.accept());
 let downloads;
 
 const commands = {
-  async newVisitor(runsScripts) {
+  async newVisitor(url, runsScripts) {
     await browser.clearCookies();
+    const hasWarned = await commands.open(url);
     await session.send("Emulation.setScriptExecutionDisabled", { value: !runsScripts });
+    return hasWarned;
   },
   // Selects "Resume" and "Download insecure file" in the list of downloads, and returns the labels that it has selected.
   async continueDownloads() {
@@ -48,8 +53,18 @@ const commands = {
     await page.bringToFront();
     return selected;
   },
-  open: (url) => page.goto(url).then(() => null),
-  click: (selector) => page.locator(selector).first().click(),
+  // Opens a page with scripts, passes a certificate warning as a user does, and returns true if there was one.
+  async open(url) {
+    await session.send("Emulation.setScriptExecutionDisabled", { value: false });
+    const error = await page.goto(url).then(() => null, (e) => e);
+    if (!error) return false;
+    if (!error.message.includes("ERR_CERT_AUTHORITY_INVALID")) throw error;
+    await page.waitForURL(/^chrome-error:/);
+    for (const selector of ["#details-button", "#proceed-link"]) await commands.click(selector);
+    await page.waitForURL(/^https:/);
+    return true;
+  },
+  click: (selector) => page.locator(selector).first()[process.argv[3] ? "tap" : "click"](),
   choose: (selector, paths) => page.setInputFiles(selector, paths),
   text: (selector) => page.locator(selector).first().textContent(),
   async drop(paths) {

@@ -1,4 +1,4 @@
-/* transport/http/server/admission.h - optional policies for a server that has reached connections_max. */
+/* transport/http/server/admission.h - optional policies that decide which connections a server admits. */
 #ifndef GN_TRANSPORT_HTTP_SERVER_ADMISSION_H
 #define GN_TRANSPORT_HTTP_SERVER_ADMISSION_H
 
@@ -13,5 +13,8 @@ void gn_uv_http_server_evict_idle(struct gn_uv_http_server *s);
 void gn_uv_http_server_share_fairly(struct gn_uv_http_server *s);
 /* Allows `count` connections of one kind in addition to connections_max, for responses that the owner limits itself. */
 void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, size_t count);
+/* Makes the TLS listeners also serve clients that start with plain HTTP, so that the owner can redirect them. The owner
+ * must then check the field `secure` of every request. */
+void gn_uv_http_server_admit_plaintext(struct gn_uv_http_server *s);
 
 #endif

@@ -44,6 +44,7 @@ struct gn_uv_http_base {
     gn_uv_http_client_max_fn client_max; /* NULL means no limit. */
     bool evicts_idle;                    /* See gn_uv_http_server_evict_idle. */
     bool shares_fairly;                  /* See gn_uv_http_server_share_fairly. */
+    bool admits_plaintext;               /* See gn_uv_http_server_admit_plaintext. */
     size_t exempt[2]; /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
     bool draining;

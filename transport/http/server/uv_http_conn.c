@@ -33,6 +33,7 @@
 #define HELD_MAX 16384U
 #define SEAL_STEP 49152U /* Three TLS records are sent at a time, so the ciphertext needs only a small buffer. */
 #define EXTRA_MAX 16U
+#define TLS_HANDSHAKE 22U /* The content type with which a TLS client starts (RFC 8446 section 5.1). */
 /* A stream holds its request's header fields until the response has been read. This allows 5 KiB for each stream. */
 #define SHARED_FIELDS_MAX (640U * 1024U)
 #define EVICTABLE_MS 100U /* A connection is not evicted sooner, because its request may be about to arrive. */
@@ -87,6 +88,7 @@ struct conn {
     uint64_t unacknowledged; /* The length of the socket's send queue when the receipts were last checked. */
     unsigned probe_s;        /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
     bool is_unix;
+    bool may_skip_tls; /* The first byte decides whether the connection uses TLS, and has not arrived yet. */
     /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
      * only urgent requests, such as health checks. */
     bool extra;
@@ -789,6 +791,11 @@ static void handle_read(struct conn *c, const uint8_t *bytes, ssize_t n)
     c->base->counters.bytes_in += in.len;
     if (c->phase == LINGERING)
         return;
+    if (c->may_skip_tls && bytes[0] != TLS_HANDSHAKE) {
+        gn_tls_free(c->tls);
+        c->tls = NULL;
+    }
+    c->may_skip_tls = false;
     if (c->tls)
         read_tls(c, in);
     else
@@ -1033,6 +1040,7 @@ static void begin_conn(struct conn *c, enum gn_uv_http_kind kind)
     gn_list_push_back(&b->conns, &c->node);
     b->on_opened(b);
     c->progress_ms = now_ms(c);
+    c->may_skip_tls = kind == GN_UV_HTTP_TLS && b->admits_plaintext;
     if (kind == GN_UV_HTTP_TLS && gn_tls_new(&c->tls, b->cred, NULL, gn_slice_of(NULL, 0)))
         close_conn(c);
     else

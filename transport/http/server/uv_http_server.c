@@ -387,6 +387,11 @@ void gn_uv_http_server_share_fairly(struct gn_uv_http_server *s)
     s->base.shares_fairly = true;
 }
 
+void gn_uv_http_server_admit_plaintext(struct gn_uv_http_server *s)
+{
+    s->base.admits_plaintext = true;
+}
+
 void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, size_t count)
 {
     s->base.exempt[is_unix] = count;
