@@ -33,7 +33,7 @@ int main(int argc, char **argv)
         return gn_cli_main(argc - 1, argv + 1, table.commands, GN_COMMIT);
     }
     if (!implies_run(argc, argv))
-        return gn_cli_main(argc, argv, table.commands, GN_COMMIT);
+        return gn_cli_process_main(argc, argv, table.commands, GN_COMMIT);
     char words[][16] = {"ghostnet", "run", "--no-mdns", "--no-portmap"};
     const size_t len = GN_ARRAY_LEN(words) + (size_t)argc - 1U;
     char **args = calloc(len + 1U, sizeof *args);
@@ -41,7 +41,7 @@ int main(int argc, char **argv)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     for (size_t i = 0; i < len; i++)
         args[i] = i < GN_ARRAY_LEN(words) ? words[i] : *++argv;
-    const int code = gn_cli_main((int)len, args, table.commands, GN_COMMIT);
+    const int code = gn_cli_process_main((int)len, args, table.commands, GN_COMMIT);
     free(args);
     return code;
 }

@@ -83,8 +83,11 @@ struct gn_cli_command {
 /* The options that every command accepts, terminated by a NULL name. */
 extern const struct gn_cli_option gn_cli_globals[];
 
-/* Parses the command line, runs the matching entry of `commands`, and returns the exit code. */
+/* Parses the command line, runs the matching entry of `commands`, and returns the exit code. The function may
+ * reorder `argv`, but does not change its strings. */
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit);
+/* Works like gn_cli_main for the arguments of the process itself, and overwrites the secret ones (secret_args.h). */
+int gn_cli_process_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit);
 
 /* Returns the last value given for the option `name`, "" for an option without a value, or NULL if it was not given. */
 const char *gn_cli_value(const struct gn_cli *cli, const char *name);

@@ -32,8 +32,16 @@ static bool is_kind(const struct kind *kind, struct gn_slice text)
     size_t len = 0;
     const bool is = kind->scheme ? gn_pasted_link(body, &len, sizeof body, kind->scheme, text) == GN_OK
                                  : gn_code_parse(&code, why, text) == GN_OK;
-    sodium_memzero(body, sizeof body);
+    sodium_memzero(body, text.len < sizeof body ? text.len : sizeof body); /* The body is never longer than the text. */
     return is;
+}
+
+bool gn_cli_is_handle(struct gn_slice text)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(kinds); i++)
+        if (is_kind(&kinds[i], text))
+            return true;
+    return false;
 }
 
 static bool is_web_link(struct gn_slice text)

@@ -13,6 +13,8 @@ enum gn_cli_handle {
     GN_CLI_CODE = 1U << 4U,
 };
 
+/* Returns true if `text` is a link, a ticket or a code. */
+bool gn_cli_is_handle(struct gn_slice text);
 /* If `text` is a link, ticket or code of a kind that is not in the set `accepted`, prints the command that takes it and
  * returns GN_EXIT_USAGE. Returns 0 otherwise. `expected` describes the right input. `text` is never printed. */
 int gn_cli_misplaced(struct gn_slice text, unsigned accepted, const char *expected);

@@ -16,6 +16,7 @@
 #include "cli/args/cli.h"
 #include "cli/args/misplaced.h"
 #include "cli/args/overview.h"
+#include "cli/args/secret_args.h"
 #include "cli/args/service.h"
 #include "node/system/name_service.h"
 #include "rpc/client.h"
@@ -268,7 +269,7 @@ static int report_unknown_command(const struct gn_cli_command *commands, int arg
     return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s'. See 'ghostnet help'", argv[0]);
 }
 
-static int run_command(struct gn_cli *cli, int argc, char **argv)
+static int run_command(struct gn_cli *cli, const struct gn_secret_args *secrets, int argc, char **argv)
 {
     bool help = false;
     int code = parse_options(cli, argc, argv, &help);
@@ -294,6 +295,8 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     if (cli->command->args_max >= 0 && cli->args_len > cli->command->args_max)
         return gn_cli_fail(GN_EXIT_USAGE, "unexpected argument '%.80s'. See 'ghostnet help %s'",
                            cli->args[cli->command->args_max], cli->command->name);
+    if (secrets)
+        gn_secret_args_hide(secrets, cli);
     if (!cli->data_dir[0])
         gn_cli_service_choose(cli);
     code = cli->command->run(cli);
@@ -301,7 +304,9 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     return gn_cli_flush(code);
 }
 
-int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit)
+/* `secrets` is NULL if the process list does not show the arguments. */
+static int run_command_line(const struct gn_secret_args *secrets, int argc, char **argv,
+                            const struct gn_cli_command *commands, const char *commit)
 {
     struct gn_cli cli = {.commands = commands, .commit = commit, .argv = argv};
     bool help = false;
@@ -330,5 +335,20 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, co
     if (!cli.command)
         return report_unknown_command(commands, typed.len, typed.at);
     /* Pass the last word of the command as argv[0], because getopt skips it as the program name. */
-    return run_command(&cli, typed.len - words + 1, typed.at + words - 1);
+    return run_command(&cli, secrets, typed.len - words + 1, typed.at + words - 1);
+}
+
+int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit)
+{
+    return run_command_line(NULL, argc, argv, commands, commit);
+}
+
+int gn_cli_process_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit)
+{
+    struct gn_secret_args secrets;
+    if (!gn_secret_args_init(&secrets, argc, argv))
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    const int code = run_command_line(&secrets, argc, secrets.copy, commands, commit);
+    gn_secret_args_fini(&secrets);
+    return code;
 }

@@ -486,7 +486,7 @@ const struct gn_cli_command gn_cli_cmd_receive = {
             "Prints the path of each item, or the sender's text. Your own files are never overwritten. To resume an\n"
             "interrupted transfer, receive a new code for the files into the same folder.\n"
             "A code with five words makes the command use the BitTorrent Mainline DHT.\n"
-            "Without CODE, the code is read from stdin, which hides it from the other users of this machine.\n"
+            "Without CODE, the code is read from stdin.\n"
             "With a ghost: link in place of CODE, the command is the same as 'ghostnet fetch'.\n\n"
             "With --web, takes no code and prints a secret link to an upload page, as 'ghostnet send --web' does\n"
             "for downloads. A name that is taken gets a number. The command exits one minute after the last upload.",

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "cli/commands/common/secret_output.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 
@@ -49,6 +50,8 @@ int gn_cli_invite(struct gn_cli *cli, const char *id, const char *right, const c
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --name: expected UTF-8 text");
     const int code =
         gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/invitations"}, REQUEST_TIMEOUT, body, &response);
+    if (!code)
+        gn_cli_protect_secret_output(stdout);
     if (!code && cli->json)
         gn_cli_print_json(response);
     else if (!code)

@@ -1,7 +1,4 @@
-/* cli/commands/common/ticket.h - recognises links and tickets in arguments, and reads a ticket from stdin.
- *
- * A ticket is a secret. Passing it on stdin keeps it out of the process list.
- */
+/* cli/commands/common/ticket.h - recognises links and tickets in arguments, and reads a ticket from stdin. */
 #ifndef GN_CLI_COMMANDS_COMMON_TICKET_H
 #define GN_CLI_COMMANDS_COMMON_TICKET_H
 

@@ -13,6 +13,7 @@
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/same_path.h"
+#include "cli/commands/common/secret_output.h"
 #include "cli/commands/folder/folder_id.h"
 #include "cli/commands/folder/folder_merge.h"
 #include "cli/commands/network/reach.h"
@@ -259,6 +260,7 @@ static int cmd_folder_invite(struct gn_cli *cli)
                                   &answer);
     if (code)
         return code;
+    gn_cli_protect_secret_output(stdout);
     if (cli->json)
         gn_cli_print_json(answer);
     else

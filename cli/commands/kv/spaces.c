@@ -12,6 +12,7 @@
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/names.h"
+#include "cli/commands/common/secret_output.h"
 #include "cli/commands/common/ticket.h"
 #include "cli/commands/kv/replicas.h"
 #include "cli/term/progress.h"
@@ -404,6 +405,7 @@ static int space_invite(struct gn_cli *cli)
     code = request_ticket(cli, id, right, gn_cli_value(cli, "name"), &answer);
     if (code)
         return code;
+    gn_cli_protect_secret_output(stdout);
     if (cli->json)
         gn_cli_print_json(answer);
     else
@@ -556,6 +558,8 @@ static int space_leave(struct gn_cli *cli)
     if (!code)
         code = gn_cli_requestf(cli, &left, LEAVE_TIMEOUT, "DELETE", "/v1/spaces/%s?report=1%s", id,
                                gn_cli_value(cli, "force") ? "&force=1" : "");
+    if (!code && answer && !cli->quiet)
+        gn_cli_protect_secret_output(stderr);
     if (!code)
         report_unsent(cli, left, json_is_true(json_object_get(space, "sealed")) && !is_storage_only(space));
     if (!code && answer)

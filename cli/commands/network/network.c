@@ -12,6 +12,7 @@
 #include "base/os_io.h"
 #include "base/os_random.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/common/secret_output.h"
 #include "node/system/os_owner.h"
 
 #define DEFAULT_FILE "network.key"
@@ -45,6 +46,7 @@ static int write_stdout(const char key[KEY_LEN])
     if (isatty(STDOUT_FILENO))
         return gn_cli_fail(GN_EXIT_REFUSED,
                            "refusing to print a secret key to a terminal. Pass a file name, or use a pipe");
+    gn_cli_protect_secret_output(stdout);
     return gn_os_io_write(STDOUT_FILENO, key, KEY_LEN) == GN_OK
                ? GN_EXIT_DONE
                : gn_cli_fail(GN_EXIT_FAILED, "cannot write the key: %s", strerror(errno));

@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/common/secret_output.h"
 #include "cli/commands/kv/replicas.h"
 #include "cli/commands/node/gateway.h"
 #include "cli/commands/node/roots.h"
@@ -455,6 +456,7 @@ static void print_dashboard_link(const struct gn_cli *cli, const json_t *info, c
 {
     char link[LINK_MAX_LEN];
     make_dashboard_link(link, gn_cli_text(info, "api_url"), gn_cli_text(pass, "pass"));
+    gn_cli_protect_secret_output(stdout);
     if (cli->json) {
         json_t *answer = json_pack("{s:s,s:O}", "link", link, "expires", json_object_get(pass, "expires"));
         gn_cli_print_json(answer);

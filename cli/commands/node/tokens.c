@@ -5,6 +5,7 @@
 
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/common/secret_output.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 
@@ -55,6 +56,8 @@ static int cmd_token_new(struct gn_cli *cli)
         json_decref(body);
     code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/tokens"}, REQUEST_TIMEOUT, valid ? body : NULL,
                        &response);
+    if (!code)
+        gn_cli_protect_secret_output(stdout);
     if (!code && cli->json) {
         gn_cli_print_json(response);
     } else if (!code) {

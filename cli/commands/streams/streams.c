@@ -10,6 +10,7 @@
 #include "cli/commands/access/invite.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/names.h"
+#include "cli/commands/common/secret_output.h"
 #include "cli/commands/node/config_edit.h"
 #include "node/gateway/messages.h"
 
@@ -72,6 +73,8 @@ static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, cons
     access_target(&target, service, "/tickets");
     const int code =
         gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, &response);
+    if (!code)
+        gn_cli_protect_secret_output(out);
     if (!code && cli->json && out == stdout)
         gn_cli_print_json(response);
     else if (!code)
