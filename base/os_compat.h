@@ -50,7 +50,6 @@
 #include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 
 /* Returns the number of processors that this process may use. */
 static inline int gn_os_processor_count(void)
@@ -60,18 +59,9 @@ static inline int gn_os_processor_count(void)
     return sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
 }
 
-/* Gives the calling thread a descriptor table of its own, with only the standard streams. Returns 0 on failure, such as
- * before Linux 5.9. */
-static inline int gn_os_leave_descriptors(void)
-{
-    const unsigned unshare = 2; /* Not every C library defines CLOSE_RANGE_UNSHARE. */
-    return syscall(SYS_close_range, 3U, ~0U, unshare) == 0;
-}
-
 #else
 
 int gn_os_processor_count(void);
-#define gn_os_leave_descriptors() 0
 /* Sets errno to `error` and returns -1. */
 int gn_os_compat_fail(int error);
 

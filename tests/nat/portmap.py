@@ -119,6 +119,15 @@ def a_router_with_upnp_alone_is_asked_so():
         check(probe_socket_is_silent(lab, f"{lab.address('a')}:{PORT}"), "the mapping is still there")
 
 
+def upnp_works_behind_a_host_firewall_that_admits_only_responses():
+    with home("upnp") as (lab, probe):
+        refuse(lab, "udp dport 5351 reject")
+        rules = "table ip host { chain in { type filter hook input priority 0; policy drop; ct state established,related accept; }; }"
+        subprocess.run(lab.inside("a") + ["nft", rules], check=True)
+        news = probe().line()
+        check(news[:2] == ["mapped", "upnp"], f"the probe reports {news}")
+
+
 def two_nodes_of_one_home_get_different_ports():
     for refused in ("", "udp dport 5351 reject"):
         with home("upnp/same") as (lab, probe):
@@ -169,5 +178,6 @@ if not shutil.which("miniupnpd"):
     print("SKIPPED: no miniupnpd")
     sys.exit(1 if os.environ.get("CI") == "true" else 77)
 main(pcp_maps_the_port_until_the_end, a_router_without_pcp_is_asked_by_natpmp, a_router_with_upnp_alone_is_asked_so,
+     upnp_works_behind_a_host_firewall_that_admits_only_responses,
      two_nodes_of_one_home_get_different_ports, behind_a_carriers_nat_it_says_so, without_a_service_it_says_so_and_ends_at_once,
      nothing_leaves_the_machine_from_loopback_or_a_public_address)

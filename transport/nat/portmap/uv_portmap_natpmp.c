@@ -1,5 +1,6 @@
 #include "transport/nat/portmap/uv_portmap_natpmp.h"
 
+#include <errno.h>
 #include <natpmp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +8,11 @@
 
 #include "base/check.h"
 
-#define TRIES 3 /* Number of attempts per request. libnatpmp waits 0.25, 0.5 and 1 s for the three responses. */
+#define TRIES 3U           /* Number of attempts per request. */
+#define FIRST_WAIT_MS 250U /* The wait for a response doubles with each attempt (RFC 6886 section 3.1). */
+
+/* The lengths of the responses, and the opcode of the response with the address (RFC 6886 sections 3.2 to 3.5). */
+enum { REFUSAL_LEN = 4, ADDRESS_LEN = 12, MAPPING_LEN = 16, ADDRESS_OPCODE = 128 };
 
 struct gn_uv_natpmp {
     natpmp_t lib;
@@ -17,6 +22,7 @@ struct gn_uv_natpmp {
     struct gn_portmap_question question;
     struct gn_portmap_answer answer;
     unsigned addresses; /* The number of responses with the external address, which precede the mapping request. */
+    unsigned tries;     /* The number of times that the current request has been sent. */
     void (*answered)(void *owner, const struct gn_portmap_answer *answer);
     void *owner;
 };
@@ -52,14 +58,11 @@ static void finish_natpmp(struct gn_uv_natpmp *n, enum gn_err err)
 
 static void on_timer(uv_timer_t *timer);
 
-/* Sets the timer for the library's next retransmission. */
+/* Counts an attempt, and sets the timer for the next one. */
 static void wait_for_response(struct gn_uv_natpmp *n)
 {
-    struct timeval left = {0};
-    if (getnatpmprequesttimeout(&n->lib, &left) != 0)
-        left = (struct timeval){0};
-    uint64_t ms = left.tv_sec < 0 ? 0 : (uint64_t)left.tv_sec * 1000 + (uint64_t)left.tv_usec / 1000 + 1;
-    (void)uv_timer_start(&n->timer, on_timer, ms, 0);
+    GN_CHECK(n->tries < TRIES);
+    (void)uv_timer_start(&n->timer, on_timer, (uint64_t)FIRST_WAIT_MS << n->tries++, 0);
 }
 
 /* Sends the mapping request. Returns false if sending failed. */
@@ -77,6 +80,7 @@ static void on_response(struct gn_uv_natpmp *n, const natpmpresp_t *response)
     if (response->type == NATPMP_RESPTYPE_PUBLICADDRESS && n->addresses++ < TRIES) {
         /* If the request fails, an address without a port would be taken for a carrier's NAT. */
         n->answer.external = addr_from_in(response->pnu.publicaddress.addr.s_addr, n->question.client.port);
+        n->tries = 0;
         if (!ask_for_mapping(n))
             finish_natpmp(n, GN_E_UNREACHABLE);
         else
@@ -85,8 +89,6 @@ static void on_response(struct gn_uv_natpmp *n, const natpmpresp_t *response)
         n->answer.external.port = response->pnu.newportmapping.mappedpublicport;
         n->answer.lifetime_s = response->pnu.newportmapping.lifetime;
         finish_natpmp(n, n->question.lifetime_s && !n->answer.lifetime_s ? GN_E_REFUSED : GN_OK);
-    } else {
-        wait_for_response(n);
     }
 }
 
@@ -97,24 +99,41 @@ static void on_natpmp_refused(struct gn_uv_natpmp *n, int code)
     finish_natpmp(n, GN_E_REFUSED);
 }
 
+static bool is_whole_response(const uint8_t head[MAPPING_LEN], ssize_t len)
+{
+    const bool is_refusal = head[2] != 0 || head[3] != 0;
+    if (is_refusal)
+        return len >= REFUSAL_LEN;
+    return len >= (head[1] == ADDRESS_OPCODE ? ADDRESS_LEN : MAPPING_LEN);
+}
+
 static void read_response(struct gn_uv_natpmp *n)
 {
     natpmpresp_t response;
-    int rc = readnatpmpresponseorretry(&n->lib, &response);
+    uint8_t head[MAPPING_LEN] = {0};
+    /* libnatpmp ignores a datagram's length, and would take the missing fields from its stack. */
+    const ssize_t len = recv(n->lib.s, head, sizeof head, MSG_PEEK);
+    if (len < 0 && errno == EAGAIN)
+        return;
+    const int rc = is_whole_response(head, len) ? readnatpmpresponseorretry(&n->lib, &response) : NATPMP_ERR_RECVFROM;
     if (rc == 0)
         on_response(n, &response);
-    else if (rc == NATPMP_TRYAGAIN && n->lib.try_number <= TRIES)
-        wait_for_response(n);
     /* libnatpmp uses this range of codes for errors that the router returned. */
     else if (rc <= NATPMP_ERR_UNDEFINEDERROR && rc > NATPMP_TRYAGAIN)
         on_natpmp_refused(n, rc);
-    else
+    else if (rc != NATPMP_TRYAGAIN)
         finish_natpmp(n, GN_E_UNREACHABLE);
 }
 
+/* Repeats the request. libnatpmp's own retransmission would first read a datagram whose length nobody has checked. */
 static void on_timer(uv_timer_t *timer)
 {
-    read_response(timer->data);
+    struct gn_uv_natpmp *n = timer->data;
+    const bool has_address = n->addresses > 0;
+    if (n->tries < TRIES && (has_address ? ask_for_mapping(n) : sendpublicaddressrequest(&n->lib) >= 0))
+        wait_for_response(n);
+    else
+        finish_natpmp(n, GN_E_UNREACHABLE);
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)

@@ -1,23 +1,15 @@
 #include "transport/nat/portmap/uv_portmap_upnp.h"
 
-#include <miniupnpc/miniupnpc.h>
-#include <miniupnpc/upnpcommands.h>
-#include <miniupnpc/upnperrors.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/select.h>
-#include <sys/socket.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
+#include "transport/nat/portmap/os_upnp.h"
 
-#define DISCOVERY_MS 2000
-#define TTL 2
 #define OTHER_PORTS 8U /* Number of further ports to try if another host has mapped the requested port. */
 #define IP_TEXT 48U
-#define SPARE_DESCRIPTORS 128 /* Other threads may open this many descriptors during one request. */
 
 /* An error code of AddPortMapping (UPnP WANIPConnection:1, table 2.4.16). */
 enum { CONFLICT = 718 };
@@ -28,10 +20,9 @@ struct work {
     uv_async_t *wake; /* Wakes the event loop when the worker thread has finished. NULL after gn_uv_upnp_close. */
     bool running;
     bool searched; /* True if a search for the router has finished and no mapping request has been made since. */
-    bool found;    /* True if `urls` and `data` describe the gateway's service. */
+    bool found;    /* True if `service` is the gateway's service. */
     struct gn_addr found_at;
-    struct UPNPUrls urls;
-    struct IGDdatas data;
+    struct gn_upnp_service service;
     struct gn_portmap_question question;
     bool only_prepare;
     struct gn_portmap_answer answer;
@@ -56,130 +47,106 @@ static void print_ip(char out[IP_TEXT], const struct gn_addr *a)
     (void)snprintf(out, IP_TEXT, "%u.%u.%u.%u", a->ip[0], a->ip[1], a->ip[2], a->ip[3]);
 }
 
-/* Returns true if the URL's host is exactly `ip`. */
-static bool url_is_at(const char *url, const char *ip)
+/* Returns the router's external address with `port`. The result is 0.0.0.0 if the router has none, and has the
+ * family GN_ADDR_NONE if the request failed. */
+static struct gn_addr get_external_addr(const struct gn_upnp_service *service, unsigned port)
 {
-    static const char scheme[] = "http://";
-    size_t len = strlen(ip);
-    return url && strncmp(url, scheme, sizeof scheme - 1) == 0 && strncmp(url + sizeof scheme - 1, ip, len) == 0 &&
-           strchr(":/", url[sizeof scheme - 1 + len]) != NULL;
+    const struct gn_upnp_result result = gn_os_upnp_call(service, "GetExternalIPAddress", "", "NewExternalIPAddress");
+    char text[sizeof result.value + 8U];
+    struct gn_addr out;
+    if (result.code > 0)
+        return (struct gn_addr){.family = GN_ADDR_V4};
+    const int len = snprintf(text, sizeof text, "%s:%u", result.value, port);
+    const bool is_valid = gn_addr_parse(&out, text, (size_t)len) == GN_OK && out.family == GN_ADDR_V4;
+    return is_valid ? out : (struct gn_addr){0};
 }
 
-/* Removes all devices except the gateway from `list`, and returns the removed devices. */
-static struct UPNPDev *without_others(struct UPNPDev **list, const char *gateway)
+static bool is_online(const struct gn_upnp_service *service, unsigned port)
 {
-    struct UPNPDev *others = NULL;
-    for (struct UPNPDev **at = list; *at;) {
-        struct UPNPDev *device = *at;
-        if (url_is_at(device->descURL, gateway)) {
-            at = &device->pNext;
-            continue;
+    const struct gn_upnp_result status = gn_os_upnp_call(service, "GetStatusInfo", "", "NewConnectionStatus");
+    if (strcmp(status.value, "Connected") != 0 && strcmp(status.value, "Up") != 0)
+        return false;
+    const struct gn_addr external = get_external_addr(service, port);
+    return gn_addr_is_usable(&external) && !gn_addr_is_private(&external);
+}
+
+/* A router may also list connections that it does not use. Selects the first service that is connected and has a
+ * public address. Otherwise selects the first service, because some routers do not report their status. */
+static bool select_service(void *data, const struct gn_upnp_url *locations, size_t len)
+{
+    struct work *w = data;
+    for (size_t i = 0; i < len; i++) {
+        struct gn_upnp_service services[GN_UPNP_SERVICES_MAX];
+        const size_t services_len = gn_os_upnp_describe(services, &locations[i]);
+        for (size_t k = 0; k < services_len; k++) {
+            const bool is_best = is_online(&services[k], w->question.client.port);
+            if (is_best || !w->found)
+                w->service = services[k];
+            w->found = true;
+            if (is_best)
+                return true;
         }
-        *at = device->pNext;
-        device->pNext = others;
-        others = device;
     }
-    return others;
-}
-
-static bool get_service(struct work *w, struct UPNPDev *list)
-{
-    char lan[IP_TEXT];
-#if MINIUPNPC_API_VERSION >= 18
-    char wan[IP_TEXT];
-    const int not_a_router = 4;
-    int kind = UPNP_GetValidIGD(list, &w->urls, &w->data, lan, sizeof lan, wan, sizeof wan);
-#else
-    const int not_a_router = 3;
-    int kind = UPNP_GetValidIGD(list, &w->urls, &w->data, lan, sizeof lan);
-#endif
-    if (kind != 0 && kind != not_a_router)
-        return true;
-    if (kind != 0)
-        FreeUPNPUrls(&w->urls);
-    return false;
+    return w->found;
 }
 
 static void forget_router(struct work *w)
 {
-    if (w->found)
-        FreeUPNPUrls(&w->urls);
     w->found = w->searched = false;
 }
 
 static void search_router(struct work *w)
 {
-    /* The UPnP device and service types to search for, in order. Version 2 routers also respond to a search for
-     * version 1. */
-    static const char *const services[] = {"urn:schemas-upnp-org:device:InternetGatewayDevice:1",
-                                           "urn:schemas-upnp-org:service:WANIPConnection:1", NULL};
-    char gateway[IP_TEXT], client[IP_TEXT];
-    int error = 0;
-    print_ip(gateway, &w->question.gateway);
-    print_ip(client, &w->question.client);
-    struct UPNPDev *list =
-        upnpDiscoverDevices(services, DISCOVERY_MS, client, NULL, UPNP_LOCAL_PORT_ANY, 0, TTL, &error, 0);
-    struct UPNPDev *others = without_others(&list, gateway);
-    w->found = list && get_service(w, list);
-    if (w->found && !url_is_at(w->urls.controlURL, gateway))
-        forget_router(w); /* Reject a description whose control URL points to another host. */
+    GN_CHECK(!w->found);
+    gn_os_upnp_search(&w->question.client, &w->question.gateway, select_service, w);
     w->found_at = w->question.gateway;
-    freeUPNPDevlist(list);
-    freeUPNPDevlist(others);
 }
 
-static int add_port_mapping(struct work *w, unsigned port, uint32_t lifetime_s)
+/* Invokes an action on the mapping of the external `port`. `more` has the further arguments. */
+static struct gn_upnp_result call_for_port(const struct work *w, const char *action, unsigned port, const char *more)
 {
-    char client[IP_TEXT], outside[8], inside[8], life[12];
+    char arguments[512];
+    GN_CHECK(w->found && gn_addr_same_ip(&w->service.control.server, &w->question.gateway));
+    (void)snprintf(arguments, sizeof arguments,
+                   "<NewRemoteHost></NewRemoteHost><NewExternalPort>%u</NewExternalPort>"
+                   "<NewProtocol>UDP</NewProtocol>%s",
+                   port, more);
+    return gn_os_upnp_call(&w->service, action, arguments, "NewInternalClient");
+}
+
+static struct gn_upnp_result add_port_mapping(const struct work *w, unsigned port, uint32_t lifetime_s)
+{
+    char client[IP_TEXT], more[320];
     print_ip(client, &w->question.client);
-    (void)snprintf(outside, sizeof outside, "%u", port);
-    (void)snprintf(inside, sizeof inside, "%u", (unsigned)w->question.client.port);
-    (void)snprintf(life, sizeof life, "%u", (unsigned)lifetime_s);
-    return UPNP_AddPortMapping(w->urls.controlURL, w->data.first.servicetype, outside, inside, client, "ghostnet",
-                               "UDP", NULL, life);
-}
-
-/* Returns the router's external address with `port`. The result is 0.0.0.0 if the router has none, and has the
- * family GN_ADDR_NONE if the request failed. */
-static struct gn_addr get_external_addr(struct work *w, unsigned port)
-{
-    char ip[IP_TEXT] = "", text[IP_TEXT + 8];
-    struct gn_addr out = {0};
-    int code = UPNP_GetExternalIPAddress(w->urls.controlURL, w->data.first.servicetype, ip);
-    if (code > 0)
-        return (struct gn_addr){.family = GN_ADDR_V4};
-    if (code == UPNPCOMMAND_SUCCESS) {
-        ip[sizeof ip - 1] = '\0';
-        int len = snprintf(text, sizeof text, "%s:%u", ip, port);
-        if (gn_addr_parse(&out, text, (size_t)len))
-            out = (struct gn_addr){0};
-    }
-    return out;
+    (void)snprintf(more, sizeof more,
+                   "<NewInternalPort>%u</NewInternalPort><NewInternalClient>%s</NewInternalClient>"
+                   "<NewEnabled>1</NewEnabled><NewPortMappingDescription>ghostnet</NewPortMappingDescription>"
+                   "<NewLeaseDuration>%u</NewLeaseDuration>",
+                   (unsigned)w->question.client.port, client, (unsigned)lifetime_s);
+    return call_for_port(w, "AddPortMapping", port, more);
 }
 
 /* Deletes this node's earlier mapping if the machine's LAN address has changed, because the router may still forward
  * the port to the old address. */
 static void remove_outdated_mapping(struct work *w)
 {
-    char port[8], previous[IP_TEXT], client[IP_TEXT] = "", inside[8] = "";
+    char previous[IP_TEXT];
     if (!gn_addr_eq(&w->granted.gateway, &w->question.gateway) || gn_addr_eq(&w->granted.client, &w->question.client))
         return;
-    (void)snprintf(port, sizeof port, "%u", (unsigned)w->granted.port);
     print_ip(previous, &w->granted.client);
-    if (UPNP_GetSpecificPortMappingEntry(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL, client,
-                                         inside, NULL, NULL, NULL) == UPNPCOMMAND_SUCCESS &&
-        strcmp(client, previous) == 0)
-        (void)UPNP_DeletePortMapping(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL);
+    const struct gn_upnp_result entry = call_for_port(w, "GetSpecificPortMappingEntry", w->granted.port, "");
+    if (strcmp(entry.value, previous) == 0)
+        (void)call_for_port(w, "DeletePortMapping", w->granted.port, "");
 }
 
 /* Adds a port mapping. If the router refuses it for any reason other than a port conflict, tries again with a
  * permanent lease. A router that grants only permanent leases should return error 725, but many return 402 or 501
  * instead. */
-static int add_with_any_lease(struct work *w, unsigned port, uint32_t *lifetime_s)
+static struct gn_upnp_result add_with_any_lease(struct work *w, unsigned port, uint32_t *lifetime_s)
 {
-    const int code = add_port_mapping(w, port, *lifetime_s);
-    if (code <= 0 || code == CONFLICT || *lifetime_s == 0)
-        return code;
+    const struct gn_upnp_result result = add_port_mapping(w, port, *lifetime_s);
+    if (result.err != GN_E_REFUSED || result.code == CONFLICT || *lifetime_s == 0)
+        return result;
     *lifetime_s = 0;
     return add_port_mapping(w, port, 0);
 }
@@ -189,15 +156,15 @@ static void map_port(struct work *w)
     unsigned port = w->question.port;
     uint32_t lifetime_s = w->question.lifetime_s;
     remove_outdated_mapping(w);
-    int code = add_with_any_lease(w, port, &lifetime_s);
-    for (unsigned i = 0; code == CONFLICT && i < OTHER_PORTS; i++) {
+    struct gn_upnp_result result = add_with_any_lease(w, port, &lifetime_s);
+    for (unsigned i = 0; result.code == CONFLICT && i < OTHER_PORTS; i++) {
         port = port == UINT16_MAX ? 1024 : port + 1;
-        code = add_with_any_lease(w, port, &lifetime_s);
+        result = add_with_any_lease(w, port, &lifetime_s);
     }
-    w->answer.external = get_external_addr(w, port);
+    w->answer.external = get_external_addr(&w->service, port);
     w->answer.lifetime_s = lifetime_s;
-    w->answer.err = code > 0 ? GN_E_REFUSED : code < 0 ? GN_E_UNREACHABLE : GN_OK;
-    if (!code && !gn_addr_is_usable(&w->answer.external))
+    w->answer.err = result.err;
+    if (!result.err && !gn_addr_is_usable(&w->answer.external))
         w->answer.err = GN_E_REFUSED; /* The mapping is useless, because the router has no external address. */
     if (!w->answer.err) {
         w->granted = w->question;
@@ -222,35 +189,17 @@ static void find_router_and_map(struct work *w)
 
 static void unmap_port(struct work *w)
 {
-    char port[8];
-    (void)snprintf(port, sizeof port, "%u", (unsigned)w->question.port);
-    int code = UPNP_DeletePortMapping(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL);
-    w->answer.err = code ? GN_E_REFUSED : GN_OK;
+    w->answer.err = call_for_port(w, "DeletePortMapping", w->question.port, "").err ? GN_E_REFUSED : GN_OK;
 }
 
 static void free_work(struct work *w)
 {
-    forget_router(w);
     uv_mutex_destroy(&w->lock);
     free(w);
 }
 
-/* Returns true if new descriptors of this thread are below FD_SETSIZE. miniupnpc aborts in FD_SET otherwise. */
-static bool get_low_descriptors(void)
+static void ask_router(struct work *w)
 {
-    if (gn_os_leave_descriptors())
-        return true;
-    const int next = socket(AF_UNIX, SOCK_STREAM, 0);
-    if (next >= 0)
-        (void)close(next);
-    return next >= 0 && next < FD_SETSIZE - SPARE_DESCRIPTORS;
-}
-
-static void *ask_router(void *arg)
-{
-    struct work *w = arg;
-    if (!get_low_descriptors())
-        return NULL;
     if (!gn_addr_eq(&w->found_at, &w->question.gateway))
         forget_router(w);
     if (w->only_prepare) {
@@ -262,17 +211,13 @@ static void *ask_router(void *arg)
         unmap_port(w);
     }
     w->searched = w->only_prepare;
-    return NULL;
 }
 
-/* ask_router needs a thread of its own, because that thread loses the descriptor that wakes the event loop. */
 static void *run_upnp_work(void *arg)
 {
     struct work *w = arg;
-    pthread_t thread;
     w->answer = (struct gn_portmap_answer){.err = GN_E_UNREACHABLE};
-    if (pthread_create(&thread, NULL, ask_router, w) == 0)
-        (void)pthread_join(thread, NULL);
+    ask_router(w);
     uv_mutex_lock(&w->lock);
     w->running = false;
     bool orphan = !w->wake;

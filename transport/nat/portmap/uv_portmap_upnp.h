@@ -1,4 +1,4 @@
-/* transport/nat/portmap/uv_portmap_upnp.h - UPnP IGD port mapping on a worker thread, because miniupnpc blocks. */
+/* transport/nat/portmap/uv_portmap_upnp.h - UPnP IGD port mapping on a worker thread, because its calls block. */
 #ifndef GN_TRANSPORT_NAT_PORTMAP_UV_PORTMAP_UPNP_H
 #define GN_TRANSPORT_NAT_PORTMAP_UV_PORTMAP_UPNP_H
 
