@@ -20,6 +20,7 @@
 #include "node/codes/codes.h"
 #include "node/daemon/https.h"
 #include "node/daemon/reload.h"
+#include "node/daemon/slow_start.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/os_notify.h"
@@ -116,6 +117,19 @@ static void on_watchdog(uv_timer_t *timer)
     notify_manager(timer->data, "WATCHDOG=1");
 }
 
+/* The service manager's watchdog keeps running during a restart inside the process, and READY=1 does not reset it.
+ * Each run of the event loop therefore resets the watchdog at its start, at each half interval, and before a restart.
+ */
+static void run_with_watchdog(struct gn_daemon *d)
+{
+    const uint64_t half_interval_ms = gn_os_notify_watchdog() / 2000U;
+    if (half_interval_ms > 0)
+        (void)uv_timer_start(&d->watchdog, on_watchdog, 0, half_interval_ms);
+    gn_node_run(d->node);
+    if (half_interval_ms > 0 && d->restarts)
+        on_watchdog(&d->watchdog);
+}
+
 static void on_ready(void *data)
 {
     struct gn_daemon *d = data;
@@ -136,9 +150,6 @@ static void on_ready(void *data)
                  d->redis ? gn_redis_listener_address(d->redis) : "");
     (void)fflush(stdout);
     notify_manager(d, "READY=1");
-    const uint64_t half_interval_ms = gn_os_notify_watchdog() / 2000U;
-    if (half_interval_ms > 0)
-        (void)uv_timer_start(&d->watchdog, on_watchdog, half_interval_ms, half_interval_ms);
 }
 
 /* ---- Reload and upkeep ---- */
@@ -156,6 +167,24 @@ static enum gn_err reload_token_list(struct gn_daemon *d, char why[GN_RELOAD_WHY
     return err;
 }
 
+/* Before systemd runs ExecReload, it gives the whole StateDirectory back to the unit's own group. */
+static void readmit_group(struct gn_daemon *d)
+{
+    struct gn_node *n = d->node;
+    const char *group = gn_config_text(n->config, GN_CONF_API_GROUP), *redis = gn_config_text(n->config, GN_CONF_REDIS);
+    char api[PATH_MAX];
+    if (!*group)
+        return;
+    enum gn_err err = gn_datadir_join(api, n->dir.path, "api.sock");
+    if (!err)
+        err = gn_datadir_admit_group(&n->dir, api, group);
+    if (!err && redis[0] == '/')
+        err = gn_datadir_admit_group(&n->dir, redis, group);
+    if (err)
+        GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err),
+               GN_F_STR("why", "cannot give API access to the group in api.group"));
+}
+
 static void on_reload_request(void *data, struct gn_api_call *call)
 {
     struct gn_daemon *d = data;
@@ -164,6 +193,7 @@ static void on_reload_request(void *data, struct gn_api_call *call)
     char why[GN_RELOAD_WHY_MAX];
     size_t len = 0;
     reopen_log(d);
+    readmit_group(d);
     const enum gn_err err = gn_reload_settings(&d->reload, d->node, changes, &len, why);
     const enum gn_err cert_err = gn_https_reload(&d->https);
     const enum gn_err tokens_err = reload_token_list(d, why);
@@ -200,6 +230,7 @@ static void reload_on_signal(struct gn_daemon *d)
     (void)snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)gn_os_clock_now());
     notify_manager(d, state);
     reopen_log(d);
+    readmit_group(d);
     /* The result is ignored, because gn_reload_settings logs its own errors. */
     (void)gn_reload_settings(&d->reload, d->node, changes, &len, why);
     gn_https_reload(&d->https);
@@ -403,7 +434,7 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
         err = gn_node_start(d->node, why);
     }
     if (!err)
-        gn_node_run(d->node);
+        run_with_watchdog(d);
     else if (d->api)
         gn_rpc_server_drain(d->api, 0, on_api_drained, d->node);
     gn_redis_listener_close(d->redis);
@@ -434,7 +465,9 @@ enum gn_err gn_daemon_run(char why[GN_WHY_MAX], struct gn_daemon_restart *restar
     if (err)
         return err;
     gn_reload_init(&d.reload, settings);
+    struct gn_slow_start *slow_start = gn_slow_start_watch();
     err = gn_node_new(&d.node, why, &config);
+    gn_slow_start_end(slow_start);
     if (!err)
         err = serve(&d, why);
     gn_node_free(d.node);

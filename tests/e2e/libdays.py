@@ -73,6 +73,39 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 """
 
 
+SLOW_DISK = r"""
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+static int has_flag(const char *name)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", getenv("GN_DISK_FLAGS"), name);
+    return access(path, F_OK) == 0;
+}
+/* A read of a database takes half a second while $GN_DISK_FLAGS has a file "slow", and waits while it has "stuck". */
+ssize_t pread64(int fd, void *out, size_t len, off64_t offset)
+{
+    ssize_t (*real)(int, void *, size_t, off64_t) = dlsym(RTLD_NEXT, "pread64");
+    char link[64], target[4096] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    const int is_database = readlink(link, target, sizeof target - 1) > 0 && strstr(target, "data.mdb");
+    if (is_database && has_flag("slow"))
+        usleep(500000);
+    while (is_database && has_flag("stuck"))
+        usleep(50000);
+    return real(fd, out, len, offset);
+}
+ssize_t pread(int fd, void *out, size_t len, off_t offset)
+{
+    return pread64(fd, out, len, offset);
+}
+"""
+
+
 def preloaded(folder, source):
     """(environment, ""): a node started with it uses these functions instead of the system's. (None, why) where that cannot be."""
     compiler = shutil.which("cc") or shutil.which("gcc") or shutil.which("clang")
