@@ -4,7 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "overlay/files/manifest_path.h"
+
+struct gn_id gn_contents_link_id(struct gn_slice target)
+{
+    struct gn_id id;
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 symbolic link"), target};
+    gn_hash_pieces(id.b, sizeof id.b, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+    return id;
+}
 
 static enum gn_err add_entries(struct gn_contents *l, const struct gn_api_entry *items, size_t len)
 {
@@ -16,8 +25,10 @@ static enum gn_err add_entries(struct gn_contents *l, const struct gn_api_entry 
         char *path = strndup((const char *)e->path.data, e->path.len);
         if (!path)
             return GN_E_NO_MEMORY;
+        const bool is_link = e->target.len > 0;
         l->entries[l->len++] = (struct gn_contents_entry){.path = path,
-                                                          .id = e->id,
+                                                          .id = is_link ? gn_contents_link_id(e->target) : e->id,
+                                                          .is_link = is_link,
                                                           .size = e->size,
                                                           .time_ns = GN_CONTENTS_NO_TIME,
                                                           .is_folder = strcmp(e->kind, "folder") == 0,

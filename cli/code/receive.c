@@ -47,6 +47,7 @@ struct receiving {
     uint64_t finished_bytes;
     char stall[SHOWN_MAX]; /* The reason why a download is waiting, or an empty string. */
     bool has_ended;        /* The command is ending, so the results of downloads are ignored. */
+    bool lacks_links;      /* The destination's file system cannot store the symbolic links of an item. */
     int code;              /* The exit code of the first download that failed. */
 };
 
@@ -216,17 +217,34 @@ static void fail_slot(struct slot *s, const char *reason, bool is_taken)
                           is_taken ? request_retry(r) : "");
 }
 
+/* Prints the differences between a finished item and the sender's copy. `detail` may be NULL. */
+static void report_item(struct slot *s, const char *detail, bool lacks_links)
+{
+    struct receiving *r = s->receiving;
+    if (!detail || r->has_ended)
+        return;
+    gn_progress_end(&r->temp.bar);
+    r->lacks_links |= lacks_links;
+    if (lacks_links)
+        (void)gn_cli_fail(GN_EXIT_FAILED, "'%s' is incomplete: %s", s->link->name, detail);
+    else
+        gn_cli_say(r->temp.cli, "warning: '%s': %s", s->link->name, detail);
+}
+
 static void on_transfer_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct slot *s = call->asker;
     const struct gn_api_transfer *t = result;
-    if (err || t->err) {
+    /* Such an item has all of its files, so the other items must not be cancelled. */
+    const bool lacks_links = !err && t->err == GN_E_UNSUPPORTED && s->link->has_symlinks && t->have == t->size;
+    if (err || (t->err && !lacks_links)) {
         const char *reason = err ? detail : t->detail;
         fail_slot(s, reason ? reason : gn_err_text(err ? err : t->err), (err ? err : t->err) == GN_E_EXISTS);
     } else if (contradicts_offer(s, t)) {
         s->is_lie = true;
         fail_slot(s, "", false);
     } else {
+        report_item(s, t->detail, lacks_links);
         s->target->reused = t->reused;
         s->target->transferred = t->transferred;
         s->receiving->finished++;
@@ -424,7 +442,8 @@ static int receive_files(struct receiving *r)
         print_received(r);
     else if (r->started > 0 && r->resume.fd >= 0 && !r->temp.is_retry)
         gn_cli_say(r->temp.cli, "to resume, send the files again and receive the new code into the same folder");
-    return code;
+    /* The sender must not report a success either, because its user may then delete the originals. */
+    return !code && r->lacks_links ? GN_EXIT_FAILED : code;
 }
 
 static int run_receiving(struct receiving *r, const struct gn_code *entered)

@@ -31,7 +31,8 @@ struct sending {
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_api_call call; /* The share of one path. */
     bool is_sharing;
-    int share_code; /* The exit code of the last share. */
+    int share_code;      /* The exit code of the last share. */
+    uint64_t unreadable; /* Number of entries that the offer lacks. */
 };
 
 /* Sets the name under which a path arrives. A symbolic link keeps its own name. */
@@ -101,10 +102,13 @@ static void on_shared(struct gn_api_call *call, enum gn_err err, const char *det
 {
     char text[GN_API_DETAIL_MAX];
     struct sending *s = call->asker;
-    const struct gn_api_file *file = result;
+    const struct gn_api_shared *shared = result;
     s->is_sharing = false;
-    if (!err)
-        err = file->link ? gn_offer_add(&s->offer, file->link, s->sources[s->offer.len].name) : GN_E_CHANGED;
+    if (!err) {
+        const char *link = shared->file.link;
+        s->unreadable += shared->unreadable;
+        err = link ? gn_offer_add(&s->offer, link, s->sources[s->offer.len].name) : GN_E_CHANGED;
+    }
     if (!err || call->gone)
         return;
     gn_cli_sanitize(text, sizeof text, detail ? detail : gn_err_text(err));
@@ -274,7 +278,7 @@ static int run_sending(struct sending *s)
     }
     gn_units_show_size(size, s->offer.total);
     gn_cli_say(cli, "%s sent, and verified by the receiver", size);
-    return GN_EXIT_DONE;
+    return gn_cli_fail_if_unreadable(s->unreadable);
 }
 
 static int check_arguments(const struct gn_cli *cli, const char *text)
@@ -350,8 +354,8 @@ const struct gn_cli_command gn_cli_cmd_send = {
     .help = "Prints a code such as 4821-maple-otter-violin, and waits until someone enters it in 'ghostnet receive'.\n"
             "No node has to be running. In one LAN, nothing needs to be set up. Across networks, pass --internet,\n"
             "or give both sides the same bootstrap node in their settings or with --via.\n"
-            "The code works once, for an hour or until --timeout. The command exits with 0 only after the\n"
-            "receiver has verified all files. The path '-' sends stdin, which is first stored under TMPDIR.\n"
+            "The code works once, for an hour or until --timeout. The command exits with 0 only if it could\n"
+            "read all files, and the receiver has verified them. The path '-' sends stdin, through a file in TMPDIR.\n"
             "Anyone who has the code can fetch the files, so pass it on privately.\n\n"
             "With --web, prints a secret link and a QR code instead, and the other side needs only a browser.\n"
             "The link works in the first browser that opens it. It is encrypted with a self-signed certificate, so\n"

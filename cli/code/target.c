@@ -36,10 +36,14 @@ static bool is_interrupted(void *temp)
     return gn_temp_node_yield(temp) != GN_EXIT_DONE;
 }
 
-/* Returns true if `path` is a readable regular file, and sets `*out` to its content id. */
+/* Returns true if `path` is a readable regular file or a symbolic link, and sets `*out` to its id. */
 static bool identify(struct gn_id *out, const struct gn_target *t, const char *path)
 {
-    return gn_place_identify(out, AT_FDCWD, path, is_interrupted, t->temp) == GN_OK;
+    char target[PATH_MAX];
+    const ssize_t len = readlink(path, target, sizeof target);
+    if (len > 0)
+        *out = gn_contents_link_id(gn_slice_of(target, (size_t)len));
+    return len > 0 || gn_place_identify(out, AT_FDCWD, path, is_interrupted, t->temp) == GN_OK;
 }
 
 int gn_target_open(struct gn_target *t, bool *is_related)
@@ -53,14 +57,14 @@ int gn_target_open(struct gn_target *t, bool *is_related)
 
 /* ---- checking ---- */
 
-/* Subtracts the finished files under the folder `name` from `*allowed`. Returns false if there are more such files, or
- * if the folder has an unreadable entry, a symbolic link or a special file. */
+/* Subtracts the finished files and symbolic links under the folder `name` from `*allowed`. Returns false if there are
+ * more of them, or if the folder has an unreadable entry or a special file. */
 static bool has_at_most(size_t *allowed, int parent, const char *name)
 {
     struct stat st;
     if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return false;
-    if (S_ISREG(st.st_mode))
+    if (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode))
         return gn_path_is_part(name) || (*allowed)-- > 0;
     const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
@@ -86,7 +90,8 @@ static bool is_acceptable(const struct gn_target *t, const struct gn_contents_en
     if (S_ISDIR(st.st_mode))
         return e->is_folder || (t->is_resumed && t->link->folder);
     const bool was_received = t->is_resumed && find_in_journal(&earlier, t, e->path);
-    if ((!was_received && (uint64_t)st.st_size != e->size) || !identify(&found, t, path))
+    const bool may_be_equal = e->is_link ? S_ISLNK(st.st_mode) : (uint64_t)st.st_size == e->size;
+    if ((!was_received && !may_be_equal) || !identify(&found, t, path))
         return false;
     return gn_id_eq(&found, &e->id) || (was_received && gn_id_eq(&found, &earlier));
 }

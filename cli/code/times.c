@@ -54,7 +54,8 @@ void gn_times_read(struct gn_contents *l, const char *root)
     add_parent_folders(l);
     for (struct gn_contents_entry *e = l->entries; e < l->entries + l->len; e++) {
         gn_contents_path(path, root, e->path);
-        if (stat(path, &st) != 0)
+        /* A received link must keep the time by which later downloads recognize it. */
+        if (e->is_link || stat(path, &st) != 0)
             continue;
         const int64_t seconds = st.st_mtim.tv_sec;
         if (seconds > INT64_MIN / SECOND_NS && seconds < INT64_MAX / SECOND_NS)
@@ -120,7 +121,8 @@ bool gn_times_apply(const struct gn_contents *l, struct gn_temp_node *t, const c
     for (size_t i = 0; i < l->len; i++) {
         const struct gn_contents_entry *e = &l->entries[i];
         gn_contents_path(path, root, e->path);
-        if (e->time_ns != GN_CONTENTS_NO_TIME && !set_time(path, *e->path ? strlen(root) : 0, e->time_ns))
+        if (!e->is_link && e->time_ns != GN_CONTENTS_NO_TIME &&
+            !set_time(path, *e->path ? strlen(root) : 0, e->time_ns))
             all = false;
         (void)gn_temp_node_yield(t);
     }

@@ -149,6 +149,7 @@ static int walk_path(struct listing *l, const char *path)
     const atomic_bool stop = false;
     char shown[GN_WALK_MESSAGE_MAX];
     struct gn_walk walk = {.alloc = gn_alloc_default(),
+                           .symlinks = GN_API_SYMLINKS_SKIP, /* A browser cannot save a link. */
                            .never = l->data_dir[0] ? l->data_dir : NULL,
                            .guard = l->guard,
                            .exclude = l->exclude};

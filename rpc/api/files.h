@@ -15,7 +15,12 @@
 #define GN_API_RENAMED_MAX 1000U
 
 /* The treatment of the symbolic links inside a shared folder. */
-enum gn_api_symlinks { GN_API_SYMLINKS_SKIP, GN_API_SYMLINKS_KEEP, GN_API_SYMLINKS_FOLLOW };
+enum gn_api_symlinks {
+    GN_API_SYMLINKS_SAFE, /* Only the links that stay inside the folder are listed. */
+    GN_API_SYMLINKS_SKIP,
+    GN_API_SYMLINKS_KEEP,
+    GN_API_SYMLINKS_FOLLOW,
+};
 
 struct gn_api_share_request {
     const char *path; /* An absolute path. */
@@ -75,6 +80,7 @@ struct gn_api_renamed {
 struct gn_api_shared {
     struct gn_api_file file; /* This field is first, because some callers read the result as a struct gn_api_file. */
     uint64_t skipped;        /* Number of entries that the share leaves out. */
+    uint64_t unreadable;     /* The part of `skipped` that could not be read, so that the share is incomplete. */
     const char *warning;     /* A message for the user, which may be NULL or empty. */
     const struct gn_api_renamed *renamed; /* The first of the `renamed_total` pairs. */
     size_t renamed_len, renamed_total;
@@ -175,8 +181,9 @@ struct gn_api_entry {
     struct gn_slice path;
     const char *kind; /* "file", "executable", "symlink" or "folder". Only empty folders are entries. */
     uint64_t size;
-    struct gn_id id; /* The content id of a file, or zero for a folder. */
-    bool local;      /* This node has the complete file. */
+    struct gn_id id;        /* The content id of a file, or zero for a folder. */
+    bool local;             /* This node has the complete file. */
+    struct gn_slice target; /* The unchecked target of a symbolic link. */
 };
 struct gn_api_entries {
     const struct gn_api_entry *items;

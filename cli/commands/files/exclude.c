@@ -141,3 +141,13 @@ void gn_cli_exclude_warn(const struct gn_cli_exclude *x)
                         strchr(pattern, '/') ? ". Paths in a pattern are relative to the shared folder" : "");
     }
 }
+
+int gn_cli_fail_if_unreadable(uint64_t count)
+{
+    if (count == 0)
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "the content is incomplete, because %llu path%s could not be read. To omit a path on purpose, "
+                       "pass --exclude",
+                       (unsigned long long)count, gn_cli_plural((double)count));
+}

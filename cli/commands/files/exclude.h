@@ -30,5 +30,8 @@ json_t *gn_cli_exclude_request(const struct gn_cli_exclude *x, json_t *body);
 void gn_cli_exclude_response(struct gn_cli_exclude *x, const json_t *file);
 /* Warns about each --exclude that has matched nothing in any path. */
 void gn_cli_exclude_warn(const struct gn_cli_exclude *x);
+/* Returns an exit code, which is an error if the command has skipped `count` unreadable entries that are not excluded.
+ */
+int gn_cli_fail_if_unreadable(uint64_t count);
 
 #endif

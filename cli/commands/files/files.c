@@ -147,7 +147,8 @@ static void report_renamed(const struct gn_cli *cli, const json_t *file)
         gn_cli_say(cli, "the patch builds %lld more files from removed files", (long long)more);
 }
 
-static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks,
+/* Adds the entries that the share lacks to *unreadable. */
+static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argument, enum gn_api_symlinks symlinks,
                      struct gn_cli_exclude *exclude)
 {
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
@@ -197,7 +198,10 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
         warn_about_exposure(file);
     if (!code && skipped > 0 && gn_cli_number(file, "size") == 0)
         gn_cli_warn("the share contains no data, because its entries were skipped%s",
-                    symlinks ? "" : ". To share symbolic links, pass --symlinks keep or --symlinks follow");
+                    symlinks == GN_API_SYMLINKS_FOLLOW
+                        ? ""
+                        : ". To share the destinations of symbolic links, pass --symlinks follow");
+    *unreadable += (uint64_t)gn_cli_number(file, "unreadable");
     json_decref(file);
     return code;
 }
@@ -205,29 +209,41 @@ static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symli
 static int share_all(struct gn_cli *cli, enum gn_api_symlinks symlinks, struct gn_cli_exclude *exclude)
 {
     int code = GN_EXIT_DONE;
+    uint64_t unreadable = 0;
     bool has_shared = false;
     for (int i = 0; code != GN_EXIT_NO_NODE && i < cli->args_len; i++) {
-        const int one = share_one(cli, cli->args[i], symlinks, exclude);
+        const int one = share_one(cli, &unreadable, cli->args[i], symlinks, exclude);
         code = one ? one : code;
         has_shared |= !one;
         (void)fflush(stdout);
     }
     if (has_shared)
         gn_cli_exclude_warn(exclude);
-    return code;
+    return code ? code : gn_cli_fail_if_unreadable(unreadable);
+}
+
+static int parse_symlinks(enum gn_api_symlinks *out, const char *mode)
+{
+    static const char *const names[] = {[GN_API_SYMLINKS_SAFE] = "safe",
+                                        [GN_API_SYMLINKS_SKIP] = "skip",
+                                        [GN_API_SYMLINKS_KEEP] = "keep",
+                                        [GN_API_SYMLINKS_FOLLOW] = "follow"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
+        *out = (enum gn_api_symlinks)i;
+        if (strcmp(mode ? mode : "safe", names[i]) == 0)
+            return GN_EXIT_DONE;
+    }
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid --symlinks '%.40s': expected safe, keep, follow or skip", mode);
 }
 
 static int cmd_share(struct gn_cli *cli)
 {
-    const char *mode = gn_cli_value(cli, "symlinks") ? gn_cli_value(cli, "symlinks") : "skip";
-    const enum gn_api_symlinks symlinks = strcmp(mode, "keep") == 0     ? GN_API_SYMLINKS_KEEP
-                                          : strcmp(mode, "follow") == 0 ? GN_API_SYMLINKS_FOLLOW
-                                                                        : GN_API_SYMLINKS_SKIP;
+    enum gn_api_symlinks symlinks = GN_API_SYMLINKS_SAFE;
     int code = check_since(cli);
+    if (!code)
+        code = parse_symlinks(&symlinks, gn_cli_value(cli, "symlinks"));
     if (code)
         return code;
-    if (symlinks == GN_API_SYMLINKS_SKIP && strcmp(mode, "skip") != 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid --symlinks '%.40s': expected keep, follow or skip", mode);
     if (gn_cli_value(cli, "to") && gn_cli_value(cli, "public"))
         return gn_cli_fail(GN_EXIT_USAGE, "--to and --public cannot be combined");
     struct gn_cli_exclude exclude = {.set = NULL};
@@ -246,7 +262,8 @@ static const struct gn_cli_option share_options[] = {
     {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
     {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
-    {"symlinks", 0, "MODE", "keep the symbolic links in a folder as links, follow them, or skip them (default: skip)"},
+    {"symlinks", 0, "MODE",
+     "for a folder's symbolic links: safe (default: keep those that stay inside), keep, follow or skip"},
     {"since", 0, "LINK",
      "also share a patch from this older version; omit it if new readers must not see that version"},
     GN_CLI_EXCLUDE_OPTIONS,
@@ -264,6 +281,7 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "With --since, downloaders that have the older version fetch only a small patch. The patch reveals parts\n"
             "of the old version, so omit --since if that version has anything that the new readers must not see.\n"
             "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
+            "If an entry cannot be read, the command shares the rest, prints the link, and exits with 1.\n"
             "The PATH '-' shares a copy of stdin.",
     .options = share_options,
     .args_min = 1,

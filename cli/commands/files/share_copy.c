@@ -115,11 +115,14 @@ static void queue_header(struct sender *s, const struct gn_bundle_record *record
 }
 
 /* Leaves out the current entry. Its parent is sent as an empty folder if no other entry is inside it. */
-static void skip_entry(struct sender *s, const char *relative, const char *why)
+static void skip_entry(struct sender *s, const char *relative, int error)
 {
     char parent[GN_NAME_PATH_MAX + 1U];
     const size_t len = parent_len(relative);
-    gn_os_walk_skip(&s->walk, relative, why);
+    if (error == EACCES)
+        gn_os_walk_skip_unreadable(&s->walk, relative, "permission denied");
+    else
+        gn_os_walk_skip(&s->walk, relative, "deleted while the folder was being read");
     (void)snprintf(parent, sizeof parent, "%.*s", (int)len, relative);
     if (len == 0 || gn_path_below(parent, s->last) ||
         (s->next < s->walk.len && gn_path_below(parent, s->walk.files[s->next].path)))
@@ -146,7 +149,7 @@ static enum gn_err begin_entry(struct sender *s)
     s->fd =
         open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (s->walk.symlinks == GN_API_SYMLINKS_FOLLOW ? 0 : O_NOFOLLOW));
     if (s->fd < 0 && s->walk.folder && (errno == ENOENT || errno == EACCES)) {
-        skip_entry(s, entry->path, errno == EACCES ? "permission denied" : "deleted while the folder was being read");
+        skip_entry(s, entry->path, errno);
         return GN_OK;
     }
     if (s->fd < 0 || fstat(s->fd, &s->before) != 0)
@@ -268,6 +271,8 @@ static int upload(struct sender *s, json_t **file)
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
     (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
+    if (s->walk.unreadable > 0)
+        (void)json_object_set_new(*file, "unreadable", json_integer((json_int_t)s->walk.unreadable));
     add_unmatched(*file, s->walk.exclude);
     const char *other = gn_cli_text(*file, "warning");
     if (s->walk.warning[0])

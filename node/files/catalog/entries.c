@@ -25,7 +25,8 @@ struct page {
 
 static void describe_entry(struct gn_api_entry *out, const struct gn_manifest_entry *e)
 {
-    *out = (struct gn_api_entry){.path = e->path, .kind = e->type == GN_MANIFEST_SYMLINK ? "symlink" : "folder"};
+    *out = (struct gn_api_entry){
+        .path = e->path, .kind = e->type == GN_MANIFEST_SYMLINK ? "symlink" : "folder", .target = e->target};
     if (!gn_manifest_is_file(e))
         return;
     out->kind = e->type == GN_MANIFEST_PROGRAM ? "executable" : "file";

@@ -207,7 +207,7 @@ static struct gn_files_folder_synced conclude_sync(struct gn_files_folder_job *j
     }
     if (job->work_err)
         return (struct gn_files_folder_synced){.err = job->work_err};
-    if (job->update_err && !job->update.was_denied)
+    if (job->update_err && !job->update.falls_short)
         return (struct gn_files_folder_synced){.err = job->update_err, .detail = job->update.message};
     if (job->attempt == ATTEMPT_OBSTRUCTED) {
         job->attempt = ATTEMPT_LAST;
@@ -310,10 +310,10 @@ const char *gn_files_folder_job_summary(const struct gn_files_folder_job *job)
     return job->update.message;
 }
 
-bool gn_files_folder_job_was_denied(const struct gn_files_folder_job *job)
+enum gn_err gn_files_folder_job_shortfall(const struct gn_files_folder_job *job)
 {
     GN_CHECK(!gn_files_folder_job_is_busy(job));
-    return job->update.was_denied;
+    return job->update.falls_short ? job->update_err : GN_OK;
 }
 
 bool gn_files_folder_job_has_staged(const struct gn_files_folder_job *job)

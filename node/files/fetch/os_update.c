@@ -48,9 +48,10 @@ struct update_walk {
     size_t files, obstacles, spared, deleted; /* Numbers of entries in the current pass. */
     bool has_entries;                         /* The root is not empty. */
     bool needs_marker;
-    struct update_tally omitted; /* The symbolic links that were not created. */
-    struct update_tally denied;  /* The entries that this user may not read or delete. */
-    struct update_tally hidden;  /* The files that are private here, but not in the shared folder. */
+    struct update_tally omitted;     /* The symbolic links that are unsafe. */
+    struct update_tally unsupported; /* The symbolic links that the file system cannot store. */
+    struct update_tally denied;      /* The entries that this user may not read or delete. */
+    struct update_tally hidden;      /* The files that are private here, but not in the shared folder. */
     gn_update_list_fn list;
     void *data;
     char path[PATH_MAX];  /* The absolute path of the current entry. */
@@ -329,6 +330,15 @@ static struct gn_slice read_existing_link(void *data, struct gn_slice path)
     return read_link(w, w->disk.fd, text);
 }
 
+/* File systems without links, such as FAT, exFAT and some network drives, return one of these errors. */
+static enum gn_err skip_link_or_fail(struct update_walk *w)
+{
+    if (errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS)
+        return fail_system(w, "cannot create the symbolic link");
+    tally_path(&w->unsupported, w->relative);
+    return GN_OK;
+}
+
 static enum gn_err place_link(struct update_walk *w, int folder, const struct gn_manifest_entry *e)
 {
     static const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = FETCHED_LINK_TIME}};
@@ -344,7 +354,7 @@ static enum gn_err place_link(struct update_walk *w, int folder, const struct gn
     (void)snprintf(w->target, sizeof w->target, "%.*s", (int)e->target.len, (const char *)e->target.data);
     (void)unlinkat(folder, part, 0);
     if (symlinkat(w->target, folder, part) != 0)
-        return fail_system(w, "cannot create the symbolic link");
+        return skip_link_or_fail(w);
     (void)utimensat(folder, part, times, AT_SYMLINK_NOFOLLOW);
     enum gn_err err = is_obstacle ? swap_entry(w, folder, part, name) : GN_OK;
     if (!is_obstacle && renameat(folder, part, folder, name) != 0)
@@ -396,7 +406,7 @@ static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_e
 static enum gn_err create_links(struct update_walk *w)
 {
     enum gn_err err = GN_OK;
-    w->omitted = (struct update_tally){0};
+    w->omitted = w->unsupported = (struct update_tally){0};
     for (size_t i = 0; !err && i < w->tree.len; i++) {
         if (w->tree.entries[i].type == GN_MANIFEST_SYMLINK)
             err = create_link(w, &w->tree.entries[i]);
@@ -742,13 +752,19 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     if (is_inexact)
         (void)snprintf(u->message, sizeof u->message,
                        "too many files may be private, because their exact list is unavailable");
+    add_to_report(u, "saved the files, but the file system cannot store", w.unsupported.count, "symbolic link",
+                  w.unsupported.names);
     add_to_report(u, "updated the files, but had no permission to delete", w.denied.count, "path", w.denied.names);
     add_to_report(u, "deleted", w.deleted, "unlisted path", "");
     add_to_report(u, "kept", w.spared, "protected path", "");
     add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
     add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);
-    u->was_denied = w.denied.count > 0;
-    return close_walk(&w, u->was_denied ? GN_E_PERMISSION : GN_OK);
+    if (w.unsupported.count > 0)
+        err = GN_E_UNSUPPORTED;
+    else if (w.denied.count > 0)
+        err = GN_E_PERMISSION;
+    u->falls_short = err != GN_OK;
+    return close_walk(&w, err);
 }
 
 void gn_os_update_fini(struct gn_update *u)

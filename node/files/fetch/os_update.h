@@ -35,7 +35,7 @@ struct gn_update {
     char message[320]; /* Explains an error. After a success, reports deletions and differences from the folder. */
     bool had_files;    /* A listed file existed before the download. */
     bool may_differ;   /* Existing files were not compared, so the download may still be refused. */
-    bool was_denied;   /* The directory is complete, except for unlisted entries that this user may not delete. */
+    bool falls_short;  /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
     char **obstacles;  /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
     size_t obstacles_len, obstacles_cap;
     uint8_t *bitmap; /* The valid bitmap of the private files, or NULL. */
@@ -57,8 +57,9 @@ GN_MUST_CHECK enum gn_err gn_os_update_check_root(struct gn_update *u);
 /* Finds the obstacles. Returns GN_E_EXISTS or GN_E_REFUSED if the download would be refused, or a system error. Changes
  * nothing, except that a success with `shows_file` may create the root and a marker file in it. */
 GN_MUST_CHECK enum gn_err gn_os_update_begin(struct gn_update *u);
-/* Completes a directory whose files are all in place and durable. Returns the errors of gn_os_update_begin. If a
- * deletion is denied, finishes all other work, sets `was_denied`, and returns GN_E_PERMISSION. */
+/* Completes a directory whose files are all in place and durable. Returns the errors of gn_os_update_begin. After
+ * finishing all other work, sets `falls_short` and returns GN_E_UNSUPPORTED if the disk cannot store symbolic links, or
+ * GN_E_PERMISSION if a deletion was denied. */
 GN_MUST_CHECK enum gn_err gn_os_update_finish(struct gn_update *u);
 
 typedef void (*gn_update_list_fn)(void *data, const char *path);

@@ -426,7 +426,10 @@ static void complete_partial(struct gn_files_transfer *t)
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.190s",
                        gn_files_folder_job_selection(t->job)->count, gn_files_folder_job_manifest(t->job)->entries,
                        summary[0] ? "; " : "", summary);
-    end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
+    if (!err && gn_files_folder_job_shortfall(t->job))
+        fail_transfer(t, gn_files_folder_job_shortfall(t->job), summary);
+    else
+        end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
 static void on_manifest_read(void *owner, const struct gn_files_folder_read *result)
@@ -560,7 +563,8 @@ static void complete_transfer(struct gn_files_transfer *t)
         return;
     }
     t->may_be_refused = false;
-    if (!gn_files_folder_job_was_denied(t->job))
+    const enum gn_err shortfall = gn_files_folder_job_shortfall(t->job);
+    if (!shortfall)
         forget_verified(t);
     t->shared->planned(t->owner, true);
     gn_files_patch_job_keep(t->patch);
@@ -594,8 +598,8 @@ static void complete_transfer(struct gn_files_transfer *t)
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
     (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", gn_files_folder_job_summary(t->job));
     gn_files_provide(t->shared->catalog, &t->link.root, true);
-    if (gn_files_folder_job_was_denied(t->job)) /* The folder is served, but the target is not an exact copy. */
-        fail_transfer(t, GN_E_PERMISSION, gn_files_folder_job_summary(t->job));
+    if (shortfall) /* The folder is served, but the target is not an exact copy. */
+        fail_transfer(t, shortfall, gn_files_folder_job_summary(t->job));
     else
         end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
 }

@@ -258,6 +258,7 @@ static void end_share(struct share *s)
             struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
             const struct gn_api_shared result = {.file = out,
                                                  .skipped = s->walk.skipped,
+                                                 .unreadable = s->walk.unreadable,
                                                  .warning = s->walk.warning,
                                                  .unmatched = unmatched,
                                                  .unmatched_len = gn_files_exclude_unmatched(s->exclude, unmatched)};
@@ -574,6 +575,7 @@ static void on_unpacked_kept(struct gn_job *w)
 static void finish_hashing(struct share *s)
 {
     GN_CHECK(s->left == 0 && !s->indexing);
+    s->walk.total = s->hashed; /* Files may have been skipped, or have changed their size, since the walk. */
     report_left_out(s);
     report_progress(s, "announce", NULL);
     if (!s->unpack) {
@@ -678,11 +680,13 @@ static bool may_be_left_out(const struct share *s, enum gn_err err)
            (err == GN_E_NOT_FOUND || err == GN_E_CHANGED || err == GN_E_PERMISSION);
 }
 
-static const char *explain_left_out(enum gn_err err)
+static void skip_file(struct gn_walk *w, const char *path, enum gn_err err)
 {
-    if (err == GN_E_CHANGED)
-        return "the file kept changing while it was read";
-    return err == GN_E_PERMISSION ? "permission denied" : "deleted while the folder was being read";
+    if (err == GN_E_NOT_FOUND)
+        gn_os_walk_skip(w, path, "deleted while the folder was being read");
+    else
+        gn_os_walk_skip_unreadable(
+            w, path, err == GN_E_CHANGED ? "the file kept changing while it was read" : "permission denied");
 }
 
 /* Retries or skips the file that could not be hashed. No hasher may be working on the file. */
@@ -694,7 +698,7 @@ static void set_file_aside(struct hasher *h)
     h->open = NULL;
     h->repeat = h->unreadable == GN_E_CHANGED && ++h->tries < TRIES_MAX;
     if (!h->repeat) {
-        gn_os_walk_skip(&s->walk, s->walk.files[h->index].path, explain_left_out(h->unreadable));
+        skip_file(&s->walk, s->walk.files[h->index].path, h->unreadable);
         s->left--;
     }
     h->unreadable = GN_OK;

@@ -18,6 +18,7 @@
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
+#include "storage/blob/os_blob_folder.h"
 
 #define SHOWN_MAX 160U /* Maximum size of a path in a message. */
 
@@ -30,6 +31,7 @@ struct todo {
 
 static const char why_full_path[] = "the absolute path exceeds the limit of 4095 bytes";
 static const char why_too_long[] = "too long to share: the limits are 255 bytes for a name and 4000 for a path";
+static const char why_denied[] = "permission denied";
 static const char why_secret[] = "the node's secret files are never shared";
 
 static void show_walk_name(char out[SHOWN_MAX], const char *path)
@@ -55,17 +57,39 @@ static enum gn_err fail_limit(struct gn_walk *w, const char *path, const char *w
     return GN_E_LIMIT;
 }
 
-void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
+/* An important entry is named even if the list is full of other entries. */
+static void record_skip(struct gn_walk *w, const char *path, const char *why, bool is_important)
 {
     char shown[SHOWN_MAX];
+    size_t slot = w->skipped++;
+    for (size_t i = 0; is_important && slot >= GN_WALK_SKIPS_LISTED && i < GN_WALK_SKIPS_LISTED; i++)
+        slot = w->is_important[i] ? slot : i;
+    if (slot >= GN_WALK_SKIPS_LISTED)
+        return;
     show_walk_name(shown, path);
-    size_t slot = w->skipped;
-    /* A secret file is named even if the list is full of other entries. */
-    for (size_t i = 0; why == why_secret && slot >= GN_WALK_SKIPS_LISTED && i < GN_WALK_SKIPS_LISTED; i++)
-        slot = strstr(w->left_out[i], why_secret) ? slot : i;
-    if (slot < GN_WALK_SKIPS_LISTED)
-        (void)snprintf(w->left_out[slot], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
-    w->skipped++;
+    (void)snprintf(w->left_out[slot], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
+    w->is_important[slot] = is_important;
+}
+
+void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
+{
+    record_skip(w, path, why, why == why_secret);
+}
+
+void gn_os_walk_skip_unreadable(struct gn_walk *w, const char *path, const char *why)
+{
+    record_skip(w, path, why, true);
+    w->unreadable++;
+}
+
+static void skip_walk_entry(struct gn_walk *w, const char *path, const char *why)
+{
+    /* The root of a file system has this directory, which only root can read. */
+    const bool is_lost_and_found = strcmp(gn_blob_folder_name(path), "lost+found") == 0;
+    if ((why == why_denied && !is_lost_and_found) || why == why_too_long)
+        gn_os_walk_skip_unreadable(w, path, why);
+    else
+        gn_os_walk_skip(w, path, why);
 }
 
 static char *copy_walk_text(const struct gn_alloc *alloc, const char *text)
@@ -152,8 +176,8 @@ static bool is_inside_synced_folder(const char *path)
 
 static const char *why_left_out(struct gn_walk *w, const struct stat *st, const char *full, const char *name)
 {
-    if (S_ISLNK(st->st_mode) && w->symlinks != GN_API_SYMLINKS_KEEP)
-        return "symbolic links are not shared without 'share --symlinks'";
+    if (S_ISLNK(st->st_mode) && w->symlinks == GN_API_SYMLINKS_SKIP)
+        return "symbolic links are omitted";
     if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode) && !S_ISLNK(st->st_mode))
         return "not a regular file or folder";
     if (gn_blob_guard_is_secret(w->guard, st))
@@ -190,7 +214,7 @@ static const char *follow_link(struct gn_walk *w, struct stat *st, const char *f
     struct stat step;
     const char *why = NULL;
     if (!realpath(full, real) || stat(real, st) != 0)
-        return errno == EACCES ? "permission denied" : "the symbolic link is broken";
+        return errno == EACCES ? why_denied : "the symbolic link is broken";
     if (S_ISDIR(st->st_mode) && is_walk_parent(st, full))
         return "the symbolic link leads to one of its own parents";
     w->is_synced = w->is_synced || is_inside_synced_folder(real);
@@ -209,41 +233,56 @@ static void warn_about_directory(struct gn_walk *w, const char *path)
                    shown);
 }
 
+/* Adds an entry that is neither excluded nor skipped for its type. Sets *kept if the entry becomes part of the share.
+ */
+static enum gn_err add_entry(struct gn_walk *w, struct todo *t, bool *kept, const char *full, const struct stat *st)
+{
+    char coded[GN_NAME_PATH_MAX + 1U], target[GN_MANIFEST_TARGET_MAX + 1U];
+    const char *relative = full + strlen(w->root) + 1U;
+    const ssize_t target_len = S_ISLNK(st->st_mode) ? readlink(full, target, sizeof target) : 0;
+    if (target_len < 0)
+        return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
+    if ((size_t)target_len == sizeof target || gn_manifest_path_encode(coded, gn_slice_str(relative))) {
+        skip_walk_entry(w, relative, why_too_long);
+        return GN_OK;
+    }
+    *kept = true;
+    if (S_ISDIR(st->st_mode))
+        return push_folder(w, t, relative);
+    if (S_ISREG(st->st_mode) && (st->st_mode & 0077U) && !w->warning[0] && gn_path_below(t->closed, relative))
+        warn_about_directory(w, t->closed);
+    target[target_len] = '\0';
+    const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st->st_size);
+    return err || !*target ? err : gn_os_walk_set_target(w, target);
+}
+
 /* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
 static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, const char *folder, const char *name)
 {
-    char relative[GN_BLOB_PATH_MAX + 1U], full[GN_BLOB_PATH_MAX + 1U], coded[GN_NAME_PATH_MAX + 1U];
-    char target[GN_MANIFEST_TARGET_MAX + 1U];
-    struct stat st;
+    char relative[GN_BLOB_PATH_MAX + 1U], full[GN_BLOB_PATH_MAX + 1U];
+    struct stat st = {0};
+    const char *why = NULL;
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return GN_OK;
     if (!join_walk_path(relative, folder, name) || !join_walk_path(full, w->root, relative))
         return fail_limit(w, name, why_full_path);
-    if (lstat(full, &st) != 0)
-        return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
-    const bool follows = S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW;
-    const char *why = follows ? follow_link(w, &st, full) : why_left_out(w, &st, full, name);
+    const int error = lstat(full, &st) == 0 ? 0 : errno;
+    if (error == EACCES) /* The directory can be listed, but not entered. */
+        why = why_denied;
+    else if (error)
+        return error == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(error), relative);
+    else if (S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW)
+        why = follow_link(w, &st, full);
+    else
+        why = why_left_out(w, &st, full, name);
     if (gn_files_exclude_has(w->exclude, relative, S_ISDIR(st.st_mode)) ||
         (w->symlinks == GN_API_SYMLINKS_FOLLOW &&
          gn_files_exclude_has_destination(w->exclude, w->root, full, S_ISDIR(st.st_mode))))
         return GN_OK;
-    const ssize_t target_len = !why && S_ISLNK(st.st_mode) ? readlink(full, target, sizeof target) : 0;
-    if (target_len < 0)
-        return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
-    if (!why && ((size_t)target_len == sizeof target || gn_manifest_path_encode(coded, gn_slice_str(relative))))
-        why = why_too_long;
-    if (why) {
-        gn_os_walk_skip(w, relative, why);
-        return GN_OK;
-    }
-    *kept = true;
-    if (S_ISDIR(st.st_mode))
-        return push_folder(w, t, relative);
-    if (S_ISREG(st.st_mode) && (st.st_mode & 0077U) && !w->warning[0] && gn_path_below(t->closed, relative))
-        warn_about_directory(w, t->closed);
-    target[target_len] = '\0';
-    const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st.st_size);
-    return err || !*target ? err : gn_os_walk_set_target(w, target);
+    if (!why)
+        return add_entry(w, t, kept, full, &st);
+    skip_walk_entry(w, relative, why);
+    return GN_OK;
 }
 
 /* Adds an entry for an empty folder, which no file's path would imply. */
@@ -266,7 +305,7 @@ static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *fo
         return fail_limit(w, folder, why_full_path);
     DIR *dir = opendir(full);
     if (!dir && *folder && (errno == ENOENT || errno == EACCES)) {
-        gn_os_walk_skip(w, folder, errno == ENOENT ? "deleted while the folder was being read" : "permission denied");
+        skip_walk_entry(w, folder, errno == ENOENT ? "deleted while the folder was being read" : why_denied);
         return GN_OK;
     }
     if (!dir)
@@ -295,8 +334,46 @@ static int compare_walk_files(const void *a, const void *b)
                                gn_slice_str(fb->coded ? fb->coded : fb->path));
 }
 
-/* Counts the links that receivers will omit. They stay listed, so that the folder keeps its id. */
-static enum gn_err skip_unsafe_links(struct gn_walk *w)
+static void free_walk_file(const struct gn_walk *w, const struct gn_walk_file *file)
+{
+    gn_alloc_free(w->alloc, file->path);
+    gn_alloc_free(w->alloc, file->coded);
+    gn_alloc_free(w->alloc, file->target);
+}
+
+/* Turns the entry of an unsafe link into an empty folder, if the link is the only entry of its parent. Otherwise frees
+ * the entry, and returns false. `before` and `after` are the paths of the neighbouring entries, or empty strings. */
+static bool replace_with_parent(const struct gn_walk *w, struct gn_walk_file *link, const char *before,
+                                const char *after)
+{
+    char *slash = strrchr(link->path, '/');
+    if (slash)
+        *slash = '\0';
+    if (!slash || gn_path_below(link->path, before) || gn_path_below(link->path, after)) {
+        free_walk_file(w, link);
+        return false;
+    }
+    if (link->coded)
+        *strrchr(link->coded, '/') = '\0';
+    gn_alloc_free(w->alloc, link->target);
+    *link = (struct gn_walk_file){.path = link->path, .coded = link->coded, .folder = true};
+    return true;
+}
+
+static void remove_unsafe_links(struct gn_walk *w)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < w->len; i++) {
+        const char *before = len > 0 ? w->files[len - 1U].path : "";
+        const char *after = i + 1U < w->len ? w->files[i + 1U].path : "";
+        if (!w->files[i].is_unsafe || replace_with_parent(w, &w->files[i], before, after))
+            w->files[len++] = w->files[i];
+    }
+    w->len = len;
+}
+
+/* Marks and counts the links that receivers would not create. */
+static enum gn_err find_unsafe_links(struct gn_walk *w)
 {
     struct gn_files_tree links = {.alloc = w->alloc};
     links.entries = gn_alloc_zeroed(w->alloc, w->len + 1U, sizeof *links.entries);
@@ -309,10 +386,14 @@ static enum gn_err skip_unsafe_links(struct gn_walk *w)
                                                                     .target = gn_slice_str(w->files[i].target)};
     }
     gn_files_tree_sort(&links);
-    for (size_t i = 0; i < links.len; i++) {
-        if (!gn_files_tree_confines(&links, &links.entries[i], NULL, NULL))
-            gn_os_walk_skip(w, (const char *)links.entries[i].path.data,
-                            "receivers omit a symbolic link that may lead out of the folder");
+    for (struct gn_walk_file *file = w->files; file < w->files + w->len; file++) {
+        if (!file->target)
+            continue;
+        const struct gn_manifest_entry *link = gn_files_tree_find(&links, gn_slice_str(file->path));
+        GN_CHECK(link);
+        file->is_unsafe = !gn_files_tree_confines(&links, link, NULL, NULL);
+        if (file->is_unsafe)
+            gn_os_walk_skip(w, file->path, "receivers omit a symbolic link that may lead out of the folder");
     }
     gn_files_tree_fini(&links);
     return GN_OK;
@@ -330,9 +411,15 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     while (t.len > 0)
         gn_alloc_free(w->alloc, t.paths[--t.len]);
     gn_alloc_free(w->alloc, t.paths);
-    if (!err && w->len > 1)
-        qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
-    return err || w->symlinks != GN_API_SYMLINKS_KEEP ? err : skip_unsafe_links(w);
+    if (err || w->len == 0)
+        return err;
+    qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
+    err = find_unsafe_links(w);
+    /* With GN_API_SYMLINKS_KEEP, those links stay listed, so that an exact copy keeps its own entries at their paths.
+     */
+    if (!err && w->symlinks == GN_API_SYMLINKS_SAFE)
+        remove_unsafe_links(w);
+    return err;
 }
 
 enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop)
@@ -372,11 +459,8 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
 
 void gn_os_walk_free(struct gn_walk *w)
 {
-    for (size_t i = 0; i < w->len; i++) {
-        gn_alloc_free(w->alloc, w->files[i].path);
-        gn_alloc_free(w->alloc, w->files[i].coded);
-        gn_alloc_free(w->alloc, w->files[i].target);
-    }
+    for (size_t i = 0; i < w->len; i++)
+        free_walk_file(w, &w->files[i]);
     gn_alloc_free(w->alloc, w->files);
     w->files = NULL;
     w->len = 0;

@@ -28,6 +28,7 @@ struct gn_walk_file {
     char *coded;    /* The path in the manifest's encoding, or NULL if it equals `path`. */
     char *target;   /* The target of a symbolic link, or NULL for the other types. */
     bool folder;    /* The entry is an empty folder. */
+    bool is_unsafe; /* The entry is a symbolic link that may lead out of the folder. */
     uint32_t flags; /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE of an uploaded file. The walk does not set them. */
     uint64_t size;
 };
@@ -43,10 +44,12 @@ struct gn_walk {
     char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
     struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
     size_t len, cap;
-    uint64_t total; /* Total size of the files in bytes. */
-    size_t skipped; /* Number of skipped entries, and of listed symbolic links that receivers will omit. */
+    uint64_t total;    /* Total size of the files in bytes. */
+    size_t skipped;    /* Number of skipped entries, and of listed symbolic links that receivers will omit. */
+    size_t unreadable; /* The part of `skipped` that is the user's data, so that the copy is incomplete. */
     /* A message with the path and the reason for each of the first skipped entries. */
     char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
+    bool is_important[GN_WALK_SKIPS_LISTED]; /* No later message replaces the message with this index. */
     char warning[320]; /* Names the first private subdirectory whose files are not private, or is empty. */
     char detail[256];  /* A message that explains why the walk failed. */
 };
@@ -64,6 +67,8 @@ GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, co
 GN_MUST_CHECK enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target);
 /* Records that `path` is skipped for the reason `why`. */
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);
+/* Works like gn_os_walk_skip, and also counts the entry as unreadable. */
+void gn_os_walk_skip_unreadable(struct gn_walk *w, const char *path, const char *why);
 void gn_os_walk_free(struct gn_walk *w);
 
 #endif

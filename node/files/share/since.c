@@ -18,7 +18,7 @@ struct since {
     struct gn_files_exclude *exclude;
     struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
     size_t unmatched_len;
-    uint64_t version_size, changed_size, skipped;
+    uint64_t version_size, changed_size, skipped, unreadable;
     bool is_folder, is_exposed, has_new_patch;
     char warning[WARNING_MAX];
     struct gn_job work;
@@ -89,6 +89,7 @@ static void end_since(struct since *s)
 {
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_shared out = {.skipped = s->skipped,
+                                .unreadable = s->unreadable,
                                 .warning = s->warning,
                                 .unmatched = s->unmatched,
                                 .unmatched_len = s->unmatched_len,
@@ -272,6 +273,7 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
         s->unmatched[s->unmatched_len] = result->unmatched[s->unmatched_len];
     s->version_size = result->file.size;
     s->skipped = result->skipped;
+    s->unreadable = result->unreadable;
     s->is_exposed = result->file.exposed;
     s->is_folder = strcmp(result->file.kind, "folder") == 0;
     add_warning(s, result->warning ? result->warning : "", "");
