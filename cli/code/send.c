@@ -26,7 +26,7 @@ struct sending {
     struct source *sources;
     struct gn_contents *listings; /* The entries and modification times of each source. */
     size_t len;
-    const struct gn_cli_exclude *exclude;
+    struct gn_cli_exclude *exclude;
     const char *text;        /* The value of --text, or NULL. */
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_api_call call; /* The share of one path. */
@@ -154,6 +154,8 @@ static int offer_source(struct sending *s, size_t i)
     int code = source->path ? GN_EXIT_DONE : spool_source(s, source);
     if (code)
         return code;
+    if (exclude)
+        gn_cli_exclude_enter(s->exclude, s->temp.cli->args[i]);
     /* The argument was matched as the user wrote it. The canonical path of "." has a name that must not be matched. */
     const bool is_dir = exclude && stat(source->path, &st) == 0 && S_ISDIR(st.st_mode);
     (void)snprintf(path, sizeof path, "%s%s", source->path, is_dir ? "/." : "");
@@ -297,7 +299,7 @@ static int check_arguments(const struct gn_cli *cli, const char *text)
     return GN_EXIT_DONE;
 }
 
-static int send_with_code(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
+static int send_with_code(struct gn_cli *cli, struct gn_cli_exclude *exclude)
 {
     struct sending s = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the receiver"},
                         .exclude = exclude,

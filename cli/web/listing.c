@@ -153,6 +153,8 @@ static int walk_path(struct listing *l, const char *path)
                            .never = l->data_dir[0] ? l->data_dir : NULL,
                            .guard = l->guard,
                            .exclude = l->exclude};
+    char absolute[PATH_MAX];
+    gn_files_exclude_set_base(l->exclude, gn_slice_str(path), gn_cli_absolute(absolute, path) ? "" : absolute);
     const enum gn_err err = gn_os_walk(&walk, path, &stop);
     for (size_t i = 0; !err && i < walk.skipped && i < GN_WALK_SKIPS_LISTED; i++) {
         gn_cli_sanitize(shown, sizeof shown, walk.left_out[i]);

@@ -53,6 +53,7 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
                                    .to_len = req->to_len};
     const enum gn_err err = gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text,
                                                  req->exclude, req->exclude_len);
+    gn_files_exclude_set_base(share.exclude, req->exclude_base, req->path);
     if (err)
         gn_api_fail(call, err, problem);
     else if (resolve_peers(n, call, peers, req->to, req->to_len))
@@ -67,6 +68,7 @@ static void upload_open(void *node, struct gn_api_call *call, const struct gn_ap
     const struct gn_files_share share = {.path = req->name,
                                          .bundle = req->is_bundle,
                                          .limited = req->is_limited,
+                                         .exclude_base = req->exclude_base,
                                          .since = req->since,
                                          .restricted = req->to != NULL,
                                          .to = peers,

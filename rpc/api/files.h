@@ -32,14 +32,15 @@ struct gn_api_share_request {
     const struct gn_slice *exclude; /* Unvalidated gitignore-style patterns of the entries to omit. */
     size_t exclude_len;
     struct gn_slice exclude_text; /* The unvalidated lines of an ignore file, which precede `exclude`. */
+    struct gn_slice exclude_base; /* The path as the user has typed it, under which the patterns also match. */
 };
 struct gn_api_upload {
     const char *name;          /* The display name. */
     const struct gn_slice *to; /* See struct gn_api_share_request. */
     size_t to_len;
-    struct gn_slice since; /* See struct gn_api_share_request. */
-    bool is_bundle;        /* The uploaded bytes are a bundle. */
-    bool is_limited;       /* The upload neither renames nor describes another share of the same content. */
+    struct gn_slice since, exclude_base; /* See struct gn_api_share_request. */
+    bool is_bundle;                      /* The uploaded bytes are a bundle. */
+    bool is_limited; /* The upload neither renames nor describes another share of the same content. */
 };
 struct gn_api_file_peer {
     struct gn_id id;

@@ -9,6 +9,7 @@
 
 #define NAME_MAX_BYTES 255U
 #define SINCE_MAX_BYTES 4096U
+#define BASE_MAX_BYTES 4095U
 #define TO_MAX_BYTES 3400U /* Enough for GN_API_SHARE_PEERS_MAX ids and their commas. */
 
 static GN_JSON_TABLE(renamed_json, struct gn_api_renamed, NULL, GN_FIELD(from), GN_FIELD(to));
@@ -40,13 +41,13 @@ struct share_request {
     struct gn_slice since;
     const struct gn_slice *exclude;
     size_t exclude_len;
-    struct gn_slice exclude_text;
+    struct gn_slice exclude_text, exclude_base;
 };
 
 struct upload_request {
     struct gn_slice name;
     struct gn_slice to; /* The peers, separated by commas. */
-    struct gn_slice since;
+    struct gn_slice since, exclude_base;
 };
 
 /* An upload uses the same route as a shared path, so this table also documents the upload's name and body. */
@@ -56,18 +57,21 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
                      GN_FIELD(symlinks, GN_OPTIONAL, .choices = "safe|skip|keep|follow"),
                      GN_FIELD(since, GN_OPTIONAL, .max = SINCE_MAX_BYTES),
                      GN_FIELD_VALUES("exclude", exclude, exclude_len, GN_OPTIONAL, .max = GN_API_EXCLUDE_MAX),
-                     GN_FIELD(exclude_text, GN_OPTIONAL), GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
+                     GN_FIELD(exclude_text, GN_OPTIONAL), GN_FIELD(exclude_base, GN_OPTIONAL, .max = BASE_MAX_BYTES),
+                     GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
-                     GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES));
+                     GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
+                     GN_FIELD(exclude_base, GN_AS_QUERY, .max = BASE_MAX_BYTES));
 
 static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
                      GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
+                     GN_FIELD(exclude_base, GN_AS_QUERY, .max = BASE_MAX_BYTES),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
@@ -247,6 +251,7 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
                                       .to = restricted ? peers : NULL,
                                       .to_len = restricted ? split_peers(peers, upload->to) : 0,
                                       .since = upload->since,
+                                      .exclude_base = upload->exclude_base,
                                       .is_bundle = bundle,
                                       .is_limited = t->limited};
     if (restricted && t->limited)
@@ -300,7 +305,8 @@ static void begin_share(struct gn_rpc_task *t, void *request)
                                        .since = share->since,
                                        .exclude = share->exclude,
                                        .exclude_len = share->exclude_len,
-                                       .exclude_text = share->exclude_text};
+                                       .exclude_text = share->exclude_text,
+                                       .exclude_base = share->exclude_base};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
     else if (has_query(t, "exclude") || has_query(t, "exclude_text") || (has_query(t, "to") && !req.to))

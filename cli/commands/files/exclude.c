@@ -1,9 +1,12 @@
 /* cli/commands/files/exclude.c - reads the patterns to exclude, and reports those that have matched nothing. */
 #include "cli/commands/files/exclude.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/os_file.h"
+#include "base/path.h"
 #include "base/plain.h"
 
 #define SHOWN_MAX 256U
@@ -77,11 +80,56 @@ static int drop_excluded_arguments(const struct gn_cli_exclude *x, struct gn_cli
         else
             gn_cli_say(cli, "excluded: %s", shown);
     }
+    if (gn_files_exclude_doubt(x->set))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s", gn_files_exclude_doubt(x->set));
     if (given > 0 && cli->args_len == 0)
         return gn_cli_fail(
             GN_EXIT_REFUSED,
             "the patterns exclude every PATH. To match only the entries inside a folder, write 'PATH/.'");
     return GN_EXIT_DONE;
+}
+
+/* Returns the canonical path of the directory that contains `path`, which the caller frees, or NULL. A final symbolic
+ * link is not followed, because the link itself is the entry that a pattern has matched. */
+static char *find_parent(const char *path)
+{
+    char parent[PATH_MAX + sizeof "/.."];
+    struct stat st;
+    const char *slash = strrchr(path, '/');
+    if (lstat(path, &st) != 0)
+        return NULL;
+    if (S_ISDIR(st.st_mode))
+        (void)snprintf(parent, sizeof parent, "%s/..", path);
+    else
+        (void)snprintf(parent, sizeof parent, "%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
+    return realpath(parent, NULL);
+}
+
+/* A shell expands an unquoted pattern. The option takes the first name, and the others become paths to share. */
+static int refuse_nested_arguments(const struct gn_cli *cli)
+{
+    int code = GN_EXIT_DONE;
+    char **roots = calloc((size_t)cli->args_len + 1U, sizeof *roots);
+    if (!roots)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    for (int i = 0; i < cli->args_len; i++)
+        roots[i] = realpath(cli->args[i], NULL);
+    for (int i = 0; !code && i < cli->args_len; i++) {
+        char *parent = find_parent(cli->args[i]);
+        for (int k = 0; parent && !code && k < cli->args_len; k++) {
+            if (roots[k] && gn_path_below(roots[k], parent))
+                code =
+                    gn_cli_fail(GN_EXIT_USAGE,
+                                "the PATH '%.200s' is inside the PATH '%.200s'. If the shell has expanded a pattern, "
+                                "put the pattern in quotes",
+                                cli->args[i], cli->args[k]);
+        }
+        free(parent);
+    }
+    for (int i = 0; i < cli->args_len; i++)
+        free(roots[i]);
+    free(roots);
+    return code;
 }
 
 int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli)
@@ -95,7 +143,17 @@ int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli)
     }
     if (!code)
         code = create_set(x, cli);
-    return code ? code : drop_excluded_arguments(x, cli);
+    if (!code)
+        code = drop_excluded_arguments(x, cli);
+    return code ? code : refuse_nested_arguments(cli);
+}
+
+void gn_cli_exclude_enter(struct gn_cli_exclude *x, const char *argument)
+{
+    char absolute[PATH_MAX];
+    x->argument = argument;
+    if (x->set)
+        gn_files_exclude_set_base(x->set, gn_slice_str(argument), gn_cli_absolute(absolute, argument) ? "" : absolute);
 }
 
 void gn_cli_exclude_fini(struct gn_cli_exclude *x)
@@ -108,7 +166,10 @@ void gn_cli_exclude_fini(struct gn_cli_exclude *x)
 
 json_t *gn_cli_exclude_request(const struct gn_cli_exclude *x, json_t *body)
 {
-    if ((json_array_size(x->patterns) > 0 && json_object_set(body, "exclude", x->patterns) != 0) ||
+    char base[PATH_MAX];
+    gn_cli_sanitize(base, sizeof base, x->argument); /* A pattern can match an invalid byte only with a wildcard. */
+    if ((x->set && json_object_set_new(body, "exclude_base", json_string(base)) != 0) ||
+        (json_array_size(x->patterns) > 0 && json_object_set(body, "exclude", x->patterns) != 0) ||
         (x->files_len > 0 &&
          json_object_set_new(body, "exclude_text", json_stringn((const char *)x->text.data, x->files_len)) != 0)) {
         json_decref(body);

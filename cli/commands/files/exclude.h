@@ -16,14 +16,18 @@ struct gn_cli_exclude {
     struct gn_files_exclude *set; /* NULL if neither option was given. */
     struct gn_buffer text;        /* The lines of all files, followed by one line for each --exclude. */
     size_t files_len;             /* The size of the files' lines. */
+    const char *argument;         /* The path that is being shared, as the user has typed it. */
     json_t *patterns;             /* The values of --exclude. */
     json_t *matched;              /* An object whose keys are the patterns that have matched in the node. */
 };
 
 /* Reads the options into the zeroed `x`, and removes the excluded paths from the command's arguments. Returns an exit
- * code, which is an error if no argument remains. Call gn_cli_exclude_fini after any result. */
+ * code, which is an error if no argument remains, or if one is inside another. Call gn_cli_exclude_fini after any
+ * result. */
 int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli);
 void gn_cli_exclude_fini(struct gn_cli_exclude *x);
+/* Makes the patterns match under `argument`, which is shared next. Borrows `argument`. */
+void gn_cli_exclude_enter(struct gn_cli_exclude *x, const char *argument);
 /* Adds the given options to a request's `body`, and returns `body`. Releases `body` and returns NULL on failure. */
 json_t *gn_cli_exclude_request(const struct gn_cli_exclude *x, json_t *body);
 /* Records the patterns that have matched, according to the node's response to such a request. */

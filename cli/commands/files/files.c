@@ -154,6 +154,7 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
+    gn_cli_exclude_enter(exclude, argument);
     if (!code)
         code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0
                    ? gn_cli_share_stdin(cli, &file)

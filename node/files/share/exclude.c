@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "base/utf8.h"
 #include "overlay/folder/scan/ignore.h"
 
@@ -15,13 +16,26 @@
 #define PATTERN_SHOWN 80U
 
 struct exclude_part {
-    struct gn_folder_ignore rules;
-    bool has_matched;
+    struct gn_folder_ignore given, rules; /* The input as it is, and with rsync's lines translated. */
+    bool has_matched, is_from_rsync;
+};
+
+/* The further spellings of the shared folder's path. The first two are relative. */
+enum exclude_base { BASE_TYPED, BASE_NAME, BASE_ABSOLUTE, BASE_CANONICAL, BASES };
+
+/* The spellings of an entry's path, each of which is empty if it is not known. */
+struct exclude_entry {
+    struct gn_slice relative;
+    char full[BASES][2U * PATH_MAX];
+    bool is_dir;
+    bool needs_certainty; /* A pattern that may not be meant as an absolute path is ignored. */
 };
 
 struct gn_files_exclude {
     const struct gn_alloc *alloc;
     unsigned references;
+    char bases[BASES][PATH_MAX];
+    char doubt[GN_FILES_EXCLUDE_PROBLEM];
     size_t len;
     struct exclude_part parts[]; /* The text, followed by the single patterns. */
 };
@@ -38,22 +52,65 @@ static void keep_fault(void *data, unsigned line, const char *text)
     *(struct exclude_fault *)data = (struct exclude_fault){.line = line, .text = text};
 }
 
+static bool has_prefix(struct gn_slice s, const char *prefix)
+{
+    return s.len >= strlen(prefix) && memcmp(s.data, prefix, strlen(prefix)) == 0;
+}
+
+/* Appends a line in the syntax of gitignore. Sets fault->text if the line is one of rsync's that has no equivalent. */
+static bool translate_line(struct gn_buffer *out, struct exclude_fault *fault, const struct gn_alloc *alloc,
+                           struct gn_slice line)
+{
+    const char *start = "";
+    if (has_prefix(line, "+ "))
+        fault->text = "is an include rule of rsync, where the first match decides. Write '!' and put the line last";
+    if (has_prefix(line, "- ") && line.len > 2U) {
+        line = gn_slice_of(line.data + 2, line.len - 2U);
+        if (memmem(line.data, line.len, "**", 2))
+            fault->text = "is a rule of rsync with '**', which has another meaning here. Use the syntax of .gitignore";
+        /* rsync matches a pattern without a leading slash at any depth, and has no negations or comments there. */
+        start = line.data[0] == '/' ? "" : "**/";
+    }
+    return gn_buffer_append(out, alloc, start, strlen(start)) && gn_buffer_append(out, alloc, line.data, line.len) &&
+           gn_buffer_append(out, alloc, "\n", 1);
+}
+
+/* Parses `input` into the zeroed `part`. Sets `fault` for the first line that cannot be translated. */
+static enum gn_err parse_rules(struct exclude_part *part, struct exclude_fault *fault, const struct gn_alloc *alloc,
+                               struct gn_slice input)
+{
+    struct gn_buffer text = {0};
+    enum gn_err err = gn_folder_ignore_parse(&part->given, alloc, input);
+    const char *rest = part->given.text ? (const char *)part->given.text : "";
+    for (fault->line = 0; !err && !fault->text && *rest; fault->line++) {
+        const size_t len = strcspn(rest, "\n");
+        part->is_from_rsync |= has_prefix(gn_slice_of(rest, len), "- /");
+        err = translate_line(&text, fault, alloc, gn_slice_of(rest, len)) ? GN_OK : GN_E_NO_MEMORY;
+        rest += len + (rest[len] == '\n');
+    }
+    if (!err)
+        err = gn_folder_ignore_parse(&part->rules, alloc, gn_slice_of(text.data, text.len));
+    gn_buffer_fini(&text, alloc);
+    return err;
+}
+
 static enum gn_err parse_part(struct gn_files_exclude *x, char problem[GN_FILES_EXCLUDE_PROBLEM], struct gn_slice input)
 {
     const bool is_single = x->len > 0;
-    struct gn_folder_ignore *rules = &x->parts[x->len++].rules;
-    struct exclude_fault fault = {.line = 1};
-    const enum gn_err err = gn_folder_ignore_parse(rules, x->alloc, input);
+    struct exclude_part *part = &x->parts[x->len++];
+    const struct gn_folder_ignore *rules = &part->rules;
+    struct exclude_fault fault = {0};
+    const enum gn_err err = parse_rules(part, &fault, x->alloc, input);
     if (err == GN_E_NO_MEMORY)
         return err;
     if (err)
-        fault.text = "is not text";
+        fault = (struct exclude_fault){.line = 1, .text = "is not text"};
     else if (is_single && rules->patterns.len == 0)
         fault.text = "is empty or a comment. Write a leading '#' as '\\#'";
     else if (is_single &&
-             (memchr(input.data, '\n', input.len) || !gn_slice_eq(input, gn_slice_str((const char *)rules->text))))
+             (memchr(input.data, '\n', input.len) || !gn_slice_eq(input, gn_slice_str((const char *)part->given.text))))
         fault.text = "has a line break, a byte order mark or a control character";
-    else if (gn_folder_ignore_faults(rules, 1, keep_fault, &fault) == 0)
+    else if (!fault.text && gn_folder_ignore_faults(rules, 1, keep_fault, &fault) == 0)
         return GN_OK;
     if (is_single)
         (void)snprintf(problem, GN_FILES_EXCLUDE_PROBLEM, "the pattern '%.*s' %s",
@@ -105,34 +162,14 @@ void gn_files_exclude_release(struct gn_files_exclude *x)
 {
     if (!x || --x->references > 0)
         return;
-    for (size_t i = 0; i < x->len; i++)
+    for (size_t i = 0; i < x->len; i++) {
+        gn_folder_ignore_fini(&x->parts[i].given, x->alloc);
         gn_folder_ignore_fini(&x->parts[i].rules, x->alloc);
+    }
     gn_alloc_free(x->alloc, x);
 }
 
-/* ---- matching ---- */
-
-static bool is_entry_excluded(struct gn_files_exclude *x, struct gn_slice path, bool is_dir)
-{
-    bool is_excluded = false;
-    for (size_t i = 0; i < x->len; i++) {
-        const enum gn_folder_verdict verdict = gn_folder_ignore_judge(&x->parts[i].rules, path, is_dir);
-        if (verdict == GN_FOLDER_UNMATCHED)
-            continue;
-        x->parts[i].has_matched = true;
-        is_excluded = verdict == GN_FOLDER_IGNORED;
-    }
-    return is_excluded;
-}
-
-bool gn_files_exclude_has(struct gn_files_exclude *x, const char *path, bool is_dir)
-{
-    for (const char *slash = x ? strchr(path, '/') : NULL; slash; slash = strchr(slash + 1, '/')) {
-        if (is_entry_excluded(x, gn_slice_of(path, (size_t)(slash - path)), true))
-            return true;
-    }
-    return x && is_entry_excluded(x, gn_slice_str(path), is_dir);
-}
+/* ---- the spellings of a path ---- */
 
 static bool is_dots(const char *name)
 {
@@ -161,6 +198,142 @@ static const char *after_last_dots(const char *path)
     return rest;
 }
 
+/* Returns true if `path` is absolute, and names only directories that contain its destination. */
+static bool is_direct(const char *path)
+{
+    return path[0] == '/' && !strstr(path, "/..");
+}
+
+void gn_files_exclude_set_base(struct gn_files_exclude *x, struct gn_slice typed, const char *absolute)
+{
+    char path[PATH_MAX];
+    if (!x)
+        return;
+    (void)snprintf(path, sizeof path, "%.*s", (int)typed.len, typed.len > 0 ? (const char *)typed.data : "");
+    (void)trim_to_name(path);
+    (void)snprintf(x->bases[BASE_TYPED], PATH_MAX, "%s", path[0] == '/' ? "" : after_last_dots(path));
+    (void)snprintf(x->bases[BASE_ABSOLUTE], PATH_MAX, "%s", is_direct(absolute) ? absolute : "");
+    char *name = trim_to_name(x->bases[BASE_ABSOLUTE]);
+    if (is_direct(absolute) && strcmp(name, ".") == 0)
+        name[-1] = '\0';
+}
+
+void gn_files_exclude_set_root(struct gn_files_exclude *x, const char *root)
+{
+    if (!x)
+        return;
+    (void)snprintf(x->bases[BASE_CANONICAL], PATH_MAX, "%s", root);
+    /* rsync's anchored rules start with the folder's name, unless its source has had a final slash. */
+    for (size_t i = 0; i < x->len; i++) {
+        if (x->parts[i].is_from_rsync)
+            (void)snprintf(x->bases[BASE_NAME], PATH_MAX, "%s", strrchr(root, '/') + 1);
+    }
+}
+
+/* ---- matching ---- */
+
+/* Finds the last pattern that matches the absolute `path`. In gitignore's syntax, a leading slash means the shared
+ * folder. A pattern is therefore certainly absolute only if it spells out the first two names of the path. With only
+ * the first name, as for a project in /tmp whose patterns name its own directory tmp, both meanings are plausible. */
+static struct gn_folder_match find_absolute(bool *is_certain, const struct gn_folder_ignore *rules, const char *path,
+                                            bool is_dir)
+{
+    char top[NAME_MAX + 3U];
+    const size_t first_len = 1U + strcspn(path + 1, "/");
+    if (!path[first_len])
+        return (struct gn_folder_match){.verdict = GN_FOLDER_UNMATCHED};
+    const size_t two_len = first_len + 1U + strcspn(path + first_len + 1U, "/");
+    (void)snprintf(top, sizeof top, "%.*s/", (int)first_len, path);
+    const struct gn_folder_match match = gn_folder_ignore_find(rules, gn_slice_str(path + 1), is_dir, top);
+    *is_certain = match.line.len >= two_len && memcmp(match.line.data, path, two_len) == 0;
+    return match;
+}
+
+/* Finds the last pattern that matches any spelling. Sets *is_certain to false if it may not be meant for the entry. */
+static struct gn_folder_match find_last(bool *is_certain, const struct gn_folder_ignore *rules,
+                                        const struct exclude_entry *e)
+{
+    struct gn_folder_match last = gn_folder_ignore_find(rules, e->relative, e->is_dir, "");
+    *is_certain = true;
+    for (size_t i = 0; i < BASES; i++) {
+        bool is_meant = true;
+        const char *path = e->full[i];
+        const struct gn_folder_match match = path[0] == '/'
+                                                 ? find_absolute(&is_meant, rules, path, e->is_dir)
+                                                 : gn_folder_ignore_find(rules, gn_slice_str(path), e->is_dir, "");
+        /* A doubtful pattern matters only if it would exclude an entry that is otherwise shared. */
+        const bool matters = match.verdict == GN_FOLDER_IGNORED && last.verdict != GN_FOLDER_IGNORED;
+        if (match.number > last.number && (is_meant || (matters && !e->needs_certainty))) {
+            last = match;
+            *is_certain = is_meant;
+        }
+    }
+    return last;
+}
+
+static bool is_entry_excluded(struct gn_files_exclude *x, const struct exclude_entry *e)
+{
+    struct gn_folder_match last = {.verdict = GN_FOLDER_UNMATCHED};
+    bool is_last_certain = true;
+    for (size_t i = 0; i < x->len; i++) {
+        bool is_certain = true;
+        const struct gn_folder_match match = find_last(&is_certain, &x->parts[i].rules, e);
+        if (match.verdict == GN_FOLDER_UNMATCHED || (!is_certain && last.verdict == GN_FOLDER_IGNORED))
+            continue;
+        x->parts[i].has_matched = true;
+        last = match;
+        is_last_certain = is_certain;
+    }
+    if (!is_last_certain)
+        (void)snprintf(x->doubt, sizeof x->doubt,
+                       "the pattern '%.*s' may or may not be an absolute path. Write it relative to the shared folder, "
+                       "without a leading slash",
+                       (int)gn_utf8_cut(last.line.data, last.line.len, PATTERN_SHOWN), (const char *)last.line.data);
+    return last.verdict == GN_FOLDER_IGNORED;
+}
+
+/* Matches the relative `path` and its parents. `has_bases` is true if the path starts in the shared folder. */
+static bool is_path_excluded(struct gn_files_exclude *x, const char *path, bool is_dir, bool has_bases)
+{
+    struct exclude_entry e; /* An initializer would clear 24 KiB for each file. */
+    e.needs_certainty = false;
+    for (const char *end = path; x && *end;) {
+        end = strchrnul(end + 1, '/');
+        e.relative = gn_slice_of(path, (size_t)(end - path));
+        e.is_dir = is_dir || *end;
+        for (size_t i = 0; i < BASES; i++) {
+            e.full[i][0] = '\0';
+            if (has_bases && x->bases[i][0])
+                (void)snprintf(e.full[i], sizeof e.full[i], "%s/%.*s", x->bases[i], (int)e.relative.len, path);
+        }
+        if (is_entry_excluded(x, &e))
+            return true;
+    }
+    return false;
+}
+
+bool gn_files_exclude_has(struct gn_files_exclude *x, const char *path, bool is_dir)
+{
+    return is_path_excluded(x, path, is_dir, true);
+}
+
+/* Matches the absolute path of an entry that the user has named, and its parents. */
+static bool is_absolute_excluded(struct gn_files_exclude *x, const char *path, bool is_dir)
+{
+    struct exclude_entry e = {.relative = gn_slice_str("")};
+    if (!is_direct(path))
+        return false;
+    for (const char *end = path; *end;) {
+        end = strchrnul(end + 1, '/');
+        (void)snprintf(e.full[BASE_ABSOLUTE], sizeof e.full[BASE_ABSOLUTE], "%.*s", (int)(end - path), path);
+        e.is_dir = is_dir || *end;
+        e.needs_certainty = e.is_dir; /* The usual pattern for a directory tmp must not refuse a project in /tmp. */
+        if (is_entry_excluded(x, &e))
+            return true;
+    }
+    return false;
+}
+
 bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path)
 {
     char given[PATH_MAX], real[PATH_MAX];
@@ -170,9 +343,13 @@ bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path)
     (void)snprintf(given, sizeof given, "%s", path);
     const char *name = trim_to_name(given);
     const bool is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
-    return !is_dots(name) && (gn_files_exclude_has(x, name, is_dir) ||
-                              (path[0] != '/' && gn_files_exclude_has(x, after_last_dots(given), is_dir)) ||
-                              (realpath(path, real) && gn_files_exclude_has(x, trim_to_name(real), is_dir)));
+    if (is_dots(name))
+        return false;
+    if (is_path_excluded(x, name, is_dir, false) || is_absolute_excluded(x, given, is_dir) ||
+        (path[0] != '/' && is_path_excluded(x, after_last_dots(given), is_dir, false)))
+        return true;
+    return realpath(path, real) &&
+           (is_absolute_excluded(x, real, is_dir) || is_path_excluded(x, trim_to_name(real), is_dir, false));
 }
 
 /* Returns the part of the absolute `path` below the nearest folder that also contains `root`. */
@@ -184,6 +361,13 @@ static const char *below_common_folder(const char *root, const char *path)
             common = i;
     }
     return path + common + (path[common] == '/');
+}
+
+static bool is_destination_excluded(struct gn_files_exclude *x, const char *root, const char *path, bool is_dir)
+{
+    const bool is_inside = gn_path_below(root, path) != NULL;
+    return is_path_excluded(x, below_common_folder(root, path), is_dir, is_inside) ||
+           (!is_inside && is_absolute_excluded(x, path, is_dir));
 }
 
 bool gn_files_exclude_has_destination(struct gn_files_exclude *x, const char *root, const char *path, bool is_dir)
@@ -198,7 +382,7 @@ bool gn_files_exclude_has_destination(struct gn_files_exclude *x, const char *ro
         if (!realpath(next, folder))
             break;
         (void)snprintf(hop, sizeof hop, "%s/%.255s", folder[1] ? folder : "", name);
-        if (gn_files_exclude_has(x, below_common_folder(root, hop), is_dir))
+        if (is_destination_excluded(x, root, hop, is_dir))
             return true;
         const ssize_t len = readlink(hop, target, sizeof target - 1U);
         if (len <= 0)
@@ -206,7 +390,12 @@ bool gn_files_exclude_has_destination(struct gn_files_exclude *x, const char *ro
         target[len] = '\0';
         (void)snprintf(next, sizeof next, "%s/%s", target[0] == '/' ? "" : folder, target);
     }
-    return x && realpath(path, folder) && gn_files_exclude_has(x, below_common_folder(root, folder), is_dir);
+    return x && realpath(path, folder) && is_destination_excluded(x, root, folder, is_dir);
+}
+
+const char *gn_files_exclude_doubt(const struct gn_files_exclude *x)
+{
+    return x && x->doubt[0] ? x->doubt : NULL;
 }
 
 size_t gn_files_exclude_unmatched(const struct gn_files_exclude *x, struct gn_slice out[GN_FILES_EXCLUDE_PATTERNS])
@@ -214,7 +403,7 @@ size_t gn_files_exclude_unmatched(const struct gn_files_exclude *x, struct gn_sl
     size_t len = 0;
     for (size_t i = 1; x && i < x->len; i++) {
         if (!x->parts[i].has_matched)
-            out[len++] = gn_slice_str((const char *)x->parts[i].rules.text);
+            out[len++] = gn_slice_str((const char *)x->parts[i].given.text);
     }
     return len;
 }

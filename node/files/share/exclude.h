@@ -2,7 +2,10 @@
  *
  * The patterns have gitignore's syntax (overlay/folder/scan/ignore.h). A set consists of the text of an ignore file,
  * followed by single patterns, and the last matching line decides. The set records which single patterns have matched.
- * It is reference-counted, and only one thread at a time may use it. All functions accept NULL as an empty set.
+ * A line of rsync that starts with "- " is translated. A pattern can name an entry by its path inside the shared
+ * folder, by the path that the user has typed, or by its absolute path.
+ *
+ * A set is reference-counted, and only one thread at a time may use it. All functions accept NULL as an empty set.
  */
 #ifndef GN_NODE_FILES_SHARE_EXCLUDE_H
 #define GN_NODE_FILES_SHARE_EXCLUDE_H
@@ -27,16 +30,23 @@ GN_MUST_CHECK enum gn_err gn_files_exclude_new(struct gn_files_exclude **out, ch
 struct gn_files_exclude *gn_files_exclude_hold(struct gn_files_exclude *x);
 void gn_files_exclude_release(struct gn_files_exclude *x);
 
-/* Returns true if the relative `path` or one of its parents is excluded. */
+/* Copies the shared folder's path as the user has typed it, and its absolute path. Either may be empty. */
+void gn_files_exclude_set_base(struct gn_files_exclude *x, struct gn_slice typed, const char *absolute);
+/* Copies the shared folder's canonical path. */
+void gn_files_exclude_set_root(struct gn_files_exclude *x, const char *root);
+
+/* Returns true if `path`, which is relative to the shared folder, or one of its parents is excluded. */
 bool gn_files_exclude_has(struct gn_files_exclude *x, const char *path, bool is_dir);
 /* Returns true if the last component of a path that the user has named is excluded, or the last component of that
- * path's destination, or a relative path as a whole. The components "." and ".." are never excluded. This function
+ * path's destination, or the path as a whole. The components "." and ".." are never excluded. This function
  * reads the disk. */
 bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path);
 /* Returns true if the absolute `path` leads to an excluded entry, or through an excluded symbolic link. Those entries
  * are matched relative to the nearest folder that also contains the canonical `root`. This function reads the disk. */
 bool gn_files_exclude_has_destination(struct gn_files_exclude *x, const char *root, const char *path, bool is_dir);
 
+/* Returns a message if a pattern has matched whose meaning is not certain, so that the share must fail, or NULL. */
+const char *gn_files_exclude_doubt(const struct gn_files_exclude *x);
 /* Fills `out` with the single patterns that have matched nothing, and returns their number. The set owns their bytes,
  * which end with a NUL. */
 size_t gn_files_exclude_unmatched(const struct gn_files_exclude *x, struct gn_slice out[GN_FILES_EXCLUDE_PATTERNS]);

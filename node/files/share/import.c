@@ -916,6 +916,7 @@ struct upload {
     struct access access;
     struct gn_id since; /* See struct share. */
     char name[GN_NAME_COMPONENT_MAX + 1U];
+    char exclude_base[GN_BLOB_PATH_MAX + 1U];
     char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
     struct gn_unpack *unpack; /* Receives the bytes of a bundle, in place of `path` and `fd`. */
@@ -983,6 +984,8 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     }
     u->import = import;
     u->since = since;
+    if (req->exclude_base.len > 0 && req->exclude_base.len < sizeof u->exclude_base)
+        memcpy(u->exclude_base, req->exclude_base.data, req->exclude_base.len);
     copy_access(&u->access, req);
     u->handle = import->next_handle++;
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
@@ -1151,6 +1154,7 @@ static void commit_bundle(struct upload *u, struct gn_api_call *call)
     struct gn_files_share share = {.path = u->name};
     const enum gn_err err =
         gn_files_exclude_new(&share.exclude, problem, u->import->env->alloc, gn_os_unpack_patterns(u->unpack), NULL, 0);
+    gn_files_exclude_set_base(share.exclude, gn_slice_str(u->exclude_base), "");
     if (err)
         gn_api_fail(call, err, problem);
     else if (start_share(u->import, call, &share, &u->access, u->unpack, &u->since))

@@ -411,6 +411,10 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     while (t.len > 0)
         gn_alloc_free(w->alloc, t.paths[--t.len]);
     gn_alloc_free(w->alloc, t.paths);
+    if (!err && gn_files_exclude_doubt(w->exclude)) {
+        (void)snprintf(w->detail, sizeof w->detail, "%s", gn_files_exclude_doubt(w->exclude));
+        err = GN_E_INVALID;
+    }
     if (err || w->len == 0)
         return err;
     qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
@@ -435,6 +439,7 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         return GN_E_PERMISSION;
     }
     (void)snprintf(w->root, sizeof w->root, "%s", real);
+    gn_files_exclude_set_root(w->exclude, real);
     if (gn_files_exclude_has_named(w->exclude, path)) {
         show_walk_name(shown, path);
         (void)snprintf(w->detail, sizeof w->detail, "%s: the patterns exclude this path itself", shown);

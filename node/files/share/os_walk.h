@@ -56,9 +56,9 @@ struct gn_walk {
 
 /* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never`, `guard` and
  * `exclude`. Returns GN_E_REFUSED if `path` itself is excluded. Returns GN_E_CANCELLED once *stop is true, and
- * GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`. Returns GN_E_INVALID for a special file,
- * and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND, GN_E_NO_MEMORY,
- * GN_E_DESCRIPTORS and GN_E_IO. */
+ * GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`. Returns GN_E_INVALID for a special file
+ * or a doubtful pattern, and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND,
+ * GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
 /* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,

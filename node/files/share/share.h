@@ -22,6 +22,7 @@ struct gn_files_share {
     const char *never;
     struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
     struct gn_files_exclude *exclude; /* The entries to omit, or NULL. The share holds its own reference. */
+    struct gn_slice exclude_base;     /* The typed path of a bundle's folder, under which its patterns also match. */
 };
 
 #endif

@@ -319,7 +319,8 @@ void gn_folder_ignore_fini(struct gn_folder_ignore *rules, const struct gn_alloc
     *rules = (struct gn_folder_ignore){0};
 }
 
-enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir)
+struct gn_folder_match gn_folder_ignore_find(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir,
+                                             const char *prefix)
 {
     const struct gn_slice name = last_component(path);
     const struct pattern *patterns = patterns_of(rules);
@@ -328,10 +329,16 @@ enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rul
         letters |= letter_of(name.data[i]);
     for (size_t i = name.len > 0 ? count_patterns(rules) : 0; i > 0; i--) {
         const struct pattern *p = &patterns[i - 1U];
-        if ((p->letters & ~letters) == 0 && match_pattern(p, path, name, is_dir))
-            return p->negated ? GN_FOLDER_INCLUDED : GN_FOLDER_IGNORED;
+        if ((p->letters & ~letters) == 0 && match_pattern(p, path, name, is_dir) && starts_with(p->line, prefix))
+            return (struct gn_folder_match){
+                .verdict = p->negated ? GN_FOLDER_INCLUDED : GN_FOLDER_IGNORED, .number = p->number, .line = p->line};
     }
-    return GN_FOLDER_UNMATCHED;
+    return (struct gn_folder_match){.verdict = GN_FOLDER_UNMATCHED};
+}
+
+enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir)
+{
+    return gn_folder_ignore_find(rules, path, is_dir, "").verdict;
 }
 
 bool gn_folder_ignore_is_anchored_in(const struct gn_folder_ignore *rules, struct gn_slice dir)

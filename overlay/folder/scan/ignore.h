@@ -28,6 +28,13 @@ struct gn_folder_ignore {
 
 enum gn_folder_verdict { GN_FOLDER_UNMATCHED, GN_FOLDER_IGNORED, GN_FOLDER_INCLUDED };
 
+/* The last pattern that matches a path. */
+struct gn_folder_match {
+    enum gn_folder_verdict verdict;
+    unsigned number;      /* The line number, or 0 if no pattern matches. */
+    struct gn_slice line; /* The line without a leading '!', which the rules own. */
+};
+
 /* Receives a line number, which starts at 1, and a static clause that explains the fault. */
 typedef void (*gn_folder_ignore_fault_fn)(void *data, unsigned line, const char *fault);
 
@@ -38,6 +45,9 @@ GN_MUST_CHECK enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, c
 void gn_folder_ignore_fini(struct gn_folder_ignore *rules, const struct gn_alloc *alloc);
 /* Matches the relative `path` itself. The caller has already checked the path's parents. */
 enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir);
+/* Works like gn_folder_ignore_judge, but considers only the patterns that start with `prefix`. */
+struct gn_folder_match gn_folder_ignore_find(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir,
+                                             const char *prefix);
 /* Returns true if a pattern that depends on a path's parents may match below `dir`. */
 bool gn_folder_ignore_is_anchored_in(const struct gn_folder_ignore *rules, struct gn_slice dir);
 /* Reports at most `max` patterns that cannot do what their author meant, and returns their number. `fn` may be NULL. */
