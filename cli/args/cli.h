@@ -27,6 +27,9 @@ enum gn_cli_exit {
     GN_EXIT_INTERRUPTED = 130, /* Shells use this exit code for a command that Ctrl-C has interrupted. */
 };
 
+/* The result of a request that has a field which the running node is too old to know. It is not an exit code. */
+#define GN_CLI_UNKNOWN_FIELD (-2)
+
 struct gn_cli_option {
     const char *name;    /* The long name without dashes, such as "ttl" for --ttl. */
     char letter;         /* The short name, such as 'o' for -o, or 0 if the option has none. */
@@ -64,6 +67,7 @@ struct gn_cli {
     bool listening;               /* True if the command runs until Ctrl-C, so an interrupt is not an error. */
     int write_error;              /* The errno of a failed write to stdout, or 0. */
     bool allow_not_found;         /* If true, gn_cli_request returns GN_EXIT_NOT_FOUND without printing an error. */
+    bool allow_unknown_field;     /* If true, gn_cli_request returns GN_CLI_UNKNOWN_FIELD instead of that error. */
     bool is_optional;             /* If true, gn_cli_request prints no error when the request fails. */
     bool stream_complete;         /* True if the command cancelled a streamed response on purpose. */
     struct gn_progress *bar;      /* The progress bar to clear before an error is printed, or NULL. */

@@ -47,6 +47,7 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
     struct gn_files_share share = {.path = req->path,
                                    .restricted = req->to != NULL,
+                                   .omits_sensitive = !req->all && !req->to,
                                    .symlinks = req->symlinks,
                                    .since = req->since,
                                    .to = peers,

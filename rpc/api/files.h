@@ -28,6 +28,7 @@ struct gn_api_share_request {
     const struct gn_slice *to;
     size_t to_len;
     enum gn_api_symlinks symlinks;
+    bool all;              /* The entries that usually hold credentials are shared too. `to` has the same effect. */
     struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
     const struct gn_slice *exclude; /* Unvalidated gitignore-style patterns of the entries to omit. */
     size_t exclude_len;
@@ -82,6 +83,7 @@ struct gn_api_shared {
     struct gn_api_file file; /* This field is first, because some callers read the result as a struct gn_api_file. */
     uint64_t skipped;        /* Number of entries that the share leaves out. */
     uint64_t unreadable;     /* The part of `skipped` that could not be read, so that the share is incomplete. */
+    uint64_t omitted;        /* The part of `skipped` that may hold credentials. `warning` names those entries. */
     const char *warning;     /* A message for the user, which may be NULL or empty. */
     const struct gn_api_renamed *renamed; /* The first of the `renamed_total` pairs. */
     size_t renamed_len, renamed_total;

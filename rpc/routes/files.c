@@ -20,6 +20,7 @@ GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_F
               GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public), GN_FIELD(restricted),
               GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL),
               GN_FIELD_COMPUTED("unreadable", GN_TYPE_UINT, GN_OPTIONAL),
+              GN_FIELD_COMPUTED("omitted", GN_TYPE_UINT, GN_OPTIONAL),
               GN_FIELD_COMPUTED("warning", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("renamed", GN_TYPE_OBJECT, GN_OPTIONAL, .list = true, .table = renamed_json),
               GN_FIELD_COMPUTED("renamed_total", GN_TYPE_UINT, GN_OPTIONAL),
@@ -38,6 +39,7 @@ struct share_request {
     const struct gn_slice *to; /* NULL if the request has no such field. */
     size_t to_len;
     enum gn_api_symlinks symlinks;
+    bool all;
     struct gn_slice since;
     const struct gn_slice *exclude;
     size_t exclude_len;
@@ -54,7 +56,7 @@ struct upload_request {
 static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
                      GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
-                     GN_FIELD(symlinks, GN_OPTIONAL, .choices = "safe|skip|keep|follow"),
+                     GN_FIELD(symlinks, GN_OPTIONAL, .choices = "safe|skip|keep|follow"), GN_FIELD(all, GN_OPTIONAL),
                      GN_FIELD(since, GN_OPTIONAL, .max = SINCE_MAX_BYTES),
                      GN_FIELD_VALUES("exclude", exclude, exclude_len, GN_OPTIONAL, .max = GN_API_EXCLUDE_MAX),
                      GN_FIELD(exclude_text, GN_OPTIONAL), GN_FIELD(exclude_base, GN_OPTIONAL, .max = BASE_MAX_BYTES),
@@ -285,6 +287,8 @@ static void on_shared(struct gn_rpc_task *t, const void *result)
     gn_json_set(&j, "skipped", json_integer((json_int_t)shared->skipped));
     if (shared->unreadable > 0)
         gn_json_set(&j, "unreadable", json_integer((json_int_t)shared->unreadable));
+    if (shared->omitted > 0)
+        gn_json_set(&j, "omitted", json_integer((json_int_t)shared->omitted));
     if (shared->unmatched_len > 0) {
         json_t *patterns = json_array();
         for (size_t i = 0; i < shared->unmatched_len; i++)
@@ -302,6 +306,7 @@ static void begin_share(struct gn_rpc_task *t, void *request)
     struct gn_api_share_request req = {.to = share->to,
                                        .to_len = share->to_len,
                                        .symlinks = share->symlinks,
+                                       .all = share->all,
                                        .since = share->since,
                                        .exclude = share->exclude,
                                        .exclude_len = share->exclude_len,

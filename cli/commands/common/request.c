@@ -197,6 +197,8 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
         return gn_cli_exit_of(err);
     if (err == GN_E_NOT_FOUND && cli->allow_not_found)
         return GN_EXIT_NOT_FOUND;
+    if (err == GN_E_INVALID && cli->allow_unknown_field && strstr(response->detail, "unknown field"))
+        return GN_CLI_UNKNOWN_FIELD;
     if (err && !cli->stream_complete)
         return report_request_error(cli, err, response);
     if (body) {

@@ -573,6 +573,8 @@ int gn_cli_fetch_preview(struct gn_cli *cli, const struct gn_file_link *link, co
         code = report_update(&c, gn_os_update_preview(&c.update, print_deletion, cli));
     if (!code && fflush(stdout) == 0)
         gn_cli_say(cli, "nothing was changed. Without --dry-run, the command deletes any paths listed above");
+    if (!code && c.update.message[0])
+        gn_cli_say(cli, "%s", c.update.message);
     free_copy(&c);
     return code;
 }

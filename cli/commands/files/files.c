@@ -17,6 +17,7 @@
 #include "cli/commands/files/fetch_copy.h"
 #include "cli/commands/files/fetch_stdout.h"
 #include "cli/commands/files/share_copy.h"
+#include "cli/commands/files/share_walk.h"
 #include "cli/commands/files/standalone.h"
 #include "cli/commands/files/transfer.h"
 #include "cli/commands/network/reach.h"
@@ -147,6 +148,24 @@ static void report_renamed(const struct gn_cli *cli, const json_t *file)
         gn_cli_say(cli, "the patch builds %lld more files from removed files", (long long)more);
 }
 
+static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, enum gn_api_symlinks symlinks,
+                          struct gn_cli_exclude *exclude)
+{
+    /* "all" is sent even if it is false, so that a node that would share the sensitive entries rejects the request. */
+    json_t *body =
+        json_pack("{s:b,s:s*,s:s*}", "all", gn_cli_value(cli, "all") != NULL, "symlinks",
+                  symlinks == GN_API_SYMLINKS_SAFE ? NULL : gn_cli_value(cli, "symlinks"), "since", since_of(cli));
+    body = gn_cli_exclude_request(exclude, with_peers(cli, gn_cli_with_path(body, path)));
+    cli->allow_unknown_field = true;
+    const int code = gn_cli_transfer_post(cli, "/v1/files", json_incref(body), file);
+    cli->allow_unknown_field = false;
+    if (code == GN_CLI_UNKNOWN_FIELD)
+        return gn_cli_share_on_old_node(cli, file, body, path, symlinks, exclude);
+    gn_cli_exclude_response(exclude, *file);
+    json_decref(body);
+    return code;
+}
+
 /* Adds the entries that the share lacks to *unreadable. */
 static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argument, enum gn_api_symlinks symlinks,
                      struct gn_cli_exclude *exclude)
@@ -162,18 +181,17 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     const bool copied = file != NULL;
     if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
-    if (!code && !copied) {
-        json_t *body = json_pack("{s:s*,s:s*}", "symlinks", gn_cli_value(cli, "symlinks"), "since", since_of(cli));
-        body = gn_cli_exclude_request(exclude, with_peers(cli, gn_cli_with_path(body, path)));
-        code = gn_cli_transfer_post(cli, "/v1/files", body, &file);
-        gn_cli_exclude_response(exclude, file);
-    }
+    if (!code && !copied)
+        code = share_in_place(cli, &file, path, symlinks, exclude);
     if (!code)
         load_peers(cli, file);
     const bool is_exposed = json_is_true(json_object_get(file, "exposed"));
     const json_int_t skipped = json_integer_value(json_object_get(file, "skipped"));
     if (*gn_cli_text(file, "warning"))
         gn_cli_warn("%s", gn_cli_text(file, "warning"));
+    if (gn_cli_number(file, "omitted") > 0)
+        gn_cli_say(cli,
+                   "to share the omitted paths too, pass --all. To confirm their omission, name them with --exclude");
     report_renamed(cli, file);
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, file);
@@ -197,7 +215,7 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     }
     if (!code && is_exposed)
         warn_about_exposure(file);
-    if (!code && skipped > 0 && gn_cli_number(file, "size") == 0)
+    if (!code && skipped > (json_int_t)gn_cli_number(file, "omitted") && gn_cli_number(file, "size") == 0)
         gn_cli_warn("the share contains no data, because its entries were skipped%s",
                     symlinks == GN_API_SYMLINKS_FOLLOW
                         ? ""
@@ -263,6 +281,7 @@ static const struct gn_cli_option share_options[] = {
     {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
     {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
+    {"all", 0, NULL, "also share a folder's .env, .git, private ssh keys and other usual credentials"},
     {"symlinks", 0, "MODE",
      "for a folder's symbolic links: safe (default: keep those that stay inside), keep, follow or skip"},
     {"since", 0, "LINK",
@@ -278,6 +297,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
     .help = "Shares each PATH for as long as the node runs, without copying it. Prints one link per PATH:\n"
             "  ghost:<id>?name=...&size=...&peer=...\n"
             "Only holders of the link can fetch the content, unless you pass --public.\n"
+            "Inside a folder, the usual credentials are omitted and named, unless you pass --all or --to, or the\n"
+            "version of --since has them.\n"
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
             "With --since, downloaders that have the older version fetch only a small patch. The patch reveals parts\n"
             "of the old version, so omit --since if that version has anything that the new readers must not see.\n"
@@ -445,7 +466,8 @@ static const struct gn_cli_option fetch_options[] = {
     {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
     {"force", 'f', NULL, "overwrite existing files"},
     {"reuse", 0, "PATH", "take unchanged data from this folder or single file, such as the previous version"},
-    {"delete", 0, NULL, "with -o and --force: after the download, delete the entries that the folder does not list"},
+    {"delete", 0, NULL,
+     "with -o and --force: finally delete the entries that the folder lacks, except .env, .git and other credentials"},
     {"dry-run", 'n', NULL, "with --delete: only list the paths that would be deleted"},
     {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
     {"standalone", 0, NULL,

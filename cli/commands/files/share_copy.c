@@ -12,10 +12,8 @@
 #include "base/path.h"
 #include "cli/args/service.h"
 #include "cli/commands/common/same_path.h"
+#include "cli/commands/files/share_walk.h"
 #include "cli/term/progress.h"
-#include "node/files/share/os_walk.h"
-#include "node/system/os_datadir.h"
-#include "node/system/own_files.h"
 #include "overlay/files/bundle.h"
 
 _Static_assert(GN_FILES_EXCLUDE_BYTES <= GN_BUNDLE_PATTERNS_MAX, "a bundle must hold all patterns");
@@ -27,9 +25,8 @@ struct sender {
     struct gn_cli *cli;
     struct gn_walk walk;
     char name[GN_NAME_COMPONENT_MAX + 1U];
-    char node_dir[PATH_MAX], own_dir[PATH_MAX]; /* The data folders of the node and of the user, or empty strings. */
-    size_t next;                                /* Index of the next entry of the walk. */
-    const char *last;                           /* The path of the last entry that has a record, or "". */
+    size_t next;      /* Index of the next entry of the walk. */
+    const char *last; /* The path of the last entry that has a record, or "". */
     char header[GN_BUNDLE_HEADER_MAX];
     size_t header_at, header_len;
     int fd; /* The file that is being sent, or -1. */
@@ -239,17 +236,6 @@ static void make_target(const struct gn_cli *cli, struct gn_rpc_target *target, 
         gn_rpc_target_query(target, "since", gn_slice_str(gn_cli_value(cli, "since")));
 }
 
-/* Adds the field "unmatched", as the node does for a share in place. */
-static void add_unmatched(json_t *file, const struct gn_files_exclude *exclude)
-{
-    struct gn_slice patterns[GN_FILES_EXCLUDE_PATTERNS];
-    const size_t len = gn_files_exclude_unmatched(exclude, patterns);
-    if (len > 0)
-        (void)json_object_set_new(file, "unmatched", json_array());
-    for (size_t i = 0; i < len; i++)
-        (void)json_array_append_new(json_object_get(file, "unmatched"), json_string((const char *)patterns[i].data));
-}
-
 static int upload(struct sender *s, json_t **file)
 {
     struct gn_cli *cli = s->cli;
@@ -273,38 +259,16 @@ static int upload(struct sender *s, json_t **file)
         return code ? code : GN_EXIT_FAILED;
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
-    (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
-    if (s->walk.unreadable > 0)
-        (void)json_object_set_new(*file, "unreadable", json_integer((json_int_t)s->walk.unreadable));
-    add_unmatched(*file, s->walk.exclude);
-    const char *other = gn_cli_text(*file, "warning");
-    if (s->walk.warning[0])
-        (void)json_object_set_new(*file, "warning", json_sprintf("%s%s%s", s->walk.warning, *other ? "; " : "", other));
+    gn_cli_share_walk_describe(*file, &s->walk);
     return *file ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "share: the node's response is not valid JSON");
 }
 
 static int walk_and_upload(struct sender *s, json_t **file, const char *path, bool required)
 {
-    char own[PATH_MAX];
-    atomic_bool stop = false;
     bool readable = false;
-    if (!realpath(s->cli->data_dir, s->node_dir))
-        s->node_dir[0] = '\0';
-    if (gn_datadir_default(own) || !realpath(own, s->own_dir))
-        s->own_dir[0] = '\0';
-    s->walk.never = s->own_dir[0] ? s->own_dir : NULL;
-    enum gn_err err = gn_blob_guard_new(&s->walk.guard, s->node_dir);
-    if (!err && s->node_dir[0])
-        err = gn_own_files_add_node(s->walk.guard, s->node_dir);
-    if (!err && s->own_dir[0])
-        err = gn_own_files_add_node(s->walk.guard, s->own_dir);
-    if (!err)
-        err = gn_os_walk(&s->walk, path, &stop);
-    if (s->node_dir[0] && gn_path_below(s->node_dir, s->walk.root))
-        return gn_cli_fail(GN_EXIT_REFUSED, "share: cannot share the data folder or a path inside it, because it holds "
-                                            "the node's private keys");
-    if (err)
-        return gn_cli_fail(gn_cli_exit_of(err), "share: %s", s->walk.detail[0] ? s->walk.detail : gn_err_text(err));
+    const int walked = gn_cli_share_walk(s->cli, &s->walk, path);
+    if (walked)
+        return walked;
     /* This request also reports a missing node before the first byte is read. */
     const int code = required ? gn_cli_expect_stdin(s->cli, NULL) : ask_node(s, &readable, path);
     return code || readable ? code : upload(s, file);
@@ -322,7 +286,6 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum 
     if (!s)
         return gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
     s->cli = cli;
-    s->walk.alloc = gn_alloc_default();
     s->walk.symlinks = symlinks;
     s->last = s->target = "";
     s->fd = -1;
@@ -335,7 +298,6 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum 
             s->header, &(struct gn_bundle_record){.patterns = true, .size = s->patterns.len, .path = ""});
     }
     const int code = walk_and_upload(s, file, path, required);
-    gn_blob_guard_free(s->walk.guard);
     gn_os_walk_free(&s->walk);
     free(s);
     return code;

@@ -12,6 +12,7 @@
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
 #include "node/files/fetch/tree.h"
+#include "node/files/sensitive.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
@@ -51,6 +52,7 @@ struct update_walk {
     struct update_tally omitted;     /* The symbolic links that are unsafe. */
     struct update_tally unsupported; /* The symbolic links that the file system cannot store. */
     struct update_tally denied;      /* The entries that this user may not read or delete. */
+    struct update_tally sensitive;   /* The unlisted entries that stay because they may hold credentials. */
     struct update_tally hidden;      /* The files that are private here, but not in the shared folder. */
     gn_update_list_fn list;
     void *data;
@@ -95,6 +97,15 @@ static void tally_path(struct update_tally *t, const char *path)
     if (!gn_name_escape(shown, sizeof shown, gn_slice_str(path), true) &&
         (size_t)snprintf(t->names + len, PATH_SHOWN - len, "%c %s", len ? ',' : ':', shown) >= PATH_SHOWN - len)
         t->names[len] = '\0';
+}
+
+/* The names are left out if they would leave no space for the other counts. */
+static void add_to_report(struct gn_update *u, const char *verb, size_t count, const char *noun, const char *names)
+{
+    const size_t len = strlen(u->message);
+    if (count > 0)
+        (void)snprintf(u->message + len, sizeof u->message - len, "%s%s %zu %s%s%s", len ? "; " : "", verb, count, noun,
+                       count == 1 ? "" : "s", len + strlen(names) < REPORT_NAMES_END ? names : "");
 }
 
 /* Another user's entry does not stop the update, which fails only at its end. */
@@ -454,10 +465,15 @@ static bool is_different(struct update_walk *w, int folder, const char *name, co
            !gn_id_eq(&found, &expected);
 }
 
+static size_t count_staying(const struct update_walk *w)
+{
+    return w->spared + w->denied.count + w->sensitive.count;
+}
+
 /* Checks, lists or deletes an entry with its contents. A directory stays if it contains an entry that stays. */
 static enum gn_err visit_unwanted(struct update_walk *w, int folder, const char *name)
 {
-    const size_t staying = w->spared + w->denied.count;
+    const size_t staying = count_staying(w);
     bool is_mount = false;
     struct stat st;
     enum gn_err err = gn_os_tree_stat(&w->disk, &st, &is_mount, w->relative);
@@ -468,7 +484,7 @@ static enum gn_err visit_unwanted(struct update_walk *w, int folder, const char 
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : fail_update(w->u, err, "cannot read", w->path, gn_err_text(err));
     err = S_ISDIR(st.st_mode) ? walk_directory(w, folder, name) : GN_OK;
-    if (err || w->pass != PASS_PRUNE || w->spared + w->denied.count > staying)
+    if (err || w->pass != PASS_PRUNE || count_staying(w) > staying)
         return err;
     if (w->list)
         w->list(w->data, w->path);
@@ -508,6 +524,10 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
         return GN_OK;
     if (role == ROLE_UNLISTED && S_ISDIR(st.st_mode) && strcmp(w->relative, "lost+found") == 0) {
         w->spared++; /* The target may be the root of a file system, where fsck needs this directory. */
+        return GN_OK;
+    }
+    if (role == ROLE_UNLISTED && gn_files_sensitive_has(name)) {
+        tally_path(&w->sensitive, w->relative); /* A share omits such an entry, so its absence is not a deletion. */
         return GN_OK;
     }
     if (role == ROLE_UNLISTED)
@@ -558,7 +578,7 @@ static enum gn_err run_pass(struct update_walk *w, enum update_pass pass)
 {
     w->pass = pass;
     w->files = w->obstacles = w->spared = 0;
-    w->denied = (struct update_tally){0};
+    w->denied = w->sensitive = (struct update_tally){0};
     (void)snprintf(w->path, sizeof w->path, "%s", w->u->root);
     return w->disk.fd >= 0 ? walk_directory(w, w->disk.fd, ".") : GN_OK;
 }
@@ -700,7 +720,11 @@ enum gn_err gn_os_update_preview(struct gn_update *u, gn_update_list_fn list, vo
     w.data = data;
     if (!err)
         err = run_pass(&w, PASS_CHECK);
-    return close_walk(&w, err ? err : run_pass(&w, PASS_PRUNE));
+    if (!err)
+        err = run_pass(&w, PASS_PRUNE);
+    if (!err)
+        add_to_report(u, "the command keeps", w.sensitive.count, "sensitive path", w.sensitive.names);
+    return close_walk(&w, err);
 }
 
 /* If the file system ignores case, a listed file can exist under an unlisted name. */
@@ -710,15 +734,6 @@ static enum gn_err prune_complete(struct update_walk *w)
     if (!err && w->files < w->tree.files)
         return refuse_pruning(w->u, w->path, "a fetched file has disappeared, or its name differs in case");
     return err ? err : run_pass(w, PASS_PRUNE);
-}
-
-/* The names are left out if they would leave no space for the other counts. */
-static void add_to_report(struct gn_update *u, const char *verb, size_t count, const char *noun, const char *names)
-{
-    const size_t len = strlen(u->message);
-    if (count > 0)
-        (void)snprintf(u->message + len, sizeof u->message - len, "%s%s %zu %s%s%s", len ? "; " : "", verb, count, noun,
-                       count == 1 ? "" : "s", len + strlen(names) < REPORT_NAMES_END ? names : "");
 }
 
 static enum gn_err complete_tree(struct update_walk *w)
@@ -756,6 +771,7 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
                   w.unsupported.names);
     add_to_report(u, "updated the files, but had no permission to delete", w.denied.count, "path", w.denied.names);
     add_to_report(u, "deleted", w.deleted, "unlisted path", "");
+    add_to_report(u, "kept", w.sensitive.count, "sensitive path", w.sensitive.names);
     add_to_report(u, "kept", w.spared, "protected path", "");
     add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
     add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);

@@ -63,7 +63,8 @@ GN_MUST_CHECK enum gn_err gn_os_update_begin(struct gn_update *u);
 GN_MUST_CHECK enum gn_err gn_os_update_finish(struct gn_update *u);
 
 typedef void (*gn_update_list_fn)(void *data, const char *path);
-/* Changes nothing, and calls `list` with each absolute path that the update would delete. */
+/* Changes nothing, and calls `list` with each absolute path that the update would delete. `message` then
+ * names the sensitive entries that would stay. */
 GN_MUST_CHECK enum gn_err gn_os_update_preview(struct gn_update *u, gn_update_list_fn list, void *data);
 
 #endif

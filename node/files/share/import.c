@@ -87,7 +87,8 @@ struct share {
     struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
     struct access access;
-    struct gn_id since; /* The version from which a patch is shared, or zeros. */
+    struct gn_id since;   /* The version from which a patch is shared, or zeros. */
+    bool is_since_folder; /* The catalog has that version, and it is a folder. */
     struct gn_files_exclude *exclude;
     struct gn_walk walk;
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
@@ -257,7 +258,8 @@ static void end_share(struct share *s)
             out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
             struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
             const struct gn_api_shared result = {.file = out,
-                                                 .skipped = s->walk.skipped,
+                                                 .skipped = s->walk.skipped + s->walk.omitted,
+                                                 .omitted = s->walk.omitted,
                                                  .unreadable = s->walk.unreadable,
                                                  .warning = s->walk.warning,
                                                  .unmatched = unmatched,
@@ -813,10 +815,24 @@ static void feed_hashers(struct share *s)
 
 /* ---- walking the folder ---- */
 
+static enum gn_err walk_path(struct share *s)
+{
+    struct gn_manifest older;
+    uint8_t *bytes = NULL;
+    if (s->walk.omits_sensitive && s->is_since_folder) {
+        s->walk.is_older_unknown = gn_files_manifest_read(s->import->catalog, &bytes, &older, &s->since) != GN_OK;
+        s->walk.older = s->walk.is_older_unknown ? NULL : &older;
+    }
+    const enum gn_err err = gn_os_walk(&s->walk, s->path, &s->stop);
+    s->walk.older = NULL;
+    gn_alloc_free(s->import->env->alloc, bytes);
+    return err;
+}
+
 static void run_walk(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
-    s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : gn_os_walk(&s->walk, s->path, &s->stop);
+    s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : walk_path(s);
 }
 
 static void on_walked(struct gn_job *w)
@@ -872,6 +888,10 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->unpack = unpack;
     s->access = *access;
     s->since = *since;
+    const struct gn_files_item *older = gn_files_item_get(import->catalog, since);
+    s->is_since_folder = older && (older->flags & GN_BLOB_MANIFEST);
+    s->walk.is_older_unknown = !older && !gn_id_is_zero(since);
+    s->walk.omits_sensitive = req->omits_sensitive;
     atomic_init(&s->stop, false);
     for (size_t i = 0; i < HASHERS; i++)
         s->hashers[i].share = s;

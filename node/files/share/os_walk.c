@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/path.h"
 #include "node/files/fetch/tree.h"
+#include "node/files/sensitive.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
@@ -22,9 +23,24 @@
 
 #define SHOWN_MAX 160U /* Maximum size of a path in a message. */
 
-/* A stack of the folders that have not been read yet, as paths relative to the root. */
+#define NAMES_MAX 1024U /* Maximum size of a list of paths in the warning. */
+
+struct walk_tally {
+    size_t count, named;
+    char names[NAMES_MAX]; /* The first `named` paths. */
+};
+
+/* The state of the search for sensitive entries. */
+struct screen {
+    struct gn_files_exclude *patterns; /* Matches the destinations of the links that are followed. */
+    struct gn_files_selection older_entries;
+    struct gn_files_tree older;
+    struct walk_tally omitted, included;
+};
+
 struct todo {
-    char **paths;
+    struct screen screen;
+    char **paths; /* A stack of the folders that have not been read yet, as paths relative to the root. */
     size_t len, cap;
     char closed[GN_BLOB_PATH_MAX + 1U]; /* The last subdirectory that only its owner can enter, or an empty string. */
 };
@@ -223,15 +239,72 @@ static const char *follow_link(struct gn_walk *w, struct stat *st, const char *f
     return why;
 }
 
-static void warn_about_directory(struct gn_walk *w, const char *path)
+/* ---- sensitive entries ---- */
+
+static void tally_name(struct walk_tally *t, const char *path)
 {
     char shown[SHOWN_MAX];
+    const size_t len = strlen(t->names);
     show_walk_name(shown, path);
-    (void)snprintf(w->warning, sizeof w->warning,
-                   "the private directory %s will be readable for the other users of a receiving machine. To keep its "
-                   "files private, run 'chmod -R go=' on it and share again",
-                   shown);
+    t->count++;
+    if (len + sizeof ", " + strlen(shown) > sizeof t->names)
+        return;
+    (void)snprintf(t->names + len, sizeof t->names - len, "%s%s", len > 0 ? ", " : "", shown);
+    t->named++;
 }
+
+static void add_to_warning(struct gn_walk *w, const char *verb, const struct walk_tally *t, const char *reason)
+{
+    char more[40] = "";
+    const size_t len = strlen(w->warning);
+    if (t->count > t->named)
+        (void)snprintf(more, sizeof more, " and %zu more", t->count - t->named);
+    if (t->count > 0)
+        (void)snprintf(w->warning + len, sizeof w->warning - len, "%s%s %zu path%s that may hold credentials%s: %s%s",
+                       len > 0 ? "; " : "", verb, t->count, t->count == 1 ? "" : "s", reason, t->names, more);
+}
+
+static enum gn_err open_screen(const struct gn_walk *w, struct screen *s)
+{
+    char problem[GN_FILES_EXCLUDE_PROBLEM];
+    if (!w->omits_sensitive)
+        return GN_OK;
+    enum gn_err err = gn_files_exclude_new(&s->patterns, problem, w->alloc, gn_files_sensitive_patterns(), NULL, 0);
+    if (!err && w->older)
+        err = gn_files_selection_init(&s->older_entries, w->alloc, w->older, NULL);
+    return err || !w->older ? err : gn_files_tree_init(&s->older, &s->older_entries);
+}
+
+static void close_screen(struct gn_walk *w, struct screen *s)
+{
+    w->omitted = s->omitted.count;
+    add_to_warning(w, "omitted", &s->omitted, "");
+    add_to_warning(w, "included", &s->included, ", as the old version did");
+    gn_files_tree_fini(&s->older);
+    gn_files_selection_fini(&s->older_entries);
+    gn_files_exclude_release(s->patterns);
+}
+
+/* Sets *is_omitted for a sensitive entry, unless the old version had it. The next update would otherwise withdraw a
+ * file that the publisher ships on purpose. */
+static enum gn_err screen_entry(struct gn_walk *w, struct screen *s, bool *is_omitted, const char *relative)
+{
+    char shown[SHOWN_MAX];
+    if (w->is_older_unknown) {
+        show_walk_name(shown, relative);
+        (void)snprintf(
+            w->detail, sizeof w->detail,
+            "%.70s may hold credentials, and this node cannot tell whether the old version had it. Fetch that "
+            "version's list with 'ghostnet ls LINK', or pass --exclude or --all",
+            shown);
+        return GN_E_REFUSED;
+    }
+    *is_omitted = !w->older || !gn_files_tree_find(&s->older, gn_slice_str(relative));
+    tally_name(*is_omitted ? &s->omitted : &s->included, relative);
+    return GN_OK;
+}
+
+/* ---- directories ---- */
 
 /* Adds an entry that is neither excluded nor skipped for its type. Sets *kept if the entry becomes part of the share.
  */
@@ -249,8 +322,6 @@ static enum gn_err add_entry(struct gn_walk *w, struct todo *t, bool *kept, cons
     *kept = true;
     if (S_ISDIR(st->st_mode))
         return push_folder(w, t, relative);
-    if (S_ISREG(st->st_mode) && (st->st_mode & 0077U) && !w->warning[0] && gn_path_below(t->closed, relative))
-        warn_about_directory(w, t->closed);
     target[target_len] = '\0';
     const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st->st_size);
     return err || !*target ? err : gn_os_walk_set_target(w, target);
@@ -267,18 +338,26 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
     if (!join_walk_path(relative, folder, name) || !join_walk_path(full, w->root, relative))
         return fail_limit(w, name, why_full_path);
     const int error = lstat(full, &st) == 0 ? 0 : errno;
+    const bool follows = S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW;
     if (error == EACCES) /* The directory can be listed, but not entered. */
         why = why_denied;
     else if (error)
         return error == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(error), relative);
-    else if (S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW)
+    else if (follows)
         why = follow_link(w, &st, full);
     else
         why = why_left_out(w, &st, full, name);
-    if (gn_files_exclude_has(w->exclude, relative, S_ISDIR(st.st_mode)) ||
-        (w->symlinks == GN_API_SYMLINKS_FOLLOW &&
-         gn_files_exclude_has_destination(w->exclude, w->root, full, S_ISDIR(st.st_mode))))
-        return GN_OK;
+    const bool is_dir = S_ISDIR(st.st_mode);
+    bool is_omitted =
+        gn_files_exclude_has(w->exclude, relative, is_dir) ||
+        (w->symlinks == GN_API_SYMLINKS_FOLLOW && gn_files_exclude_has_destination(w->exclude, w->root, full, is_dir));
+    const bool is_sensitive =
+        w->omits_sensitive && !is_omitted && (!why || why == why_denied) &&
+        (gn_files_sensitive_has(name) ||
+         (follows && gn_files_exclude_has_destination(t->screen.patterns, w->root, full, is_dir)));
+    const enum gn_err err = is_sensitive ? screen_entry(w, &t->screen, &is_omitted, relative) : GN_OK;
+    if (err || is_omitted)
+        return err || !w->on_omitted ? err : w->on_omitted(w->data, relative, is_dir);
     if (!why)
         return add_entry(w, t, kept, full, &st);
     skip_walk_entry(w, relative, why);
@@ -402,7 +481,9 @@ static enum gn_err find_unsafe_links(struct gn_walk *w)
 static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
 {
     struct todo t = {0};
-    enum gn_err err = push_folder(w, &t, "");
+    enum gn_err err = open_screen(w, &t.screen);
+    if (!err)
+        err = push_folder(w, &t, "");
     while (!err && t.len > 0) {
         char *folder = t.paths[--t.len];
         err = read_folder(w, &t, folder, stop);
@@ -411,6 +492,7 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     while (t.len > 0)
         gn_alloc_free(w->alloc, t.paths[--t.len]);
     gn_alloc_free(w->alloc, t.paths);
+    close_screen(w, &t.screen);
     if (!err && gn_files_exclude_doubt(w->exclude)) {
         (void)snprintf(w->detail, sizeof w->detail, "%s", gn_files_exclude_doubt(w->exclude));
         err = GN_E_INVALID;
@@ -424,6 +506,16 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     if (!err && w->symlinks == GN_API_SYMLINKS_SAFE)
         remove_unsafe_links(w);
     return err;
+}
+
+/* Returns true if `path`, which may be a symbolic link or end with slashes, has a sensitive name. */
+static bool names_sensitive(const char *path)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    for (size_t len = strlen(copy); len > 0 && copy[len - 1U] == '/'; len--)
+        copy[len - 1U] = '\0';
+    return gn_files_sensitive_has(copy);
 }
 
 enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop)
@@ -447,6 +539,8 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
     }
     w->is_synced = is_inside_synced_folder(real);
     w->folder = S_ISDIR(st.st_mode);
+    /* A user who names a directory such as .ssh means to share its keys. */
+    w->omits_sensitive &= !gn_files_sensitive_has(real) && !names_sensitive(path);
     if (w->folder)
         return walk_folder(w, stop);
     if (!S_ISREG(st.st_mode)) {

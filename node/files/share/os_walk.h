@@ -3,7 +3,7 @@
  * The walk skips special files, unfinished downloads, any node's data folder, secret files, unreadable
  * folders, and names that are too long for a manifest. Skipped entries are counted, and the first few are described. A
  * file that is deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The
- * walk blocks, so it runs on a worker thread.
+ * walk can also omit sensitive entries (node/files/sensitive.h). It blocks, so it runs on a worker thread.
  */
 #ifndef GN_NODE_FILES_SHARE_OS_WALK_H
 #define GN_NODE_FILES_SHARE_OS_WALK_H
@@ -16,12 +16,14 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "node/files/share/exclude.h"
+#include "overlay/files/manifest.h"
 #include "rpc/api/files.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
 
 #define GN_WALK_SKIPS_LISTED 16U
 #define GN_WALK_MESSAGE_MAX 224U
+#define GN_WALK_WARNING_MAX 2400U
 
 struct gn_walk_file {
     char *path;     /* The path relative to the folder, or an empty string for a single file. */
@@ -39,6 +41,13 @@ struct gn_walk {
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
     struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
     struct gn_files_exclude *exclude; /* The entries that the user omits, or NULL. They do not count as skipped. */
+    bool omits_sensitive;             /* The sensitive entries that `older` lacks are omitted. */
+    const struct gn_manifest *older;  /* The version that the folder replaces, or NULL. */
+    bool is_older_unknown; /* Such a version exists but is not available, so a sensitive entry fails the walk. */
+    /* Is called with each excluded or omitted entry, and may be NULL. An error ends the walk. */
+    enum gn_err (*on_omitted)(void *data, const char *path, bool is_dir);
+    void *data;
+
     bool folder;                      /* The root is a folder instead of a single file. */
     bool is_synced;                   /* The root is inside a synced folder, or contains one. */
     char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
@@ -47,15 +56,16 @@ struct gn_walk {
     uint64_t total;    /* Total size of the files in bytes. */
     size_t skipped;    /* Number of skipped entries, and of listed symbolic links that receivers will omit. */
     size_t unreadable; /* The part of `skipped` that is the user's data, so that the copy is incomplete. */
+    size_t omitted;    /* Number of omitted sensitive entries, which `skipped` does not include. */
     /* A message with the path and the reason for each of the first skipped entries. */
     char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
     bool is_important[GN_WALK_SKIPS_LISTED]; /* No later message replaces the message with this index. */
-    char warning[320]; /* Names the first private subdirectory whose files are not private, or is empty. */
-    char detail[256];  /* A message that explains why the walk failed. */
+    char warning[GN_WALK_WARNING_MAX];       /* Names the omitted and the included sensitive entries, or is empty. */
+    char detail[256];                        /* A message that explains why the walk failed. */
 };
 
-/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never`, `guard` and
- * `exclude`. Returns GN_E_REFUSED if `path` itself is excluded. Returns GN_E_CANCELLED once *stop is true, and
+/* Lists the files under `path` in `w`, which must be zeroed except for the fields before `folder`. Returns GN_E_REFUSED
+ * if `path` itself is excluded, or for `is_older_unknown`. Returns GN_E_CANCELLED once *stop is true, and
  * GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`. Returns GN_E_INVALID for a special file
  * or a doubtful pattern, and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND,
  * GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */

@@ -10,10 +10,12 @@
 #include "rpc/api/files.h"
 
 struct gn_files_share {
-    const char *path; /* The absolute path to share, or the display name of an upload. */
-    bool bundle;      /* The upload is a bundle (overlay/files/bundle.h), and not the content of one file. */
-    bool restricted;  /* The content is not announced, and is served only to the peers in `to`. */
-    bool limited;     /* The client has a limited token, which may neither see nor rename other shares. */
+    const char *path;     /* The absolute path to share, or the display name of an upload. */
+    bool bundle;          /* The upload is a bundle (overlay/files/bundle.h), and not the content of one file. */
+    bool restricted;      /* The content is not announced, and is served only to the peers in `to`. */
+    bool limited;         /* The client has a limited token, which may neither see nor rename other shares. */
+    bool omits_sensitive; /* A folder's sensitive entries (node/files/sensitive.h) are omitted, unless `since` has them.
+                           */
     enum gn_api_symlinks symlinks;
     const struct gn_id *to;
     size_t to_len; /* At most GN_API_SHARE_PEERS_MAX. */

@@ -2,10 +2,11 @@
 #include "node/files/share/since.h"
 
 #include "node/files/share/os_diff.h"
+#include "node/files/share/os_walk.h"
 
 #define BATCH_PAIRS 32U
 #define BATCH_BYTES (UINT64_C(16) * 1024U * 1024U)
-#define WARNING_MAX 640U
+#define WARNING_MAX (GN_WALK_WARNING_MAX + 320U)
 #define RENAMED_BYTES ((size_t)256 * 1024U) /* Limits the listed paths, so that a response fits into one line. */
 #define NO_PATCH "the link has no patch, because "
 
@@ -18,7 +19,7 @@ struct since {
     struct gn_files_exclude *exclude;
     struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
     size_t unmatched_len;
-    uint64_t version_size, changed_size, skipped, unreadable;
+    uint64_t version_size, changed_size, skipped, unreadable, omitted;
     bool is_folder, is_exposed, has_new_patch;
     char warning[WARNING_MAX];
     struct gn_job work;
@@ -90,6 +91,7 @@ static void end_since(struct since *s)
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_shared out = {.skipped = s->skipped,
                                 .unreadable = s->unreadable,
+                                .omitted = s->omitted,
                                 .warning = s->warning,
                                 .unmatched = s->unmatched,
                                 .unmatched_len = s->unmatched_len,
@@ -274,6 +276,7 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
     s->version_size = result->file.size;
     s->skipped = result->skipped;
     s->unreadable = result->unreadable;
+    s->omitted = result->omitted;
     s->is_exposed = result->file.exposed;
     s->is_folder = strcmp(result->file.kind, "folder") == 0;
     add_warning(s, result->warning ? result->warning : "", "");

@@ -1,0 +1,167 @@
+/* cli/commands/files/share_walk.c - prepares a walk with the node's secret files and the old version's list. */
+#include "cli/commands/files/share_walk.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/path.h"
+#include "cli/commands/files/transfer.h"
+#include "node/system/os_datadir.h"
+#include "node/system/own_files.h"
+#include "overlay/folder/scan/ignore.h"
+
+#define LIST_TIMEOUT GN_SECONDS(120)
+
+/* ---- the walk ---- */
+
+static enum gn_err on_manifest_bytes(void *data, struct gn_slice bytes)
+{
+    struct gn_buffer *manifest = data;
+    if (bytes.len > GN_MANIFEST_BYTES_MAX - manifest->len)
+        return GN_E_LIMIT;
+    return gn_buffer_append(manifest, gn_alloc_default(), bytes.data, bytes.len) ? GN_OK : GN_E_NO_MEMORY;
+}
+
+/* Gives the walk the manifest of --since, which borrows `bytes`, or records that the node does not have it. */
+static int load_older(struct gn_cli *cli, struct gn_walk *w, struct gn_manifest *manifest, struct gn_buffer *bytes)
+{
+    char id[GN_ID_TEXT_LEN + 1U], target[GN_ID_TEXT_LEN + 32U];
+    struct gn_file_link link;
+    const char *since = gn_cli_value(cli, "since");
+    if (!w->omits_sensitive || !since || gn_file_link_parse(&link, since, strlen(since)))
+        return GN_EXIT_DONE;
+    gn_id_print(id, &link.root);
+    (void)snprintf(target, sizeof target, "/v1/files/%s/entries?limit=1", id);
+    struct gn_rpc_request request = {.method = "GET", .target = target};
+    const int started = gn_cli_expect_stdin(cli, NULL); /* A missing node must not look like a missing version. */
+    if (started)
+        return started;
+    cli->is_optional = true;
+    int code = gn_cli_request(cli, &request, LIST_TIMEOUT, NULL, NULL);
+    const bool is_single_file = code == GN_EXIT_USAGE;
+    (void)snprintf(target, sizeof target, "/v1/files/%s", id);
+    request = (struct gn_rpc_request){.method = "GET", .target = target, .on_bytes = on_manifest_bytes, .data = bytes};
+    if (!code)
+        code = gn_cli_request(cli, &request, LIST_TIMEOUT, NULL, NULL);
+    cli->is_optional = false;
+    if (!code && gn_manifest_open(manifest, gn_slice_of(bytes->data, bytes->len)) == GN_OK)
+        w->older = manifest;
+    w->is_older_unknown = !w->older && !is_single_file;
+    return GN_EXIT_DONE;
+}
+
+static int walk_guarded(struct gn_cli *cli, struct gn_walk *w, const char *path)
+{
+    char own[PATH_MAX], own_dir[PATH_MAX], node_dir[PATH_MAX];
+    const atomic_bool stop = false;
+    if (!realpath(cli->data_dir, node_dir))
+        node_dir[0] = '\0';
+    if (gn_datadir_default(own) || !realpath(own, own_dir))
+        own_dir[0] = '\0';
+    w->never = own_dir[0] ? own_dir : NULL;
+    enum gn_err err = gn_blob_guard_new(&w->guard, node_dir);
+    if (!err && node_dir[0])
+        err = gn_own_files_add_node(w->guard, node_dir);
+    if (!err && own_dir[0])
+        err = gn_own_files_add_node(w->guard, own_dir);
+    if (!err)
+        err = gn_os_walk(w, path, &stop);
+    gn_blob_guard_free(w->guard);
+    w->guard = NULL;
+    w->never = NULL;
+    if (node_dir[0] && gn_path_below(node_dir, w->root))
+        return gn_cli_fail(GN_EXIT_REFUSED, "share: cannot share the data folder or a path inside it, because it holds "
+                                            "the node's private keys");
+    return err ? gn_cli_fail(gn_cli_exit_of(err), "share: %s", w->detail[0] ? w->detail : gn_err_text(err))
+               : GN_EXIT_DONE;
+}
+
+int gn_cli_share_walk(struct gn_cli *cli, struct gn_walk *w, const char *path)
+{
+    struct gn_manifest older;
+    struct gn_buffer bytes = {0};
+    w->alloc = gn_alloc_default();
+    w->omits_sensitive = !gn_cli_value(cli, "all") && !gn_cli_value(cli, "to");
+    int code = load_older(cli, w, &older, &bytes);
+    if (!code)
+        code = walk_guarded(cli, w, path);
+    w->older = NULL;
+    gn_buffer_fini(&bytes, w->alloc);
+    return code;
+}
+
+static void add_count(json_t *file, const char *name, size_t count)
+{
+    if (count > 0)
+        (void)json_object_set_new(file, name, json_integer((json_int_t)count));
+}
+
+void gn_cli_share_walk_describe(json_t *file, const struct gn_walk *w)
+{
+    struct gn_slice patterns[GN_FILES_EXCLUDE_PATTERNS];
+    const size_t len = gn_files_exclude_unmatched(w->exclude, patterns);
+    const char *other = gn_cli_text(file, "warning");
+    if (w->warning[0])
+        (void)json_object_set_new(file, "warning", json_sprintf("%s%s%s", w->warning, *other ? "; " : "", other));
+    add_count(file, "skipped", w->skipped + w->omitted);
+    add_count(file, "unreadable", w->unreadable);
+    add_count(file, "omitted", w->omitted);
+    if (len > 0)
+        (void)json_object_set_new(file, "unmatched", json_array());
+    for (size_t i = 0; i < len; i++)
+        (void)json_array_append_new(json_object_get(file, "unmatched"), json_string((const char *)patterns[i].data));
+}
+
+/* ---- a node of 0.8.0 ---- */
+
+struct old_patterns {
+    struct gn_buffer text; /* The user's patterns, followed by one line for each further entry. */
+    size_t given_len;
+};
+
+/* Appends a pattern for exactly this entry, unless the node would exclude the entry anyway. */
+static enum gn_err add_exact_pattern(void *data, const char *path, bool is_dir)
+{
+    struct old_patterns *p = data;
+    char line[2U * GN_BLOB_PATH_MAX + 3U] = "/";
+    size_t len = 1;
+    if (p->given_len > 0 && gn_folder_ignore_match(gn_slice_of(p->text.data, p->given_len), gn_slice_str(path), is_dir))
+        return GN_OK;
+    for (const uint8_t *at = (const uint8_t *)path; *at; at++) {
+        /* A wildcard stands for each byte that JSON cannot carry, or that makes the node reject the line. */
+        const bool is_plain = *at > ' ' && *at < 0x7fU && !strchr("[{\\", *at);
+        if (*at == '*')
+            line[len++] = '\\';
+        line[len++] = is_plain ? (char)*at : '?';
+    }
+    line[len++] = '\n';
+    return gn_buffer_append(&p->text, gn_alloc_default(), line, len) ? GN_OK : GN_E_NO_MEMORY;
+}
+
+int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, const char *path,
+                             enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude)
+{
+    static const char *const newer_fields[] = {"all", "exclude", "exclude_text", "exclude_base"};
+    struct old_patterns patterns = {.given_len = exclude->text.len};
+    struct gn_walk w = {.symlinks = symlinks, .exclude = exclude->set, .on_omitted = add_exact_pattern, .data = &patterns};
+    int code = gn_buffer_append(&patterns.text, gn_alloc_default(), exclude->text.data, exclude->text.len)
+                   ? gn_cli_share_walk(cli, &w, path)
+                   : gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
+    for (size_t i = 0; i < GN_ARRAY_LEN(newer_fields); i++)
+        (void)json_object_del(body, newer_fields[i]);
+    if (!code && patterns.text.len > 0 &&
+        json_object_set_new(body, "exclude_text", json_stringn((const char *)patterns.text.data, patterns.text.len)))
+        code = gn_cli_fail(GN_EXIT_FAILED, "invalid pattern: expected UTF-8 text");
+    if (symlinks == GN_API_SYMLINKS_SAFE)
+        (void)json_object_set_new(body, "symlinks", json_string("keep"));
+    if (!code)
+        code = gn_cli_transfer_post(cli, "/v1/files", json_incref(body), file);
+    w.skipped = (size_t)gn_cli_number(*file, "skipped"); /* Only the node has opened the files. */
+    if (!code)
+        gn_cli_share_walk_describe(*file, &w);
+    gn_os_walk_free(&w);
+    gn_buffer_fini(&patterns.text, gn_alloc_default());
+    json_decref(body);
+    return code;
+}
