@@ -1,7 +1,7 @@
 /* node/files/sensitive.h - the names of the entries that usually hold credentials.
  *
- * Downloaders pass a share on, so a leaked secret cannot be taken back. A share therefore omits these entries by default,
- * and an exact copy does not delete them. The functions may be called on any thread.
+ * Downloaders pass a share on, so a leaked secret cannot be taken back. A share therefore omits these entries by
+ * default, and an exact copy does not delete them. The functions may be called on any thread.
  */
 #ifndef GN_NODE_FILES_SENSITIVE_H
 #define GN_NODE_FILES_SENSITIVE_H

@@ -111,6 +111,8 @@ static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struc
         parse_name(out, v);
     else if (is_key(key, "private"))
         gn_private_read(out->private_files, v);
+    else if (is_key(key, "protected"))
+        gn_private_read(out->protected_files, v);
     else if (is_key(key, "bitmap"))
         parse_bitmap(out, v);
     else if (is_key(key, "patch"))
@@ -308,6 +310,8 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
         put_parameter(&t, "public", "1");
     if (link->private_files[0] != '\0')
         put_parameter(&t, "private", link->private_files);
+    if (link->protected_files[0] != '\0')
+        put_parameter(&t, "protected", link->protected_files);
     if (link->bitmap.length > 0)
         put_reference(&t, "bitmap", &link->bitmap.root, link->bitmap.length);
     if (link->patch.length > 0)

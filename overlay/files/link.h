@@ -46,6 +46,8 @@ struct gn_file_link {
     /* Lists the files that are readable only by their owner on the sharing machine. For a folder, the format is that
      * of overlay/files/private.h. For a single file, any non-empty value marks the file as private. */
     char private_files[GN_PRIVATE_MAX + 1U];
+    /* Lists a folder's files that the other users cannot read on the sharing machine, in the same format. */
+    char protected_files[GN_PRIVATE_MAX + 1U];
     struct gn_private_ref bitmap; /* Set by bitmap=ROOT.LENGTH in the link. */
     struct gn_patch_ref patch;    /* Set by patch=ROOT.LENGTH in the link. */
     struct gn_contact peers[GN_FILE_LINK_PEERS_MAX];

@@ -86,6 +86,12 @@ bool gn_private_is_full(const char *text)
     return text[0] && text[strlen(text) - 1U] == '-';
 }
 
+bool gn_private_is_in_open_range(const char *text, uint64_t end)
+{
+    const char *dot = strrchr(text, '.');
+    return gn_private_is_full(text) && gn_private_has(dot ? dot + 1 : text, end);
+}
+
 /* ---- the bitmap ---- */
 
 static const uint8_t bitmap_magic[] = {'G', 'N', 'P', 'B', 1}; /* The last byte is the format number. */

@@ -6,6 +6,9 @@
  *
  * If that list is full, the link also names a bitmap with one bit for each entry. The bitmap is transferred like a
  * file, and exempts the entries that the open range covers by mistake.
+ *
+ * A second list in the same format has the protected files, which their group may read too. The two lists share the
+ * bitmap, so a protected file that both open ranges cover becomes private.
  */
 #ifndef GN_OVERLAY_FILES_PRIVATE_H
 #define GN_OVERLAY_FILES_PRIVATE_H
@@ -26,6 +29,9 @@ bool gn_private_has(const char *text, uint64_t end);
 void gn_private_read(char out[GN_PRIVATE_MAX + 1U], struct gn_slice word);
 /* Returns true if the list ends with an open range, which may cover entries that are not private. */
 bool gn_private_is_full(const char *text);
+
+/* Returns true if the list ends with an open range that covers the entry. */
+bool gn_private_is_in_open_range(const char *text, uint64_t end);
 
 /* Identifies the content of a bitmap. A length of 0 means that the folder has no bitmap. */
 struct gn_private_ref {

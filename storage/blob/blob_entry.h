@@ -29,7 +29,8 @@ enum gn_blob_flag {
     GN_BLOB_RESTRICTED = 128U,
     /* The entry is a restricted share, or was downloaded from one. It is never announced in the DHT. */
     GN_BLOB_UNANNOUNCED = 256U,
-    GN_BLOB_SYMLINKS = 512U, /* The content is a manifest that has a symbolic link. */
+    GN_BLOB_SYMLINKS = 512U,   /* The content is a manifest that has a symbolic link. */
+    GN_BLOB_PROTECTED = 1024U, /* A new copy of the file gives no permission to the users outside its group. */
 };
 
 struct gn_blob_entry {

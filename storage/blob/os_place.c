@@ -97,11 +97,18 @@ bool gn_place_is_replaceable(int folder, const char *name)
 
 /* ---- Part files ---- */
 
+static mode_t initial_mode(uint32_t flags)
+{
+    if (flags & GN_BLOB_PRIVATE)
+        return 0600;
+    return flags & GN_BLOB_PROTECTED ? 0660 : 0666;
+}
+
 enum gn_err gn_place_create(int *fd, int folder, const char *part, uint32_t flags)
 {
     struct stat st;
     GN_CHECK(gn_path_is_part(part));
-    *fd = openat(folder, part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, flags & GN_BLOB_PRIVATE ? 0600 : 0666);
+    *fd = openat(folder, part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, initial_mode(flags));
     if (*fd >= 0)
         return GN_OK;
     /* FUSE file systems may report a name that FAT forbids as ENOENT. */

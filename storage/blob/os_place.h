@@ -38,8 +38,9 @@ struct gn_place {
     char numbered[GN_NAME_COMPONENT_MAX + 1U]; /* The name that GN_PLACE_NUMBER has chosen. */
 };
 
-/* Creates a part file for reading and writing. Returns GN_E_EXISTS if the name is taken, GN_E_INVALID if the file
- * system forbids the name, or a system error. `*fd` is -1 after an error. */
+/* Creates a part file for reading and writing, to which GN_BLOB_PRIVATE and GN_BLOB_PROTECTED apply. Returns
+ * GN_E_EXISTS if the name is taken, GN_E_INVALID if the file system forbids the name, or a system error. `*fd` is -1
+ * after an error. */
 GN_MUST_CHECK enum gn_err gn_place_create(int *fd, int folder, const char *part, uint32_t flags);
 /* Works like gn_place_create, but deletes a part file that an earlier attempt has left. */
 GN_MUST_CHECK enum gn_err gn_place_recreate(int *fd, int folder, const char *part, uint32_t flags);

@@ -101,7 +101,7 @@ static void single_target(const struct copy *c, struct gn_save_target *out, uint
                                    .size = size,
                                    .folder = c->folder,
                                    .executable = c->link->executable,
-                                   .is_private = c->link->private_files[0] != '\0',
+                                   .access = c->link->private_files[0] ? GN_BLOB_PRIVATE : 0U,
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL};
     memcpy(out->path, c->target, sizeof out->path);
 }
@@ -121,7 +121,7 @@ static bool next_target(struct copy *c, struct gn_save_target *out, int *code)
                                    .size = e.length,
                                    .folder = e.type == GN_MANIFEST_FOLDER,
                                    .executable = e.type == GN_MANIFEST_PROGRAM,
-                                   .is_private = gn_os_update_is_private(&c->update, c->selection.next.index - 1U, end),
+                                   .access = gn_os_update_access(&c->update, c->selection.next.index - 1U, end),
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL};
     if (!out->folder)
         gn_files_member_id(&out->id, &e);

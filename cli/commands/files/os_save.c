@@ -18,7 +18,7 @@
 
 static uint32_t flags_of(const struct gn_save_target *t)
 {
-    return (t->executable ? GN_BLOB_EXECUTABLE : 0U) | (t->is_private ? GN_BLOB_PRIVATE : 0U);
+    return (t->executable ? GN_BLOB_EXECUTABLE : 0U) | t->access;
 }
 
 static enum gn_err check_in(bool *present, int folder, const struct gn_save_target *t)
@@ -82,8 +82,9 @@ static void name_temporary(struct gn_save *s)
     const char *name = gn_blob_folder_name(s->target->path);
     gn_id_print(id, &s->target->id);
     gn_merkle_leaf_hash(&hash, (const uint8_t *)name, strnlen(name, GN_MERKLE_LEAF));
-    (void)snprintf(s->name, sizeof s->name, ".%.16s-%02x%02x%02x%02x%s%s" GN_PATH_PART_SUFFIX, id, hash.b[0], hash.b[1],
-                   hash.b[2], hash.b[3], s->target->is_private ? "p" : "", s->target->executable ? "x" : "");
+    (void)snprintf(s->name, sizeof s->name, ".%.16s-%02x%02x%02x%02x%s%s%s" GN_PATH_PART_SUFFIX, id, hash.b[0],
+                   hash.b[1], hash.b[2], hash.b[3], s->target->access & GN_BLOB_PRIVATE ? "p" : "",
+                   s->target->access & GN_BLOB_PROTECTED ? "g" : "", s->target->executable ? "x" : "");
 }
 
 enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *target)

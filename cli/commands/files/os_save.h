@@ -13,9 +13,10 @@ struct gn_save_target {
     size_t
         root_len; /* Length of the fetched folder's path, which no symbolic link may leave, or 0 for a single file. */
     struct gn_id id;
-    uint64_t size; /* Size of the content, or UINT64_MAX if it is not known yet. */
-    bool folder;   /* The target is an empty folder. */
-    bool executable, is_private, overwrite;
+    uint64_t size;   /* Size of the content, or UINT64_MAX if it is not known yet. */
+    bool folder;     /* The target is an empty folder. */
+    uint32_t access; /* GN_BLOB_PRIVATE, GN_BLOB_PROTECTED or 0. */
+    bool executable, overwrite;
 };
 
 /* Sets *present if the target already has the right content, and then applies its flags if `overwrite` is set. Returns

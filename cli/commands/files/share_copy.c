@@ -154,8 +154,14 @@ static enum gn_err begin_entry(struct sender *s)
         return fail_entry(s, strerror(errno));
     if (!S_ISREG(s->before.st_mode))
         return fail_entry(s, "it is not a regular file");
+    /* A bundle has no modes of directories, so a file's mode carries their protection. */
+    uint32_t permissions = s->before.st_mode;
+    if (entry->flags & GN_BLOB_PRIVATE)
+        permissions &= 0700U;
+    else if (entry->flags & GN_BLOB_PROTECTED)
+        permissions &= 0770U;
     queue_header(s, &(struct gn_bundle_record){
-                        .permissions = s->before.st_mode, .size = (uint64_t)s->before.st_size, .path = entry->path});
+                        .permissions = permissions, .size = (uint64_t)s->before.st_size, .path = entry->path});
     return GN_OK;
 }
 

@@ -144,7 +144,8 @@ int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, co
 {
     static const char *const newer_fields[] = {"all", "exclude", "exclude_text", "exclude_base"};
     struct old_patterns patterns = {.given_len = exclude->text.len};
-    struct gn_walk w = {.symlinks = symlinks, .exclude = exclude->set, .on_omitted = add_exact_pattern, .data = &patterns};
+    struct gn_walk w = {
+        .symlinks = symlinks, .exclude = exclude->set, .on_omitted = add_exact_pattern, .data = &patterns};
     int code = gn_buffer_append(&patterns.text, gn_alloc_default(), exclude->text.data, exclude->text.len)
                    ? gn_cli_share_walk(cli, &w, path)
                    : gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");

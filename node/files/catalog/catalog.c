@@ -102,6 +102,7 @@ static void item_free(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_alloc_free(c->env->alloc, item->path);
     gn_alloc_free(c->env->alloc, item->copy);
     gn_alloc_free(c->env->alloc, item->private_files);
+    gn_alloc_free(c->env->alloc, item->protected_files);
     gn_alloc_free(c->env->alloc, item->bitmap);
     gn_alloc_free(c->env->alloc, item->patch);
     gn_files_audience_free(item->audience, c->env->alloc);
@@ -182,6 +183,18 @@ static enum gn_err item_list(struct gn_files_catalog *c, struct gn_files_item *i
     return GN_OK;
 }
 
+/* Replaces *list with a copy of `text`, or with NULL if `text` is NULL or empty. */
+static enum gn_err set_list(struct gn_files_catalog *c, char **list, const char *text)
+{
+    const bool is_empty = !text || !text[0];
+    char *copy = is_empty ? NULL : gn_files_text(c->env, text);
+    if (!is_empty && !copy)
+        return GN_E_NO_MEMORY;
+    gn_alloc_free(c->env->alloc, *list);
+    *list = copy;
+    return GN_OK;
+}
+
 struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap)
 {
     struct gn_merkle_hash root;
@@ -250,6 +263,7 @@ static size_t meta_encode(uint8_t out[GN_FILES_LISTING_MAX], const struct gn_fil
     struct gn_files_listing listing = {.name = item->name,
                                        .path = item->path,
                                        .private_files = item->private_files,
+                                       .protected_files = item->protected_files,
                                        .total = item->total,
                                        .pinned = item->pinned,
                                        .used_at = item->used_at};
@@ -295,11 +309,9 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
         return err;
     if (listing.other_paths.len > 0)
         restore_other_paths(c, item, listing.other_paths);
-    if (listing.private_files) {
-        item->private_files = gn_files_text(c->env, listing.private_files);
-        if (!item->private_files)
-            return GN_E_NO_MEMORY;
-    }
+    if (set_list(c, &item->private_files, listing.private_files) ||
+        set_list(c, &item->protected_files, listing.protected_files))
+        return GN_E_NO_MEMORY;
     item->pinned = listing.pinned;
     item->used_at = listing.used_at;
     /* If the list of peers is damaged, a restricted share is not served. */
@@ -646,6 +658,8 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
                        item->private_files ? item->private_files : "");
     else if (item->flags & GN_BLOB_PRIVATE)
         link.private_files[0] = '1';
+    if (item->protected_files)
+        (void)snprintf(link.protected_files, sizeof link.protected_files, "%s", item->protected_files);
     if (item->bitmap)
         link.bitmap = *item->bitmap;
     const struct gn_files_item *patch = find_patch(c, item);
@@ -752,16 +766,13 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
 }
 
 enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id, const char *private_files,
-                                  const struct gn_private_ref *bitmap)
+                                  const char *protected_files, const struct gn_private_ref *bitmap)
 {
     struct gn_files_item *item = gn_files_item_edit(c, id);
-    char *copy = private_files[0] ? gn_files_text(c->env, private_files) : NULL;
-    if (!item || (private_files[0] && !copy)) {
-        gn_alloc_free(c->env->alloc, copy);
-        return item ? GN_E_NO_MEMORY : GN_E_NOT_FOUND;
-    }
-    gn_alloc_free(c->env->alloc, item->private_files);
-    item->private_files = copy;
+    if (!item)
+        return GN_E_NOT_FOUND;
+    if (set_list(c, &item->private_files, private_files) || set_list(c, &item->protected_files, protected_files))
+        return GN_E_NO_MEMORY;
     struct gn_files_item *old = find_bitmap(c, item);
     const enum gn_err err = set_bitmap(c, item, bitmap);
     if (old && !old->name && old != find_bitmap(c, item))

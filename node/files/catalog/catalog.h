@@ -51,7 +51,8 @@ struct gn_files_item {
     /* The list of a folder's files that only their owner may read, in the format of overlay/files/private.h. May be
      * NULL. */
     char *private_files;
-    struct gn_private_ref *bitmap;      /* The unlisted item that makes `private_files` exact, or NULL. */
+    char *protected_files; /* The list of the files that their group may read too, in the same format. May be NULL. */
+    struct gn_private_ref *bitmap;      /* The unlisted item that makes those lists exact, or NULL. */
     struct gn_patch_ref *patch;         /* The unlisted item that updates an older version to this content, or NULL. */
     struct gn_files_audience *audience; /* The peers of a restricted share, or NULL for any other item. */
     bool spare; /* True if the copy in the data folder should be deleted as soon as a different copy is found. */
@@ -128,10 +129,11 @@ void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *o
  * GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                             const char *name, const char *path, uint64_t total);
-/* Copies the list of a folder's private files (overlay/files/private.h). The next gn_files_item_put or
- * gn_files_item_rewrite stores the list. A valid `bitmap` is served and removed together with the folder. */
+/* Copies the lists of a folder's private and protected files (overlay/files/private.h). The next gn_files_item_put or
+ * gn_files_item_rewrite stores them. A valid `bitmap` is served and removed together with the folder. */
 GN_MUST_CHECK enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id,
-                                                const char *private_files, const struct gn_private_ref *bitmap);
+                                                const char *private_files, const char *protected_files,
+                                                const struct gn_private_ref *bitmap);
 /* Returns the content id of a bitmap. It may be called on any thread. */
 struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap);
 /* Adds `patch` to the index as an unlisted item, which is served and removed together with the item `id`. An earlier

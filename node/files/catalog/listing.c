@@ -7,7 +7,8 @@
 /* Starts the reference to a bitmap of private files. Earlier releases ignore this value as an invalid number of peers.
  */
 #define META_BITMAP 0xffU
-#define META_PATCH 0xfeU /* Starts the reference to a patch, which release 0.6.0 and earlier ones ignore. */
+#define META_PATCH 0xfeU     /* Starts the reference to a patch, which release 0.6.0 and earlier ones ignore. */
+#define META_PROTECTED 0xfdU /* Starts the list of protected files, which release 0.8.0 and earlier ones ignore. */
 
 void gn_files_listing_key(char out[GN_FILES_LISTING_KEY_MAX], const struct gn_id *id)
 {
@@ -57,6 +58,10 @@ size_t gn_files_listing_encode(uint8_t out[GN_FILES_LISTING_MAX], const struct g
         gn_writer_u64(&w, listing->patch.length);
         gn_writer_bytes(&w, listing->patch.root.b, GN_ID_BYTES);
     }
+    if (listing->protected_files) {
+        gn_writer_u8(&w, META_PROTECTED);
+        write_meta_text(&w, listing->protected_files);
+    }
     return w.overflow ? 0 : w.len;
 }
 
@@ -97,7 +102,7 @@ static void read_meta_options(struct gn_reader *r, struct gn_files_listing *out,
     }
 }
 
-/* Reads the optional peers of a restricted share, the optional bitmap and the optional patch. */
+/* Reads the optional peers of a restricted share, and the optional bitmap, patch and protected files. */
 static void read_meta_tail(struct gn_reader *r, struct gn_files_listing *out, struct gn_files_listing_buffer *buffer)
 {
     size_t next = gn_reader_u8(r);
@@ -117,10 +122,17 @@ static void read_meta_tail(struct gn_reader *r, struct gn_files_listing *out, st
         out->bitmap = bitmap;
         next = gn_reader_u8(r);
     }
-    struct gn_patch_ref patch = {.length = gn_reader_u64(r)};
-    gn_reader_copy(r, patch.root.b, GN_ID_BYTES);
-    if (!r->failed && next == META_PATCH)
+    if (next == META_PATCH) {
+        struct gn_patch_ref patch = {.length = gn_reader_u64(r)};
+        gn_reader_copy(r, patch.root.b, GN_ID_BYTES);
+        if (r->failed)
+            return;
         out->patch = patch;
+        next = gn_reader_u8(r);
+    }
+    if (next == META_PROTECTED && read_meta_text(r, buffer->protected_files, sizeof buffer->protected_files) &&
+        buffer->protected_files[0])
+        out->protected_files = buffer->protected_files;
 }
 
 enum gn_err gn_files_listing_decode(struct gn_files_listing *out, struct gn_files_listing_buffer *buffer,

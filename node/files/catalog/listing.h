@@ -14,7 +14,8 @@
 #define GN_FILES_LISTING_MAX \
     (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + \
      GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U) + 2U + GN_PRIVATE_MAX + 9U + 1U + \
-     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref) + 1U + sizeof(struct gn_patch_ref))
+     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES + 1U + sizeof(struct gn_private_ref) + 1U + sizeof(struct gn_patch_ref) + \
+     3U + GN_PRIVATE_MAX)
 #define GN_FILES_LISTING_KEY_MAX (GN_ID_TEXT_LEN + 6U)
 
 /* The stored fields of a struct gn_files_item. All pointers are borrowed. */
@@ -23,6 +24,7 @@ struct gn_files_listing {
     const char *path;            /* May be NULL. */
     struct gn_slice other_paths; /* Each path ends with a NUL. */
     const char *private_files;   /* May be NULL. */
+    const char *protected_files; /* May be NULL. */
     uint64_t total;
     bool pinned;
     gn_wall_s used_at;
@@ -35,6 +37,7 @@ struct gn_files_listing {
 /* Holds the strings and the peers of a decoded listing. */
 struct gn_files_listing_buffer {
     char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U], private_files[GN_PRIVATE_MAX + 1U];
+    char protected_files[GN_PRIVATE_MAX + 1U];
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
 };
 

@@ -149,8 +149,7 @@ void gn_files_folder_job_describe(const struct gn_files_folder_job *job, struct 
     gn_merkle_content_id(&what->id, e->length, &what->root);
     if (e->type == GN_MANIFEST_PROGRAM)
         what->flags |= GN_BLOB_EXECUTABLE;
-    if (gn_os_update_is_private(&job->update, entry->index, entry->end))
-        what->flags |= GN_BLOB_PRIVATE;
+    what->flags |= gn_os_update_access(&job->update, entry->index, entry->end);
 }
 
 enum gn_err gn_files_folder_job_locate(const struct gn_files_folder_job *job, struct gn_blob_state *what,

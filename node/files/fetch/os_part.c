@@ -519,7 +519,8 @@ static enum gn_err resume_part(struct gn_os_part *g)
     struct gn_blob_part *p = NULL;
     enum gn_err err = gn_blob_part_find(&what, g->dir, &g->what.id);
     if (!err && (strcmp(what.target, g->what.target) != 0 || g->needs_provider ||
-                 ((what.flags ^ g->what.flags) & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_RESTRICTED)))) {
+                 ((what.flags ^ g->what.flags) &
+                  (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_PROTECTED | GN_BLOB_RESTRICTED)))) {
         /* The earlier attempt had another path or other permissions, which this download must not inherit. */
         gn_blob_part_forget(g->dir, &g->what.id);
         return GN_E_NOT_FOUND;

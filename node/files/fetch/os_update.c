@@ -23,7 +23,7 @@
 #define FETCHED_LINK_TIME 946684800
 #define PATH_SHOWN 140U
 #define STAGE_NAME_MAX 48U
-#define REPORT_NAMES_END 180U
+#define REPORT_NAMES_END 440U
 
 enum update_pass {
     PASS_CHECK,   /* Finds the conflicts that show without reading a file. */
@@ -54,6 +54,7 @@ struct update_walk {
     struct update_tally denied;      /* The entries that this user may not read or delete. */
     struct update_tally sensitive;   /* The unlisted entries that stay because they may hold credentials. */
     struct update_tally hidden;      /* The files that are private here, but not in the shared folder. */
+    struct update_tally protected;   /* The files that only their owner and group can read, as in the shared folder. */
     gn_update_list_fn list;
     void *data;
     char path[PATH_MAX];  /* The absolute path of the current entry. */
@@ -132,24 +133,34 @@ enum gn_err gn_os_update_set_bitmap(struct gn_update *u, const struct gn_manifes
     return GN_OK;
 }
 
-bool gn_os_update_is_private(const struct gn_update *u, uint32_t index, size_t end)
+uint32_t gn_os_update_access(const struct gn_update *u, uint32_t index, size_t end)
 {
-    return gn_private_bitmap_has(gn_slice_of(u->bitmap, u->bitmap_len), index) &&
-           gn_private_has(u->link->private_files, end);
+    const bool has_bit = gn_private_bitmap_has(gn_slice_of(u->bitmap, u->bitmap_len), index);
+    if (has_bit && gn_private_has(u->link->private_files, end))
+        return GN_BLOB_PRIVATE;
+    const bool is_exempt = !has_bit && gn_private_is_in_open_range(u->link->protected_files, end);
+    return !is_exempt && gn_private_has(u->link->protected_files, end) ? GN_BLOB_PROTECTED : 0U;
 }
 
-static void find_hidden_files(struct update_walk *w)
+/* Finds the files that another user's program, such as a web server, may unexpectedly be unable to read. */
+static void find_hidden_files(struct update_walk *w, bool has_kept_modes)
 {
     const struct gn_files_selection *s = w->u->selection;
     struct gn_manifest_entry e;
     struct stat st;
     for (struct gn_files_position at = {0}; gn_manifest_next(s->manifest, &e, &at.at); at.index++) {
-        if (!gn_manifest_is_file(&e) || !gn_files_selection_has(s, &at) ||
-            gn_os_update_is_private(w->u, at.index, at.at))
+        if (!gn_manifest_is_file(&e) || !gn_files_selection_has(s, &at))
+            continue;
+        const uint32_t access = gn_os_update_access(w->u, at.index, at.at);
+        if (access == GN_BLOB_PRIVATE || (access == 0 && !has_kept_modes))
             continue;
         gn_manifest_path_decode(w->target, e.path);
-        if (fstatat(w->disk.fd, w->target, &st, AT_SYMLINK_NOFOLLOW) == 0 && !(st.st_mode & 0044U))
+        if (fstatat(w->disk.fd, w->target, &st, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
+        if (has_kept_modes && !(st.st_mode & 0044U))
             tally_path(&w->hidden, w->target);
+        else if (access == GN_BLOB_PROTECTED && !(st.st_mode & S_IROTH))
+            tally_path(&w->protected, w->target);
     }
 }
 
@@ -752,18 +763,21 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
 {
     struct update_walk w;
     const bool has_work = u->prunes || u->selection->manifest->symlinks > 0 || u->obstacles_len > 0;
-    const bool is_inexact = gn_private_is_full(u->link->private_files) && !u->bitmap;
+    const bool is_inexact =
+        !u->bitmap && (gn_private_is_full(u->link->private_files) || gn_private_is_full(u->link->protected_files));
+    const bool has_kept_modes = u->overwrite && u->had_files;
+    const bool checks_modes = has_kept_modes || u->link->protected_files[0];
     if (name_marker(u, w.path))
         (void)unlink(w.path);
-    if (!has_work && !is_inexact && !(u->overwrite && u->had_files))
+    if (!has_work && !is_inexact && !checks_modes)
         return GN_OK;
     enum gn_err err = open_walk(&w, u);
     if (!err && has_work)
         err = complete_tree(&w);
     if (err)
         return close_walk(&w, err);
-    if (u->overwrite && u->had_files)
-        find_hidden_files(&w);
+    if (checks_modes)
+        find_hidden_files(&w, has_kept_modes);
     if (is_inexact)
         (void)snprintf(u->message, sizeof u->message,
                        "too many files may be private, because their exact list is unavailable");
@@ -774,6 +788,7 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     add_to_report(u, "kept", w.sensitive.count, "sensitive path", w.sensitive.names);
     add_to_report(u, "kept", w.spared, "protected path", "");
     add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
+    add_to_report(u, "only the owner and the group can read", w.protected.count, "file", w.protected.names);
     add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);
     if (w.unsupported.count > 0)
         err = GN_E_UNSUPPORTED;

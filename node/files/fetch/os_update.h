@@ -16,6 +16,8 @@
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
 
+#define GN_UPDATE_MESSAGE_MAX 640U
+
 /* The caller sets the fields before `message`, whose pointers are borrowed, and leaves the other fields zero. */
 struct gn_update {
     const struct gn_alloc *alloc;
@@ -32,11 +34,12 @@ struct gn_update {
     bool shows_file;   /* The link also has a name, so no hidden entry is written into any existing directory. */
     bool trusts_files; /* The caller decides whether an existing file is a conflict. */
     atomic_bool stop;  /* Any thread may set this field to end a step with GN_E_CANCELLED. */
-    char message[320]; /* Explains an error. After a success, reports deletions and differences from the folder. */
-    bool had_files;    /* A listed file existed before the download. */
-    bool may_differ;   /* Existing files were not compared, so the download may still be refused. */
-    bool falls_short;  /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
-    char **obstacles;  /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
+    char message[GN_UPDATE_MESSAGE_MAX]; /* Explains an error. After a success, reports deletions and differences from
+                                            the folder. */
+    bool had_files;                      /* A listed file existed before the download. */
+    bool may_differ;                     /* Existing files were not compared, so the download may still be refused. */
+    bool falls_short; /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
+    char **obstacles; /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
     size_t obstacles_len, obstacles_cap;
     uint8_t *bitmap; /* The valid bitmap of the private files, or NULL. */
     size_t bitmap_len;
@@ -46,8 +49,9 @@ void gn_os_update_fini(struct gn_update *u);
 /* Copies the link's bitmap, or ignores it if it is not valid for the folder. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_os_update_set_bitmap(struct gn_update *u, const struct gn_manifest *m,
                                                   struct gn_slice bitmap);
-/* Returns true if the entry `index`, which ends at the offset `end` of the manifest, must be private. */
-bool gn_os_update_is_private(const struct gn_update *u, uint32_t index, size_t end);
+/* Returns GN_BLOB_PRIVATE, GN_BLOB_PROTECTED or 0 for the entry `index`, which ends at the offset `end` of the
+ * manifest. */
+uint32_t gn_os_update_access(const struct gn_update *u, uint32_t index, size_t end);
 /* Writes the path under `root` to which the entry `relative` must be downloaded. Returns false if it is too long. */
 bool gn_os_update_path(const struct gn_update *u, char out[GN_BLOB_PATH_MAX + 1U], const char *root,
                        const char *relative);

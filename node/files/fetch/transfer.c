@@ -385,7 +385,8 @@ static void keep_bitmap(struct gn_files_transfer *t, bool is_valid)
     struct gn_files_catalog *catalog = t->shared->catalog;
     const struct gn_id id = gn_files_bitmap_id(&t->link.bitmap);
     if (is_valid && !is_own_share(t) &&
-        !gn_files_item_private(catalog, &t->link.root, t->link.private_files, &t->link.bitmap) &&
+        !gn_files_item_private(catalog, &t->link.root, t->link.private_files, t->link.protected_files,
+                               &t->link.bitmap) &&
         !gn_files_item_rewrite(catalog, gn_files_item_get(catalog, &t->link.root)))
         return;
     if (t->is_bitmap_new)
@@ -423,7 +424,7 @@ static void complete_partial(struct gn_files_transfer *t)
     if (t->list)
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
     else
-        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.190s",
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.560s",
                        gn_files_folder_job_selection(t->job)->count, gn_files_folder_job_manifest(t->job)->entries,
                        summary[0] ? "; " : "", summary);
     if (!err && gn_files_folder_job_shortfall(t->job))
@@ -523,7 +524,8 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     if (!err && gn_files_folder_job_manifest(t->job)->symlinks > 0)
         entry.flags |= GN_BLOB_SYMLINKS;
     if (!err && t->link.folder && !is_own_share(t))
-        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files, &t->link.bitmap);
+        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files, t->link.protected_files,
+                                    &t->link.bitmap);
     if (!err)
         err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->target, t->total);
     return err ? err : gn_files_items_flush(shared->catalog);

@@ -107,7 +107,8 @@ struct share {
     struct gn_blob_entry manifest;
     /* The list of the folder's files that only their owner may read, in the format of overlay/files/private.h. */
     char private_files[GN_PRIVATE_MAX + 1U];
-    struct gn_blob_entry bitmap; /* Its length is 0 unless `private_files` is full. */
+    char protected_files[GN_PRIVATE_MAX + 1U];
+    struct gn_blob_entry bitmap; /* Its length is 0 unless one of those lists is full. */
     enum gn_err err;
     char detail[256];
 };
@@ -365,7 +366,8 @@ static enum gn_err index_private_files(struct share *s)
 {
     struct gn_private_ref ref = {.length = (uint32_t)s->bitmap.length};
     memcpy(ref.root.b, s->bitmap.root.b, sizeof ref.root.b);
-    const enum gn_err err = gn_files_item_private(s->import->catalog, &s->manifest.id, s->private_files, &ref);
+    const enum gn_err err =
+        gn_files_item_private(s->import->catalog, &s->manifest.id, s->private_files, s->protected_files, &ref);
     if (err || ref.length == 0)
         return err;
     apply_access(s->import, &s->access, &s->bitmap, false);
@@ -450,12 +452,42 @@ static bool leaves_empty(const struct share *s, struct gn_slice *folder, struct 
            (i + 1U == s->walk.len || !is_path_inside(listed_path(s, i + 1U), *folder));
 }
 
-static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b, uint8_t *bitmap)
+static bool is_protected(const struct share *s, size_t i)
+{
+    return s->found[i] && (s->walk.files[i].flags & GN_BLOB_PROTECTED);
+}
+
+/* If most files are protected, the cause is a umask such as 027 and not a choice. Copies with that protection would
+ * give a site whose pages the web server cannot read. */
+static bool is_protection_chosen(const struct share *s)
+{
+    size_t files = 0, protected_files = 0;
+    for (size_t i = 0; i < s->walk.len; i++) {
+        files += s->found[i] != NULL;
+        protected_files += is_protected(s, i);
+    }
+    return protected_files <= files - protected_files;
+}
+
+/* Sets the bits of the protected entries that the list's open range covers. `marks` is a bitmap of all of them. */
+static void mark_open_range(const struct share *s, uint8_t *bitmap, struct gn_slice marks, struct gn_slice bytes)
+{
+    const struct gn_manifest manifest = {.bytes = bytes};
+    struct gn_manifest_entry e;
+    size_t end = 0;
+    for (uint32_t i = 0; gn_manifest_next(&manifest, &e, &end); i++) {
+        if (gn_private_bitmap_has(marks, i) && gn_private_is_in_open_range(s->protected_files, end))
+            gn_private_bitmap_set(bitmap, i);
+    }
+}
+
+static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b, uint8_t *bitmap, uint8_t *marks)
 {
     struct gn_blob_entry e;
     struct gn_slice last = {0};
     enum gn_err err = GN_OK;
-    bool before = false; /* True if only its owner may read the previous entry. */
+    const bool keeps_protection = is_protection_chosen(s);
+    bool was_private = false, was_protected = false; /* These flags describe the previous entry. */
     for (size_t i = 0; !err && i < s->walk.len; i++) {
         struct gn_manifest_entry m = {.type = GN_MANIFEST_FOLDER, .path = listed_path(s, i)};
         if (!s->found[i] && is_regular(s, i) && !leaves_empty(s, &m.path, last, i))
@@ -474,10 +506,16 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
             err = gn_manifest_builder_add(b, &m);
         const bool is_private = s->found[i] && (e.flags & GN_BLOB_PRIVATE);
         if (!err && is_private) {
-            gn_private_add(s->private_files, b->len, before);
+            gn_private_add(s->private_files, b->len, was_private);
             gn_private_bitmap_set(bitmap, b->entries - 1U);
         }
-        before = is_private;
+        const bool is_marked = !is_private && keeps_protection && is_protected(s, i);
+        if (!err && is_marked) {
+            gn_private_add(s->protected_files, b->len, was_protected);
+            gn_private_bitmap_set(marks, b->entries - 1U);
+        }
+        was_private = is_private;
+        was_protected = is_marked;
         last = m.path;
     }
     return err;
@@ -488,15 +526,17 @@ static void run_keep_manifest(struct gn_job *w)
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     struct gn_manifest_builder b;
     gn_manifest_builder_init(&b, s->import->env->alloc);
-    uint8_t *bitmap = gn_alloc_zeroed(b.alloc, 1, gn_private_bitmap_size(s->walk.len));
-    enum gn_err err = bitmap ? build_manifest(s, &b, bitmap) : GN_E_NO_MEMORY;
+    const size_t size = gn_private_bitmap_size(s->walk.len);
+    uint8_t *bitmap = gn_alloc_zeroed(b.alloc, 2, size); /* The second half marks the protected entries. */
+    enum gn_err err = bitmap ? build_manifest(s, &b, bitmap, bitmap + size) : GN_E_NO_MEMORY;
     struct gn_slice bytes = gn_manifest_builder_bytes(&b);
     if (!err && bytes.len == 0)
         err = GN_E_NO_MEMORY;
     if (!err)
         err = gn_blob_keep(s->import->env->dir, &s->manifest, bytes);
     s->manifest.flags |= GN_BLOB_MANIFEST | (b.symlinks > 0 ? GN_BLOB_SYMLINKS : 0U);
-    if (!err && gn_private_is_full(s->private_files)) {
+    if (!err && (gn_private_is_full(s->private_files) || gn_private_is_full(s->protected_files))) {
+        mark_open_range(s, bitmap, gn_slice_of(bitmap + size, size), bytes);
         gn_private_bitmap_bind(bitmap, &s->manifest.id);
         err = gn_blob_keep(s->import->env->dir, &s->bitmap, gn_slice_of(bitmap, gn_private_bitmap_size(b.entries)));
     }
@@ -610,8 +650,11 @@ static void finish_hash(struct hasher *h)
 {
     const struct share *s = h->share;
     h->err = gn_blob_hash_finish(h->hash, &h->entry);
+    /* The index describes content, and protection belongs to one path in one folder. */
+    const uint32_t flags = s->walk.files[h->index].flags & ~(uint32_t)GN_BLOB_PROTECTED;
+    h->entry.flags |= flags & GN_BLOB_PRIVATE;
     if (!h->err && s->unpack) {
-        h->entry.flags = s->walk.files[h->index].flags | GN_BLOB_OWN_FILE;
+        h->entry.flags = flags | GN_BLOB_OWN_FILE;
         h->err = gn_files_own_path(s->import->env, h->entry.path, &h->entry.id);
     }
     h->finished = !h->err;

@@ -51,8 +51,7 @@ static enum gn_err open_record(struct gn_unpack *u)
     const enum gn_err err = gn_os_walk_add(&u->walk, r->path, u->reader.coded, r->folder, r->symlink ? 0 : r->size);
     if (err || r->folder || r->symlink)
         return err;
-    u->walk.files[u->walk.len - 1U].flags =
-        (r->permissions & 0111U ? GN_BLOB_EXECUTABLE : 0U) | (r->permissions & 0077U ? 0U : GN_BLOB_PRIVATE);
+    u->walk.files[u->walk.len - 1U].flags = gn_os_walk_flags(r->permissions);
     gn_os_unpack_path(u, path, u->walk.len - 1U);
     u->fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     return u->fd >= 0 ? GN_OK : gn_err_from_errno(errno);

@@ -43,6 +43,8 @@ struct todo {
     char **paths; /* A stack of the folders that have not been read yet, as paths relative to the root. */
     size_t len, cap;
     char closed[GN_BLOB_PATH_MAX + 1U]; /* The last subdirectory that only its owner can enter, or an empty string. */
+    char
+        guarded[GN_BLOB_PATH_MAX + 1U]; /* The same for a subdirectory that the users outside its group cannot enter. */
 };
 
 static const char why_full_path[] = "the absolute path exceeds the limit of 4095 bytes";
@@ -138,6 +140,14 @@ enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *code
     w->files[w->len++] = file;
     w->total += size;
     return GN_OK;
+}
+
+uint32_t gn_os_walk_flags(uint32_t mode)
+{
+    const uint32_t executable = mode & 0111U ? GN_BLOB_EXECUTABLE : 0U;
+    if (!(mode & 0077U))
+        return executable | GN_BLOB_PRIVATE;
+    return mode & S_IROTH ? executable : executable | GN_BLOB_PROTECTED;
 }
 
 enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target)
@@ -324,7 +334,16 @@ static enum gn_err add_entry(struct gn_walk *w, struct todo *t, bool *kept, cons
         return push_folder(w, t, relative);
     target[target_len] = '\0';
     const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st->st_size);
-    return err || !*target ? err : gn_os_walk_set_target(w, target);
+    if (err || *target)
+        return err ? err : gn_os_walk_set_target(w, target);
+    /* A manifest has no modes of directories, so their protection passes to their files. */
+    uint32_t mode = st->st_mode;
+    if (gn_path_below(t->closed, relative))
+        mode &= 0700U;
+    else if (gn_path_below(t->guarded, relative))
+        mode &= 0770U;
+    w->files[w->len - 1U].flags = gn_os_walk_flags(mode);
+    return GN_OK;
 }
 
 /* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
@@ -389,8 +408,12 @@ static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *fo
     }
     if (!dir)
         return fail_walk(w, gn_err_from_errno(errno), *folder ? folder : full);
-    if (!gn_path_below(t->closed, folder) && stat(full, &st) == 0 && !(st.st_mode & 0077U))
+    /* The root's mode is ignored, because temporary directories and home folders are private whatever they hold. */
+    const bool has_mode = *folder && stat(full, &st) == 0;
+    if (has_mode && !(st.st_mode & 0077U) && !gn_path_below(t->closed, folder))
         (void)snprintf(t->closed, sizeof t->closed, "%s", folder);
+    if (has_mode && !(st.st_mode & S_IXOTH) && !gn_path_below(t->guarded, folder))
+        (void)snprintf(t->guarded, sizeof t->guarded, "%s", folder);
     while (!err) {
         errno = 0;
         const struct dirent *e = readdir(dir);

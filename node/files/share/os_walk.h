@@ -31,7 +31,8 @@ struct gn_walk_file {
     char *target;   /* The target of a symbolic link, or NULL for the other types. */
     bool folder;    /* The entry is an empty folder. */
     bool is_unsafe; /* The entry is a symbolic link that may lead out of the folder. */
-    uint32_t flags; /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE of an uploaded file. The walk does not set them. */
+    /* The flags from gn_os_walk_flags, without the permissions that a subdirectory above the file withholds. */
+    uint32_t flags;
     uint64_t size;
 };
 
@@ -73,6 +74,8 @@ GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const 
 /* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,
                                          uint64_t size);
+/* Returns GN_BLOB_EXECUTABLE and either GN_BLOB_PRIVATE or GN_BLOB_PROTECTED, as far as a file's mode has them. */
+uint32_t gn_os_walk_flags(uint32_t mode);
 /* Makes the last entry a symbolic link. Copies `target`. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target);
 /* Records that `path` is skipped for the reason `why`. */
