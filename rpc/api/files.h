@@ -130,6 +130,7 @@ struct gn_api_checked {
     const struct gn_api_damaged *damaged;
     size_t damaged_len;        /* Number of damaged files that are listed, at most 1,000. */
     const uint64_t *transfers; /* Ids of the repair transfers. The array has `repairing` elements. */
+    uint64_t unrepaired;       /* Number of damaged copies whose repair was requested, but was not started. */
 };
 /* The identity of the file or folder that the node finds at a path. */
 struct gn_api_path_stat {

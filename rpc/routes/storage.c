@@ -27,7 +27,8 @@ static GN_JSON_TABLE(damaged_json, struct gn_api_damaged, NULL, GN_FIELD(root),
                      GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write));
 
 static GN_JSON_TABLE(checked_json, struct gn_api_checked, "Checked", GN_FIELD(files), GN_FIELD(bytes),
-                     GN_FIELD(damaged_files), GN_FIELD(repairing), GN_FIELD_VALUES("transfers", transfers, repairing),
+                     GN_FIELD(damaged_files), GN_FIELD(repairing), GN_FIELD(unrepaired),
+                     GN_FIELD_VALUES("transfers", transfers, repairing),
                      GN_FIELD_LIST("damaged", damaged, damaged_len, damaged_json));
 
 static json_t *write_identity(const void *object)

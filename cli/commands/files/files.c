@@ -643,7 +643,7 @@ static const struct gn_cli_option files_options[] = {
     {"down-to", 0, "SIZE", "with --gc: remove files until SIZE is left; 0 removes every download that a peer also has"},
     {"dry-run", 'n', NULL, "with --gc: only list the files that would be removed"},
     {"force", 'f', NULL, "with --gc: also remove files that no peer has"},
-    {"check", 0, NULL, "read all files again and verify their hashes"},
+    {"check", 0, NULL, "verify all files, and find the missing files of pinned and stored copies"},
     {"repair", 0, NULL, "with --check: download damaged files again"},
     {0},
 };

@@ -344,10 +344,14 @@ static enum gn_err distrust_target(struct gn_os_part *g, int folder)
 }
 
 /* Returns true if the file with wrong content was not modified after it was indexed, so the disk must have damaged
- * it. */
+ * it, or if a copy that the node must keep is truncated. */
 static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
 {
-    return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
+    if (!S_ISREG(st->st_mode))
+        return false;
+    if ((uint64_t)st->st_size < g->what.length)
+        return g->is_pinned || !is_user_target(g);
+    return (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
 }
 
 /* Returns the policy for the file that is at the target now. Sets g->guarded if that file is in the data folder, and

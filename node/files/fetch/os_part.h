@@ -32,6 +32,7 @@ struct gn_os_part {
     /* A repair uses GN_PLACE_KEEP_COPY, because it cannot distinguish damage from an edit that preserved the file's
      * size and time. It replaces only a file that has not been modified since known_at. */
     enum gn_place_policy policy;
+    bool is_pinned;           /* A repair also replaces a shorter file, whenever it was modified. */
     atomic_bool is_cancelled; /* Any thread may set this field to stop the verification of a resumed download. */
     atomic_bool skips_search; /* Any thread may set this field to stop gn_os_part_identify. */
     gn_wall_s known_at;       /* When the content was added to the index, or 0 if it is not indexed. */

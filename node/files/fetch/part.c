@@ -153,6 +153,7 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .what = config->what,
                                   .kind = config->kind,
                                   .policy = config->policy,
+                                  .is_pinned = config->is_pinned,
                                   .resumed = config->resumed,
                                   .anchor = config->anchor,
                                   .verified = &all->verified,

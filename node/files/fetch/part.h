@@ -39,6 +39,7 @@ struct gn_files_part_config {
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
     enum gn_os_part_kind kind;
     enum gn_place_policy policy; /* The treatment of an existing file. See os_part.h. */
+    bool is_pinned;              /* A repair also replaces a truncated file. */
     bool resumed;   /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
     bool spreads;   /* This node passes the file's blocks on, so providers may name it to other downloaders. */
     bool is_member; /* The file belongs to a folder. */

@@ -239,6 +239,12 @@ static bool is_new_mirror(const struct gn_files_transfer *t)
     return spreads(t) && item && !item->name && !(item->flags & GN_BLOB_RESTRICTED);
 }
 
+static bool is_pinned(const struct gn_files_transfer *t)
+{
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    return item && item->pinned;
+}
+
 static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
                                    bool folder)
 {
@@ -248,6 +254,7 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         .policy = t->origin == GN_FILES_TRANSFER_REPAIR ? GN_PLACE_KEEP_COPY
                   : t->overwrite                        ? GN_PLACE_REPLACE
                                                         : GN_PLACE_REFUSE,
+        .is_pinned = t->origin == GN_FILES_TRANSFER_REPAIR && is_pinned(t),
         .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
         .spreads = spreads(t),
         .is_member = path.len > 0,

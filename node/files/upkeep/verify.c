@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/os_compat_file.h"
 #include "node/files/upkeep/damage.h"
+#include "node/files/upkeep/os_missing.h"
 
 #define CHECK_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */
 /* Maximum number of files that one check lists and repairs. Further damaged files are only counted. */
@@ -15,6 +16,7 @@
 struct damaged {
     struct gn_id id;
     char *path;
+    bool is_missing; /* The file is absent or truncated, and its own copy's repair has been handled. */
 };
 
 struct gn_files_verify {
@@ -32,6 +34,9 @@ struct gn_files_verify {
     uint64_t damaged_files;
     uint64_t transfers[DAMAGED_MAX]; /* The ids of the repair transfers that were started. */
     size_t transfers_len;
+    uint64_t unrepaired; /* Number of copies whose repair was requested, but could not be started. */
+    size_t kept_at;      /* The index in `ids` of the next item that is searched for missing files. */
+    struct gn_missing missing;
     struct gn_files_damage earlier; /* The damaged files that earlier checks found. These files are read first. */
     struct gn_files_damage found;   /* The damaged files that this check has found. */
     /* The following fields describe the file that is being checked. */
@@ -126,6 +131,7 @@ static void end_verify(struct gn_files_verify *v, enum gn_err err)
                                        .bytes = v->bytes,
                                        .damaged_files = v->damaged_files,
                                        .repairing = v->transfers_len,
+                                       .unrepaired = v->unrepaired,
                                        .transfers = v->transfers,
                                        .damaged = items,
                                        .damaged_len = items ? v->damaged_len : 0};
@@ -152,6 +158,8 @@ static void on_repair_started(struct gn_api_call *call, enum gn_err err, const c
     (void)detail;
     if (!err && v->transfers_len < DAMAGED_MAX)
         v->transfers[v->transfers_len++] = ((const struct gn_api_transfer *)result)->id;
+    else
+        v->unrepaired++;
 }
 
 /* Starts a transfer that repairs the copy of `item` at `path`, or in the data folder if `path` is NULL. */
@@ -159,6 +167,10 @@ static void fetch_again(struct gn_files_verify *v, const struct gn_files_item *i
 {
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_call call = {.finish = on_repair_started, .asker = v};
+    if (path && gn_os_missing_is_away(path)) { /* The files would fill the disk that holds the mount point. */
+        v->unrepaired++;
+        return;
+    }
     gn_files_item_link(v->catalog, link, item);
     gn_files_download_repair(v->download, &call, &(struct gn_api_fetch_request){.link = link, .path = path});
 }
@@ -168,7 +180,7 @@ static bool has_damage_below(const struct gn_files_verify *v, const char *folder
     const size_t len = strlen(folder);
     for (size_t i = 0; i < v->damaged_len; i++) {
         const char *path = v->damaged[i].path;
-        if (path && strncmp(path, folder, len) == 0 && path[len] == '/')
+        if (path && !v->damaged[i].is_missing && strncmp(path, folder, len) == 0 && path[len] == '/')
             return true;
     }
     return false;
@@ -192,7 +204,7 @@ static void repair_folder(struct gn_files_verify *v, const struct gn_files_item 
 static bool is_damaged(const struct gn_files_verify *v, const struct gn_id *id)
 {
     for (size_t i = 0; i < v->damaged_len; i++)
-        if (gn_id_eq(&v->damaged[i].id, id))
+        if (!v->damaged[i].is_missing && gn_id_eq(&v->damaged[i].id, id))
             return true;
     return false;
 }
@@ -239,23 +251,124 @@ static void repair_damaged(struct gn_files_verify *v)
             v->folders[v->folders_len++] = item->id;
     for (size_t i = 0; i < v->damaged_len; i++) {
         item = gn_files_item_get(v->catalog, &v->damaged[i].id);
-        if (item && item->name && !(item->flags & GN_BLOB_MANIFEST))
+        if (item && item->name && !(item->flags & GN_BLOB_MANIFEST) && !v->damaged[i].is_missing)
             fetch_again(v, item, item->path ? v->damaged[i].path : NULL);
     }
     gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_find_folders, on_folders_found);
+}
+
+static void list_damaged(struct gn_files_verify *v, const struct gn_id *id, const char *path, bool is_missing)
+{
+    /* A disk that is not mounted can lack a million files. */
+    if (!is_missing || v->damaged_len < DAMAGED_MAX)
+        GN_LOG(v->env->log, GN_LOG_ERROR, "files.damaged", GN_F_ID("content", id), GN_F_STR("path", path));
+    v->damaged_files++;
+    if (v->damaged_len < DAMAGED_MAX)
+        v->damaged[v->damaged_len++] =
+            (struct damaged){.id = *id, .path = gn_files_text(v->env, path), .is_missing = is_missing};
+}
+
+/* ---- missing files of pinned and stored copies ---- */
+
+static void search_next_copy(struct gn_files_verify *v);
+
+/* Returns true if a later share or download has the same path, so that a repair would put old files into it. */
+static bool is_superseded(struct gn_files_verify *v, const struct gn_files_item *item, const char *path)
+{
+    struct gn_blob_entry own, later;
+    const struct gn_files_item *other;
+    if (gn_files_item_entry(v->catalog, &own, &item->id))
+        return true;
+    for (uint32_t cursor = 0; (other = gn_files_item_next(v->catalog, &cursor));) {
+        if (other != item && other->path && strcmp(other->path, path) == 0 &&
+            gn_files_item_entry(v->catalog, &later, &other->id) == GN_OK && later.mtime_ns >= own.mtime_ns)
+            return true;
+    }
+    return false;
+}
+
+/* The node deletes a stored file on purpose if one of the user's own files has the same content. */
+static bool is_served_from_elsewhere(struct gn_files_verify *v, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_get(v->catalog, id);
+    return item && item->state == GN_FILES_SHARED && !(item->flags & GN_BLOB_OWN_FILE);
+}
+
+static void report_missing(struct gn_files_verify *v, const struct gn_files_item *item)
+{
+    const struct gn_missing *m = &v->missing;
+    const uint64_t before = v->damaged_files;
+    for (const struct gn_missing_file *file = m->files; file < m->files + m->len; file++) {
+        if (m->paths || !is_served_from_elsewhere(v, &file->id))
+            list_damaged(v, &file->id, file->path, true);
+    }
+    if (!v->repair || v->damaged_files == before)
+        return;
+    if (m->is_away || (m->root && is_superseded(v, item, m->root)))
+        v->unrepaired++;
+    else
+        fetch_again(v, item, m->root);
+}
+
+static void run_search_copy(struct gn_job *w)
+{
+    struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
+    v->err = gn_os_missing_find(&v->missing);
+}
+
+static void on_copy_searched(struct gn_job *w)
+{
+    struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
+    const struct gn_files_item *item = gn_files_item_get(v->catalog, &v->missing.id);
+    if (v->closing || !v->call)
+        v->err = v->closing ? GN_E_CLOSED : GN_E_CANCELLED;
+    if (!v->err && item && item->name && v->missing.len > 0)
+        report_missing(v, item);
+    gn_os_missing_fini(&v->missing);
+    if (v->err)
+        end_verify(v, v->err);
+    else
+        search_next_copy(v);
+}
+
+static void search_copy(struct gn_files_verify *v, const struct gn_files_item *item)
+{
+    const size_t len = gn_files_paths_len(item->path);
+    char *paths = item->path ? gn_alloc_zeroed(v->env->alloc, 1, len + 1U) : NULL;
+    if (item->path && !paths) {
+        end_verify(v, GN_E_NO_MEMORY);
+        return;
+    }
+    v->missing = (struct gn_missing){.env = v->env,
+                                     .catalog = v->catalog,
+                                     .id = item->id,
+                                     .length = item->length,
+                                     .is_folder = (item->flags & GN_BLOB_MANIFEST) != 0,
+                                     .paths = paths ? memcpy(paths, item->path, len) : NULL};
+    gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_search_copy, on_copy_searched);
+}
+
+/* The user may edit or delete any other copy, which is then only listed as changed. */
+static void search_next_copy(struct gn_files_verify *v)
+{
+    while (v->kept_at < v->len) {
+        const struct gn_files_item *item = gn_files_item_get(v->catalog, &v->ids[v->kept_at++]);
+        if (item && item->name && (item->pinned || !item->path)) {
+            search_copy(v, item);
+            return;
+        }
+    }
+    if (v->repair && v->damaged_len > 0)
+        repair_damaged(v);
+    else
+        end_verify(v, GN_OK);
 }
 
 /* ---- iterating over the files ---- */
 
 static void note_damaged(struct gn_files_verify *v)
 {
-    GN_LOG(v->env->log, GN_LOG_ERROR, "files.damaged", GN_F_ID("content", &v->entry.id),
-           GN_F_STR("path", v->entry.path));
-    v->damaged_files++;
-    if (v->damaged_len < DAMAGED_MAX) {
-        v->damaged[v->damaged_len].id = v->entry.id;
-        v->damaged[v->damaged_len++].path = gn_files_text(v->env, v->entry.path);
-    }
+    list_damaged(v, &v->entry.id, v->entry.path, false);
     /* If the list is full, the file is still marked as damaged in the catalog. */
     (void)!gn_files_damage_add(&v->found, v->env, &v->entry);
     if (v->indexed)
@@ -325,10 +438,8 @@ static void check_next_file(struct gn_files_verify *v)
 {
     if (choose_next_file(v))
         gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_check_file, on_file_checked);
-    else if (v->repair && v->damaged_len > 0)
-        repair_damaged(v);
     else
-        end_verify(v, GN_OK);
+        search_next_copy(v);
 }
 
 static void on_verify_cancel(struct gn_api_call *call)
@@ -351,8 +462,8 @@ void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, 
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    v->at = 0;
-    v->files = v->bytes = v->total = v->damaged_files = 0;
+    v->at = v->kept_at = 0;
+    v->files = v->bytes = v->total = v->damaged_files = v->unrepaired = 0;
     v->transfers_len = 0;
     gn_files_damage_load(&v->earlier, v->env);
     for (uint32_t cursor = 0; (item = gn_files_item_next(v->catalog, &cursor));) {
