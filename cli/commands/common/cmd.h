@@ -102,6 +102,7 @@ struct gn_cli_ids {
     const char *target, *array, *member;
     const char *what, *command; /* For error messages: the kind of id, and the command that lists such ids. */
     const char *name_kind;      /* The kind of local name that is accepted in place of an id, or NULL. */
+    bool accepts_link;          /* A ghost: link stands for its content id. */
     const char *forms;          /* The accepted forms of the argument, for error messages. */
 };
 extern const struct gn_cli_ids gn_cli_peer_ids, gn_cli_file_ids;

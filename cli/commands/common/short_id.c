@@ -6,6 +6,7 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/names.h"
 #include "node/names/names.h"
+#include "overlay/files/link.h"
 
 /* Minimum length of an id prefix. Six characters are 30 bits, so collisions among thousands of ids are rare. */
 #define PREFIX_MIN 6U
@@ -22,7 +23,8 @@ const struct gn_cli_ids gn_cli_file_ids = {.target = "/v1/files",
                                            .member = "root",
                                            .what = "file id",
                                            .command = "files",
-                                           .forms = "an id of 52 characters"};
+                                           .accepts_link = true,
+                                           .forms = "a link, an id of 52 characters"};
 
 static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
                              const struct gn_cli_ids *among)
@@ -104,8 +106,13 @@ int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], c
 int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
 {
     const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
+    struct gn_file_link link;
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
+    if (among->accepts_link && gn_file_link_parse(&link, text, strlen(text)) == GN_OK) {
+        gn_id_print(id, &link.root);
+        return GN_EXIT_DONE;
+    }
     const int code =
         among->name_kind ? gn_cli_find_name(cli, id, gn_slice_str(text), among->name_kind) : GN_EXIT_NOT_FOUND;
     if (code != GN_EXIT_NOT_FOUND)

@@ -653,7 +653,7 @@ const struct gn_cli_command gn_cli_cmd_files = {
     .args = "",
     .summary = "list and manage shared and downloaded files",
     .help = "Prints one line per file or folder with its id, state, kind, size, uploaded bytes and name.\n"
-            "Options that take an ID also accept the first 6 or more characters of the id.",
+            "Options that take an ID also accept a link, or the first 6 or more characters of the id.",
     .options = files_options,
     .run = cmd_files,
 };

@@ -141,6 +141,10 @@ static int run_on_temporary_node(struct gn_cli *cli, const struct gn_cli_fetch *
         code = serve_command(&s);
         gn_files_stats(s.temp.node->files, &stats);
     }
+    /* A node ignores the packets of another network, so it looks like a peer that is offline. */
+    if ((code == GN_EXIT_TIMEOUT || code == GN_EXIT_INTERRUPTED) && stats.fetched_bytes == 0)
+        gn_cli_say(cli, "if the peer is running, it may belong to another network. Pass that network's name with "
+                        "--network, and any key with --network-key");
     if (s.api)
         gn_rpc_server_drain(s.api, 0, on_api_drained, &s);
     while (s.api && !s.drained)

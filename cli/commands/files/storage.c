@@ -149,9 +149,10 @@ static int check_files(struct gn_cli *cli)
                    : "");
     code = damaged > 0 && repairing == 0 ? GN_EXIT_FAILED : wait_for_repairs(cli, json_object_get(answer, "transfers"));
     if (gn_cli_number(answer, "unrepaired") > 0)
-        code = gn_cli_fail(GN_EXIT_FAILED,
-                           "some files are not repaired. A repair writes neither into an empty directory, which may be "
-                           "a mount point, nor over a newer version. Mount the disk, or fetch the link again");
+        code =
+            gn_cli_fail(GN_EXIT_FAILED, "some files are not repaired. A repair writes neither into an empty directory, "
+                                        "which may be a mount point, nor over a newer version, and at most 100 run at "
+                                        "a time. Mount the disk and repeat the command, or fetch the link again");
     json_decref(answer);
     return code;
 }

@@ -144,7 +144,11 @@ static int cmd_find(struct gn_cli *cli)
     struct find_state f = {.cli = cli};
     char body[256], target[GN_ID_TEXT_LEN + 1];
     const char *want = gn_cli_value(cli, "want");
-    const int invalid = gn_cli_require_id_or_name(cli, target, cli->args[0], "id or key");
+    const bool is_link = gn_cli_is_link(cli->args[0]);
+    if (is_link && !want)
+        want = "providers"; /* The other lookups would reveal the link's id to the queried nodes. */
+    const int invalid = is_link ? gn_cli_resolve_id(cli, target, cli->args[0], &gn_cli_file_ids)
+                                : gn_cli_require_id_or_name(cli, target, cli->args[0], "id or key");
     if (invalid)
         return invalid;
     if (want && strcmp(want, "nodes") != 0 && strcmp(want, "value") != 0 && strcmp(want, "providers") != 0 &&
@@ -182,7 +186,8 @@ const struct gn_cli_command gn_cli_cmd_find = {
     .name = "find",
     .args = "TARGET",
     .summary = "look up an id or key in the DHT",
-    .help = "Finds the nodes that are closest to TARGET, which is a node id or a key.\n\n"
+    .help = "Finds the nodes that are closest to TARGET, which is a node id or a key.\n"
+            "For a link, finds the providers of its content.\n\n"
             "With --explain, each query is printed with its time, the peer, the number of leading bits that\n"
             "the peer shares with TARGET, the round-trip time, the outcome, the number of contacts that the\n"
             "peer returned, and the reason for the query.",
