@@ -74,11 +74,12 @@ function dropZone(peers) {
   return box;
 }
 
-async function sharePaths(paths, to, symlinks, since, exclude) {
+async function sharePaths(paths, to, { symlinks, all }, since, exclude) {
   for (const path of paths) {
     const skipped = [];
-    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
-    const warning = exposureOf(shared) + (shared.warning ? ` ${sentence(shared.warning)}` : "")
+    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, all, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
+    const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read.` : "")
+      + (shared.warning ? ` ${sentence(shared.warning)}` : "")
       + (shared.unmatched ? ` These patterns matched nothing: ${shared.unmatched.join(", ")}.` : "")
       + (shared.renamed_total ? ` The patch uses ${count(shared.renamed_total, "removed file")}: ${shared.renamed.slice(0, 3).map((pair) => pair.from).join(", ")}${shared.renamed_total > 3 ? " and others" : ""}.` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
@@ -90,15 +91,18 @@ async function sharePaths(paths, to, symlinks, since, exclude) {
 function shareButton(typed) {
   return h("button", { type: "button", onclick: act(null, () => {
     const peers = peersField(typed.values());
-    const links = h("select", {}, h("option", { value: "skip" }, "Skip them"), h("option", { value: "keep" }, "Keep them as links"));
+    const links = h("select", {}, h("option", { value: "safe" }, "Keep those that stay inside"), h("option", { value: "keep" }, "Keep all of them"),
+      h("option", { value: "skip" }, "Skip them"));
+    const credentials = h("select", {}, h("option", { value: "" }, "Omit them, unless peers are named"), h("option", { value: "all" }, "Share them too"));
     const versions = (state.files ?? []).filter((file) => isWhole(file) && !file.restricted);
     const since = h("select", {}, h("option", { value: "" }, "No patch"), ...versions.map((file) => h("option", { value: file.root }, `${file.name} (${short(file.root)})`)));
     const exclude = h("textarea", { rows: 2, spellcheck: "false", placeholder: ".git" });
     const patterns = () => exclude.value.split("\n").filter((line) => line.trim() !== "");
-    const fields = [peers.element, field("Symbolic links in a folder", links), field("Exclude (one pattern on each line, as in .gitignore)", exclude),
+    const fields = [peers.element, field("Symbolic links in a folder", links), field("Credentials in a folder, such as .env, .git and ssh keys", credentials),
+      field("Exclude (one pattern on each line, as in .gitignore)", exclude),
       field("Also share a patch from this older version", since)];
-    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value, since.value, patterns()),
-      note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while. A patch reveals parts of the older version." });
+    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), { symlinks: links.value, all: credentials.value === "all" }, since.value, patterns()),
+      note: "The files stay in place. A large folder takes a while. A patch reveals parts of the older version." });
   }) }, "Share from the node's disk");
 }
 

@@ -170,7 +170,14 @@ async def use_two_nodes(folder, one, two):
         empty = await one.share(album, exclude=["b.*", "c"], exclude_from=path + ".rules")
     check((empty.size, empty.unmatched) == (0, ["c"]) and any("matched nothing" in str(each.message) for each in caught), "the excluded files")
     await one.unshare(empty.link)
-    album_link = (await one.share(album)).link
+    (album / ".env").write_text("secret")
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        shares = [await one.share(album), await one.share(album, all=True), await one.share(os.path.relpath(album), exclude=f"/{album.name}/.env")]
+    check([(each.size, each.omitted) for each in shares] == [(26, 1), (32, 0), (26, 0)], f"the credentials: {shares}")
+    check([".env" in str(each.message) for each in caught] == [True], "the warning about the credentials")
+    await one.unshare(shares[1].link)
+    album_link = shares[0].link
     await two.start_fetch(album_link, only="*.jpg")
     check(await two.read_file(album_link, "b.jpg", offset=8, size=3) == b"b.j", "a range of an entry")
     entries = await two.list_folder(album_link)

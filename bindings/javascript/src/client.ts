@@ -22,8 +22,8 @@ export interface SpaceOptions {
 export interface ShareOptions {
   /** The names or ids of the only peers that may download the content, instead of anyone who has the link. A limited token cannot set them. */
   to?: string[];
-  /** The treatment of the symbolic links inside a folder, "skip" by default. "follow" needs the Unix socket. */
-  symlinks?: "skip" | "keep" | "follow";
+  /** The treatment of the symbolic links inside a folder. The default, "safe", keeps those that stay inside. "follow" needs the Unix socket. */
+  symlinks?: "safe" | "skip" | "keep" | "follow";
   /**
    * The link of an older version that the node still has. Its downloaders then fetch only a patch. A limited token cannot set it.
    * The patch reveals parts of the old version, so omit this option if that version has anything that new readers must not see.
@@ -33,7 +33,12 @@ export interface ShareOptions {
 
 export interface SharePathOptions extends ShareOptions {
   /** The gitignore-style patterns of entries to omit. One that matches nothing causes a warning, and is listed in the result's `unmatched`. */
-  exclude?: string[];
+  exclude?: string | Iterable<string>;
+  /**
+   * Also shares a folder's .env, .git and other usual credentials, as `to` does. They are otherwise omitted with a warning, and counted in the
+   * result's `omitted`, unless the version `since` has them.
+   */
+  all?: boolean;
   /** The path of a UTF-8 file with further patterns. */
   excludeFrom?: string;
 }

@@ -9,8 +9,8 @@ import { pipeline } from "node:stream/promises";
 import { urlToHttpOptions } from "node:url";
 
 import { Api } from "./api.js";
-import { BaseClient, type FetchOptions, type File, type SharePathOptions, type Transfer } from "./client.js";
-import { Invalid } from "./errors.js";
+import { BaseClient, type FetchOptions, type File, type ShareOptions, type SharePathOptions, type Transfer } from "./client.js";
+import { Denied, Invalid } from "./errors.js";
 import { type HttpRequest, type HttpResponse, parseUrl, type Transport } from "./transport.js";
 
 export * from "./exports.js";
@@ -73,6 +73,20 @@ class NodeTransport implements Transport {
   }
 }
 
+/** The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns. */
+const SENSITIVE = [".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".env", ".env.*",
+  "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key"];
+const HARMLESS = ["!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub"];
+
+/** Rejects anything but strings, because a pattern that is ignored would share the entries that it should omit. */
+function listPatterns(exclude: unknown): string[] {
+  if (exclude === undefined || exclude === null) return [];
+  const isIterable = typeof exclude === "object" && Symbol.iterator in exclude;
+  const patterns = isIterable ? [...(exclude as Iterable<unknown>)] : [exclude];
+  if (patterns.every((pattern) => typeof pattern === "string")) return patterns;
+  throw new Invalid("invalid `exclude`: expected strings in the syntax of .gitignore", "INVALID");
+}
+
 /** A client for a running node. Only open streams and pending requests keep the process alive. */
 export class Client extends BaseClient {
   constructor(options: ClientOptions = {}) {
@@ -81,16 +95,39 @@ export class Client extends BaseClient {
   }
 
   /** Shares a file or folder without copying it. The call has no timeout, because the node first reads all content. */
-  async share(path: string, { exclude, excludeFrom, ...options }: SharePathOptions = {}): Promise<File> {
+  async share(path: string, { exclude, excludeFrom, all = false, ...options }: SharePathOptions = {}): Promise<File> {
     if (!path) throw new Invalid("the path must not be empty", "INVALID"); // It would name the working directory.
+    const given = listPatterns(exclude);
     const patterns = { // A node that does not know these fields rejects them, so they are sent only if they are given.
-      ...(exclude?.length ? { exclude } : {}),
+      ...(given.length > 0 ? { exclude: given } : {}),
       ...(excludeFrom === undefined ? {} : { exclude_text: new TextDecoder("utf-8", { fatal: true }).decode(await readFile(excludeFrom)) }),
     };
-    const hidesName = Object.keys(patterns).length > 0 && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.
-    const file = await this.api.call("shareFile", { body: { ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : "") } }, Infinity);
+    const hasPatterns = Object.keys(patterns).length > 0;
+    const hidesName = hasPatterns && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.
+    const body = { ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : "") };
+    const file = await this.api.call("shareFile", { body: { ...body, all, ...(hasPatterns ? { exclude_base: path } : {}) } }, Infinity).catch((error: unknown) => {
+      if (error instanceof Invalid && /unknown field "(all|exclude_base)"/.test(error.message)) return this.shareOnOldNode(body, all);
+      throw error;
+    });
     for (const pattern of file.unmatched ?? []) process.emitWarning(`the pattern '${pattern}' in \`exclude\` matched nothing in '${path}'`);
+    if (file.omitted) process.emitWarning(`'${path}': ${file.warning ?? ""}. Pass \`all: true\`, or name the paths in \`exclude\``);
+    if (file.unreadable) process.emitWarning(`the share of '${path}' lacks ${String(file.unreadable)} of its paths, which could not be read`);
     return file;
+  }
+
+  /** Sends the sensitive names as exclusions. Such a node reports only the patterns that have not matched. */
+  private async shareOnOldNode(body: ShareOptions & { path: string; exclude?: string[]; exclude_text?: string }, all: boolean): Promise<File> {
+    const name = basename(resolve(body.path)), given = body.exclude ?? [];
+    const isNamed = SENSITIVE.some((pattern) => new RegExp(`^${pattern.replaceAll(".", "\\.").replace("*", ".*")}$`).test(name));
+    const sensitive = all || body.to || isNamed ? [] : SENSITIVE;
+    const exclude = [...sensitive, ...(sensitive.length > 0 && body.exclude_text === undefined ? HARMLESS : []), ...given]; // An exception would override the caller's file.
+    const symlinks = body.symlinks === undefined || body.symlinks === "safe" ? "keep" : body.symlinks;
+    const { unmatched = [], ...file } = await this.api.call("shareFile", { body: { ...body, symlinks, ...(exclude.length > 0 ? { exclude } : {}) } }, Infinity);
+    const omitted = sensitive.filter((pattern) => !unmatched.includes(pattern) && !given.includes(pattern)), unused = given.filter((pattern) => unmatched.includes(pattern));
+    if (omitted.length > 0 && body.since)
+      throw new Denied(`the running node cannot tell whether the old version had ${omitted.join(", ")}. Restart the node, or pass \`all\` or \`exclude\``, "REFUSED");
+    const report = { omitted: omitted.length, skipped: (file.skipped ?? 0) + omitted.length, warning: `omitted the paths that may hold credentials: ${omitted.join(", ")}` };
+    return { ...file, ...(unused.length > 0 ? { unmatched: unused } : {}), ...(omitted.length > 0 ? report : {}) };
   }
 
   override async fetch(link: string, options: FetchOptions = {}): Promise<Transfer> {

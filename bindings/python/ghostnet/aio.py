@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import fnmatch
 import os
 import ssl
 import urllib.parse
@@ -60,7 +61,22 @@ def _exclude_fields(path: Path, exclude: str | Iterable[str] | None, exclude_fro
             fields["exclude_text"] = file.read()
     if fields and os.path.basename(os.fspath(path).rstrip("/")) in (".", ".."):  # The folder's own name is then not matched.
         fields["path"] = _path_fields(path)["path"] + "/."
+    if fields:
+        fields["exclude_base"] = os.fsencode(path).decode(errors="replace")
     return fields
+
+
+# The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns.
+_SENSITIVE = (".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".env", ".env.*",
+              "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key")
+_HARMLESS = ("!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub")
+
+
+def _sensitive_patterns(path: Path, body: dict[str, Any]) -> list[str]:
+    name = os.path.basename(os.path.abspath(path))
+    if body["all"] or "to" in body or any(fnmatch.fnmatchcase(name, pattern) for pattern in _SENSITIVE):
+        return []
+    return [*_SENSITIVE, *(() if "exclude_text" in body else _HARMLESS)]  # An exception would override the caller's file.
 
 
 def _target_fields(path: Path | None, delete: bool, reuse: Path | None) -> dict[str, Any]:
@@ -789,10 +805,12 @@ class Client:
     async def share(self, path: Path, *, to: Iterable[str] | None = None,
                     progress: Callable[[ShareProgress], object] | None = None, symlinks: str | None = None,
                     since: str | None = None, exclude: str | Iterable[str] | None = None,
-                    exclude_from: Path | None = None) -> File:
+                    exclude_from: Path | None = None, all: bool = False) -> File:
         """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
 
-        `symlinks` is "skip" (the default), "keep" or "follow", and applies to the symbolic links inside a folder.
+        A folder's .env, .git and other usual credentials are omitted, unless `all` or `to` is set or the version `since` has them.
+        Omitted and unreadable entries cause a UserWarning, and are counted in the result's `omitted` and `unreadable`.
+        `symlinks` is "safe" (the default, which keeps the links that stay inside the folder), "keep", "follow" or "skip".
         `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
         The patch reveals parts of the old version, so omit `since` if that version has anything that new readers must not see.
         `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a UTF-8 file with further patterns.
@@ -800,17 +818,47 @@ class Client:
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
-        body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)}),
-                **({} if symlinks is None else {"symlinks": symlinks}), **({"since": since} if since else {}),
+        body = {**_path_fields(path), "all": all, **({} if to is None else {"to": _peer_list(to)}),
+                **({} if symlinks in (None, "safe") else {"symlinks": symlinks}), **({"since": since} if since else {}),
                 **_exclude_fields(path, exclude, exclude_from)}
-        request = Request("POST", "/v1/files", body=body)
-        with contextlib.closing(await self._http.stream(request)) as connection:
+        try:
+            result = await self._share_path(body, progress)
+        except errors.Invalid as error:
+            if "unknown field" not in str(error):
+                raise
+            result = await self._share_on_old_node(path, body, progress)
+        file = decode(File, result)
+        for pattern in file.unmatched or []:
+            warnings.warn(f"the pattern {pattern!r} in `exclude` matched nothing in {os.fspath(path)!r}", stacklevel=2)
+        if file.omitted:
+            warnings.warn(f"{os.fspath(path)!r}: {file.warning}. Pass `all=True`, or name the paths in `exclude`", stacklevel=2)
+        if file.unreadable:
+            warnings.warn(f"the share of {os.fspath(path)!r} lacks {file.unreadable} of its paths, which could not be read", stacklevel=2)
+        return file
+
+    async def _share_path(self, body: dict[str, Any], progress: Callable[[ShareProgress], object] | None) -> dict[str, Any]:
+        with contextlib.closing(await self._http.stream(Request("POST", "/v1/files", body=body))) as connection:
             while "result" not in (line := await connection.read_object(None)):
                 if progress:
                     progress(decode(ShareProgress, line["progress"]))
-        for pattern in line["result"].get("unmatched", []):
-            warnings.warn(f"the pattern {pattern!r} in `exclude` matched nothing in {os.fspath(path)!r}", stacklevel=2)
-        return decode(File, line["result"])
+        return dict(line["result"])
+
+    async def _share_on_old_node(self, path: Path, body: dict[str, Any],
+                                 progress: Callable[[ShareProgress], object] | None) -> dict[str, Any]:
+        """Sends the sensitive names as exclusions. Such a node reports only the patterns that have not matched."""
+        added, given = _sensitive_patterns(path, body), body.get("exclude", [])
+        known = {name: value for name, value in body.items() if name not in ("all", "exclude_base")}
+        result = await self._share_path({"symlinks": "keep", **known, **({"exclude": added + given} if added else {})}, progress)
+        unmatched = result.get("unmatched", [])
+        omitted = [pattern for pattern in added if pattern in _SENSITIVE and pattern not in (*unmatched, *given)]
+        if omitted and "since" in body:
+            raise errors.Denied(f"the running node cannot tell whether the old version had {', '.join(omitted)}. "
+                                 "Restart the node, or pass `all` or `exclude`", "REFUSED")
+        result["unmatched"] = [pattern for pattern in given if pattern in unmatched] or None
+        if omitted:
+            result.update(omitted=len(omitted), skipped=result["skipped"] + len(omitted),
+                          warning=f"omitted the paths that may hold credentials: {', '.join(omitted)}")
+        return result
 
     async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None,
                      since: str | None = None) -> File:

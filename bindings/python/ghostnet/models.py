@@ -253,6 +253,8 @@ class File:
     unmatched: list[str] | None = None
     renamed: list[dict[str, str]] | None = None
     renamed_total: int = 0
+    omitted: int = 0
+    unreadable: int = 0
 
 
 @dataclass(frozen=True)
