@@ -426,7 +426,7 @@ GN_EXPORT bool gn_peer_change_has_conflict(const struct gn_peer_entry *change);
 
 /* Shares the file or folder at `path` without copying it, and returns a download link in `*link`, which the caller
  * frees. The link works whenever a node is running with this data folder. Returns GN_E_NOT_FOUND or GN_E_PERMISSION
- * if `path` cannot be read. Anyone who has the link can fetch the content. */
+ * if `path` cannot be read. Anyone who has the link can fetch the content, which includes a folder's hidden entries. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
                                                   const char *path);
 /* Stops sharing the content that `link` names. `link` may also be a content id. Files outside the data folder are not
