@@ -4,12 +4,15 @@ Disks are mounted in a mount namespace of this test's own: whatever ends it, non
 import filecmp
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
 
 from libdays import preloaded
+from libsend import Machine
 from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
+from releases import expect, make
 
 MIB = 1 << 20
 
@@ -316,7 +319,7 @@ def names_of_any_bytes_arrive_as_they_were():
                 f.write(name)
         os.symlink(b"/nowhere", source + b"/link\xe9")
         link, said = link_of(giver, source)
-        check("link%E9: symbolic links are not shared" in said, f"what is left out is not said: {said}")
+        check("link%E9: receivers omit a symbolic link" in said, f"what is left out is not said: {said}")
         done = fetch(taker, link, target + b"/")
         check(done.returncode == 0, f"{done.stderr}")
         check(done.stdout.decode().strip().endswith("/got%20%FF/caf%E9") or b"%FF/caf%E9" in done.stdout, f"it is shown as {done.stdout}")
@@ -393,6 +396,31 @@ def who_may_read_a_file_of_a_folder_is_kept():
             link = next(f["link"] for f in node.json("GET", "/v1/files")["files"] if f["kind"] == "folder")
 
 
+@extended
+def a_disk_without_links_gets_every_file_and_the_commands_fail():
+    def test(swarm, disk, giver, taker):
+        target = pathlib.Path(disk.path)
+        with Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+            tool = make(alice.home / "tool", {"a": "lib/z", "lib/b": "z", "lib/z": b"z"})
+            (alice.home / "large").write_bytes(os.urandom(9 * MIB))
+            link, _ = link_of(giver, tool)
+            make(target / "copy", {"old": b"old"})
+            expect(fetch(taker, link, target / "copy", "--force", "--delete"), 1, "cannot store 2 symbolic links: a, lib/b; deleted 1")
+            expect(fetch(taker, link, target / "part", "--only", "lib"), 1, "cannot store 1 symbolic link: lib/b")
+            check(taker.json("GET", "/v1/files")["files"][0]["state"] == "complete", "the files are not served")
+            for _ in range(2):
+                process, code = alice.host("send", "tool", "large", "--via", giver.address)
+                bob.run("receive", code, "--yes", "-o", target / "in", "--via", giver.address, code=1, text="cannot store 2 symbolic links: a, lib/b")
+                alice.ends(process, 1)
+            files = sorted(str(path.relative_to(target)) for path in target.rglob("*") if not path.is_dir())
+            check(files == ["copy/lib/z", "in/large", "in/tool/lib/z", "part/lib/z"], str(files))
+            check(filecmp.cmp(alice.home / "large", target / "in/large", shallow=False), "the other item differs")
+
+    if not shutil.which("mount.exfat-fuse", path="/sbin:/usr/sbin:/bin"):
+        return "SKIPPED: needs exfat-fuse"
+    return with_disk(test, kind="exfat", host="60m")
+
+
 def enter_namespace():
     wrap = ["unshare", "--mount", "--propagation", "private"]
     if "GN_DISKS_WRAPPED" in os.environ or subprocess.run([*wrap, "true"], capture_output=True, check=False).returncode:
@@ -406,6 +434,6 @@ if __name__ == "__main__":
     main(a_file_that_a_disk_has_lost_is_not_announced_as_verified, small_files_that_a_disk_has_lost_come_again, a_download_waits_for_its_disk,
          a_download_that_crashed_before_its_first_byte_waits_for_its_disk,
          a_file_system_without_links_and_modes_will_do, a_name_that_a_disk_cannot_have_is_named,
-         a_disk_that_numbers_its_files_anew_is_served_again,
+         a_disk_that_numbers_its_files_anew_is_served_again, a_disk_without_links_gets_every_file_and_the_commands_fail,
          a_disk_that_does_not_tell_its_free_room_will_do, names_of_any_bytes_arrive_as_they_were, no_link_leads_a_fetch_out_of_its_folder,
          modes_and_holes_are_kept, who_may_read_a_file_of_a_folder_is_kept)

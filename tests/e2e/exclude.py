@@ -70,6 +70,55 @@ def a_named_relative_path_is_matched_with_its_folders():
         check([json.loads(line)["name"] for line in shown.splitlines()] == ["index.html", "tmp"], shown)
 
 
+def a_pattern_matches_under_the_typed_path():
+    with nodes(1) as (top, node):
+        project = make(top / "project", {"config/master.key": b"secret", "config/routes": b"1", "log/a.log": b"secret", "log/.keep": b"1",
+                                         "log/own.log": b"1", "config/config/routes": b"1"})
+        (top / "rules").write_text("!*.key\n/config/master.key\n/log/*\n!/log/.keep\n!/own.log\n")
+        for mode in MODES:
+            links = expect(node.cli("share", "config", "./log/", "log/.", "--exclude-from", top / "rules", *mode, cwd=project)).split()
+            found = [paths_of(node, link) for link in links]
+            check(found == [{"routes", "config/routes"}, {".keep", "own.log"}, {".keep", "own.log", "a.log"}], str(found))
+        first = expect(node.cli("share", make(top / "v1", {"key-1": noise(KIB), "app-1": noise(KIB, 1)})))
+        for number, mode in enumerate(MODES):
+            make(top / "dist", {"key-2": noise(KIB) + bytes([number]), "app-2": noise(KIB, 1) + b"!"})
+            file = json.loads(expect(node.cli("share", "dist", "--since", first, "--exclude", "/dist/key-1", "--json", *mode, cwd=top)))
+            check(file["renamed"] == [{"from": "app-1", "to": "app-2"}], str(file))
+
+
+def a_path_inside_another_path_is_refused_beside_a_pattern():
+    with nodes(1) as (top, node):
+        site = make(top / "site", {"a.key": b"secret", "b.key": b"secret", "c.key": "/etc/hostname", "sub/page": b"page", "sub2/page": b"other"})
+        for command in "share", "send":
+            for inner in "b.key", "c.key", "sub/", site / "sub/page":
+                expect(node.cli(command, ".", "--exclude", "a.key", inner, cwd=site), 2, "put the pattern in quotes")
+        check(not node.json("GET", "/v1/files")["files"], "a refused share is listed")
+        expect(node.cli("share", "sub", "sub2", "b.key", "--exclude", "a.key", cwd=site))
+        expect(node.cli("share", ".", "b.key", cwd=site))
+
+
+def a_line_of_rsync_or_an_absolute_path_is_honoured_or_refused():
+    with nodes(1) as (top, node):
+        kept = {"page": b"page", "sub/own": b"1", "- dash": b"1"}
+        site = make(top / "site", kept | {"tls/a.pem": b"secret", "sub/conf/key": b"secret", "own": b"secret", "named": b"secret", "cache/x": b"secret"})
+        first = top.parts[1]
+        for mode in MODES:
+            for text in ("- *.pem\n- conf/key\n- /own\n- /site/named\n- cache/\n",
+                         f"{site}/tls/*.pem\n{site}/sub/conf/key\n{top}/*/own\n{site}/named\n{site}/cache/\n/{first}/*\n**/{first}/**\n"):
+                (top / "rules").write_text(text)
+                for path in site, ".":
+                    link = expect(node.cli("share", path, "--exclude-from", top / "rules", *mode, cwd=site))
+                    check(paths_of(node, link) == {*kept, "tls", "sub/conf"}, f"{text}: {paths_of(node, link)}")
+            expect(node.cli("share", "own", "--exclude", site / "own", *mode, cwd=site), 6, "exclude every PATH")
+            check("- dash" not in paths_of(node, expect(node.cli("share", site, "--exclude", "\\- dash", *mode))), "the escape was ignored")
+            check(json.loads(expect(node.cli("share", site, "--exclude", "- none", "--json", *mode)))["unmatched"] == ["- none"], "wrong pattern")
+            before = len(node.json("GET", "/v1/files")["files"])
+            for text, why in ("a\n+ *.html\n- *\n", "line 2 "), ("- a/***", "rsync"), (f"/{first}/**/*.pem", "may or may not be an absolute path"):
+                (top / "rules").write_text(text)
+                expect(node.cli("share", site, "--exclude-from", top / "rules", *mode), 2, why)
+            check(len(node.json("GET", "/v1/files")["files"]) == before, "a refused share is listed")
+
+
 def a_followed_link_does_not_lead_to_an_excluded_entry():
     with nodes(1) as (top, node):
         make(top / "outside", {".git/config": b"secret", "settings": b"secret", "fine": b"fine"})
@@ -104,11 +153,11 @@ def send_omits_the_matching_entries_with_a_code_and_with_a_browser():
         make(alice.home / "site", SITE)
         make(alice.home / "tmp/tmp", {"own": b"own"})
         (alice.home / "named.log").write_bytes(b"secret")
-        words = "site", "named.log", "tmp/tmp/.", *options_in(pathlib.Path(swarm.dir)), "--exclude", "site/a.log"
+        words = "site", "named.log", "tmp/tmp/.", *options_in(pathlib.Path(swarm.dir)), "--exclude", "site/b.log"
         expected = {f"site/{name}": data for name, data in KEPT.items()} | {"tmp/own": b"own"}
         process, code = alice.host("send", *words, "--via", hub.address)
         bob.run("receive", code, "--yes", "-o", "in", "--via", hub.address)
-        alice.ends(process, 0, "--exclude 'site/a.log' matched nothing")
+        alice.ends(process, 0, "--exclude 'site/b.log' matched nothing")
         check(read_tree(bob.home / "in") == expected, str(read_tree(bob.home / "in")))
         process, url = alice.host("send", "--web", *words, *LOOPBACK)
         visitor = Visitor(url).enter()
@@ -117,10 +166,12 @@ def send_omits_the_matching_entries_with_a_code_and_with_a_browser():
         with zipfile.ZipFile(io.BytesIO(max(archives, key=len))) as archive:
             received = {name: archive.read(name) for name in archive.namelist() if not name.endswith("/")}
         check(received == expected, str(received))
-        interrupt(alice, process, 0, "--exclude 'site/a.log' matched nothing")
+        interrupt(alice, process, 0, "--exclude 'site/b.log' matched nothing")
 
 
 if __name__ == "__main__":
     main(share_omits_the_matching_entries_and_warns_about_a_pattern_without_a_match, a_faulty_pattern_or_an_excluded_path_shares_nothing,
-         a_named_relative_path_is_matched_with_its_folders, a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
+         a_named_relative_path_is_matched_with_its_folders, a_pattern_matches_under_the_typed_path,
+         a_path_inside_another_path_is_refused_beside_a_pattern, a_line_of_rsync_or_an_absolute_path_is_honoured_or_refused,
+         a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
          send_omits_the_matching_entries_with_a_code_and_with_a_browser)

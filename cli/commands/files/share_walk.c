@@ -139,13 +139,25 @@ static enum gn_err add_exact_pattern(void *data, const char *path, bool is_dir)
     return gn_buffer_append(&p->text, gn_alloc_default(), line, len) ? GN_OK : GN_E_NO_MEMORY;
 }
 
+static bool has_links(const struct gn_walk *w)
+{
+    for (size_t i = 0; i < w->len; i++) {
+        if (w->files[i].target)
+            return true;
+    }
+    return false;
+}
+
 int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, const char *path,
                              enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude)
 {
     static const char *const newer_fields[] = {"all", "exclude", "exclude_text", "exclude_base"};
     struct old_patterns patterns = {.given_len = exclude->text.len};
-    struct gn_walk w = {
-        .symlinks = symlinks, .exclude = exclude->set, .on_omitted = add_exact_pattern, .data = &patterns};
+    struct gn_walk w = {.symlinks = symlinks,
+                        .checks_access = true,
+                        .exclude = exclude->set,
+                        .on_omitted = add_exact_pattern,
+                        .data = &patterns};
     int code = gn_buffer_append(&patterns.text, gn_alloc_default(), exclude->text.data, exclude->text.len)
                    ? gn_cli_share_walk(cli, &w, path)
                    : gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
@@ -154,11 +166,12 @@ int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, co
     if (!code && patterns.text.len > 0 &&
         json_object_set_new(body, "exclude_text", json_stringn((const char *)patterns.text.data, patterns.text.len)))
         code = gn_cli_fail(GN_EXIT_FAILED, "invalid pattern: expected UTF-8 text");
-    if (symlinks == GN_API_SYMLINKS_SAFE)
+    if (symlinks == GN_API_SYMLINKS_SAFE && has_links(&w))
         (void)json_object_set_new(body, "symlinks", json_string("keep"));
     if (!code)
         code = gn_cli_transfer_post(cli, "/v1/files", json_incref(body), file);
-    w.skipped = (size_t)gn_cli_number(*file, "skipped"); /* Only the node has opened the files. */
+    w.skipped =
+        (size_t)gn_cli_number(*file, "skipped"); /* The node has skipped the same entries, and has named them. */
     if (!code)
         gn_cli_share_walk_describe(*file, &w);
     gn_os_walk_free(&w);

@@ -366,6 +366,8 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
         why = follow_link(w, &st, full);
     else
         why = why_left_out(w, &st, full, name);
+    if (!why && w->checks_access && S_ISREG(st.st_mode) && access(full, R_OK) != 0 && errno == EACCES)
+        why = why_denied;
     const bool is_dir = S_ISDIR(st.st_mode);
     bool is_omitted =
         gn_files_exclude_has(w->exclude, relative, is_dir) ||

@@ -42,6 +42,7 @@ struct gn_walk {
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
     struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
     struct gn_files_exclude *exclude; /* The entries that the user omits, or NULL. They do not count as skipped. */
+    bool checks_access;               /* An unreadable file is skipped now, because the caller cannot skip it later. */
     bool omits_sensitive;             /* The sensitive entries that `older` lacks are omitted. */
     const struct gn_manifest *older;  /* The version that the folder replaces, or NULL. */
     bool is_older_unknown; /* Such a version exists but is not available, so a sensitive entry fails the walk. */

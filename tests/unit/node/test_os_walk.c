@@ -64,9 +64,10 @@ static void what_is_left_out_is_counted_and_named(void **state)
     assert_int_equal(gn_os_walk(&w, top, &stop), GN_OK);
     assert_int_equal(w.len, 13);
     assert_int_equal(w.skipped, 14);
+    assert_int_equal(w.unreadable, 1);
     size_t links = 0, names = 0;
     for (size_t i = 0; i < w.skipped; i++) {
-        links += strstr(w.left_out[i], "%01: symbolic links are not shared") != NULL;
+        links += strstr(w.left_out[i], "%01: receivers omit a symbolic link") != NULL;
         names += strstr(w.left_out[i], "too long") != NULL;
     }
     assert_true(links == 13 && names == 1);
