@@ -23,6 +23,7 @@ struct listing {
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_web_names names;
     size_t renamed;
+    uint64_t unreadable;
 };
 
 static int fail_path(const char *path, enum gn_err err, const char *reason)
@@ -150,6 +151,7 @@ static int walk_path(struct listing *l, const char *path)
     char shown[GN_WALK_MESSAGE_MAX];
     struct gn_walk walk = {.alloc = gn_alloc_default(),
                            .symlinks = GN_API_SYMLINKS_SKIP, /* A browser cannot save a link. */
+                           .checks_access = true,
                            .never = l->data_dir[0] ? l->data_dir : NULL,
                            .guard = l->guard,
                            .exclude = l->exclude};
@@ -162,6 +164,7 @@ static int walk_path(struct listing *l, const char *path)
     }
     if (!err && walk.skipped > GN_WALK_SKIPS_LISTED)
         gn_cli_say(l->cli, "skipped: %zu more", walk.skipped - GN_WALK_SKIPS_LISTED);
+    l->unreadable += walk.unreadable;
     const bool is_data_folder = err == GN_E_PERMISSION && !walk.root[0] && access(path, F_OK) == 0;
     int code = GN_EXIT_DONE;
     if (!err)
@@ -174,7 +177,8 @@ static int walk_path(struct listing *l, const char *path)
     return code;
 }
 
-int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli, struct gn_files_exclude *exclude)
+int gn_web_listing_load(struct gn_web_outbox *o, uint64_t *unreadable, struct gn_cli *cli,
+                        struct gn_files_exclude *exclude)
 {
     struct listing l = {.outbox = o, .cli = cli, .exclude = exclude};
     o->items = calloc((size_t)cli->args_len + 1U, sizeof *o->items);
@@ -186,6 +190,7 @@ int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli, struct gn_f
     int code = o->items[0].name ? create_guard(&l) : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     for (int i = 0; !code && i < cli->args_len; i++)
         code = walk_path(&l, cli->args[i]);
+    *unreadable = l.unreadable;
     o->items[0].is_folder = o->items_len > 2U;
     gn_web_names_fini(&l.names);
     gn_blob_guard_free(l.guard);

@@ -7,7 +7,8 @@
 #include "node/web/outbox.h"
 
 /* Lists the paths without the excluded entries and the secret files of the user's node. Returns an exit code, and has
- * printed any error. */
-int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli, struct gn_files_exclude *exclude);
+ * printed any error. Sets *unreadable to the number of entries that are skipped because they cannot be read. */
+int gn_web_listing_load(struct gn_web_outbox *o, uint64_t *unreadable, struct gn_cli *cli,
+                        struct gn_files_exclude *exclude);
 
 #endif

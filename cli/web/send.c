@@ -235,9 +235,10 @@ int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
                                             .on_failed = on_entry_failed,
                                             .data = &s};
     gn_web_download_init(&s.downloads, gn_cli_value(cli, "via") != NULL);
+    uint64_t unreadable = 0;
     int code = gn_web_options_check(cli);
     code = code ? code : check_paths(cli);
-    code = code ? code : gn_web_listing_load(&s.outbox, cli, exclude->set);
+    code = code ? code : gn_web_listing_load(&s.outbox, &unreadable, cli, exclude->set);
     if (!code)
         gn_cli_exclude_warn(exclude);
     code = code ? code : gn_web_site_run(&s.site);
@@ -246,5 +247,5 @@ int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
     if (s.site.has_ended)
         print_sending_result(&s, code);
     gn_web_outbox_fini(&s.outbox);
-    return code;
+    return code ? code : gn_cli_fail_if_unreadable(unreadable);
 }

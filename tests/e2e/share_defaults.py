@@ -8,6 +8,7 @@ import subprocess
 from exclude import MODES, paths_of
 from libsend import Machine
 from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run
+from libweb import LOOPBACK, Visitor, interrupt
 from releases import differences, expect, make, nodes
 from updates import outcome
 
@@ -170,6 +171,16 @@ def an_unreadable_path_fails_the_sender_but_not_the_receiver():
         check((bob.home / "in/thesis/text").read_bytes() == b"text", "the readable file is missing")
 
 
+def a_link_for_browsers_names_the_omitted_links_and_fails_after_an_unreadable_path():
+    with Swarm() as swarm, Machine(swarm, "alice", prefix=UNPRIVILEGED) as alice:
+        site = make(alice.home / "site", {"page": b"page", "alias": "page", "closed": b"closed"})
+        for mode, result in (0o644, (0, "skipped: alias: symbolic links are omitted")), (0, (1, "1 path could not be read")):
+            chmod(site, {"closed": mode})
+            process, url = alice.host("send", "--web", "site", *LOOPBACK)
+            check(b"page" in Visitor(url).enter().ask("GET", "zip/1").body, "the archive lacks the readable file")
+            interrupt(alice, process, *result)
+
+
 def protection_reaches_new_copies_and_their_mirrors():
     with nodes(2) as (top, node, mirror):
         pages = {f"page{number}": 0o644 for number in range(4)}
@@ -279,6 +290,7 @@ if __name__ == "__main__":
          a_release_keeps_the_credentials_that_its_old_version_had, an_exact_copy_keeps_the_credentials_of_its_server,
          safe_links_arrive_and_the_others_stay_out_of_the_list, send_copies_links_credentials_and_protection_and_can_be_repeated,
          an_unreadable_path_fails_the_share_after_its_link, an_unreadable_path_fails_the_sender_but_not_the_receiver,
+         a_link_for_browsers_names_the_omitted_links_and_fails_after_an_unreadable_path,
          protection_reaches_new_copies_and_their_mirrors, a_site_that_was_built_with_umask_027_stays_readable,
          many_scattered_marks_leave_the_pages_readable, a_check_finds_and_repairs_the_missing_files_of_kept_copies,
          a_repair_writes_neither_into_a_mount_point_nor_over_a_newer_version, commands_accept_a_link_and_a_standalone_fetch_mentions_the_network)
