@@ -57,15 +57,22 @@ int gn_target_open(struct gn_target *t, bool *is_related)
 
 /* ---- checking ---- */
 
+/* Links are counted separately, because a link to a directory can stand for any number of the offer's files. */
+struct entry_counts {
+    size_t files, links;
+};
+
 /* Subtracts the finished files and symbolic links under the folder `name` from `*allowed`. Returns false if there are
  * more of them, or if the folder has an unreadable entry or a special file. */
-static bool has_at_most(size_t *allowed, int parent, const char *name)
+static bool has_at_most(struct entry_counts *allowed, int parent, const char *name)
 {
     struct stat st;
     if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return false;
-    if (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode))
-        return gn_path_is_part(name) || (*allowed)-- > 0;
+    if (S_ISREG(st.st_mode))
+        return gn_path_is_part(name) || allowed->files-- > 0;
+    if (S_ISLNK(st.st_mode))
+        return allowed->links-- > 0;
     const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
     bool fits = dir != NULL;
@@ -109,15 +116,18 @@ int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bo
     gn_contents_path(conflict, t->path, "");
     if (t->link->folder ? !S_ISDIR(st.st_mode) : !S_ISREG(st.st_mode))
         return GN_EXIT_DONE;
-    t->is_resumed = t->journal && (is_related || has_at_most(&(size_t){0}, AT_FDCWD, t->path));
-    size_t missing = 0, files = 0;
+    t->is_resumed = t->journal && (is_related || has_at_most(&(struct entry_counts){0}, AT_FDCWD, t->path));
+    size_t missing = 0;
+    struct entry_counts present = {0};
     int code = gn_contents_load(&t->listing, t->temp, t->link);
     for (size_t i = 0; !code && i < t->listing.len; i++) {
-        gn_contents_path(conflict, t->path, t->listing.entries[i].path);
+        const struct gn_contents_entry *e = &t->listing.entries[i];
+        gn_contents_path(conflict, t->path, e->path);
         const bool is_missing = lstat(conflict, &st) != 0 && errno == ENOENT;
-        const bool accepted = is_missing || is_acceptable(t, &t->listing.entries[i], conflict);
+        const bool accepted = is_missing || is_acceptable(t, e, conflict);
         missing += is_missing;
-        files += !is_missing && !t->listing.entries[i].is_folder;
+        present.files += !is_missing && !e->is_folder && !e->is_link;
+        present.links += !is_missing && e->is_link;
         code = gn_temp_node_yield(t->temp);
         if (!accepted && !t->is_resumed)
             gn_contents_path(conflict, t->path, "");
@@ -126,7 +136,7 @@ int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bo
     }
     conflict[0] = '\0';
     t->is_complete = !t->is_resumed && missing == 0;
-    if (!t->is_resumed && missing > 0 && !has_at_most(&files, AT_FDCWD, t->path))
+    if (!t->is_resumed && missing > 0 && !has_at_most(&present, AT_FDCWD, t->path))
         gn_contents_path(conflict, t->path, "");
     return code;
 }
