@@ -18,7 +18,7 @@ def files(top):
 
 
 def share(node, top, names):
-    return node.json("POST", "/v1/files", {"path": str(write_all(top, names))})["link"]
+    return node.json("POST", "/v1/files", {"path": str(write_all(top, names)), "all": True})["link"]
 
 
 def relabel(link, name):

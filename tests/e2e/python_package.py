@@ -173,7 +173,9 @@ async def use_two_nodes(folder, one, two):
     (album / ".env").write_text("secret")
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
-        shares = [await one.share(album), await one.share(album, all=True), await one.share(os.path.relpath(album), exclude=f"/{album.name}/.env")]
+        shares = [await one.share(album), await one.share(album, all=True)]
+        with contextlib.chdir(album.parent):
+            shares.append(await one.share(album.name, exclude=f"/{album.name}/.env"))
     check([(each.size, each.omitted) for each in shares] == [(26, 1), (32, 0), (26, 0)], f"the credentials: {shares}")
     check([".env" in str(each.message) for each in caught] == [True], "the warning about the credentials")
     await one.unshare(shares[1].link)

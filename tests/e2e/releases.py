@@ -165,12 +165,12 @@ def share_counts_skipped_links_and_follows_none_to_a_secret():
         check(len({expect(node.cli("share", plain, "--symlinks", mode)) for mode in ("skip", "keep", "follow")}) == 1, "the links differ")
         links = make(top / "links", {"dir": "../plain", "file": "../plain/f", "broken": "none", "self": ".", "node": node.dir,
                                      "key": node.dir + "/identity.key", "store": node.dir + "/store"})
-        check(json.loads(expect(node.cli("share", links, "--json", "-q"), text="--symlinks"))["skipped"] == 7, "wrong count")
+        check(json.loads(expect(node.cli("share", links, "--json", "-q", "--symlinks", "skip"), text="--symlinks"))["skipped"] == 7, "wrong count")
         for options in [], ["--copy"]:
             shared = json.loads(expect(node.cli("share", links, "--json", "--symlinks", "follow", *options)))
             paths = [entry["path"] for entry in node.json("GET", f"/v1/files/{shared['root']}/entries")["entries"]]
             check(paths == ["dir/f", "file"] and shared["skipped"] == 5, f"{paths} {shared}")
-        expect(node.cli("share", links, "--symlinks", "yes"), 2, "expected keep, follow or skip")
+        expect(node.cli("share", links, "--symlinks", "yes"), 2, "expected safe, keep, follow or skip")
         token = pathlib.Path(node.dir, "api.token").read_text().strip()
         for target, body in ("/v1/files", {"path": str(links), "symlinks": "follow"}), ("/v1/transfers", {"link": shared["link"], "delete": True}):
             check("only on the Unix socket" in post(node, token, target, body)["detail"], f"TCP accepts {body}")

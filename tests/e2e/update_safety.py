@@ -239,9 +239,8 @@ def an_update_keeps_the_access_to_a_file_and_reports_private_ones() -> None:
 def share_reports_the_entries_that_arrive_differently() -> None:
     with nodes(1) as (top, node):
         source = make(top / "source", {"keys/deep/key": b"k", "python3": "/usr/bin/python3", "python": "python3", "safe": "keys"})
-        (source / "keys").chmod(0o700)
         for options in [], ["--copy"]:
-            shared = json.loads(expect(node.cli("share", source, "--json", "--symlinks", "keep", *options), text="private directory keys "))
+            shared = json.loads(expect(node.cli("share", source, "--json", "--symlinks", "keep", *options), text="skipped: python: receivers omit"))
             check(shared["skipped"] == 2 and len(node.json("GET", f"/v1/files/{shared['root']}/entries")["entries"]) == 4, shared)
 
 

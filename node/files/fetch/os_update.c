@@ -23,7 +23,7 @@
 #define FETCHED_LINK_TIME 946684800
 #define PATH_SHOWN 140U
 #define STAGE_NAME_MAX 48U
-#define REPORT_NAMES_END 440U
+#define REPORT_NAMES_END 200U
 
 enum update_pass {
     PASS_CHECK,   /* Finds the conflicts that show without reading a file. */

@@ -16,8 +16,6 @@
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
 
-#define GN_UPDATE_MESSAGE_MAX 640U
-
 /* The caller sets the fields before `message`, whose pointers are borrowed, and leaves the other fields zero. */
 struct gn_update {
     const struct gn_alloc *alloc;
@@ -34,12 +32,12 @@ struct gn_update {
     bool shows_file;   /* The link also has a name, so no hidden entry is written into any existing directory. */
     bool trusts_files; /* The caller decides whether an existing file is a conflict. */
     atomic_bool stop;  /* Any thread may set this field to end a step with GN_E_CANCELLED. */
-    char message[GN_UPDATE_MESSAGE_MAX]; /* Explains an error. After a success, reports deletions and differences from
+    char message[320]; /* Explains an error. After a success, reports deletions and differences from
                                             the folder. */
-    bool had_files;                      /* A listed file existed before the download. */
-    bool may_differ;                     /* Existing files were not compared, so the download may still be refused. */
-    bool falls_short; /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
-    char **obstacles; /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
+    bool had_files;    /* A listed file existed before the download. */
+    bool may_differ;   /* Existing files were not compared, so the download may still be refused. */
+    bool falls_short;  /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
+    char **obstacles;  /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
     size_t obstacles_len, obstacles_cap;
     uint8_t *bitmap; /* The valid bitmap of the private files, or NULL. */
     size_t bitmap_len;

@@ -10,7 +10,7 @@
 #include "node/files/fetch/channel.h"
 #include "node/files/ops.h"
 
-#define GN_FILES_DETAIL 640U /* Size of the buffer for a transfer's status message. */
+#define GN_FILES_DETAIL 320U /* Size of the buffer for a transfer's status message. */
 #define GN_FILES_PROVIDERS_PATIENCE GN_SECONDS(30)
 
 struct gn_files_providers;

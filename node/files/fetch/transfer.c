@@ -431,7 +431,7 @@ static void complete_partial(struct gn_files_transfer *t)
     if (t->list)
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
     else
-        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.560s",
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.190s",
                        gn_files_folder_job_selection(t->job)->count, gn_files_folder_job_manifest(t->job)->entries,
                        summary[0] ? "; " : "", summary);
     if (!err && gn_files_folder_job_shortfall(t->job))
