@@ -1,5 +1,6 @@
 """Tests the Python package in bindings/python against real nodes, and compares it with /openapi.json."""
 import asyncio
+import contextlib
 import dataclasses
 import gc
 import importlib.metadata
@@ -175,7 +176,7 @@ async def use_two_nodes(folder, one, two):
         warnings.simplefilter("always")
         shares = [await one.share(album), await one.share(album, all=True)]
         with contextlib.chdir(album.parent):
-            shares.append(await one.share(album.name, exclude=f"/{album.name}/.env"))
+            shares.append(await one.share(album.name, exclude="/*.album/.env"))
     check([(each.size, each.omitted) for each in shares] == [(26, 1), (32, 0), (26, 0)], f"the credentials: {shares}")
     check([".env" in str(each.message) for each in caught] == [True], "the warning about the credentials")
     await one.unshare(shares[1].link)

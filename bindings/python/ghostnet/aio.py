@@ -818,9 +818,9 @@ class Client:
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
-        body = {**_path_fields(path), "all": all, **({} if to is None else {"to": _peer_list(to)}),
-                **({} if symlinks in (None, "safe") else {"symlinks": symlinks}), **({"since": since} if since else {}),
-                **_exclude_fields(path, exclude, exclude_from)}
+        body: dict[str, Any] = {**_path_fields(path), "all": all, **({} if to is None else {"to": _peer_list(to)}),
+                                **({} if symlinks in (None, "safe") else {"symlinks": symlinks}), **({"since": since} if since else {}),
+                                **_exclude_fields(path, exclude, exclude_from)}
         try:
             result = await self._share_path(body, progress)
         except errors.Invalid as error:
