@@ -225,6 +225,21 @@ async function aNewVersionIsSharedWithAPatch() {
     assert.ok(Date.now() < end, "the link has no patch");
 }
 
+async function aFolderIsSharedWithoutItsCredentials() {
+  await writeFile(`${desk.root}/Documents/.env`, "secret");
+  for (const [choice, message] of [["", "may hold credentials: .env"], ["all", "Shared Documents. Copy its link from the list."]]) {
+    await desk.open("Files");
+    await desk.click("Share from the node's disk");
+    await desk.page.getByLabel("Select Documents").check();
+    await desk.page.getByLabel("Credentials in a folder").selectOption(choice);
+    await desk.click("Share Documents");
+    await desk.page.getByText(message, { exact: choice === "all" }).waitFor();
+  }
+  const links = desk.run("files", "--json").split("\n").filter((line) => line.includes('"name":"Documents"')).map((line) => JSON.parse(line).link);
+  assert.deepEqual(links.map((link) => desk.run("ls", link).includes(".env")).sort(), [false, true]);
+  await rm(`${desk.root}/Documents/.env`);
+}
+
 async function filesAreSentWithACode() {
   await Promise.all([desk.open("Send"), laptop.open("Send")]);
   await desk.click("Choose files");
@@ -305,7 +320,8 @@ async function aDeviceIsRemoved() {
 
 let failed = false;
 for (const test of [aNewUserIsToldHowToAllowADirectory, aDeviceIsPaired, aFolderIsOfferedAndAccepted, aDirectoryAndAVersionAreRestored, aConflictIsResolved,
-  onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, aNewVersionIsSharedWithAPatch, filesAreSentWithACode, aSendIsCancelled,
+  onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, aNewVersionIsSharedWithAPatch, aFolderIsSharedWithoutItsCredentials,
+  filesAreSentWithACode, aSendIsCancelled,
   aFolderIsJoinedWithATicket, theFolderOfALostOwnerIsTakenOver, aDeviceIsRemoved]) {
   try {
     await test();
