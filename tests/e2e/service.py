@@ -14,7 +14,8 @@ from update_safety import KEYS, make_sites, private_files
 
 SERVICE, MEMBER = 47481, 47482
 BYTES = {"Content-Type": "application/octet-stream"}
-FILES = {b"big": (300000, 0o644), b"deep/run": (10, 0o755), b"deep/secret": (20, 0o600), b"empty": (0, 0o644),
+FILES = {b"settings": (77, 0o640),
+         b"big": (300000, 0o644), b"deep/run": (10, 0o755), b"deep/secret": (20, 0o600), b"empty": (0, 0o644),
          b"caf\xe9\n": (5, 0o644), b"twin/a": (70000, 0o644), b"twin/b": (70000, 0o644)}
 
 
@@ -91,7 +92,7 @@ def tree(top):
 
 
 def without_peers(link):
-    return link.split("&peer=")[0], [part for part in link.split("&") if part.startswith("private")]
+    return link.split("&peer=")[0], [part for part in link.split("&") if part.startswith(("private", "protected"))]
 
 
 def a_copy_has_the_link_of_a_direct_share_and_outlives_the_original():
