@@ -11,6 +11,7 @@
 #include "base/os_clock.h"
 #include "node/files/catalog/entries.h"
 #include "node/files/state.h"
+#include "node/files/upkeep/plain_patches.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_part.h"
 
@@ -281,6 +282,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
     gn_alarm_init(&f->tick, &f->group, on_files_tick, f);
     gn_alarm_init(&f->settle, &f->group, on_files_ended, f);
     gn_alarm_init(&f->recheck, &f->group, on_recheck_due, f);
+    gn_files_plain_patches_delete(&f->env, f->catalog);
     gn_files_server_start(f->server);
     gn_files_catalog_start(f->catalog);
     gn_files_recheck_start(f->relocator);

@@ -7,7 +7,8 @@
 
 #define MAGIC "GNPT"
 #define MAGIC_LEN 4U
-#define FORMAT 1U
+#define FORMAT 2U
+#define FORMAT_PLAIN 1U
 #define HASH_BYTES 32U
 
 uint32_t gn_patch_groups(uint64_t length)
@@ -33,6 +34,11 @@ enum gn_err gn_patch_header_read(size_t *size, struct gn_slice start, const stru
     if (!gn_id_eq(&named, version))
         return GN_E_AUTH;
     return *size >= GN_PATCH_HEADER && *size <= gn_min(GN_PATCH_INDEX_MAX, length) ? GN_OK : GN_E_MALFORMED;
+}
+
+bool gn_patch_is_plain(struct gn_slice start)
+{
+    return start.len > MAGIC_LEN && memcmp(start.data, MAGIC, MAGIC_LEN) == 0 && start.data[MAGIC_LEN] == FORMAT_PLAIN;
 }
 
 size_t gn_patch_piece_length(const struct gn_patch_record *record, uint32_t group)
@@ -85,8 +91,9 @@ enum gn_err gn_patch_piece_read(struct gn_patch_piece *out, struct gn_slice byte
 {
     struct gn_reader r;
     gn_reader_init(&r, bytes);
-    out->base_offset = gn_reader_u64(&r);
     out->uncles = gn_reader_take(&r, uncles * HASH_BYTES);
+    (void)gn_reader_take(&r, GN_PATCH_NONCE);
+    out->base_offset = gn_reader_u64(&r);
     out->frame = gn_reader_take(&r, gn_reader_left(&r));
     if (r.failed || out->base_offset >= base_length)
         return GN_E_MALFORMED;
@@ -127,14 +134,19 @@ void gn_patch_record_set_piece(uint8_t *record, uint32_t group, size_t length)
     gn_store_u32(record + gn_patch_record_size(group), (uint32_t)length);
 }
 
+size_t gn_patch_piece_nonce_at(size_t uncles)
+{
+    return uncles * HASH_BYTES;
+}
+
 size_t gn_patch_piece_head_size(size_t uncles)
 {
-    return sizeof(uint64_t) + uncles * HASH_BYTES;
+    return gn_patch_piece_nonce_at(uncles) + GN_PATCH_NONCE + sizeof(uint64_t);
 }
 
 void gn_patch_piece_head_write(uint8_t *out, uint64_t base_offset, struct gn_slice uncles)
 {
-    gn_store_u64(out, base_offset);
     if (uncles.len > 0)
-        memcpy(out + sizeof base_offset, uncles.data, uncles.len);
+        memcpy(out, uncles.data, uncles.len);
+    gn_store_u64(out + uncles.len + GN_PATCH_NONCE, base_offset);
 }

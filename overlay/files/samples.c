@@ -1,6 +1,8 @@
 /* overlay/files/samples.c - selects samples with a gear hash, and stores their offsets in a direct-mapped table. */
 #include "overlay/files/samples.h"
 
+#include "overlay/files/gear.h"
+
 #define SPACING_MIN 4096U
 #define SLOTS_MAX (UINT32_C(1) << 20U)
 #define SLOTS_PER_SAMPLE 4U
@@ -9,19 +11,12 @@
 
 struct gn_samples {
     const struct gn_alloc *alloc;
-    uint64_t gear[256];
+    uint64_t gear[GN_GEAR_ENTRIES];
     uint64_t threshold; /* A hash below this value is a sample. */
     uint64_t hash, position;
     size_t slots_len;
     uint64_t slots[]; /* Each slot is 0, or has 20 bits of a sample's fingerprint above its offset. */
 };
-
-static uint64_t scramble(uint64_t x)
-{
-    for (unsigned round = 0; round < 3U; round++)
-        x = (x ^ x >> 31U) * UINT64_C(0x9e3779b97f4a7c15);
-    return x ^ x >> 31U;
-}
 
 struct gn_samples *gn_samples_new(const struct gn_alloc *alloc, uint64_t length)
 {
@@ -35,8 +30,7 @@ struct gn_samples *gn_samples_new(const struct gn_alloc *alloc, uint64_t length)
     s->alloc = alloc;
     s->threshold = UINT64_MAX / spacing;
     s->slots_len = slots;
-    for (size_t i = 0; i < 256U; i++)
-        s->gear[i] = scramble(i + 1U);
+    gn_gear_init(s->gear);
     return s;
 }
 
@@ -64,7 +58,7 @@ static bool next_sample(const struct gn_samples *s, uint64_t *hash, size_t *at, 
 void gn_samples_add(struct gn_samples *s, struct gn_slice bytes)
 {
     for (size_t at = 0; next_sample(s, &s->hash, &at, bytes);) {
-        const uint64_t print = scramble(s->hash);
+        const uint64_t print = gn_gear_scramble(s->hash);
         uint64_t *slot = &s->slots[(uint32_t)print % s->slots_len];
         if (*slot == 0)
             *slot = (print & ~OFFSET_MASK) | ((s->position + at) & OFFSET_MASK);
@@ -84,7 +78,7 @@ size_t gn_samples_match(const struct gn_samples *s, struct gn_sample_match *out,
     uint64_t hash = 0;
     size_t len = 0;
     for (size_t at = 0; len < cap && next_sample(s, &hash, &at, bytes);) {
-        const uint64_t print = scramble(hash), slot = s->slots[(uint32_t)print % s->slots_len];
+        const uint64_t print = gn_gear_scramble(hash), slot = s->slots[(uint32_t)print % s->slots_len];
         if (slot != 0 && (slot ^ print) <= OFFSET_MASK && (slot & OFFSET_MASK) != OFFSET_MASK)
             out[len++] = (struct gn_sample_match){.at = at, .start = (int64_t)(slot & OFFSET_MASK) - (int64_t)at};
     }

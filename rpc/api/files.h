@@ -75,7 +75,7 @@ struct gn_api_file {
     bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
     bool exposed;    /* Restricted content is also part of an unrestricted share. */
 };
-/* A patch rebuilds the added file `to` from the removed file `from`. The paths are as in a manifest. */
+/* A patch rebuilds the added file `to` from the old file `from`. The paths are as in a manifest. */
 struct gn_api_renamed {
     struct gn_slice from, to;
 };

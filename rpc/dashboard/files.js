@@ -81,7 +81,6 @@ async function sharePaths(paths, to, { symlinks, all }, since, exclude) {
     const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read.` : "")
       + (shared.warning ? ` ${sentence(shared.warning)}` : "")
       + (shared.unmatched ? ` These patterns matched nothing: ${shared.unmatched.join(", ")}.` : "")
-      + (shared.renamed_total ? ` The patch uses ${count(shared.renamed_total, "removed file")}: ${shared.renamed.slice(0, 3).map((pair) => pair.from).join(", ")}${shared.renamed_total > 3 ? " and others" : ""}.` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
     await loadFiles();
@@ -102,7 +101,7 @@ function shareButton(typed) {
       field("Exclude (one pattern on each line, as in .gitignore)", exclude),
       field("Also share a patch from this older version", since)];
     return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), { symlinks: links.value, all: credentials.value === "all" }, since.value, patterns()),
-      note: "The files stay in place. A large folder takes a while. A patch reveals parts of the older version." });
+      note: "The files stay in place. A large folder takes a while." });
   }) }, "Share from the node's disk");
 }
 

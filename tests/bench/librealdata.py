@@ -103,6 +103,13 @@ RECIPES: dict[str, Callable[[pathlib.Path], None]] = {
     "sqlite-old": database, "sqlite": updated_database,
     "photos-old": photos, "photos": tagged_photos,
     "image": image, "random": random_bytes}
+# These packages are web builds, whose bundlers put a hash into the names of most files.
+WEB_BUILDS = {"vitest": ("vitest", "2.1.4", "2.1.5"), "tsup": ("tsup", "8.3.0", "8.3.5"),
+              "verdaccio": ("@verdaccio/ui-theme", "8.0.0-next-8.3", "8.0.0-next-8.4"), "mermaid": ("mermaid", "11.4.0", "11.4.1"),
+              "storybook": ("@storybook/manager", "7.6.17", "7.6.19"), "playwright": ("playwright-core", "1.48.1", "1.48.2"),
+              "nuxt": ("@nuxt/devtools", "1.6.0", "1.6.1")}
+RECIPES |= {name + suffix: partial(npm_package, f"{package}@{version}", "") for name, (package, old, new) in WEB_BUILDS.items()
+            for suffix, version in (("-old", old), ("", new))}
 
 
 def path_of(name: str) -> pathlib.Path:

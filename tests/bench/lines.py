@@ -20,6 +20,7 @@ from typing import Any, Callable
 from libcliffs import SERIES, climb
 from liblinepeers import SYSTEMS, Fetch, ghostnet
 from liblines import Figures, Lab, Line
+from librealdata import WEB_BUILDS
 from librealrows import download, loopback, synced_folder
 from libtable import rows_of, spread
 
@@ -184,6 +185,9 @@ RENAMED = {"vite": ("vite 5.4.10 to 5.4.11, with hashed names", "rsync-z-fuzzy")
            "versioned": ("TypeScript in app-5.4.4/, and then in app-5.4.5/", "rsync-z")}
 ROWS |= {f"{kind}-{name}": Row(f"{text}, {word} a patch, 50 Mbit/s", partial(download, Line(), [DSL], name, is_update=True, has_patch=kind == "patch"),
                                [peer], False) for kind, word in {"next": "without", "patch": "with"}.items() for name, (text, peer) in RENAMED.items()}
+ROWS |= {f"patch-web-{name}": Row(f"{package} {old} to {new}, with a patch, 50 Mbit/s",
+                                  partial(download, Line(), [DSL], name, is_update=True, has_patch=True), ["rsync-z-fuzzy"], False)
+         for name, (package, old, new) in WEB_BUILDS.items()}
 ROWS |= {f"{kind}-five-{up}": Row(f"five fetchers, {NEXT['postgresql']}, {text} a patch, one uplink of {up} Mbit/s",
                                   partial(download, replace(DSL, up=up), [OFFICE] * 5, "postgresql", is_update=True, has_patch=kind == "patch"),
                                   ["rsync-z"], False) for kind, text in {"next": "without", "patch": "with"}.items() for up in (10, 50)}

@@ -1,6 +1,8 @@
 """`share --since` makes an update small, and a missing, stalled or hostile patch only makes the update ordinary."""
 import base64
 import contextlib
+import ctypes
+import ctypes.util
 import hashlib
 import json
 import os
@@ -9,9 +11,10 @@ import re
 import resource
 import signal
 import struct
+import subprocess
 import time
 
-from libswarm import PATIENCE, SANITIZED, Node, Swarm, check, extended, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, check, extended, main, wait_for
 from releases import differences, expect, make, nodes, post
 from updates import KIB, MIB, changed, noise, outcome, served, speed_up, start, transfer
 
@@ -85,12 +88,28 @@ def with_patch(link, data):
     return re.sub("&patch=[^&]*", "", link) + f"&patch={base32(merkle_root(data))}.{len(data)}"
 
 
-def encode_patch(link, records):
-    """Each record is an entry's index, the content of its base, and its pieces."""
-    index = b"".join(struct.pack(">IIQ", entry, len(pieces), len(base))
-                     + hashlib.blake2b(b"ghostnet/2 file discovery", key=content_id(base), digest_size=32).digest()
+def xchacha(key, nonce, text):
+    out, sodium = ctypes.create_string_buffer(len(text)), ctypes.CDLL(ctypes.util.find_library("sodium"))
+    sodium.crypto_stream_xchacha20_xor(out, text, ctypes.c_ulonglong(len(text)), nonce, key)
+    return out.raw
+
+
+def encrypted(text, base_id):
+    keys = hashlib.blake2b(b"ghostnet/2 patch key", key=base_id).digest()
+    nonce = hashlib.blake2b(text, key=keys[:32], digest_size=24).digest()
+    return nonce + xchacha(keys[32:], nonce, text)
+
+
+def discovery_key(content):
+    return hashlib.blake2b(b"ghostnet/2 file discovery", key=content_id(content), digest_size=32).digest()
+
+
+def encode_patch(link, records, key_of=content_id):
+    """Each record is an entry's index, the content of its base, and the texts of its pieces, which have no uncles."""
+    records = [(entry, base, [encrypted(text, key_of(base)) for text in texts]) for entry, base, texts in records]
+    index = b"".join(struct.pack(">IIQ", entry, len(pieces), len(base)) + discovery_key(base)
                      + b"".join(struct.pack(">I", len(piece)) for piece in pieces) for entry, base, pieces in records)
-    return b"GNPT\1" + id_bytes(link) + struct.pack(">I", 41 + len(index)) + index + b"".join(b"".join(record[2]) for record in records)
+    return b"GNPT\2" + id_bytes(link) + struct.pack(">I", 41 + len(index)) + index + b"".join(b"".join(record[2]) for record in records)
 
 
 def offer(node, top, link, patch):
@@ -280,7 +299,8 @@ def a_hostile_patch_only_causes_an_ordinary_download():
                  (encode_patch(link, [(0, old["a"], [b"\xff" * 8])]), "failed"), (encode_patch(link, [(0, old["a"], [b"x"])]), "failed"),
                  (encode_patch(link, [(0, old["b"], [offset])]), None), (encode_patch(link, [(2**32 - 1, old["a"], [offset])]), None),
                  (encode_patch(link, [(0, old["a"], [offset] * 2)]), None), (encode_patch(link, [(0, old["a"], [offset])] * 2), "unused"),
-                 (wrong[:37] + b"\xff" * 4 + wrong[41:], "unused"), (wrong[:-1], "unused"), (wrong[:5] + bytes(32) + wrong[37:], "unused")]
+                 (wrong[:37] + b"\xff" * 4 + wrong[41:], "unused"), (wrong[:-1], "unused"), (wrong[:5] + bytes(32) + wrong[37:], "unused"),
+                 (wrong[:4] + b"\1" + wrong[5:], "unused"), (encode_patch(link, [(0, old["b"], [offset])], discovery_key), None)]
         for number, (patch, event) in enumerate(cases):
             logged = len(log_of(node))
             sent = update(node, offer(publisher, top, link, patch), top / "v2", top / f"copy{number}", "--reuse", top / "v1")
@@ -422,9 +442,9 @@ def renamed_files_are_patched_in_the_target_and_through_a_linked_reuse():
     with nodes(3) as (top, publisher, node, follower):
         link, current = "", top / "app/current"
         for number in 1, 2, 3:
-            done = publisher.cli("share", source := make(top / "dist", bundled(number)), "--copy", "--since", link)
-            link = expect(done, 0, f"builds lib-1.{number}/core from the removed file lib-1.{number - 1}/core" if link else "")
-            check(done.stderr.count(b"removed file") == (2 if number > 1 else 0), str(done.stderr))
+            file = json.loads(publish(publisher, source := make(top / "dist", bundled(number)), link, "--copy", "--json"))
+            link, core = file["link"], {"from": f"lib-1.{number - 1}/core", "to": f"lib-1.{number}/core"}
+            check(number == 1 or (file["renamed_total"] == 2 and core in file["renamed"]), str(file))
             sent = [update(node, link, source, top / "live", *FORCE), update(follower, link, source, top / f"app/{number}", *FORCE, "--reuse", current)]
             check(number == 1 or max(sent) < 20 * KIB, f"version {number} has cost {sent} bytes")
             update(follower, link, source, top / f"other/{number}")  # The catalog now names this copy.
@@ -434,25 +454,85 @@ def renamed_files_are_patched_in_the_target_and_through_a_linked_reuse():
         check(update(follower, link, source, top / "far", "--reuse", make(top / "unrelated", {"a": b"a"})) > 600 * KIB, "a base was outside --reuse")
 
 
-def private_kept_and_unrelated_files_are_not_bases_of_added_files():
-    old = {name: noise(KIB, name) for name in ("old-1", "new-1", "kept-1", "server.key", "open-1")}
-    new = {name.replace("1", "2").replace("server", "client"): data + b"!" for name, data in old.items()} | {"kept-1": old["kept-1"]}
+def added_files_are_paired_by_content_but_not_with_private_excluded_or_kept_files():
+    old = {name: noise(4 * KIB, name) for name in ("private", "excluded", "kept", "removed", "edited")}
+    new = {f"copy of {name}": data + b"!" for name, data in old.items()} | {"kept": old["kept"], "edited": noise(KIB), "other": noise(4 * KIB)}
     with nodes(1) as (top, node):
-        (make(top / "v1", old) / "old-1").chmod(0o600)
-        (make(top / "v2", new) / "new-2").chmod(0o600)
-        file = json.loads(expect(node.cli("share", top / "v2", "--since", publish(node, top / "v1"), "--json", "--public")))
-        check((file["renamed"], file["renamed_total"]) == ([{"from": "open-1", "to": "open-2"}], 1), str(file))
+        (make(top / "v1", old) / "private").chmod(0o600)
+        file = json.loads(publish(node, make(top / "v2", new), publish(node, top / "v1"), "--json", "--exclude", "/excluded"))
+        check(file["renamed"] == [{"from": name, "to": f"copy of {name}"} for name in ("edited", "removed")], str(file))
+        check(not any(discovery_key(old[name]) in patches_of(node)[0].read_bytes() for name in ("private", "excluded", "kept")), "a file is named")
 
 
-def a_removed_file_has_few_pairs_and_an_unused_one_is_not_named():
-    old = {"page-0": noise(KIB), "key-1": noise(KIB + 77, 1)}
-    new = {f"page-{number}": noise(KIB) + bytes(number) for number in range(1, 9)} | {"key-2": noise(KIB, 2)}
+def a_rebuilt_folder_without_copy_explains_its_missing_patch():
     with nodes(1) as (top, node):
-        file = json.loads(expect(node.cli("share", make(top / "v2", new), "--since", publish(node, make(top / "v1", old)), "--json")))
-        check(file["renamed"] == [{"from": "page-0", "to": f"page-{number}"} for number in range(1, 5)], str(file))
-        named = encode_patch(file["link"], [(0, old["key-1"], [b""])])[49:89]
-        patch = patches_of(node)[0].read_bytes()
-        check(named[:8] not in patch and named[8:] not in patch, "the patch has the length or the key of an unused file")
+        first = publish(node, make(top / "dist", {"a-1": noise(4 * KIB)}))
+        expect(node.cli("share", make(top / "dist", {"a-2": noise(4 * KIB) + b"!"}), "--since", first), 0, "Share each version with --copy")
+
+
+def many_files(number):
+    return {f"package/module{i:04}.py": noise(40, i) for i in range(600)} | {"version": b"%d" % number, "large": edited(noise(200 * KIB), number)}
+
+
+def a_large_manifest_is_patched_if_the_node_has_the_old_one():
+    with nodes(4) as (top, publisher, node, mirror, late):
+        first, second = publish_two(top, publisher, many_files(1), many_files(2))
+        for each in node, late:
+            update(each, first, top / "v1", top / each.id)
+        sent = update(mirror, second, top / "v2", top / "mirror", "--reuse", top / "v1")
+        check(18 * KIB < sent < 60 * KIB, f"a node without the old manifest has needed {sent} bytes")
+        check((sent := update(node, second, top / "v2", top / node.id, *FORCE)) < 10 * KIB, f"the update has cost {sent} bytes")
+        publisher.stop()
+        passed_on, = [file["link"] for file in mirror.json("GET", "/v1/files")["files"]]
+        check((sent := update(late, passed_on, top / "v2", top / late.id, *FORCE)) < 10 * KIB, f"the mirror has sent {sent} bytes")
+        check("files.patch" not in log_of(node) + log_of(mirror) + log_of(late), "a patch has failed")
+
+
+def a_long_patch_is_fetched_in_two_rounds_and_a_wrong_manifest_is_downloaded():
+    old = many_files(1)
+    new = many_files(2) | {"large": old["large"] + noise(3 * MIB, 1)}
+    with nodes(2) as (top, publisher, node):
+        first, second = publish_two(top, publisher, old, new)
+        manifest = pathlib.Path(publisher.dir, "blobs", first[6:58] + ".data").read_bytes()
+        wrong = offer(publisher, top, second, encode_patch(second, [(2**32 - 1, manifest, [bytes(8)])]))
+        update(node, first, top / "v1", top / "old")
+        sent = update(node, second, top / "v2", top / "next", "--reuse", top / "old")
+        check(sent < 3 * MIB + 25 * KIB and "files.patch" not in log_of(node), f"the update has cost {sent} bytes")
+        wait_for("the stored patch", lambda: patches_of(node))
+        forget(node, second)
+        wait_for("the deletion of the version", lambda: not pathlib.Path(node.dir, "blobs", second[6:58] + ".data").exists())
+        update(node, wrong, top / "v2", top / "wrong", "--reuse", top / "old")
+        check("files.patch.failed" in log_of(node), node.tail())
+
+
+def stored_and_partial_patches_of_format_1_are_deleted_at_the_start():
+    def mark_as_plain(path):
+        with path.open("r+b") as file:
+            check(file.read(5) == b"GNPT\2", f"{path} is not a patch")
+            file.seek(4)
+            file.write(b"\1")
+
+    old = {"a": noise(MIB)}
+    with nodes(2) as (top, publisher, node):
+        _, link = publish_two(top, publisher, old, {"a": old["a"] + noise(3 * MIB, 1)})
+        expect(publisher.cli("limits", "up=500kB"))
+        with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "fetch", link, "-o", top / "next", "--reuse", top / "v1", *FORCE],
+                              stderr=subprocess.DEVNULL):
+            wait_for("a part of the patch", lambda: any(t["transferred"] > 300 * KIB for t in node.json("GET", "/v1/transfers")["transfers"]), 30)
+            node.stop()
+        publisher.stop()
+        partial, = pathlib.Path(node.dir, "blobs").glob(".*.ghostnet-part")
+        node.start().wait_ready().stop()
+        check(partial.exists(), "a partial patch of the current format was deleted")
+        for path in partial, *patches_of(publisher):
+            mark_as_plain(path)
+        for each in node, publisher:
+            each.start().wait_ready()
+        wait_for("the deletion of the patches", lambda: not partial.exists() and not patches_of(publisher))
+        expect(publisher.cli("limits", "up=0"))
+        plain = next(file["link"] for file in publisher.json("GET", "/v1/files")["files"] if file["name"] == "v2")
+        check("patch=" not in plain, plain)
+        update(node, plain + re.search("&patch=[^&]*", link)[0], top / "v2", top / "next", "--reuse", top / "v1", *FORCE)
 
 
 def a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse():
@@ -480,17 +560,16 @@ def a_base_that_many_records_name_is_hashed_once():
         check(bytes_read_by(node) - before < 20 * MIB, f"the node has read {bytes_read_by(node) - before} bytes")
 
 
-def a_patch_does_not_spell_out_a_removed_key():
-    """A match of a few digits would state their offset in the key. Without such matches, the patch does not depend on the key."""
-    checksums = b"".join(b"checksum = %s\n" % noise(32, i).hex().encode() for i in range(3000))
+def only_the_id_of_the_base_decrypts_a_piece_and_a_repeated_share_gives_the_same_link():
+    old, added = b"removed " + noise(KIB), b"an added sentence"
     with nodes(1) as (top, node):
-        pieces = set()
-        for number in 1, 2:
-            _, link = publish_two(top, node, {"a": noise(16, f"key{number}").hex().encode() + noise(KIB)}, {"a": noise(KIB) + checksums})
-            pieces |= {path.read_bytes()[93:] for path in patches_of(node)}
-            forget(node, link)
-            wait_for("the deletion of the patch", lambda: not patches_of(node))
-        check(len(pieces) == 1, "the piece depends on the removed key")
+        first, second = publish_two(top, node, {"a": old}, {"a": noise(KIB) + added})
+        patch = patches_of(node)[0].read_bytes()
+        nonce, text = patch[93:117], patch[117:]
+        opened = xchacha(hashlib.blake2b(b"ghostnet/2 patch key", key=content_id(old)).digest()[32:], nonce, text)
+        check(added in opened and added not in patch and encrypted(opened, content_id(old)) == nonce + text, "the piece is not encrypted as specified")
+        forget(node, second)
+        check(publish(node, top / "v2", first) == second, "the link has changed")
 
 
 def moved_data_of_a_large_file_costs_no_more_with_a_patch():
@@ -628,9 +707,12 @@ if __name__ == "__main__":
          only_the_needed_ranges_of_a_patch_are_downloaded, a_large_insertion_does_not_defeat_a_patch, downloaders_of_a_patch_serve_each_other,
          a_patch_reads_only_files_that_may_be_searched, a_hostile_patch_only_causes_an_ordinary_download,
          an_edited_link_neither_exposes_nor_removes_another_item, a_missing_or_stalled_patch_is_given_up,
-         a_slow_patch_is_kept_beside_a_mirror, the_only_provider_may_pause_during_a_patch, a_patch_does_not_spell_out_a_removed_key,
-         renamed_files_are_patched_in_the_target_and_through_a_linked_reuse, private_kept_and_unrelated_files_are_not_bases_of_added_files,
-         a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_removed_file_has_few_pairs_and_an_unused_one_is_not_named,
+         a_slow_patch_is_kept_beside_a_mirror, the_only_provider_may_pause_during_a_patch,
+         only_the_id_of_the_base_decrypts_a_piece_and_a_repeated_share_gives_the_same_link,
+         renamed_files_are_patched_in_the_target_and_through_a_linked_reuse,
+         added_files_are_paired_by_content_but_not_with_private_excluded_or_kept_files, a_large_manifest_is_patched_if_the_node_has_the_old_one,
+         a_long_patch_is_fetched_in_two_rounds_and_a_wrong_manifest_is_downloaded, stored_and_partial_patches_of_format_1_are_deleted_at_the_start,
+         a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_rebuilt_folder_without_copy_explains_its_missing_patch,
          a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse, a_base_that_many_records_name_is_hashed_once,
          a_large_file_waits_for_a_busy_provider_beside_a_mirror,
          moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,

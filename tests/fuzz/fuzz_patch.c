@@ -6,13 +6,14 @@
 
 #include "base/check.h"
 #include "node/files/fetch/os_patch.h"
+#include "node/files/patch_cipher.h"
 #include "tests/support/fuzz.h"
 #include "tests/support/fuzz_seeds.h"
 
 #define BASE_LEN 3000U
 #define GROUP_LEN 2000U
 
-static const struct gn_id version = {{1}};
+static const struct gn_id version = {{1}}, base_id = {{2}};
 static uint8_t base[BASE_LEN];
 
 /* The output has its own allocation, so that the sanitizer sees a write beyond the group. */
@@ -33,6 +34,26 @@ static enum gn_err decode_piece(struct gn_slice bytes, size_t uncles)
     return err;
 }
 
+/* A mutation cannot keep a nonce valid, so the input has plain pieces, which a hostile author would encrypt. */
+static enum gn_err decrypt_and_decode(struct gn_slice plain, size_t uncles)
+{
+    uint8_t *piece = malloc(plain.len + 1U);
+    const size_t text_at = gn_patch_piece_nonce_at(uncles) + GN_PATCH_NONCE;
+    GN_CHECK(piece != NULL);
+    memcpy(piece, plain.data, plain.len);
+    enum gn_err err = gn_files_patch_cipher_decrypt(piece, plain.len, uncles, &version);
+    GN_CHECK(err == GN_E_AUTH || err == GN_E_MALFORMED);
+    if (err == GN_E_AUTH) {
+        memcpy(piece, plain.data, plain.len);
+        gn_files_patch_cipher_encrypt(piece, plain.len, uncles, &base_id);
+        GN_CHECK(gn_files_patch_cipher_decrypt(piece, plain.len, uncles, &base_id) == GN_OK);
+        GN_CHECK(memcmp(piece + text_at, plain.data + text_at, plain.len - text_at) == 0);
+    }
+    err = decode_piece(gn_slice_of(piece, plain.len), uncles);
+    free(piece);
+    return err;
+}
+
 /* Returns the number of valid pieces. */
 static size_t decode_patch(struct gn_slice patch)
 {
@@ -47,7 +68,7 @@ static size_t decode_patch(struct gn_slice patch)
         GN_CHECK(record.start == at && record.end <= patch.len);
         for (uint32_t group = 0; group < record.groups; group++) {
             const size_t len = gn_patch_piece_length(&record, group);
-            valid += decode_piece(gn_slice_of(patch.data + at, len), record.groups > 1U) == GN_OK;
+            valid += decrypt_and_decode(gn_slice_of(patch.data + at, len), record.groups > 1U) == GN_OK;
             at += len;
         }
         GN_CHECK(record.end == at);

@@ -10,6 +10,8 @@ import json
 import pathlib
 import sys
 
+from seal_vectors import xchacha
+
 FILE = pathlib.Path(__file__).resolve().parent.parent / "vectors" / "files.json"
 LEAF = 16384
 ALL, HAS_PROOF = 1, 2
@@ -56,8 +58,17 @@ def entry(kind, path, data=None):
     return head if data is None else head + len(data).to_bytes(8, "big") + root_of(leaves_of(data))
 
 
+def patch(version, base, base_length, entry, uncles, plain):
+    keys = hashlib.blake2b(b"ghostnet/2 patch key", key=base).digest()
+    nonce = hashlib.blake2b(plain, key=keys[:32], digest_size=24).digest()
+    piece = uncles + nonce + xchacha(keys[32:], nonce, plain)
+    record = (entry.to_bytes(4, "big") + (1).to_bytes(4, "big") + base_length.to_bytes(8, "big")
+              + hashlib.blake2b(b"ghostnet/2 file discovery", key=base, digest_size=32).digest() + len(piece).to_bytes(4, "big"))
+    return b"GNPT\x02" + version + (41 + len(record)).to_bytes(4, "big") + record + piece
+
+
 def vectors():
-    out = {"files": [], "messages": [], "manifests": [], "links": []}
+    out = {"files": [], "messages": [], "manifests": [], "links": [], "patches": []}
     pattern = bytes(i % 251 for i in range(2 * LEAF + 1))
     for name, data in (("empty", b""), ("one byte", b"\0"), ("a leaf", pattern[:LEAF]), ("a leaf and a byte", pattern[:LEAF + 1]),
                        ("two leaves and a byte", pattern)):
@@ -81,6 +92,10 @@ def vectors():
         out["manifests"].append({"name": name, "bytes": m.hex(), "id": text(content_id(len(m), root_of(leaves_of(m))))})
     out["links"].append({"name": "a file", "link": f"ghost:{text(content)}?name=a%20b.txt&size={len(pattern)}"
                          f"&peer={text(bytes(range(32)))}@[2001:db8::1]:4000"})
+    # The frame has one raw block with the bytes "new".
+    for name, number, uncles, plain in (("a copy from offset 7", 0, b"", (7).to_bytes(8, "big")),
+                                        ("a manifest's frame with an uncle", 2**32 - 1, leaves[0], bytes(8) + bytes.fromhex("28b52ffd2003190000") + b"new")):
+        out["patches"].append({"name": name, "bytes": patch(bytes(range(32)), content, len(pattern), number, uncles, plain).hex()})
     return out
 
 

@@ -26,7 +26,6 @@ export interface ShareOptions {
   symlinks?: "safe" | "skip" | "keep" | "follow";
   /**
    * The link of an older version that the node still has. Its downloaders then fetch only a patch. A limited token cannot set it.
-   * The patch reveals parts of the old version, so omit this option if that version has anything that new readers must not see.
    */
   since?: string;
 }

@@ -812,7 +812,6 @@ class Client:
         Omitted and unreadable entries cause a UserWarning, and are counted in the result's `omitted` and `unreadable`.
         `symlinks` is "safe" (the default, which keeps the links that stay inside the folder), "keep", "follow" or "skip".
         `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
-        The patch reveals parts of the old version, so omit `since` if that version has anything that new readers must not see.
         `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a UTF-8 file with further patterns.
         A pattern in `exclude` that matches nothing causes a UserWarning, and is listed in the result's `unmatched`.
         With `to`, only the peers with these names or complete ids can download the content.

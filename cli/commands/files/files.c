@@ -132,22 +132,6 @@ static int check_since(const struct gn_cli *cli)
                        shown);
 }
 
-/* Prints the removed files of which the patch may reveal parts. */
-static void report_renamed(const struct gn_cli *cli, const json_t *file)
-{
-    char from[NAME_SHOWN], to[NAME_SHOWN];
-    const json_t *pairs = json_object_get(file, "renamed");
-    const json_int_t more =
-        json_integer_value(json_object_get(file, "renamed_total")) - (json_int_t)json_array_size(pairs);
-    for (size_t i = 0; i < json_array_size(pairs); i++) {
-        gn_cli_sanitize(from, sizeof from, gn_cli_text(json_array_get(pairs, i), "from"));
-        gn_cli_sanitize(to, sizeof to, gn_cli_text(json_array_get(pairs, i), "to"));
-        gn_cli_say(cli, "the patch builds %s from the removed file %s", to, from);
-    }
-    if (more > 0)
-        gn_cli_say(cli, "the patch builds %lld more files from removed files", (long long)more);
-}
-
 static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, enum gn_api_symlinks symlinks,
                           struct gn_cli_exclude *exclude)
 {
@@ -192,7 +176,6 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     if (gn_cli_number(file, "omitted") > 0)
         gn_cli_say(cli,
                    "to share the omitted paths too, pass --all. To confirm their omission, name them with --exclude");
-    report_renamed(cli, file);
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, file);
     if (!code)
@@ -285,7 +268,7 @@ static const struct gn_cli_option share_options[] = {
     {"symlinks", 0, "MODE",
      "for a folder's symbolic links: safe (default: keep those that stay inside), keep, follow or skip"},
     {"since", 0, "LINK",
-     "also share a patch from this older version; omit it if new readers must not see that version"},
+     "also share a patch from this older version"},
     GN_CLI_EXCLUDE_OPTIONS,
     {0},
 };
@@ -300,8 +283,7 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "Inside a folder, the usual credentials are omitted and named, unless you pass --all or --to, or the\n"
             "version of --since has them.\n"
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
-            "With --since, downloaders that have the older version fetch only a small patch. The patch reveals parts\n"
-            "of the old version, so omit --since if that version has anything that the new readers must not see.\n"
+            "With --since, downloaders that have the older version fetch only a small patch.\n"
             "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
             "If an entry cannot be read, the command shares the rest, prints the link, and exits with 1.\n"
             "The PATH '-' shares a copy of stdin.",

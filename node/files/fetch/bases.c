@@ -25,6 +25,7 @@ struct candidate {
     char *renamed;          /* The path at which a renamed base was found, or NULL. */
     char *result_path;      /* The path at which the catalog has the new content, or NULL. */
     struct stamp base_stamp, result_stamp;
+    struct gn_id base_id; /* The content that has `base_stamp`. */
 };
 
 struct content_slot {
@@ -147,7 +148,8 @@ static void add_candidate(struct gn_files_bases *all, struct gn_files_catalog *c
         c->replaced = gn_files_text(all->env, full);
     if (update->reuse && gn_files_reuse_locate(full, &all->named_root_len, update->reuse, update->target, path))
         c->named = gn_files_text(all->env, full);
-    (void)read_stamp(catalog, &c->base_stamp, &entry, base);
+    if (read_stamp(catalog, &c->base_stamp, &entry, base))
+        c->base_id = base->id;
     if (base && path.len > 0 && gn_files_item_entry(catalog, &entry, &base->id) == GN_OK) /* The path may be stale. */
         c->base_path = gn_files_text(all->env, entry.path);
     if (read_stamp(catalog, &c->result_stamp, &entry, gn_files_item_get(catalog, id)))
@@ -175,6 +177,28 @@ static void select_entries(struct gn_files_bases *all, struct gn_files_catalog *
     }
 }
 
+/* The requested ranges reveal whether this node has the base, which it announces only for a listed folder. */
+static void select_manifest(struct gn_files_bases *all, struct gn_files_catalog *catalog,
+                            const struct gn_files_update *update)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    struct gn_patch_record record = {0};
+    while (record.entry != GN_PATCH_MANIFEST)
+        if (!gn_patch_index_next(&all->index, &record))
+            return;
+    const struct gn_files_item *base = gn_files_item_by_key(catalog, &record.base_key);
+    const uint32_t flags = GN_BLOB_MANIFEST | GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED;
+    const bool is_served_folder = base && base->name && (base->flags & flags) == GN_BLOB_MANIFEST;
+    if (!is_served_folder || base->length != record.base_length || record.start == record.end ||
+        gn_files_own_path(all->env, path, &base->id))
+        return;
+    struct candidate *c = &all->files[all->len++];
+    c->id = update->link->root;
+    c->base_path = gn_files_text(all->env, path);
+    c->base = (struct gn_files_base){
+        .all = all, .patch = {.fd = all->patch_fd, .record = record, .base = {.path = c->base_path, .id = base->id}}};
+}
+
 enum gn_err gn_files_bases_select(struct gn_files_bases *all, struct gn_files_catalog *catalog,
                                   const struct gn_files_update *update)
 {
@@ -186,7 +210,9 @@ enum gn_err gn_files_bases_select(struct gn_files_bases *all, struct gn_files_ca
     all->verified = update->verified_target ? update->verified : &all->own_verified;
     all->verified_target = gn_os_verified_target(update->target);
     all->replaced_root_len = update->selection ? strlen(update->target) : 0;
-    if (update->selection)
+    if (update->is_manifest)
+        select_manifest(all, catalog, update);
+    else if (update->selection)
         select_entries(all, catalog, update);
     else if (gn_patch_index_next(&all->index, &record) && record.entry == 0 &&
              record.groups == gn_patch_groups(update->length))
@@ -207,19 +233,22 @@ static bool is_locating_cancelled(void *data)
     return atomic_load(&((struct gn_files_bases *)data)->is_cancelled);
 }
 
-/* Hashes the file with the status `st`, unless an earlier attempt of the update has done that. */
-static bool has_key(struct gn_files_bases *all, const char *path, const struct stat *st, const struct gn_id *key)
+/* Fills `out` with the content id of the file with the status `st`. Hashes the file, unless the catalog or an earlier
+ * attempt of the update knows that id. Returns false if the file cannot be read. */
+static bool identify(struct gn_files_bases *all, struct gn_id *out, const struct candidate *c, const char *path,
+                     const struct stat *st)
 {
     const struct gn_verified_key known = gn_os_verified_key(all->verified_target, st, false);
     union gn_verified_value value;
-    struct gn_id found;
-    if (!gn_os_verified_get(all->verified, &value, &known)) {
+    if (has_stamp(st, &c->base_stamp)) {
+        value.id = c->base_id;
+    } else if (!gn_os_verified_get(all->verified, &value, &known)) {
         if (gn_place_identify(&value.id, AT_FDCWD, path, is_locating_cancelled, all))
             return false;
         gn_os_verified_put(all->verified, &known, &value);
     }
-    gn_discovery_key(&found, &value.id);
-    return gn_id_eq(&found, key);
+    *out = value.id;
+    return true;
 }
 
 /* Returns true, and makes the file at `path` the base of `c`, if that file has the content which the record names. */
@@ -228,6 +257,7 @@ static bool try_base(struct gn_files_bases *all, struct candidate *c, const char
     static const struct gn_blob_state unrestricted;
     const struct gn_patch_record *record = &c->base.patch.record;
     struct gn_files_older *older = &c->base.patch.base;
+    struct gn_id key;
     struct stat st;
     if (!path || lstat(path, &st) != 0 || (uint64_t)st.st_size != record->base_length)
         return false;
@@ -235,9 +265,13 @@ static bool try_base(struct gn_files_bases *all, struct candidate *c, const char
         (struct gn_files_older){.path = path, .root_len = root_len, .ino = (uint64_t)st.st_ino, .mtime = st.st_mtim};
     /* The requested ranges reveal the result of the comparison, so only a file that may be reused is compared. */
     const int fd = gn_files_reuse_open(&older->length, all->env->dir, older, &unrestricted);
-    if (fd >= 0)
-        (void)close(fd);
-    return fd >= 0 && (has_stamp(&st, &c->base_stamp) || has_key(all, path, &st, &record->base_key));
+    if (fd < 0)
+        return false;
+    (void)close(fd);
+    if (!identify(all, &older->id, c, path, &st))
+        return false;
+    gn_discovery_key(&key, &older->id);
+    return gn_id_eq(&key, &record->base_key);
 }
 
 /* Looks for a renamed base under the first `root_len` bytes of `path`. Each tail of the catalog's path is tried there,
@@ -263,6 +297,8 @@ static int compare_contents(const void *a, const void *b)
 static bool is_needed(struct gn_files_bases *all, struct candidate *c)
 {
     struct stat st;
+    if (c->base.patch.record.entry == GN_PATCH_MANIFEST)
+        return c->base_path != NULL;
     if (is_locating_cancelled(all) ||
         (c->result_path && stat(c->result_path, &st) == 0 && has_stamp(&st, &c->result_stamp)))
         return false;

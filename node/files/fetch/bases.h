@@ -2,6 +2,7 @@
  *
  * A record names no path. Its base is an older version of its entry (reuse.h), or a renamed file that the catalog knows
  * and that is inside the target or the folder to reuse.
+ * The base of a folder's manifest is the manifest of a listed folder.
  * A patch can test any byte of its base. It is therefore applied only to files that may be searched.
  *
  * The set is reference-counted, because the jobs of a file may outlive their transfer. Unless a comment allows worker
@@ -18,8 +19,9 @@
 /* The download that a patch may shorten. All pointers are borrowed. */
 struct gn_files_update {
     const struct gn_file_link *link;
-    const struct gn_files_selection *selection; /* The entries of a folder, or NULL for a single file. */
-    uint64_t length;                            /* The length of a single file. */
+    const struct gn_files_selection *selection; /* The entries of a folder, or NULL for a single file or a manifest. */
+    uint64_t length;                            /* The length of a single file or of a manifest. */
+    bool is_manifest; /* The download still lacks its folder's manifest, so only that record counts. */
     const char *target;
     bool reuses_target; /* The files at the target will be replaced, and may be read. */
     const char *reuse;  /* The path that the user has named for reuse, or NULL. */

@@ -1,11 +1,13 @@
 /* node/files/fetch/os_patch.c - reads a piece and its window, decodes the group, and verifies and stores the group. */
 #include "node/files/fetch/os_patch.h"
 
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 #include <zstd.h>
 
 #include "base/minmax.h"
+#include "node/files/patch_cipher.h"
 #include "storage/blob/os_blob_tree.h"
 
 struct patching {
@@ -48,11 +50,13 @@ static enum gn_err store_group(const struct patching *p, struct gn_merkle_range 
 static enum gn_err apply_piece(const struct patching *p, struct gn_merkle_range group, uint64_t offset, size_t size)
 {
     const size_t len = (size_t)gn_merkle_range_len(group.length, group.first, group.count);
+    const size_t uncles = gn_merkle_uncles(group.length, group.first, group.count);
     struct gn_patch_piece piece;
     enum gn_err err = gn_blob_tree_pread(p->patch->fd, p->piece, size, offset);
     if (!err)
-        err = gn_patch_piece_read(&piece, gn_slice_of(p->piece, size), p->patch->record.base_length, len,
-                                  gn_merkle_uncles(group.length, group.first, group.count));
+        err = gn_files_patch_cipher_decrypt(p->piece, size, uncles, &p->patch->base.id);
+    if (!err)
+        err = gn_patch_piece_read(&piece, gn_slice_of(p->piece, size), p->patch->record.base_length, len, uncles);
     if (err)
         return err;
     err =
@@ -81,22 +85,34 @@ static enum gn_err apply_pieces(const struct patching *p, const atomic_bool *sto
     return err;
 }
 
+/* Returns a descriptor of the base, or -1 if the base has changed since it was identified. */
+static int open_base(const struct gn_os_patch *patch, const struct gn_blob_dir *dir, const struct gn_blob_state *what)
+{
+    struct stat st;
+    uint64_t length = 0;
+    /* A manifest is in the data folder, where no other program changes it, and which reuse never reads. */
+    if (patch->record.entry == GN_PATCH_MANIFEST)
+        return open(patch->base.path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const int fd = gn_files_reuse_open(&length, dir, &patch->base, what);
+    if (fd < 0 ||
+        (length == patch->record.base_length && fstat(fd, &st) == 0 && gn_files_reuse_is_unchanged(&patch->base, &st)))
+        return fd;
+    (void)close(fd);
+    return -1;
+}
+
 enum gn_err gn_os_patch_apply(const struct gn_os_patch *patch, struct gn_blob_part *part, const struct gn_blob_dir *dir,
                               const atomic_bool *stop)
 {
     const struct gn_blob_state *what = gn_blob_part_what(part);
-    struct patching p = {.patch = patch, .part = part, .dir = dir};
-    struct stat st;
-    uint64_t base_length = 0;
-    p.base_fd = gn_files_reuse_open(&base_length, dir, &patch->base, what);
+    struct patching p = {.patch = patch, .part = part, .dir = dir, .base_fd = open_base(patch, dir, what)};
     if (p.base_fd < 0)
         return GN_E_CHANGED;
-    const size_t window_cap = (size_t)gn_min(base_length, GN_PATCH_WINDOW);
+    const size_t window_cap = (size_t)gn_min(patch->record.base_length, GN_PATCH_WINDOW);
     const size_t content_cap = (size_t)gn_min(what->length, GN_PATCH_GROUP);
     const size_t piece_cap = (size_t)gn_min(patch->record.end - patch->record.start, GN_PATCH_GROUP);
     enum gn_err err = GN_E_CHANGED;
-    if (fstat(p.base_fd, &st) == 0 && gn_files_reuse_is_unchanged(&patch->base, &st) &&
-        base_length == patch->record.base_length && gn_patch_groups(what->length) == patch->record.groups) {
+    if (gn_patch_groups(what->length) == patch->record.groups) {
         p.window = gn_alloc_resize(dir->alloc, NULL, window_cap + content_cap + piece_cap);
         err = p.window ? GN_OK : GN_E_NO_MEMORY;
     }

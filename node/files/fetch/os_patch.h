@@ -14,7 +14,7 @@
 struct gn_os_patch {
     int fd; /* A borrowed descriptor of the patch, which may be incomplete. */
     struct gn_patch_record record;
-    struct gn_files_older base;
+    struct gn_files_older base; /* Its `id` is the source of the keys. */
 };
 
 /* Decodes a frame into exactly `len` bytes. Returns GN_E_MALFORMED or GN_E_NO_MEMORY. */

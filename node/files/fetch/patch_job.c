@@ -27,6 +27,7 @@ enum patch_stage {
     STAGE_READING,  /* A worker thread is reading the index. */
     STAGE_LOCATING, /* A worker thread is looking for the bases. */
     STAGE_PIECES,
+    STAGE_PAUSED,    /* The pieces of the manifest have arrived, and the second round has not begun. */
     STAGE_FINISHING, /* A worker thread is moving the complete patch to its final name. */
     STAGE_ENDED,     /* No more pieces will arrive. */
 };
@@ -36,7 +37,8 @@ struct gn_files_patch_job {
     struct gn_blob_state what;
     enum patch_stage stage;
     bool is_working, is_pumping, is_planned, is_stopped;
-    bool is_complete; /* The whole patch is stored under its final name. */
+    bool awaits_files; /* The second round has not begun, and the job has not failed. */
+    bool is_complete;  /* The whole patch is stored under its final name. */
     struct gn_job work;
     enum gn_err err;
     size_t index_len;
@@ -52,6 +54,7 @@ struct gn_files_patch_job {
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
+static void end_round(struct gn_files_patch_job *job, enum patch_stage stage);
 
 /* ---- ending the download ---- */
 
@@ -81,15 +84,20 @@ static void report_plan(struct gn_files_patch_job *job)
     job->config.planned(job->config.owner);
 }
 
+static void release_all_files(struct gn_files_patch_job *job)
+{
+    for (size_t i = 0; job->bases && i < gn_files_bases_len(job->bases); i++)
+        gn_files_bases_at(job->bases, i)->is_ready = true;
+    report_plan(job);
+    gn_files_parts_start(job->config.parts, gn_os_clock_now());
+}
+
 /* Lets all files start. The patch is still served until the job is stopped. */
 static void end_download(struct gn_files_patch_job *job)
 {
     job->stage = STAGE_ENDED;
     close_scheduler(job);
-    for (size_t i = 0; job->bases && i < gn_files_bases_len(job->bases); i++)
-        gn_files_bases_at(job->bases, i)->is_ready = true;
-    report_plan(job);
-    gn_files_parts_start(job->config.parts, gn_os_clock_now());
+    release_all_files(job);
 }
 
 static void give_up(struct gn_files_patch_job *job, enum gn_err err)
@@ -101,6 +109,7 @@ static void give_up(struct gn_files_patch_job *job, enum gn_err err)
         job->bases = NULL;
     }
     job->stage = STAGE_ENDED;
+    job->awaits_files = false;
     close_part(job, true);
     end_download(job);
 }
@@ -208,9 +217,7 @@ static void on_bases_located(struct gn_job *w)
     if (job->is_stopped)
         return;
     if (job->is_complete) {
-        job->stage = STAGE_ENDED;
-        gn_files_patch_job_keep(job);
-        end_download(job);
+        end_round(job, STAGE_ENDED);
         return;
     }
     uint64_t bytes = 0;
@@ -307,7 +314,7 @@ static void end_scheduled_patch(struct gn_files_patch_job *job)
         job->stage = STAGE_FINISHING;
         gn_files_part_finish(job->part);
     } else {
-        end_download(job);
+        end_round(job, job->awaits_files ? STAGE_PAUSED : STAGE_ENDED);
     }
 }
 
@@ -454,6 +461,49 @@ static void read_complete_patch(struct gn_files_patch_job *job)
         start_work(job, STAGE_READING, run_read_index, on_index_read);
 }
 
+static void begin_second_round(struct gn_files_patch_job *job)
+{
+    GN_CHECK(job->awaits_files && !job->is_working && !job->config.update.is_manifest);
+    job->awaits_files = false;
+    job->spares_until = 0;
+    gn_files_bases_release(job->bases);
+    job->bases = NULL;
+    if (job->is_complete)
+        read_complete_patch(job);
+    else if (adopt_descriptor(job, gn_blob_part_dup(gn_files_part_blob(job->part))))
+        start_work(job, STAGE_READING, run_read_index, on_index_read);
+}
+
+/* All pieces of the round have arrived. The scheduler stays open in STAGE_PAUSED. */
+static void end_round(struct gn_files_patch_job *job, enum patch_stage stage)
+{
+    GN_CHECK(stage == STAGE_PAUSED || stage == STAGE_ENDED);
+    job->stage = stage;
+    /* A manifest without a base does not wait for this round, so its files can have been requested already. */
+    if (job->awaits_files && !job->config.update.is_manifest) {
+        begin_second_round(job);
+    } else if (stage == STAGE_PAUSED) {
+        release_all_files(job);
+    } else {
+        gn_files_patch_job_keep(job);
+        end_download(job);
+    }
+}
+
+bool gn_files_patch_job_awaits_files(const struct gn_files_patch_job *job)
+{
+    return job->awaits_files && !job->is_stopped;
+}
+
+void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update)
+{
+    GN_CHECK(gn_files_patch_job_awaits_files(job) && job->is_planned && update->selection);
+    job->config.update = *update;
+    job->is_planned = false;
+    if (job->stage == STAGE_PAUSED || job->stage == STAGE_ENDED)
+        begin_second_round(job);
+}
+
 static void on_patch_stored(void *owner, struct gn_files_part *g, enum gn_err err)
 {
     struct gn_files_patch_job *job = owner;
@@ -464,8 +514,7 @@ static void on_patch_stored(void *owner, struct gn_files_part *g, enum gn_err er
         read_complete_patch(job);
     } else {
         job->is_complete = true;
-        gn_files_patch_job_keep(job);
-        end_download(job);
+        end_round(job, STAGE_ENDED);
     }
 }
 
@@ -539,13 +588,13 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
                                                         .wake = on_patch_providers_found,
                                                         .owner = job};
     job->config = *config;
+    job->awaits_files = config->update.is_manifest;
     job->file = UINT32_MAX;
     job->index_len = (size_t)GN_FILES_PATCH_INDEX_LEAVES * GN_MERKLE_LEAF;
     job->progress_at = gn_os_clock_now();
-    /* No other download has GN_BLOB_MEMBER in its state file. */
     job->what = (struct gn_blob_state){.id = gn_files_patch_id(ref),
                                        .length = ref->length,
-                                       .flags = GN_BLOB_OWN_FILE | GN_BLOB_MEMBER,
+                                       .flags = GN_FILES_PATCH_FLAGS,
                                        .started_at = gn_os_clock_wall()};
     memcpy(job->what.root.b, ref->root.b, sizeof job->what.root.b);
     if (gn_files_own_path(env, job->what.target, &job->what.id) ||

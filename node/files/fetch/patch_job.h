@@ -3,12 +3,18 @@
  * A job fetches the patch's index, finds the local bases, and then fetches only their pieces. It has its own scheduler
  * and its own streams, so a provider that lacks or withholds the patch stays usable for the transfer. A job that fails
  * only lets the files continue without their pieces. All functions and callbacks run on the event loop's thread.
+ *
+ * For a folder with a large manifest, a job has two rounds. The first provides the pieces of the manifest, and the
+ * second those of the files that the manifest lists.
  */
 #ifndef GN_NODE_FILES_FETCH_PATCH_JOB_H
 #define GN_NODE_FILES_FETCH_PATCH_JOB_H
 
 #include "node/files/fetch/bases.h"
 #include "node/files/fetch/providers.h"
+
+/* The flags in the state file of a partial patch. No other download has GN_BLOB_MEMBER there. */
+#define GN_FILES_PATCH_FLAGS ((uint32_t)(GN_BLOB_OWN_FILE | GN_BLOB_MEMBER))
 
 struct gn_files_patch_job;
 
@@ -22,7 +28,8 @@ struct gn_files_patch_job_config {
     const struct gn_crypto *crypto;
     struct gn_files_update update;
     uint64_t total; /* The total size of the files that the transfer writes. */
-    /* Called once, when gn_files_patch_job_base has its final results, unless the job was stopped before. */
+    /* Called once in each round, when gn_files_patch_job_base has its final results, unless the job was stopped before.
+     */
     void (*planned)(void *owner);
     /* Reports bytes that have crossed the network, or that were verified and written. */
     void (*received)(void *owner, uint64_t wire_bytes, uint64_t written);
@@ -33,6 +40,11 @@ struct gn_files_patch_job_config {
  * memory has run out. No callback is called before this function returns. */
 struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_job_config *config,
                                                     const struct gn_files_providers *known);
+
+/* Returns true if the job has only had its round for the manifest, and can continue. */
+bool gn_files_patch_job_awaits_files(const struct gn_files_patch_job *job);
+/* Begins the second round of such a job. `planned` may be called before this function returns. */
+void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update);
 
 /* The following functions accept NULL for `job`. */
 

@@ -23,15 +23,16 @@ enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER
 
 /* The phases of a running transfer, in order. A single file skips the phases that only a folder has. */
 enum transfer_phase {
-    PHASE_INFO,       /* The content's length and Merkle root are being requested. */
-    PHASE_MANIFEST,   /* The folder's manifest is being fetched. */
-    PHASE_BITMAP,     /* The bitmap of the folder's private files is being fetched. */
-    PHASE_READING,    /* A worker thread is reading the folder's manifest. */
-    PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
-    PHASE_PATCH,      /* The index of the link's patch is being fetched and matched with the old files. */
-    PHASE_FILES,      /* The folder's files are being fetched, and the manifest may list more. */
-    PHASE_LAST_FILES, /* Every file has been started. */
-    PHASE_SYNCING,    /* A worker thread is syncing the folder's small files to disk. */
+    PHASE_INFO,           /* The content's length and Merkle root are being requested. */
+    PHASE_MANIFEST_PATCH, /* The index of the link's patch is being searched for the manifest's pieces. */
+    PHASE_MANIFEST,       /* The folder's manifest is being fetched. */
+    PHASE_BITMAP,         /* The bitmap of the folder's private files is being fetched. */
+    PHASE_READING,        /* A worker thread is reading the folder's manifest. */
+    PHASE_ADMISSION,      /* The transfer waits for space in the data folder. */
+    PHASE_PATCH,          /* The index of the link's patch is being fetched and matched with the old files. */
+    PHASE_FILES,          /* The folder's files are being fetched, and the manifest may list more. */
+    PHASE_LAST_FILES,     /* Every file has been started. */
+    PHASE_SYNCING,        /* A worker thread is syncing the folder's small files to disk. */
     PHASE_SYNCED,
 };
 
@@ -103,7 +104,8 @@ static bool start_patch(struct gn_files_transfer *t);
 static bool may_enter(enum transfer_phase from, enum transfer_phase to)
 {
     static const unsigned successors[] = {
-        [PHASE_INFO] = 1U << PHASE_MANIFEST | 1U << PHASE_ADMISSION,
+        [PHASE_INFO] = 1U << PHASE_MANIFEST_PATCH | 1U << PHASE_MANIFEST | 1U << PHASE_ADMISSION,
+        [PHASE_MANIFEST_PATCH] = 1U << PHASE_MANIFEST,
         /* A supposed manifest can turn out to be a single file, which then needs admission. */
         [PHASE_MANIFEST] = 1U << PHASE_BITMAP | 1U << PHASE_READING | 1U << PHASE_ADMISSION,
         [PHASE_BITMAP] = 1U << PHASE_READING,
@@ -272,8 +274,8 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         config.verified_target = t->is_attached ? gn_os_verified_target(t->target) : 0;
         config.reuse = t->reuse;
         config.reuses_target = t->reuses_target;
-        config.base = gn_files_patch_job_base(t->patch, &what->id);
     }
+    config.base = gn_files_patch_job_base(t->patch, &what->id);
     return gn_files_active_add(&t->active, t->shared->parts, &config, path);
 }
 
@@ -701,6 +703,12 @@ static enum gn_err place_content(struct gn_files_transfer *t, enum gn_files_targ
     return err;
 }
 
+static bool may_patch_manifest(const struct gn_files_transfer *t)
+{
+    const bool has_manifest = gn_files_item_get(t->shared->catalog, &t->link.root) != NULL;
+    return t->phase == PHASE_INFO && t->length >= GN_PATCH_MANIFEST_MIN && !has_manifest;
+}
+
 /* Starts the manifest or the single file. The content's length and root must be known. */
 static void begin_wanted_files(struct gn_files_transfer *t)
 {
@@ -711,6 +719,8 @@ static void begin_wanted_files(struct gn_files_transfer *t)
     }
     t->total = t->link.folder ? 0 : t->length;
     if (!t->link.folder && (!request_admission(t) || start_patch(t)))
+        return;
+    if (t->link.folder && may_patch_manifest(t) && start_patch(t))
         return;
     err = t->link.folder ? add_manifest(t) : add_single(t);
     if (err)
@@ -886,10 +896,18 @@ static void note_written(struct gn_files_transfer *t, uint32_t file, uint64_t by
 static void on_patch_planned(void *owner)
 {
     struct gn_files_transfer *t = owner;
-    enter_phase(t, PHASE_FILES);
-    const enum gn_err err = t->link.folder ? GN_OK : add_single(t);
+    enum gn_err err = GN_OK;
+    if (t->phase == PHASE_MANIFEST_PATCH) {
+        err = add_manifest(t);
+    } else {
+        enter_phase(t, PHASE_FILES);
+        if (!t->link.folder)
+            err = add_single(t);
+    }
     if (err)
         fail_transfer(t, err, NULL);
+    else if (t->phase == PHASE_MANIFEST)
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
     fill_files(t);
     pump_transfer(t);
 }
@@ -904,10 +922,11 @@ static void on_patch_received(void *owner, uint64_t wire_bytes, uint64_t written
         note_written(t, UINT32_MAX, written);
 }
 
-/* Returns true if the files must wait for on_patch_planned. */
+/* Returns true if the manifest or the files must wait for on_patch_planned. */
 static bool start_patch(struct gn_files_transfer *t)
 {
     struct gn_files_transfer_shared *s = t->shared;
+    const bool is_manifest = t->phase == PHASE_INFO;
     const struct gn_files_patch_job_config config = {
         .env = s->env,
         .catalog = s->catalog,
@@ -916,8 +935,9 @@ static bool start_patch(struct gn_files_transfer *t)
         .rng = &s->rng,
         .crypto = &s->crypto,
         .update = {.link = &t->link,
-                   .selection = t->link.folder ? gn_files_folder_job_selection(t->job) : NULL,
+                   .selection = t->link.folder && !is_manifest ? gn_files_folder_job_selection(t->job) : NULL,
                    .length = t->length,
+                   .is_manifest = is_manifest,
                    .target = t->target,
                    .reuses_target = t->reuses_target,
                    .reuse = t->reuse,
@@ -927,9 +947,14 @@ static bool start_patch(struct gn_files_transfer *t)
         .planned = on_patch_planned,
         .received = on_patch_received,
         .owner = t};
+    if (t->patch && gn_files_patch_job_awaits_files(t->patch)) {
+        enter_phase(t, PHASE_PATCH);
+        gn_files_patch_job_plan_files(t->patch, &config.update);
+        return true;
+    }
     if (t->patch || !t->target || !(t->patch = gn_files_patch_job_start(&config, t->providers)))
         return false;
-    enter_phase(t, PHASE_PATCH);
+    enter_phase(t, is_manifest ? PHASE_MANIFEST_PATCH : PHASE_PATCH);
     return true;
 }
 

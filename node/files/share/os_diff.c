@@ -12,14 +12,15 @@
 #include "base/os_file.h"
 #include "base/os_io.h"
 #include "node/files/catalog/catalog.h"
+#include "node/files/patch_cipher.h"
 #include "overlay/files/discovery.h"
 #include "overlay/files/samples.h"
 
 #define LEVEL_FAST 3
 #define LEVEL_SMALL 9 /* The level for a base that fits into one window. */
 #define WINDOW_LOG 24
-/* A match states its offset in the base, so shorter matches would spell out removed text such as a key. At LEVEL_SMALL,
- * zstd searches for at most 6 bytes, and a higher value makes it miss the whole base of a file below 8 KiB. */
+/* Long matches compress slightly better. At LEVEL_SMALL, zstd searches for at most 6 bytes, and a higher value makes it
+ * miss the whole base of a file below 8 KiB. */
 #define MATCH_MIN_FAST 7
 #define MATCH_MIN_SMALL 6
 #define MATCHES_MAX 2048U                /* A group has about 1,024 samples. */
@@ -154,19 +155,19 @@ static enum gn_err encode_best(struct gn_diff *d, struct source_group *g, uint64
  * group needs the samples of the base, only begins the sampling. */
 static enum gn_err encode_group(struct gn_diff *d, struct source_group *g, bool *is_useful)
 {
-    const bool is_renamed = d->pairs[d->position].path.len > 0, is_large = g->base_length > GN_PATCH_WINDOW;
+    const bool is_large = g->base_length > GN_PATCH_WINDOW;
     const size_t matches =
         d->samples ? gn_samples_match(d->samples, d->matches, MATCHES_MAX, gn_slice_of(d->content, g->len)) : 0;
     const enum gn_err err = encode_best(d, g, locate_group(d, g, matches));
     *is_useful = g->frame_len < g->len - g->len / 16U;
-    /* A renamed file's base is only a guess, and must not be revealed for nothing. */
-    if (err || (!is_renamed && (!is_large || g->frame_len < g->len / 64U)))
+    if (err || !is_large || g->frame_len < g->len / 64U)
         return err;
-    if (is_large && !d->samples && g->frame_len >= g->len / 64U)
+    if (!d->samples)
         return (d->samples = gn_samples_new(d->env->alloc, g->base_length)) ? GN_OK : GN_E_NO_MEMORY;
     const size_t plain = plain_size(d, d->content, g->len);
     *is_useful = g->frame_len < plain - plain / 8U;
-    if (*is_useful && matches > 0 && !is_renamed) {
+    /* An ordinary download reuses leaves only from the old file at the same path. */
+    if (*is_useful && matches > 0 && d->pairs[d->position].path.len == 0) {
         const size_t new_len = collect_new_leaves(d, g, matches);
         const size_t ordinary = new_len < g->len ? plain_size(d, d->window, new_len) : plain;
         *is_useful = g->frame_len < ordinary + ordinary / 8U + SEARCH_COST;
@@ -208,6 +209,8 @@ static enum gn_err build_piece(struct gn_diff *d, size_t *len, struct gn_blob *f
         err = encode_group(d, &g, &is_useful);
     gn_patch_piece_head_write(d->piece, g.base_offset, gn_slice_of(uncles, uncles_len * sizeof *uncles));
     *len = !err && is_useful ? head + g.frame_len : 0;
+    if (*len > 0)
+        gn_files_patch_cipher_encrypt(d->piece, *len, uncles_len, &d->pairs[d->position].base);
     return err;
 }
 

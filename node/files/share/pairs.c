@@ -1,25 +1,83 @@
-/* node/files/share/pairs.c - merges two manifests to find their changed, added and removed files. */
+/* node/files/share/pairs.c - merges two manifests, and then compares the added files with the replaced contents. */
 #include "node/files/share/pairs.h"
 
 #include <stdlib.h>
 
+#include "base/array.h"
+#include "base/check.h"
 #include "base/map.h"
 #include "base/minmax.h"
 #include "node/files/catalog/catalog.h"
+#include "overlay/files/features.h"
 #include "overlay/files/manifest_path.h"
-#include "overlay/files/rename.h"
 
-/* Each pair reads its whole base, so many added files must not all be compared with one removed file. */
-#define USES_MAX 4U
+#define FILES_FIRST 64U
+#define FILES_MAX ((size_t)2 * GN_MANIFEST_ENTRIES_MAX)
 
-struct pairing {
-    const struct gn_diff_version *version, *older;
-    struct gn_diff_pair *pairs;
-    size_t len, index_len;
-    struct gn_map covered; /* The content ids that need no further pair. */
-    struct gn_renames removed;
-    struct gn_map uses; /* Maps a removed file's offset in its manifest to the size_t number of its pairs. */
+_Static_assert(GN_MANIFEST_ENTRIES_MAX <= GN_FEATURES_FILES_MAX, "every old file can have features");
+
+/* The values of the map `contents`. */
+enum content_flag {
+    IN_OLD_VERSION = 1,
+    IN_NEW_VERSION = 2,
+    IS_CHOSEN = 4, /* The content has a pair, or is among the files to read. */
 };
+
+struct gn_files_pairs {
+    const struct gn_files_env *env;
+    struct gn_diff_pair *pairs;
+    size_t pairs_len, index_len;
+    /* The old files come first, and their indexes are their numbers in `features`. The added files follow. */
+    struct gn_pairs_file *files;
+    size_t files_len, files_cap, old_len, position;
+    struct gn_features *features;
+    uint8_t *buffer;
+    bool has_unreadable_old_file, has_file_without_base;
+};
+
+/* The state of gn_files_pairs_new. */
+struct merge {
+    struct gn_files_pairs *p;
+    const struct gn_diff_version *version, *older;
+    struct gn_map contents; /* Maps each content id of both versions to a uint8_t of flags. */
+};
+
+/* ---- the pairs ---- */
+
+/* Returns false if the index has no room for the pair. */
+static bool add_pair(struct gn_files_pairs *p, const struct gn_pairs_file *file, const struct gn_pairs_file *base)
+{
+    const size_t size = gn_patch_record_size(gn_patch_groups(file->length));
+    if (p->pairs_len == GN_PATCH_FILES_MAX || p->index_len + size > GN_PATCH_INDEX_MAX)
+        return false;
+    struct gn_diff_pair *pair = &p->pairs[p->pairs_len++];
+    *pair = (struct gn_diff_pair){
+        .entry = file->entry, .id = file->id, .base = base->id, .length = file->length, .base_length = base->length};
+    if (!gn_slice_eq(file->path, base->path)) {
+        pair->path = file->path;
+        pair->base_path = base->path;
+    }
+    p->index_len += size;
+    return true;
+}
+
+static int compare_pairs(const void *left, const void *right)
+{
+    const struct gn_diff_pair *a = left, *b = right;
+    return (a->entry > b->entry) - (a->entry < b->entry);
+}
+
+struct gn_diff_pair *gn_files_pairs_take(struct gn_files_pairs *p, size_t *len)
+{
+    struct gn_diff_pair *pairs = p->pairs;
+    GN_CHECK(pairs && p->position == p->files_len);
+    qsort(pairs, p->pairs_len, sizeof *pairs, compare_pairs);
+    p->pairs = NULL;
+    *len = p->pairs_len;
+    return pairs;
+}
+
+/* ---- merging the manifests ---- */
 
 /* A position in a manifest, which only advances. */
 struct path_cursor {
@@ -37,123 +95,230 @@ static bool seek_file(const struct gn_manifest *m, struct path_cursor *c, struct
     return gn_manifest_compare(c->e.path, path) == 0 && gn_manifest_is_file(&c->e);
 }
 
-static bool is_usable_base(const struct pairing *p, const struct gn_manifest_entry *base)
+static struct gn_pairs_file file_of(const struct gn_manifest_entry *e, uint32_t entry, bool is_old)
+{
+    struct gn_pairs_file file = {.length = e->length, .path = e->path, .entry = entry, .is_old = is_old};
+    gn_files_member_id(&file.id, e);
+    return file;
+}
+
+static bool is_usable_base(const struct merge *m, const struct gn_manifest_entry *base)
 {
     char path[GN_NAME_PATH_MAX + 1U];
     gn_manifest_path_decode(path, base->path);
-    return base->length > 0 && !gn_files_exclude_has(p->older->exclude, path, false);
+    return base->length > 0 && !gn_files_exclude_has(m->older->exclude, path, false);
 }
 
-static enum gn_err add_pair(struct pairing *p, uint32_t entry, const struct gn_manifest_entry *e,
-                            const struct gn_manifest_entry *base)
+/* Adds `flags` to the content `id`, and sets *before to its earlier flags. */
+static enum gn_err mark_content(struct merge *m, uint8_t *before, const struct gn_id *id, uint8_t flags)
 {
-    struct gn_diff_pair pair = {.entry = entry, .length = e->length, .base_length = base->length};
-    const size_t size = gn_patch_record_size(gn_patch_groups(e->length));
-    gn_files_member_id(&pair.id, e);
-    gn_files_member_id(&pair.base, base);
-    if (gn_id_eq(&pair.id, &pair.base) || gn_map_get(&p->covered, &pair.id) || p->len == GN_PATCH_FILES_MAX ||
-        p->index_len + size > GN_PATCH_INDEX_MAX)
-        return GN_OK;
-    if (!gn_slice_eq(e->path, base->path)) {
-        pair.path = e->path;
-        pair.base_path = base->path;
-    }
-    p->index_len += size;
-    p->pairs[p->len++] = pair;
-    return gn_map_set(&p->covered, &pair.id, NULL);
+    void *value = NULL;
+    const enum gn_err err = gn_map_add(&m->contents, &value, id);
+    if (err && err != GN_E_EXISTS)
+        return err;
+    *before = *(uint8_t *)value;
+    *(uint8_t *)value |= flags;
+    return GN_OK;
 }
 
-static enum gn_err pair_equal_paths(struct pairing *p)
+/* A large manifest is most of an update, and a downloader of the old version has the old manifest. */
+static void pair_manifests(struct merge *m)
+{
+    const struct gn_pairs_file file = {
+        .id = m->version->id, .length = m->version->manifest.bytes.len, .entry = GN_PATCH_MANIFEST};
+    const struct gn_pairs_file base = {.id = m->older->id, .length = m->older->manifest.bytes.len};
+    if (file.length >= GN_PATCH_MANIFEST_MIN)
+        (void)add_pair(m->p, &file, &base);
+}
+
+/* Also marks the contents of the new version. Sets *has_added if a file has no base at its own path. */
+static enum gn_err pair_equal_paths(struct merge *m, bool *has_added)
 {
     struct gn_manifest_entry e;
-    struct path_cursor base = {.at = 0};
-    enum gn_err err = GN_OK;
+    struct path_cursor old = {.at = 0};
     size_t at = 0;
-    for (uint32_t entry = 0; !err && gn_manifest_next(&p->version->manifest, &e, &at); entry++) {
-        if (e.length > 0 && seek_file(&p->older->manifest, &base, e.path) && is_usable_base(p, &base.e))
-            err = add_pair(p, entry, &e, &base.e);
+    for (uint32_t entry = 0; gn_manifest_next(&m->version->manifest, &e, &at); entry++) {
+        uint8_t flags = 0;
+        if (e.length == 0)
+            continue;
+        const struct gn_pairs_file file = file_of(&e, entry, false);
+        const bool has_old_file = seek_file(&m->older->manifest, &old, e.path);
+        const bool is_unchanged =
+            has_old_file && old.e.length == e.length && memcmp(old.e.root, e.root, sizeof e.root) == 0;
+        const bool has_base = has_old_file && !is_unchanged && is_usable_base(m, &old.e);
+        const enum gn_err err =
+            mark_content(m, &flags, &file.id, has_base ? IN_NEW_VERSION | IS_CHOSEN : IN_NEW_VERSION);
+        if (err)
+            return err;
+        if (has_base && !(flags & IS_CHOSEN)) {
+            const struct gn_pairs_file base = file_of(&old.e, 0, true);
+            (void)add_pair(m->p, &file, &base);
+        }
+        *has_added |= !has_base && !is_unchanged;
     }
+    return GN_OK;
+}
+
+static enum gn_err list_file(struct merge *m, const struct gn_pairs_file *file)
+{
+    struct gn_files_pairs *p = m->p;
+    uint8_t flags = 0;
+    enum gn_err err = mark_content(m, &flags, &file->id, IS_CHOSEN);
+    if (!err)
+        err = GN_ARRAY_RESERVE(p->env->alloc, &p->files, &p->files_cap, p->files_len + 1U, FILES_FIRST, FILES_MAX);
+    if (!err)
+        p->files[p->files_len++] = *file;
     return err;
 }
 
-static enum gn_err collect_removed(struct pairing *p)
+/* Also marks the contents of the old version. */
+static enum gn_err list_replaced_contents(struct merge *m)
 {
     struct gn_manifest_entry e;
-    struct path_cursor kept = {.at = 0};
     enum gn_err err = GN_OK;
-    for (size_t start = 0, end = 0; !err && gn_manifest_next(&p->older->manifest, &e, &end); start = end) {
-        if (!seek_file(&p->version->manifest, &kept, e.path) && is_usable_base(p, &e) &&
-            !gn_private_has(p->older->private_files, end))
-            err = gn_renames_add(&p->removed, &e, start);
+    for (size_t end = 0; !err && gn_manifest_next(&m->older->manifest, &e, &end);) {
+        uint8_t flags = 0;
+        if (e.length == 0)
+            continue;
+        const struct gn_pairs_file file = file_of(&e, 0, true);
+        err = mark_content(m, &flags, &file.id, IN_OLD_VERSION);
+        /* A piece confirms a guess of its whole base, so a private file is a base only at its own path. */
+        const bool is_candidate = !(flags & (IN_NEW_VERSION | IS_CHOSEN)) && is_usable_base(m, &e) &&
+                                  !gn_private_has(m->older->private_files, end);
+        if (!err && is_candidate)
+            err = list_file(m, &file);
     }
-    gn_renames_sort(&p->removed);
+    m->p->old_len = m->p->files_len;
     return err;
 }
 
 /* A downloader copies a file that was only moved, so that file needs no piece. */
-static enum gn_err cover_old_contents(struct pairing *p)
+static enum gn_err list_added_contents(struct merge *m)
 {
     struct gn_manifest_entry e;
-    struct gn_id id;
     enum gn_err err = GN_OK;
-    for (size_t at = 0; !err && gn_manifest_next(&p->older->manifest, &e, &at);) {
-        gn_files_member_id(&id, &e);
-        err = gn_map_set(&p->covered, &id, NULL);
+    size_t at = 0;
+    for (uint32_t entry = 0; !err && gn_manifest_next(&m->version->manifest, &e, &at); entry++) {
+        if (e.length == 0)
+            continue;
+        const struct gn_pairs_file file = file_of(&e, entry, false);
+        const uint8_t *flags = gn_map_get(&m->contents, &file.id);
+        GN_CHECK(flags && (*flags & IN_NEW_VERSION));
+        if (!(*flags & (IN_OLD_VERSION | IS_CHOSEN)))
+            err = list_file(m, &file);
     }
     return err;
 }
 
-static enum gn_err add_renamed_pair(struct pairing *p, uint32_t entry, const struct gn_manifest_entry *e,
-                                    size_t base_at)
+/* ---- comparing contents ---- */
+
+/* A piece uses one window of its base, so the start of a file decides. */
+static size_t bytes_to_read(const struct gn_pairs_file *file)
 {
-    struct gn_manifest_entry base;
-    const size_t *known = gn_map_get(&p->uses, &base_at), pairs_before = p->len;
-    size_t uses = known ? *known : 0, at = base_at;
-    if (uses == USES_MAX || !gn_manifest_next(&p->older->manifest, &base, &at))
+    return (size_t)gn_min(file->length, GN_PATCH_WINDOW);
+}
+
+static enum gn_err prepare_reading(struct gn_files_pairs *p)
+{
+    uint64_t old_bytes = 0, longest = 0;
+    const bool has_both_kinds = p->old_len > 0 && p->files_len > p->old_len;
+    if (!has_both_kinds) {
+        p->files_len = p->old_len = 0;
         return GN_OK;
-    const enum gn_err err = add_pair(p, entry, e, &base);
-    uses += p->len - pairs_before;
-    return err ? err : gn_map_set(&p->uses, &base_at, &uses);
-}
-
-static enum gn_err pair_similar_paths(struct pairing *p)
-{
-    struct gn_manifest_entry e;
-    struct path_cursor same = {.at = 0};
-    enum gn_err err = cover_old_contents(p);
-    size_t end = 0, base_at = 0;
-    for (uint32_t entry = 0; !err && gn_manifest_next(&p->version->manifest, &e, &end); entry++) {
-        if (e.length > 0 && !seek_file(&p->older->manifest, &same, e.path) &&
-            !gn_private_has(p->version->private_files, end) && gn_renames_find(&p->removed, &base_at, &e))
-            err = add_renamed_pair(p, entry, &e, base_at);
     }
+    for (size_t i = 0; i < p->files_len; i++) {
+        if (p->files[i].is_old)
+            old_bytes += bytes_to_read(&p->files[i]);
+        longest = gn_max(longest, bytes_to_read(&p->files[i]));
+    }
+    p->features = gn_features_new(p->env->alloc, (uint32_t)p->old_len, old_bytes);
+    p->buffer = gn_alloc_resize(p->env->alloc, NULL, (size_t)longest);
+    return p->features && p->buffer ? GN_OK : GN_E_NO_MEMORY;
+}
+
+const struct gn_pairs_file *gn_files_pairs_peek(const struct gn_files_pairs *p, size_t ahead)
+{
+    return ahead < p->files_len - p->position ? &p->files[p->position + ahead] : NULL;
+}
+
+static enum gn_err read_start(struct gn_files_pairs *p, const struct gn_blob_entry *entry, size_t len)
+{
+    struct gn_blob *blob = NULL;
+    enum gn_err err = gn_blob_open(&blob, p->env->dir, entry);
+    if (!err)
+        err = gn_blob_read(blob, p->buffer, 0, len);
+    gn_blob_close(blob);
     return err;
 }
 
-static int compare_pairs(const void *left, const void *right)
+static void pair_added_file(struct gn_files_pairs *p, const struct gn_pairs_file *file, struct gn_slice content)
 {
-    const struct gn_diff_pair *a = left, *b = right;
-    return (a->entry > b->entry) - (a->entry < b->entry);
+    uint32_t base = 0;
+    if (!gn_features_find(p->features, &base, content))
+        p->has_file_without_base = true;
+    else if (!add_pair(p, file, &p->files[base]))
+        p->position = p->files_len; /* The index is full, so the remaining files need not be read. */
 }
 
-enum gn_err gn_files_pairs_find(const struct gn_alloc *alloc, struct gn_diff_pair **out, size_t *len,
-                                const struct gn_diff_version *version, const struct gn_diff_version *older)
+enum gn_err gn_files_pairs_read(struct gn_files_pairs *p, const struct gn_blob_entry *entry)
 {
-    *out = gn_alloc_zeroed(alloc, (size_t)gn_min(version->manifest.files, GN_PATCH_FILES_MAX) + 1U, sizeof **out);
-    struct pairing p = {
-        .version = version, .older = older, .pairs = *out, .index_len = GN_PATCH_HEADER, .removed.alloc = alloc};
-    gn_map_init(&p.covered, alloc, GN_ID_BYTES, 0, 0);
-    gn_map_init(&p.uses, alloc, sizeof(size_t), sizeof(size_t), 0);
-    enum gn_err err = *out ? pair_equal_paths(&p) : GN_E_NO_MEMORY;
-    if (!err)
-        err = collect_removed(&p);
-    if (!err && p.removed.len > 0)
-        err = pair_similar_paths(&p);
-    if (!err)
-        qsort(p.pairs, p.len, sizeof *p.pairs, compare_pairs);
-    *len = p.len;
-    gn_renames_fini(&p.removed);
-    gn_map_fini(&p.covered);
-    gn_map_fini(&p.uses);
-    return err;
+    GN_CHECK(p->position < p->files_len);
+    const size_t number = p->position++;
+    const struct gn_pairs_file *file = &p->files[number];
+    const struct gn_slice content = gn_slice_of(p->buffer, bytes_to_read(file));
+    if (!entry)
+        return GN_OK;
+    const enum gn_err err = read_start(p, entry, content.len);
+    if (err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS)
+        return err;
+    if (err)
+        p->has_unreadable_old_file |= file->is_old;
+    else if (file->is_old)
+        gn_features_add(p->features, (uint32_t)number, content);
+    else
+        pair_added_file(p, file, content);
+    return GN_OK;
+}
+
+bool gn_files_pairs_lacks_base(const struct gn_files_pairs *p)
+{
+    return p->has_file_without_base && p->has_unreadable_old_file;
+}
+
+/* ---- life cycle ---- */
+
+enum gn_err gn_files_pairs_new(struct gn_files_pairs **out, const struct gn_files_env *env,
+                               const struct gn_diff_version *version, const struct gn_diff_version *older)
+{
+    struct gn_files_pairs *p = *out = gn_alloc_zeroed(env->alloc, 1, sizeof *p);
+    if (!p)
+        return GN_E_NO_MEMORY;
+    const size_t pairs_max = (size_t)gn_min(version->manifest.files + 1U, GN_PATCH_FILES_MAX);
+    *p = (struct gn_files_pairs){.env = env, .index_len = GN_PATCH_HEADER};
+    p->pairs = gn_alloc_zeroed(env->alloc, pairs_max, sizeof *p->pairs);
+    if (!p->pairs)
+        return GN_E_NO_MEMORY;
+
+    struct merge m = {.p = p, .version = version, .older = older};
+    bool has_added = false;
+    gn_map_init(&m.contents, env->alloc, GN_ID_BYTES, sizeof(uint8_t), 0);
+    pair_manifests(&m);
+    enum gn_err err = pair_equal_paths(&m, &has_added);
+    if (!err && has_added)
+        err = list_replaced_contents(&m);
+    if (!err && p->old_len > 0)
+        err = list_added_contents(&m);
+    gn_map_fini(&m.contents);
+    return err ? err : prepare_reading(p);
+}
+
+void gn_files_pairs_free(struct gn_files_pairs *p)
+{
+    if (!p)
+        return;
+    gn_features_free(p->features);
+    gn_alloc_free(p->env->alloc, p->buffer);
+    gn_alloc_free(p->env->alloc, p->files);
+    gn_alloc_free(p->env->alloc, p->pairs);
+    gn_alloc_free(p->env->alloc, p);
 }

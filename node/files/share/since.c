@@ -19,21 +19,26 @@ struct since {
     struct gn_files_exclude *exclude;
     struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
     size_t unmatched_len;
-    uint64_t version_size, changed_size, skipped, unreadable, omitted;
+    uint64_t version_size, manifest_size, changed_size, skipped, unreadable, omitted;
     bool is_folder, is_exposed, has_new_patch;
     char warning[WARNING_MAX];
     struct gn_job work;
     enum gn_err err;
-    char private_files[GN_PRIVATE_MAX + 1U], older_private_files[GN_PRIVATE_MAX + 1U];
+    char older_private_files[GN_PRIVATE_MAX + 1U];
     uint8_t *version_bytes, *older_bytes; /* The manifests, into which the pairs point. */
     struct gn_api_renamed renamed[GN_API_RENAMED_MAX];
     size_t renamed_len, renamed_total;
+    struct gn_files_pairs *search; /* NULL unless the bases of a folder are being chosen. */
     struct gn_diff_pair *pairs;
     size_t pairs_len;
     size_t unlisted; /* Number of pairs that were dropped because the index has no usable base. */
     struct gn_diff *diff;
     size_t batch_first;
     struct gn_blob_entry files[BATCH_PAIRS], bases[BATCH_PAIRS]; /* The entries of the pairs from `batch_first` on. */
+    /* During the search, `files` has the entries of the next `unread_len` files, and `unread` points at the usable
+     * ones. */
+    const struct gn_blob_entry *unread[BATCH_PAIRS];
+    size_t unread_len;
     struct gn_blob_entry patch;
 };
 
@@ -114,6 +119,7 @@ static void end_since(struct since *s)
     const struct gn_files_env *env = s->env;
     gn_files_claim_drop(&s->claim);
     gn_os_diff_free(s->diff);
+    gn_files_pairs_free(s->search);
     gn_files_exclude_release(s->exclude);
     gn_alloc_free(env->alloc, s->pairs);
     gn_alloc_free(env->alloc, s->version_bytes);
@@ -127,7 +133,7 @@ static void end_since(struct since *s)
 static void run_finish_patch(struct gn_job *w)
 {
     struct since *s = GN_CONTAINER_OF(w, struct since, work);
-    s->err = gn_os_diff_finish(s->diff, &s->patch, s->version_size);
+    s->err = gn_os_diff_finish(s->diff, &s->patch, s->version_size + s->manifest_size);
 }
 
 static void list_renamed(struct since *s)
@@ -205,41 +211,85 @@ static void continue_diff(struct gn_job *w)
 
 /* ---- pairing the files ---- */
 
-static void run_pair_files(struct gn_job *w)
+static void begin_diff(struct since *s)
 {
-    struct since *s = GN_CONTAINER_OF(w, struct since, work);
-    struct gn_diff_version version = {.private_files = s->private_files};
-    struct gn_diff_version older = {.private_files = s->older_private_files, .exclude = s->exclude};
-    s->err = gn_files_manifest_read(s->catalog, &s->version_bytes, &version.manifest, &s->version);
-    if (!s->err)
-        s->err = gn_files_manifest_read(s->catalog, &s->older_bytes, &older.manifest, &s->older);
-    if (!s->err)
-        s->err = gn_files_pairs_find(s->env->alloc, &s->pairs, &s->pairs_len, &version, &older);
-}
-
-static void copy_private_files(char out[GN_PRIVATE_MAX + 1U], const struct gn_files_item *item)
-{
-    (void)snprintf(out, GN_PRIVATE_MAX + 1U, "%s", item && item->private_files ? item->private_files : "");
-}
-
-static void begin_diff(struct gn_job *w)
-{
-    struct since *s = GN_CONTAINER_OF(w, struct since, work);
     size_t len = 0;
     for (size_t i = 0; !s->err && i < s->pairs_len; i++) {
         const struct gn_files_item *base = gn_files_item_get(s->catalog, &s->pairs[i].base);
-        const bool is_usable = base && !is_restricted(base);
-        s->unlisted += !is_usable;
-        /* A link may have omitted the old version's list of private files. */
-        if (!is_usable || (s->pairs[i].path.len > 0 && (base->flags & GN_BLOB_PRIVATE)))
+        if (!base || is_restricted(base)) {
+            s->unlisted++;
             continue;
+        }
         s->changed_size += s->pairs[i].length;
         s->pairs[len++] = s->pairs[i];
     }
     s->pairs_len = len;
     if (!s->err && !(s->diff = gn_os_diff_new(s->env, &s->version, s->pairs, len)))
         s->err = GN_E_NO_MEMORY;
-    continue_diff(w);
+    continue_diff(&s->work);
+}
+
+static void run_read_batch(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    for (size_t i = 0; !s->err && i < s->unread_len && gn_files_pairs_peek(s->search, 0); i++)
+        s->err = gn_files_pairs_read(s->search, s->unread[i]);
+}
+
+static bool may_read(const struct since *s, const struct gn_pairs_file *file)
+{
+    const struct gn_files_item *item = gn_files_item_get(s->catalog, &file->id);
+    /* A link may have omitted the old version's list of private files. */
+    const bool is_private_base = file->is_old && item && (item->flags & GN_BLOB_PRIVATE);
+    return !is_restricted(item) && !is_private_base;
+}
+
+/* Loads the entries of the next files that the search reads. Returns false if no file is left. */
+static bool load_unread_files(struct since *s)
+{
+    const struct gn_pairs_file *file;
+    uint64_t bytes = 0;
+    size_t len = 0;
+    for (; len < BATCH_PAIRS && bytes < BATCH_BYTES && (file = gn_files_pairs_peek(s->search, len)); len++) {
+        load_entry(s, &s->files[len], &file->id);
+        s->unread[len] = may_read(s, file) ? &s->files[len] : NULL;
+        bytes += file->length;
+    }
+    s->unread_len = len;
+    return len > 0;
+}
+
+static void continue_search(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    if (s->err || is_stopped(s)) {
+        end_since(s);
+        return;
+    }
+    if (load_unread_files(s)) {
+        /* A client gives up on a silent node. */
+        gn_api_part(s->call, &(struct gn_api_progress){.stage = "patch", .total = s->version_size});
+        gn_job_start(&s->work, s->env->group, GN_JOB_HEAVY, run_read_batch, continue_search);
+        return;
+    }
+    s->unlisted += gn_files_pairs_lacks_base(s->search);
+    s->pairs = gn_files_pairs_take(s->search, &s->pairs_len);
+    gn_files_pairs_free(s->search);
+    s->search = NULL;
+    begin_diff(s);
+}
+
+static void run_merge_manifests(struct gn_job *w)
+{
+    struct since *s = GN_CONTAINER_OF(w, struct since, work);
+    struct gn_diff_version version = {.id = s->version};
+    struct gn_diff_version older = {.id = s->older, .private_files = s->older_private_files, .exclude = s->exclude};
+    s->err = gn_files_manifest_read(s->catalog, &s->version_bytes, &version.manifest, &s->version);
+    if (!s->err)
+        s->err = gn_files_manifest_read(s->catalog, &s->older_bytes, &older.manifest, &s->older);
+    if (!s->err)
+        s->err = gn_files_pairs_new(&s->search, s->env, &version, &older);
+    s->manifest_size = version.manifest.bytes.len;
 }
 
 static void pair_single_files(struct since *s, const struct gn_files_item *older)
@@ -249,7 +299,7 @@ static void pair_single_files(struct since *s, const struct gn_files_item *older
     if (s->pairs && s->version_size > 0 && older->length > 0)
         s->pairs[s->pairs_len++] = (struct gn_diff_pair){
             .id = s->version, .base = s->older, .length = s->version_size, .base_length = older->length};
-    begin_diff(&s->work);
+    begin_diff(s);
 }
 
 void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
@@ -290,9 +340,9 @@ void gn_files_since_respond(const struct gn_files_env *env, struct gn_files_cata
         add_warning(s, NO_PATCH, "one version is a folder, and the other is a single file");
         end_since(s);
     } else if (s->is_folder) {
-        copy_private_files(s->private_files, gn_files_item_get(catalog, &s->version));
-        copy_private_files(s->older_private_files, item);
-        gn_job_start(&s->work, env->group, GN_JOB_HEAVY, run_pair_files, begin_diff);
+        if (item->private_files)
+            (void)snprintf(s->older_private_files, sizeof s->older_private_files, "%s", item->private_files);
+        gn_job_start(&s->work, env->group, GN_JOB_HEAVY, run_merge_manifests, continue_search);
     } else if (item->name && gn_files_exclude_has(exclude, item->name, false)) {
         add_warning(s, NO_PATCH, "the patterns exclude the old file");
         end_since(s);

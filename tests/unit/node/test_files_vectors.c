@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "node/files/patch_cipher.h"
+#include "overlay/files/discovery.h"
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/wire.h"
@@ -202,6 +204,33 @@ static void links_are_the_same(void **state)
     says("a file", "link", text);
 }
 
+static void check_patch(const char *name, uint32_t entry, size_t uncles, uint64_t offset, struct gn_slice frame)
+{
+    uint8_t patch[256] = {0};
+    struct gn_id version;
+    struct gn_patch_record record = {.entry = entry, .groups = 1, .base_length = PATTERN};
+    const size_t index_len = GN_PATCH_HEADER + gn_patch_record_size(1), head = gn_patch_piece_head_size(uncles);
+    for (unsigned i = 0; i < GN_ID_BYTES; i++)
+        version.b[i] = (uint8_t)i;
+    gn_discovery_key(&record.base_key, &content);
+    gn_patch_header_write(patch, &version, index_len);
+    gn_patch_record_write(patch + GN_PATCH_HEADER, &record);
+    gn_patch_record_set_piece(patch + GN_PATCH_HEADER, 0, head + frame.len);
+    gn_patch_piece_head_write(patch + index_len, offset, gn_slice_of(leaves, uncles * sizeof *leaves));
+    memcpy(patch + index_len + head, frame.data, frame.len);
+    gn_files_patch_cipher_encrypt(patch + index_len, head + frame.len, uncles, &content);
+    says_bytes(name, patch, index_len + head + frame.len);
+}
+
+static void patches_are_the_same(void **state)
+{
+    static const uint8_t frame[] = {0x28, 0xb5, 0x2f, 0xfd, 0x20, 0x03, 0x19, 0, 0, 'n', 'e', 'w'};
+    (void)state;
+    hash(PATTERN);
+    check_patch("a copy from offset 7", 0, 0, 7, gn_slice_of(frame, 0));
+    check_patch("a manifest's frame with an uncle", GN_PATCH_MANIFEST, 1, 0, gn_slice_of(frame, sizeof frame));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +239,7 @@ int main(void)
         cmocka_unit_test(replies_are_the_same),
         cmocka_unit_test(manifests_are_the_same),
         cmocka_unit_test(links_are_the_same),
+        cmocka_unit_test(patches_are_the_same),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }
