@@ -19,6 +19,8 @@
 #define LEVEL_FAST 3
 #define LEVEL_SMALL 9 /* The level for a base that fits into one window. */
 #define WINDOW_LOG 24
+#define LONG_WINDOW (GN_PATCH_GROUP / 16U) /* A longer window needs the search for distant matches. */
+#define TINY_FRAME_DIVISOR 256U /* A frame below this fraction of its group gains almost nothing from LEVEL_SMALL. */
 /* Long matches compress slightly better. At LEVEL_SMALL, zstd searches for at most 6 bytes, and a higher value makes it
  * miss the whole base of a file below 8 KiB. */
 #define MATCH_MIN_FAST 7
@@ -62,17 +64,28 @@ struct source_group {
     uint64_t base_offset;
 };
 
-static enum gn_err compress_group(struct gn_diff *d, struct source_group *g, size_t window_len)
+static enum gn_err compress_at(struct gn_diff *d, struct source_group *g, size_t window_len, int level)
 {
-    const bool is_small = window_len == g->base_length;
     (void)ZSTD_CCtx_reset(d->zstd, ZSTD_reset_session_and_parameters);
-    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_compressionLevel, is_small ? LEVEL_SMALL : LEVEL_FAST);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_compressionLevel, level);
     (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_windowLog, WINDOW_LOG);
-    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_minMatch, is_small ? MATCH_MIN_SMALL : MATCH_MIN_FAST);
-    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_enableLongDistanceMatching, window_len > GN_PATCH_GROUP / 16U);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_minMatch, level == LEVEL_SMALL ? MATCH_MIN_SMALL : MATCH_MIN_FAST);
+    (void)ZSTD_CCtx_setParameter(d->zstd, ZSTD_c_enableLongDistanceMatching, window_len > LONG_WINDOW);
     (void)ZSTD_CCtx_refPrefix(d->zstd, d->window, window_len);
     g->frame_len = ZSTD_compress2(d->zstd, g->frame, PIECE_CAP - (size_t)(g->frame - d->piece), d->content, g->len);
     return ZSTD_isError(g->frame_len) ? GN_E_NO_MEMORY : GN_OK;
+}
+
+static enum gn_err compress_group(struct gn_diff *d, struct source_group *g, size_t window_len)
+{
+    const bool has_whole_base = window_len == g->base_length;
+    /* LEVEL_SMALL spends most of its time on indexing a long window, and most changed files are almost unchanged. */
+    if (!has_whole_base || window_len > LONG_WINDOW) {
+        const enum gn_err err = compress_at(d, g, window_len, LEVEL_FAST);
+        if (err || !has_whole_base || g->frame_len < g->len / TINY_FRAME_DIVISOR)
+            return err;
+    }
+    return compress_at(d, g, window_len, LEVEL_SMALL);
 }
 
 /* Encodes the group against the window around `expected`, which is the group's presumed offset in the base. */
