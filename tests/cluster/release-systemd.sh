@@ -141,7 +141,7 @@ publish 9
 expect_starts 1 2 3 4 5 4 4 7 8 9
 expect_copies
 for host in "${servers[@]}"; do
-    wait_for "the removal of the old versions on $host" on "$host" '[ "$(ls -d app/*/version | wc -l)" = 3 ]'
+    wait_for "the removal of the old versions on $host" on "$host" 'ls -d app/*/version | wc -l | grep -x 3'
     [ "$(on "$host" 'find app/saved -type f -exec cat {} +')" = orders ] || fail "$host has not saved exactly the database"
 done
 on host1 "$(block console 5)"

@@ -267,8 +267,7 @@ static const struct gn_cli_option share_options[] = {
     {"all", 0, NULL, "also share a folder's .env, .git, private ssh keys and other usual credentials"},
     {"symlinks", 0, "MODE",
      "for a folder's symbolic links: safe (default: keep those that stay inside), keep, follow or skip"},
-    {"since", 0, "LINK",
-     "also share a patch from this older version"},
+    {"since", 0, "LINK", "also share a patch from this older version"},
     GN_CLI_EXCLUDE_OPTIONS,
     {0},
 };
