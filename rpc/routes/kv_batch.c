@@ -33,6 +33,7 @@ static GN_JSON_TABLE(operation_json, struct operation, NULL, GN_FIELD(key), GN_F
 
 static GN_JSON_TABLE(batch_json, struct batch, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH, .zero_word = "own"),
                      GN_FIELD_AS("wait", base.wait, GN_AS_QUERY), GN_FIELD_AS("timeout", base.timeout_s, GN_AS_QUERY),
+                     GN_FIELD_AS("delete_missing", base.deletes_absent_keys, GN_AS_QUERY),
                      GN_FIELD_LIST("operations", operations, base.len, operation_json, .max = GN_API_KV_BATCH_MAX));
 
 static GN_JSON_TABLE(batch_result_json, struct gn_api_kv_batch_result, NULL, GN_FIELD_VALUES("versions", versions, len),

@@ -222,7 +222,7 @@ def flask_caching_memoizes_and_spares_sessions():
         app.config.update(SECRET_KEY_FALLBACKS=["first"])
         check(sessions.get("id") == {"user": "alice"} and sessions.delete("id") and not sessions.delete("id"), "the session")
         app.config.update(SECRET_KEY=None)
-        raises(ghostnet.Invalid, sessions.set, "id", {})
+        raises(ghostnet.Invalid, sessions.set, "other", {})
 
 
 def fill_cache(cache, timeout):
@@ -240,16 +240,18 @@ def a_full_cache_leaves_room_for_logins_while_a_machine_is_off():
         _, caching, flask_sessions = flask_site(space)
         with django_site(node.dir) as (cache, sessions), logged_warnings() as warnings:
             cache.set_many({"stale": 1, "count": 1})
+            page = bytes(2000)
             check(fill_cache(cache, 3600) and 2 / 3 < share_used(node) < 0.7, f"the cache has used {share_used(node)} of the store")
             entries = node.json("GET", "/v1/spaces")["spaces"][0]["entries"]
-            check(cache.set_many({"stale": 2, "new": 2}) == ["stale", "new"] and not cache.get_many(["stale", "new"]), "a skipped value")
-            check(cache.get_or_set("new", 3) == 3 and node.json("GET", "/v1/spaces")["spaces"][0]["entries"] == entries, "a skip has added an entry")
+            check(cache.set_many({"stale": page, "new": page}) == ["stale", "new"] and not cache.get_many(["stale", "new"]), "a skipped value")
+            check(cache.get_or_set("new", page) == page and node.json("GET", "/v1/spaces")["spaces"][0]["entries"] == entries, "a skip has added an entry")
             check(len(warnings) == 1 and "two thirds" in warnings[0].getMessage(), warnings)
+            check(not cache.set_many({"attempts": [1]}) and cache.get("attempts") == [1], "a rate limiter's small value was skipped")
             check(cache.add("lock", 1) and cache.incr("count") == 2 and cache.touch("count") and cache.delete("lock"), "a skipped operation")
             keys = [log_in(sessions, f"user{i}") for i in range(100)]
             djangos_own = importlib.import_module("django.contrib.sessions.backends.cache").SessionStore
             check(djangos_own(log_in(djangos_own, "bob"))["user"] == "bob", "a session of Django's own engine was skipped")
-            check(caching.set("page", 1) is False and caching.cache.inc("visits") == 1, "Flask's cache")
+            check(caching.set("page", page) is False and caching.cache.inc("visits") == 1, "Flask's cache")
             for store, key in (flask_sessions, "id"), (caching.cache, "session:id"):
                 check(store.set(key, "carol") and store.get(key) == "carol", "a session of Flask was skipped")
         other.start().wait_ready()
@@ -257,7 +259,128 @@ def a_full_cache_leaves_room_for_logins_while_a_machine_is_off():
         with django_site(other.dir, space=space.id) as (cache, sessions):
             check([sessions(key)["user"] for key in keys] == [f"user{i}" for i in range(100)], "the returned machine lacks sessions")
             cache.clear()
-            wait_for("caching after clear", lambda: not cache.set_many({"new": 1}))
+            wait_for("caching after clear", lambda: not cache.set_many({"new": bytes(2000)}))
+
+
+@needs("django")
+def small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout():
+    with Swarm() as swarm:
+        node, space = start_shop(swarm, LIMITED)
+        with django_site(node.dir) as (cache, sessions), logged_warnings():
+            while share_used(node) < 0.91:
+                space.put(f"other/{time.time()}", PAGE)
+            check(cache.set_many({"small": 1}) == ["small"], "a small value has used the room for logins")
+            key = log_in(sessions, "alice")
+            for size in len(PAGE), 5000, 0:
+                with contextlib.suppress(ghostnet.Error):
+                    while space.put(f"other/{time.time()}", bytes(size)):
+                        pass
+            sessions(key).flush()
+            check("user" not in sessions(key) and not cache.delete("missing"), "the logout")
+
+
+@contextlib.contextmanager
+def two_machines():
+    """Yields two members, their space, and a function that lets only the given members run. Two running members sync."""
+    with Swarm() as swarm:
+        (first, space), (second,) = start_shop(swarm), swarm.start(1)
+        join(first, space.id, second)
+        for node in first, second:
+            node.options = [*node.options, "--listen", node.listen]
+
+        def run(*nodes):
+            for node in {first, second} - {*nodes}:
+                if node.running:
+                    node.stop()
+            for node in nodes:
+                if not node.running:
+                    node.start().wait_ready()
+            if len(nodes) == 2:
+                wait_equal(nodes, space.id)
+
+        yield first, second, space.id, run
+
+
+@needs("django")
+def a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing():
+    with two_machines() as (first, second, space, run):
+        with django_site(first.dir, space=space) as (cache, sessions):
+            key = log_in(sessions, "alice")
+            run(first, second)
+            run(first)
+            sessions(key).flush()
+            cache.set_many({"cleared": "old"})
+        run(second)
+        with django_site(second.dir, space=space) as (cache, sessions):
+            session = sessions(key)
+            session["basket"] = 1
+            session.save()
+            with contextlib.suppress(ghostnet.Unavailable):
+                cache.clear()
+            cache.set("new", 1)
+        run(first, second)
+        with django_site(first.dir, space=space) as (cache, _):
+            run(first)
+            cache.set_many({"deleted": "old", "expired": "old"})
+        run(second)
+        with django_site(second.dir, space=space) as (cache, _):
+            check(not cache.delete("deleted"), "a value that has not arrived counts as deleted")
+            cache.set("expired", 1, 0)
+        run(first, second)
+        for node in first, second:
+            with django_site(node.dir, space=space) as (cache, sessions):
+                wait_for("the effect of clear", lambda: cache.get_many(["cleared", "deleted", "expired", "new"]) == {"new": 1})
+                check("user" not in sessions(key) and not sessions().exists(key), f"node {node.index} has undone the logout")
+                check(cache.add("cleared", 2, 0) and cache.get("new") == 1, "a cleared value blocks add")
+
+
+@needs("cachelib", "flask_caching")
+def a_renewal_of_an_old_flask_session_undoes_no_logout():
+    with two_machines() as (first, second, space, run):
+        here, there = (flask_site(ghostnet.Client(node.dir).space(space))[2] for node in (first, second))
+        for key in "cleared", "popped", "changed":
+            here.set(key, {"user": "alice", "token": 1}, 600)
+        run(first, second)
+        run(first)
+        here.delete("cleared")
+        here.set("popped", {"token": 1}, 600)
+        here.set("changed", {"user": "alice", "token": 2}, 600)
+        run(second)
+        for key in "cleared", "popped":
+            there.set(key, there.get(key), 900)
+        there.set("changed", {"user": "alice", "token": 3}, 600)
+        run(first, second)
+        for sessions in here, there:
+            found = [sessions.get(key) for key in ("cleared", "popped", "changed")]
+            check(found == [None, {"token": 1}, {"user": "alice", "token": 3}], found)
+        there.set("popped", there.get("popped"), 600)
+        check(there.get("popped") == {"token": 1}, "a renewal has lost the change")
+        there.set("popped", {"user": "alice", "token": 1}, 600)
+        check(there.get("popped")["user"] == "alice", "the user cannot log in again")
+        check(there.delete("popped") and not there.set("popped", {"user": "alice"}, 600) and not there.has("popped"), "an ended id was used again")
+
+
+class Retired:
+    """The test deletes this class."""
+
+
+@needs("django")
+def add_and_touch_need_not_load_the_old_value():
+    with Swarm() as swarm, django_site(start_shop(swarm)[0].dir) as (cache, _):
+        cache.set("old", Retired())
+        with unittest.mock.patch.dict(globals()):
+            del globals()["Retired"]
+            check(not cache.add("old", 1) and cache.touch("old", 600), "add and touch")
+        check(isinstance(cache.get("old"), Retired), "touch has changed the value")
+
+
+def a_missing_key_and_a_lost_condition_keep_the_connection():
+    with Swarm() as swarm:
+        space = start_shop(swarm)[1]
+        space.put("key", "value")
+        connection, = space._aio._http._idle
+        raises(ghostnet.Conflict, space.put, "key", "other", if_version=0)
+        check(space.get("missing") is None and list(space._aio._http._idle) == [connection], "the connection was replaced")
 
 
 def expire_values(space):
@@ -279,7 +402,7 @@ def the_cache_resumes_when_its_values_have_expired():
                     other.kill()
                 check(fill_cache(cache, 3600), "the cache has skipped nothing")
                 expire_values(space)
-                wait_for(f"caching and free room with the other machine {state}", lambda: not cache.set_many({"new": 1}) and share_used(node) < 0.6, 40)
+                wait_for(f"caching and free room with the other machine {state}", lambda: not cache.set_many({"new": bytes(2000)}) and share_used(node) < 0.6, 40)
 
 
 @needs("cachelib", "flask_caching")
@@ -292,7 +415,7 @@ def the_cache_resumes_with_a_token_for_its_space():
             pages = {f"page{i}": PAGE for i in range(ROOM // len(PAGE))}
             check(len(cache.set_many(pages, 3600)) < len(pages), "the cache has skipped nothing")
             expire_values(space)
-            wait_for("caching and free room", lambda: cache.set("new", 1) and share_used(node) < 0.6, 40)
+            wait_for("caching and free room", lambda: cache.set("new", bytes(2000)) and share_used(node) < 0.6, 40)
 
 
 @needs("django", "cachelib", "flask_caching")
@@ -315,4 +438,7 @@ if __name__ == "__main__":
          only_pickles_with_the_applications_signature_are_loaded, django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node,
          logins_work_while_conditional_writes_are_refused, flask_caching_memoizes_and_spares_sessions,
          a_full_cache_leaves_room_for_logins_while_a_machine_is_off, the_cache_resumes_when_its_values_have_expired,
-         the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use)
+         the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use,
+         small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout, a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing,
+         a_renewal_of_an_old_flask_session_undoes_no_logout, add_and_touch_need_not_load_the_old_value,
+         a_missing_key_and_a_lost_condition_keep_the_connection)

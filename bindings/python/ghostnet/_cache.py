@@ -19,7 +19,6 @@ from typing import Any, Callable, Sequence
 from . import errors
 from ._blocking import Space
 from ._http import Request, Transport, run_blocking
-from .models import Delete
 
 CACHE, SESSIONS = "cache/1/", "sessions/1/"
 MISSING: Any = object()
@@ -30,13 +29,18 @@ TTL_MAX = 100 * 365 * 86400
 CONTENTION_SECONDS = 30  # An update fails if other writers have kept changing its key for this long.
 
 SKIP_ABOVE = 2 / 3
+# Rate limiters keep their counts in small values, and would admit every attempt if those values were skipped.
+SMALL_BYTES, SKIP_SMALL_ABOVE = 1024, 0.9
 RECLAIM_ABOVE = 0.6  # By itself, a large store frees expired keys only when it is three quarters full.
 WARN_AGAIN_BELOW = 0.5
 MEASURE_SECONDS, RECLAIM_SECONDS = 1, 10
 MEASURES_PER_ROOM = 256  # A process also measures when it has written this fraction of the room.
 ENTRY_OVERHEAD = 512
+CLEARED = "cleared"  # The version of this key under a prefix is the time of the last `clear`.
+CLEARED_SECONDS = 1  # A process reads that key at most this often.
 
 log = logging.getLogger("ghostnet")
+Found = tuple[bytes, float]  # A pickle and its expiry.
 Secrets = Callable[[], Sequence[str | bytes]]  # The first secret signs, and all of them verify.
 
 
@@ -53,12 +57,12 @@ class StoreGauge:
         """Returns false if a cached value must leave the remaining room to sessions."""
         if self._allowance < 0 or time.monotonic() - self._measured_at >= MEASURE_SECONDS:
             self._measure(http)
-        if self._share <= SKIP_ABOVE:
+        if self._share <= (SKIP_SMALL_ABOVE if size < SMALL_BYTES else SKIP_ABOVE):
             self._allowance -= size + ENTRY_OVERHEAD
             return True
         if not self._has_warned:
             self._has_warned = True
-            log.warning("the cache skips new values, because the node's store is more than two thirds full. Sessions are still stored. "
+            log.warning("the cache skips large values, because the node's store is more than two thirds full. Sessions are still stored. "
                         "Raise spaces-max, free disk space, or use shorter timeouts")
         return False
 
@@ -73,11 +77,25 @@ class StoreGauge:
             run_blocking(http.call(Request("POST", "/v1/storage/reclaim")))
 
 
+class LastClear:
+    """Follows the last `clear` of one prefix. A local `clear` has deleted its values, so the delay affects only values that arrive later."""
+
+    def __init__(self) -> None:
+        self.version = 0
+        self.read_at = -math.inf
+
+
+_clears: weakref.WeakKeyDictionary[Transport, dict[tuple[str, str], LastClear]] = weakref.WeakKeyDictionary()
 _gauges: weakref.WeakKeyDictionary[Transport, StoreGauge] = weakref.WeakKeyDictionary()
 
 
 def expiry_after(seconds: float | None) -> float:
     return math.inf if seconds is None else time.time() + seconds
+
+
+def node_ttl(seconds: float) -> float | None:
+    """The node counts whole seconds, and could otherwise remove the key a second early."""
+    return None if seconds == math.inf else min(seconds + 1, TTL_MAX)
 
 
 def does_not_fit(error: errors.Error) -> bool:
@@ -98,31 +116,63 @@ class PickleStore:
         self._space, self._prefix, self._secrets = space, prefix, secrets
         self._http = space._aio._http
         self._gauge = _gauges.setdefault(self._http, StoreGauge())
+        self._last_clear = _clears.setdefault(self._http, {}).setdefault((space.id, prefix), LastClear())
 
     def _name_of(self, key: str) -> str:
         """The hash hides session ids from the space's readers, and removes the limit on a key's length."""
         return self._prefix + hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()
 
-    def _encode(self, name: str, value: Any, expiry: float) -> bytes:
-        payload = EXPIRY.pack(expiry) + pickle.dumps(value, PICKLE_PROTOCOL)
+    def _seal(self, name: str, pickled: bytes, expiry: float) -> bytes:
+        payload = EXPIRY.pack(expiry) + pickled
         return sign(self._secrets()[0], name, payload) + payload
 
-    def _verify(self, name: str, stored: bytes | None) -> tuple[bytes, float] | None:
-        """Returns the pickle and its expiry, or None if the value is missing, forged or expired."""
-        if stored is None:
-            return None
+    def _encode(self, name: str, value: Any, expiry: float) -> bytes:
+        return self._seal(name, pickle.dumps(value, PICKLE_PROTOCOL), expiry)
+
+    def _verify(self, name: str, stored: bytes) -> Found | None:
+        """Returns None if the value is forged or expired."""
         mac, payload = stored[:MAC_BYTES], stored[MAC_BYTES:]
         if not any(hmac.compare_digest(mac, sign(secret, name, payload)) for secret in self._secrets()):
             return None
         expiry = EXPIRY.unpack_from(payload)[0]
         return (payload[EXPIRY.size:], expiry) if expiry > time.time() else None
 
+    def _fetch(self, name: str) -> tuple[bytes, int]:
+        """Returns a value and its version, which is 0 for a missing key."""
+        try:
+            value, headers = run_blocking(self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self._space.id, name)))
+        except errors.NotFound:
+            return b"", 0
+        return value, int(headers["etag"].strip('"'))
+
+    def _was_cleared(self, version: int) -> bool:
+        """A machine that was cut off can deliver a value from before the last `clear`."""
+        last, now = self._last_clear, time.monotonic()
+        if now - last.read_at >= CLEARED_SECONDS:
+            last.version, last.read_at = self._fetch(self._prefix + CLEARED)[1], now
+        return version < last.version
+
+    def _read_versioned(self, name: str) -> tuple[Found | None, int]:
+        stored, version = self._fetch(name)
+        is_present = version != 0 and not self._was_cleared(version)
+        return self._verify(name, stored) if is_present else None, version
+
+    def _read(self, name: str) -> Found | None:
+        return self._read_versioned(name)[0]
+
     def _put(self, name: str, stored: bytes, expiry: float, if_version: int | None = None) -> None:
         seconds = expiry - time.time()
-        if seconds > 0:  # The node counts whole seconds, and could otherwise remove the key a second early.
-            self._space.put(name, stored, ttl=None if expiry == math.inf else min(seconds + 1, TTL_MAX), if_version=if_version)
+        if seconds > 0:
+            self._space.put(name, stored, ttl=node_ttl(seconds), if_version=if_version)
+        elif if_version is None:
+            self._erase(name)
         elif if_version != 0:
             self._delete(name, if_version)
+
+    def _erase(self, name: str) -> None:
+        """Also deletes a value that has not arrived yet, and therefore never waits for a sync."""
+        body = {"operations": [{"key": name, "delete": True}]}
+        run_blocking(self._http.call(Request("POST", "/v1/kv/{space}", self._space.id, query={"delete_missing": 1}, body=body)))
 
     def _delete(self, name: str, if_version: int | None = None) -> bool:
         try:
@@ -137,13 +187,11 @@ class PickleStore:
             self._delete(name)
 
     def get(self, key: str, default: Any = None) -> Any:
-        name = self._name_of(key)
-        found = self._verify(name, self._space.get(name))
+        found = self._read(self._name_of(key))
         return pickle.loads(found[0]) if found else default
 
     def has(self, key: str) -> bool:
-        name = self._name_of(key)
-        return self._verify(name, self._space.get(name)) is not None
+        return self._read(self._name_of(key)) is not None
 
     def put(self, key: str, value: Any, seconds: float | None) -> None:
         """Stores a value, or raises an error. None means that the value never expires."""
@@ -166,44 +214,64 @@ class PickleStore:
         return True
 
     def delete(self, key: str) -> bool:
-        """Returns false, and writes nothing, if the local replica lacks the key."""
-        return self._delete(self._name_of(key))
-
-    def erase(self, key: str) -> None:
-        """Also deletes a value that has not arrived yet, and therefore never waits for a sync."""
-        self._space.batch([Delete(self._name_of(key))])
+        """Returns true if this call has deleted a value. A value that is still on its way from another machine is deleted too."""
+        name = self._name_of(key)
+        if self._read(name):
+            return self._delete(name)  # Only one of several concurrent callers succeeds.
+        try:
+            self._erase(name)
+        except errors.Error as error:
+            if not does_not_fit(error):  # A full store accepts no value that is on its way either.
+                raise
+        return False
 
     def clear(self) -> None:
-        self._space.delete_prefix(self._prefix)
+        """Writes the mark last, because it is under the prefix, and because the deletions make room for it."""
+        try:
+            self._space.delete_prefix(self._prefix)
+        finally:
+            self._last_clear.version = self._space.put(self._prefix + CLEARED, b"").version
 
-    def update(self, key: str, change: Callable[[Any, float], tuple[Any, float] | None]) -> Any:
-        """Atomically replaces a value and its expiry with the result of `change`, and returns the new value.
-
-        `change` receives MISSING for a missing value. If `change` returns None, nothing is written, and the result is MISSING.
-        """
+    def _swap(self, key: str, change: Callable[[Found | None], Found | None]) -> bool:
+        """Atomically replaces a pickle and its expiry with the result of `change`. Returns false if that result is None."""
         name, started = self._name_of(key), time.monotonic()
         while True:
-            try:
-                entry = self._space.entry(name)
-                version, found = entry.version, self._verify(name, entry.value)
-            except errors.NotFound:
-                version, found = 0, None
-            changed = change(pickle.loads(found[0]), found[1]) if found else change(MISSING, math.inf)
+            found, version = self._read_versioned(name)
+            changed = change(found)
             if changed is None:
-                return MISSING
+                return False
             try:
-                self._put(name, self._encode(name, *changed), changed[1], version)
-                return changed[0]
+                self._put(name, self._seal(name, *changed), changed[1], version)
+                return True
             except errors.Conflict:
                 waited = time.monotonic() - started
                 if waited > CONTENTION_SECONDS:
                     raise
                 time.sleep(random.uniform(0, min(waited, 0.05)))
 
+    def increment(self, key: str, delta: int, first_expiry: float | None) -> Any:
+        """Returns the new value. A missing value counts as 0 and gets `first_expiry`, or gives MISSING if that is None."""
+        result = MISSING
+
+        def add_delta(found: Found | None) -> Found | None:
+            nonlocal result
+            if found:
+                result, expiry = pickle.loads(found[0]) + delta, found[1]
+            elif first_expiry is not None:
+                result, expiry = delta, first_expiry
+            else:
+                return None
+            return pickle.dumps(result, PICKLE_PROTOCOL), expiry
+
+        return result if self._swap(key, add_delta) else MISSING
+
+    def touch(self, key: str, seconds: float | None) -> bool:
+        return self._swap(key, lambda found: (found[0], expiry_after(seconds)) if found else None)
+
     def add(self, key: str, value: Any, seconds: float | None) -> bool:
         """Also returns false while the node refuses conditional writes, because the key may be a lock that has not arrived."""
         try:
-            return self.update(key, lambda old, _: (value, expiry_after(seconds)) if old is MISSING else None) is not MISSING
+            return self._swap(key, lambda found: None if found else (pickle.dumps(value, PICKLE_PROTOCOL), expiry_after(seconds)))
         except errors.Unavailable as error:
             if error.code != "UNREACHABLE" or error.__cause__:  # The connection to the node has failed.
                 raise

@@ -22,6 +22,7 @@ from . import errors
 T = TypeVar("T")
 
 REQUESTS_MAX = 32  # The number of requests that an asyncio client sends concurrently.
+ORDINARY_REFUSALS = (404, 412)  # A missing key and a lost condition are frequent, and must not cost a connection each.
 IDLE_MAX = 4  # The number of connections that a client keeps while it has no request in progress.
 IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
 LINE_MAX = 8 << 20  # A message of 1 MiB can need 6 MiB as JSON.
@@ -442,12 +443,15 @@ class Transport:
             if connection.status < 300:
                 return connection
             body = await connection.read_body(patience)
-            if "problem+json" in connection.headers.get("content-type", ""):
-                raise errors.from_problem(json.loads(body))
-            raise errors.Error(f"the server responded with status {connection.status}")
         except BaseException:
             connection.close()
             raise
+        is_problem = "problem+json" in connection.headers.get("content-type", "")
+        if connection.status in ORDINARY_REFUSALS:
+            self._idle.append(connection)
+        else:
+            connection.close()
+        raise errors.from_problem(json.loads(body)) if is_problem else errors.Error(f"the server responded with status {connection.status}")
 
     def _patience_for(self, request: Request) -> float | None:
         """Adds the time for which the request asks the node to wait to the client's own timeout."""

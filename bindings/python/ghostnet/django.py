@@ -18,7 +18,8 @@ from django.core.exceptions import ImproperlyConfigured
 
 from . import errors
 from ._blocking import Client, Peer
-from ._cache import CACHE, MISSING, SESSIONS, PickleStore, does_not_fit, expiry_after, log
+from ._cache import CACHE, MISSING, PickleStore, does_not_fit, log
+from ._sessions import SessionStore
 
 __all__ = ["Cache"]
 
@@ -65,8 +66,8 @@ class Cache(BaseCache):
         return PickleStore(self._client().space(self._options["space"]), CACHE, _secrets)
 
     @functools.cached_property
-    def _sessions(self) -> PickleStore:
-        return PickleStore(self._client().space(self._options["space"]), SESSIONS, _secrets)
+    def _sessions(self) -> SessionStore:
+        return SessionStore(self._client().space(self._options["space"]), _secrets)
 
     def _key(self, key: Any, version: int | None) -> str:
         full_key = self.make_key(key, version)
@@ -112,11 +113,10 @@ class Cache(BaseCache):
         return value
 
     def touch(self, key: Any, timeout: Any = DEFAULT_TIMEOUT, version: int | None = None) -> bool:
-        expiry = expiry_after(self._seconds(timeout))
-        return self._values.update(self._key(key, version), lambda old, _: None if old is MISSING else (old, expiry)) is not MISSING
+        return self._values.touch(self._key(key, version), self._seconds(timeout))
 
     def incr(self, key: Any, delta: int = 1, version: int | None = None) -> Any:
-        value = self._values.update(self._key(key, version), lambda old, expiry: None if old is MISSING else (old + delta, expiry))
+        value = self._values.increment(self._key(key, version), delta, None)
         if value is MISSING:
             raise ValueError(f"Key '{key}' not found")
         return value

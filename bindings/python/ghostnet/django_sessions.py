@@ -11,13 +11,13 @@ from django.contrib.sessions.backends.base import CreateError, SessionBase, Upda
 from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 
-from ._cache import PickleStore
+from . import _sessions
 from .django import Cache
 
 __all__ = ["SessionStore"]
 
 
-def _open_sessions() -> tuple[PickleStore, str]:
+def _open_sessions() -> tuple[_sessions.SessionStore, str]:
     """Returns the store, and the prefix that separates the sites that share a space."""
     cache = caches[settings.SESSION_CACHE_ALIAS]
     if not isinstance(cache, Cache):
@@ -59,7 +59,7 @@ class SessionStore(SessionBase):
     def delete(self, session_key: str | None = None) -> None:
         if session_key := session_key or self.session_key:
             store, prefix = _open_sessions()
-            store.erase(prefix + session_key)
+            store.end(prefix + session_key, self.get_session_cookie_age())
 
     @classmethod
     def clear_expired(cls) -> None:

@@ -11,7 +11,8 @@ import cachelib
 
 from . import errors
 from ._blocking import Space
-from ._cache import CACHE, MISSING, SESSIONS, PickleStore, expiry_after
+from ._cache import CACHE, PickleStore, expiry_after
+from ._sessions import SessionStore
 
 __all__ = ["Cache", "Sessions", "create_cache"]
 
@@ -19,16 +20,14 @@ __all__ = ["Cache", "Sessions", "create_cache"]
 class Cache(cachelib.BaseCache):
     """A cachelib cache that signs with the secret key of the Flask application `app`. A timeout of 0 never expires.
 
-    `set` returns False while the node's store is more than two thirds full. It raises an error if the node cannot store the value.
+    `set` returns False for a value that it skips because the node's store is filling up. It raises an error if the node cannot store the value.
     `add`, `inc` and `dec` are atomic on one machine only.
     """
-
-    _PREFIX = CACHE
 
     def __init__(self, app: Any, space: Space, default_timeout: int = 300, key_prefix: str = "") -> None:
         super().__init__(default_timeout)
         self._config, self._key_prefix = app.config, key_prefix
-        self._store = PickleStore(space, self._PREFIX, self._secrets)
+        self._store = PickleStore(space, CACHE, self._secrets)
 
     def _secrets(self) -> list[str | bytes]:
         if not self._config.get("SECRET_KEY"):
@@ -61,8 +60,7 @@ class Cache(cachelib.BaseCache):
         return self._store.add(self._key(key), value, self._seconds(timeout))
 
     def inc(self, key: str, delta: int = 1) -> Any:
-        first = delta, expiry_after(self._seconds(None))
-        return self._store.update(self._key(key), lambda old, expiry: first if old is MISSING else (old + delta, expiry))
+        return self._store.increment(self._key(key), delta, expiry_after(self._seconds(None)))
 
     def dec(self, key: str, delta: int = 1) -> Any:
         return self.inc(key, -delta)
@@ -78,14 +76,21 @@ class Cache(cachelib.BaseCache):
 class Sessions(Cache):
     """The cache for Flask-Session. It never skips a value, and Cache.clear does not delete its values."""
 
-    _PREFIX = SESSIONS
+    def __init__(self, app: Any, space: Space, default_timeout: int = 300, key_prefix: str = "") -> None:
+        super().__init__(app, space, default_timeout, key_prefix)
+        self._app = app
+        self._store = self._sessions = SessionStore(space, self._secrets)
 
-    def _is_session(self, key: str) -> bool:
+    def set(self, key: str, value: Any, timeout: int | None = None) -> bool:
+        if self._config.get("SESSION_REFRESH_EACH_REQUEST", True):
+            return self._sessions.save(self._key(key), value, self._seconds(timeout))
+        self._sessions.put(self._key(key), value, self._seconds(timeout))
         return True
 
     def delete(self, key: str) -> bool:
+        """Ends the session. Its id cannot be used again."""
         existed = self.has(key)
-        self._store.erase(self._key(key))
+        self._sessions.end(self._key(key), self._app.permanent_session_lifetime.total_seconds())
         return existed
 
 
