@@ -72,7 +72,9 @@ static const struct {
      "  alice$ ghostnet kv space members team\n"
      "  alice$ ghostnet kv space revoke team bob\n"
      "  bob$   ghostnet kv space leave team\n"},
-    {",kv put,kv get,kv list,kv del,", "  $ ghostnet kv space new --name app\n"
+    {",kv put,kv get,kv list,kv del,", "  $ ghostnet kv put colour blue\n"
+                                       "  $ ghostnet kv get colour\n"
+                                       "  $ ghostnet kv space new --name app\n"
                                        "  $ ghostnet kv put db/port 5432 --space app\n"
                                        "  $ ghostnet kv get db/port --space app\n"
                                        "  $ ghostnet kv list db/ --space app\n"

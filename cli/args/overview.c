@@ -21,7 +21,7 @@ static const struct row {
     {"files", "share", "share, fetch", "serve a fixed version to everyone who has its link, while the node runs"},
     {"files", "follow", "follow", "keep a directory at the latest version whose link is stored in a key"},
     {"data", "kv space", "kv space", "a store whose members each keep all keys; the keys do not expire"},
-    {"data", "kv put", "kv put, kv get", "set a key in a space; without a space, every node can read it, for 2 hours"},
+    {"data", "kv put", "kv put, kv get", "set and read a key in this node's private space, or in a shared space"},
     {"data", "put", "put, get", "store a public value that cannot change, under its hash, for 2 hours"},
     {"data", "publish", "publish, subscribe", "send messages to the current subscribers of a topic"},
     {"data", "provide", "provide, providers", "announce a name, and find the nodes that announce it"},

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cli/args/actions.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
 #include "cli/sim/scenario_names.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(2) /* The user's shell is blocked while the request runs. */
@@ -137,6 +138,8 @@ static void print_from_node(struct gn_cli *cli, enum kind kind)
     {
         if (kind == FOLDERS)
             print_path(gn_cli_text(item, "path"));
+        else if (kind == SPACES && *gn_cli_space_name(item))
+            (void)puts(gn_cli_space_name(item));
         else if (kind != PEERS || strcmp(gn_cli_text(item, "kind"), "peer") == 0)
             (void)puts(gn_cli_text(item, *gn_cli_text(item, "name") ? "name" : "id"));
     }

@@ -146,7 +146,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
  *
  * A space is a key-value store of which every member has a complete replica. Reads and writes use the local replica,
  * so they work offline. If two members write the same key, the later write wins. The data folder remembers the peer's
- * spaces. The argument `space` is an id or a name from gn_peer_set_name. Any other text causes GN_E_INVALID. */
+ * spaces. The argument `space` is an id, a name from gn_peer_set_name or GN_PEER_DEFAULT_SPACE. Any other text causes
+ * GN_E_INVALID. */
+
+/* Selects the peer's default space, which its first write or ticket creates. That space is permanent, and only this
+ * peer can read it until you pass on a ticket. */
+#define GN_PEER_DEFAULT_SPACE "_default"
 
 /* Flags for gn_peer_space_create. */
 #define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
@@ -154,6 +159,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
 #define GN_PEER_SPACE_SEALED 2U
 /* Allows values of up to 1 MiB. Such a space cannot be public, and release 0.3.0 cannot join it. */
 #define GN_PEER_SPACE_LARGE_VALUES 4U
+
+/* Marks the default space in the result of gn_peer_space_list. gn_peer_space_create refuses this flag. */
+#define GN_PEER_SPACE_IS_DEFAULT 8U
 
 /* The permission that an access ticket grants in a space. */
 enum gn_peer_right {
@@ -197,7 +205,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_work_offline(struct gn_peer *p
 /* Creates a ticket with which another node can join `space`. The ticket is a secret, and the caller frees it. `name`
  * labels a new writer and may be NULL. Returns GN_E_REFUSED if the peer cannot grant `right`. Only an owner can grant
  * GN_PEER_WRITE and GN_PEER_OWN. Anyone who has the ticket can read the space, except with GN_PEER_KEEP. The ticket
- * contains the space's local name. */
+ * contains the space's local name, unless the space is the default space. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **ticket,
                                                          const char *space, enum gn_peer_right right, const char *name);
 /* Flags for gn_peer_space_revoke. */
@@ -267,9 +275,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char 
 /* ---- Keys ----
  *
  * A key is 1 to 255 bytes of UTF-8, and a value has at most 64 KiB, or 1 MiB with GN_PEER_SPACE_LARGE_VALUES. A NULL
- * `space` selects the peer's own keys. Those keys are stored in the DHT, are at most 63 bytes long, and expire after
- * two hours by default. Only this peer can write them, but any node of the network can read them by passing this peer's
- * id as `space`. */
+ * `space` means GN_PEER_DEFAULT_SPACE. The space "own" selects the peer's own keys. Those keys are stored in the DHT,
+ * are at most 63 bytes long, and expire after two hours by default. Only this peer can write them, but any node of the
+ * network can read them by passing this peer's id as `space`. */
 
 /* A key with its value. Later versions may add fields at the end. */
 struct gn_peer_entry {
@@ -313,7 +321,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_get(struct gn_peer *peer, char wh
                                                    struct gn_peer_entry **entry, const char *space, const char *key);
 /* Sets `key` to `len` bytes at `value`, and returns when the write is on the local disk. Returns GN_E_REFUSED if the
  * peer may not write to the space, or GN_E_LIMIT if the key or the value is too long. Any node of the network can read
- * a key that is written with a NULL `space`. */
+ * a key that is written to the space "own". */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                    const char *key, const void *value, size_t len);
 /* Deletes `key`. Returns GN_E_NOT_FOUND if `space` is a replicated space that does not contain the key. Other errors
@@ -330,7 +338,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete_prefix(struct gn_peer *pee
  * unless `version` is NULL. If `replicas` is above 1, the function waits until that many replicas, including the
  * local one, have stored the write. If that takes more than 10 seconds, it returns GN_E_TIMEOUT, but the write is
  * not undone. Returns GN_E_CONFLICT if the condition does not hold. Other errors are the same as for
- * gn_peer_kv_delete. Any node of the network can read a key that is written with a NULL `space`. */
+ * gn_peer_kv_delete. Any node of the network can read a key that is written to the space "own". */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], uint64_t *version,
                                                      const char *space, const struct gn_peer_write *write,
                                                      unsigned replicas);
@@ -347,18 +355,18 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char 
  *
  * The key is not a lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. This
  * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 16,384 keys. Any node
- * of the network can read a key that is written with a NULL `space`. */
+ * of the network can read a key that is written to the space "own". */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_op **hold, const char *space,
                                                     const struct gn_peer_write *write);
 /* Lists up to 1,000 keys that start with `prefix` and sort after the key `after`. Both may be NULL. `*entries` is a
  * sorted, NULL-terminated array of pointers that the caller frees. To list more keys, pass the last key as `after`
- * until the array is empty. Returns GN_E_UNSUPPORTED if `space` is neither NULL nor one of the peer's spaces. */
+ * until the array is empty. Returns GN_E_UNSUPPORTED if `space` is neither "own" nor one of the peer's spaces. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_entry ***entries, const char *space,
                                                     const char *prefix, const char *after);
 
-/* Makes gn_peer_kv_watch report all existing keys before it reports changes. The argument `space` must not be NULL. */
+/* Makes gn_peer_kv_watch report all existing keys before it reports changes. The space must not be "own". */
 #define GN_PEER_WATCH_ALL UINT64_C(0)
 #define GN_PEER_WATCH_NEW UINT64_MAX /* Makes gn_peer_kv_watch report only future changes. */
 

@@ -320,7 +320,7 @@ static void on_redeem_request(void *owner, struct gn_link_stream *link, struct g
     response[0] = (char)status;
     if (status == GN_INVITATION_ACCEPTED) {
         const struct gn_slice name = gn_names_of(issuer->config.names, &ticket.space);
-        if (name.len > 0)
+        if (name.len > 0 && !gn_spaces_is_default(issuer->config.spaces, &ticket.space))
             memcpy(ticket.name, name.data, name.len);
         gn_kv_ticket_print(response + 1, &ticket);
     }

@@ -162,7 +162,9 @@ static bool has_room_for(struct gn_spaces *spaces, const struct gn_id *space)
     free(gn_spaces_replicas(spaces, &len));
     while (gn_spaces_reserved_at(spaces, &folder, &settings, folders))
         folders++;
-    return len + folders < GN_SPACES_MAX || gn_spaces_has(spaces, space);
+    const struct gn_id default_space = gn_spaces_default(spaces);
+    const size_t uncounted = gn_api_is_absent_space(&default_space) ? 0 : 1U;
+    return len + folders - uncounted < GN_SPACES_MAX || gn_spaces_has(spaces, space);
 }
 
 bool gn_api_redeem(struct gn_node *n, struct gn_api_call *call, const char *text, const struct gn_api_join *join)

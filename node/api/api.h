@@ -56,6 +56,8 @@ void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct g
 void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                           bool tombstone);
 void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
+/* Returns true if node/spaces serves the keys of `space`. The keys of any other id are records in the DHT. */
+bool gn_api_is_replicated(const struct gn_node *n, const struct gn_id *space);
 /* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
 void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
                         bool awaits_disk);

@@ -10,12 +10,18 @@
 #include "node/api/signed_write.h"
 #include "node/host/store.h"
 #include "node/spaces/reader.h"
+#include "node/spaces/replica/cipher.h"
 #include "node/spaces/service.h"
 #include "overlay/msg/record.h"
 
 static bool is_own(struct gn_node *n, const struct gn_id *space)
 {
     return gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
+}
+
+bool gn_api_is_replicated(const struct gn_node *n, const struct gn_id *space)
+{
+    return gn_spaces_has(n->spaces, space) || gn_api_is_absent_space(space);
 }
 
 /* Builds the record salt for `key`, which is "k" followed by the key. Fails the call and returns false if the key is
@@ -29,6 +35,38 @@ static bool salt_of(struct gn_api_call *call, uint8_t salt[GN_RECORD_SALT_MAX], 
     salt[0] = 'k';
     memcpy(salt + 1, key.data, key.len);
     *len = key.len + 1;
+    return true;
+}
+
+static bool has_own_key(struct gn_node *n, struct gn_slice key)
+{
+    uint8_t salt[GN_RECORD_SALT_MAX];
+    struct gn_record own;
+    const size_t len = gn_cipher_salt(salt, key, false);
+    return len > 0 && gn_signed_write_own(n, &own, gn_slice_of(salt, len)) == GN_OK &&
+           !(own.flags & GN_RECORD_TOMBSTONE) && own.expiry > gn_host_wall(n->host);
+}
+
+static void on_peeked(struct gn_api_call *peek, enum gn_err err, const char *detail, const void *result)
+{
+    (void)detail;
+    (void)result;
+    *(enum gn_err *)peek->asker = err;
+}
+
+/* Fails the call and returns true if the default space lacks `key`, but an own key has that name. The user probably
+ * means the own key, and must not believe that it is unpublished. */
+static bool point_to_own_key(struct gn_node *n, struct gn_api_call *call, const struct gn_id *space,
+                             struct gn_slice key)
+{
+    enum gn_err err = GN_OK;
+    if (!gn_spaces_is_default(n->spaces, space) || !has_own_key(n, key))
+        return false;
+    const bool is_pending = gn_spaces_peek(n->spaces, &(struct gn_api_call){.finish = on_peeked, .asker = &err},
+                                           &(struct gn_api_kv_get_request){.space = *space, .key = key});
+    if (err != GN_E_NOT_FOUND || is_pending)
+        return false;
+    gn_api_fail(call, GN_E_NOT_FOUND, GN_API_KV_ONLY_OWN);
     return true;
 }
 
@@ -80,8 +118,8 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     const char *why = NULL;
     uint8_t salt[GN_RECORD_SALT_MAX];
     struct gn_record r = {.kind = GN_RECORD_MUTABLE};
-    if (gn_spaces_has(n->spaces, &req->space)) {
-        if (!gn_api_delay_get(n, call, req, kv_get))
+    if (gn_api_is_replicated(n, &req->space)) {
+        if (!gn_api_delay_get(n, call, req, kv_get) && !point_to_own_key(n, call, &req->space, req->key))
             gn_spaces_read(n->spaces, call, req);
         return;
     }
@@ -131,7 +169,7 @@ static void write_key(struct gn_node *n, struct gn_api_call *call, const struct 
                                           .check_locally = is_held,
                                           .version = req->version,
                                           .wait = req->wait};
-    if (gn_spaces_has(n->spaces, &req->space)) {
+    if (gn_api_is_replicated(n, &req->space)) {
         (is_held ? gn_spaces_write_held : gn_spaces_write_key)(n->spaces, call, req, tombstone);
         return;
     }
@@ -154,7 +192,8 @@ static void put_key_now(void *node, struct gn_api_call *call, const struct gn_ap
 
 static void delete_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
-    write_key(node, call, req, true, false);
+    if (req->cond != GN_API_KV_ALWAYS || !point_to_own_key(node, call, &req->space, req->key))
+        write_key(node, call, req, true, false);
 }
 
 static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
@@ -294,7 +333,7 @@ void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struc
 void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     struct gn_node *n = node;
-    if (gn_spaces_has(n->spaces, &req->space)) {
+    if (gn_api_is_replicated(n, &req->space)) {
         if (!gn_api_delay_list(n, call, req, list_replica))
             list_replica(n, call, req);
     } else if (is_own(n, &req->space)) {

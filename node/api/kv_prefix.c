@@ -147,7 +147,7 @@ static void confirm_earlier_deletion(struct deletion *d)
         .space = d->req.space, .wait = d->req.wait, .timeout_s = d->req.timeout_s};
     d->must_confirm = false;
     d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
-    if (gn_spaces_has(d->node->spaces, &d->req.space))
+    if (gn_api_is_replicated(d->node, &d->req.space))
         gn_spaces_confirm_writes(d->node->spaces, &d->step, &wait);
     else
         end_step(d, GN_E_NOT_FOUND, "no own key has this prefix, so no deletion was sent to other nodes");

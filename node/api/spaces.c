@@ -20,6 +20,16 @@ static void spaces_reclaim(void *node, struct gn_api_call *call)
     gn_api_done(call, NULL);
 }
 
+static struct gn_id default_space(void *node)
+{
+    return gn_spaces_default(spaces_of(node));
+}
+
+static enum gn_err default_space_create(void *node, char *why)
+{
+    return gn_spaces_create_default(spaces_of(node), why);
+}
+
 static void space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_writers(spaces_of(node), call, space);
@@ -82,6 +92,8 @@ static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
     .spaces_reclaim = spaces_reclaim,
+    .default_space = default_space,
+    .default_space_create = default_space_create,
     .space_export = gn_api_export_ticket,
     .space_writers = space_writers,
     .space_revoke = space_revoke,

@@ -9,9 +9,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "node/access/messages.h"
 #include "node/access/redeem.h"
 #include "node/api/api.h"
+#include "node/spaces/replica/store.h"
+#include "node/spaces/service.h"
 #include "overlay/spaces/ticket.h"
 
 _Static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");
@@ -35,7 +38,7 @@ static void on_exported(struct gn_api_call *inner, enum gn_err err, const char *
     err = gn_kv_ticket_parse(&ticket, named.text, strlen(named.text));
     GN_CHECK(err == GN_OK);
     const struct gn_slice name = gn_names_of(p->node->names, &ticket.space);
-    if (name.len > 0)
+    if (name.len > 0 && !gn_spaces_is_default(p->node->spaces, &ticket.space))
         memcpy(ticket.name, name.data, name.len);
     gn_kv_ticket_print(text, &ticket);
     named.text = text;
@@ -69,8 +72,59 @@ static void on_own_keys(struct gn_api_call *inner, enum gn_err err, const char *
     }
 }
 
+static bool on_first_row(void *found, const struct gn_space_entry *row)
+{
+    (void)row;
+    *(bool *)found = true;
+    return false;
+}
+
+/* Returns true if a key or a deletion starts with `prefix`, and also after an error. */
+static bool may_have_prefix(struct gn_replica *replica, struct gn_slice prefix)
+{
+    bool found = false;
+    return gn_replica_list(replica, prefix, gn_slice_str(""), on_first_row, &found) != GN_OK || found;
+}
+
+static bool is_capital(uint8_t c)
+{
+    return c >= 'A' && c <= 'Z';
+}
+
+static uint8_t to_capital(uint8_t c)
+{
+    return c >= 'a' && c <= 'z' ? (uint8_t)(c - ('a' - 'A')) : c;
+}
+
+/* Returns true if a key of the default space starts with `name` and a slash. Names ignore case, and the space can have
+ * millions of keys, so the search extends only those spellings of the name with which some key starts. */
+static bool starts_default_key(struct gn_node *n, struct gn_slice name)
+{
+    const struct gn_id space = gn_spaces_default(n->spaces);
+    struct gn_spaces_parts parts;
+    uint8_t prefix[GN_API_NAME_MAX + 1U];
+    GN_CHECK(name.len > 0 && name.len <= GN_API_NAME_MAX);
+    if (!gn_spaces_parts(n->spaces, &space, &parts))
+        return false;
+    prefix[0] = to_capital(name.data[0]);
+    for (size_t len = 1; len > 0;) {
+        if (may_have_prefix(parts.replica, gn_slice_of(prefix, len))) {
+            if (len > name.len)
+                return true;
+            prefix[len] = len < name.len ? to_capital(name.data[len]) : '/';
+            len++;
+            continue;
+        }
+        while (len > 0 && !is_capital(prefix[len - 1U])) /* Go back to the last letter that has an untried spelling. */
+            len--;
+        if (len > 0)
+            prefix[len - 1U] += 'a' - 'A';
+    }
+    return false;
+}
+
 /* Returns true if the user may mean something else by the name. A name that a stranger chose must not redirect the
- * writes that are meant for the node's own keys, or for a space that had the name before. */
+ * writes that are meant for the default space, for the node's own keys, or for a space that had the name before. */
 static bool has_other_meaning(struct gn_node *n, const struct gn_api_name *entry)
 {
     struct gn_api_name former;
@@ -79,7 +133,7 @@ static bool has_other_meaning(struct gn_node *n, const struct gn_api_name *entry
         return true;
     gn_api_kv_list_own(n, &(struct gn_api_call){.finish = on_own_keys, .asker = &search},
                        &(struct gn_api_kv_list_request){.limit = SIZE_MAX}, false);
-    return search.found;
+    return search.found || starts_default_key(n, entry->name);
 }
 
 static void on_joined(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)

@@ -124,7 +124,7 @@ static void kv_watch(void *node, struct gn_api_call *call, const struct gn_api_k
     struct gn_node *n = node;
     const struct gn_id *space = &req->space;
     const bool is_own = gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
-    if (req->local_only || is_own || gn_spaces_has(n->spaces, space))
+    if (req->local_only || is_own || gn_api_is_replicated(n, space))
         gn_spaces_watch_keys(n->spaces, call, req);
     else if (can_be_polled(req))
         poll_key(n, call, req);

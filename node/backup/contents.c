@@ -16,6 +16,7 @@
 #include "base/utf8.h"
 #include "node/backup/spill.h"
 #include "node/names/names.h"
+#include "node/spaces/replica/default_note.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/reserve.h"
@@ -24,7 +25,7 @@
 #include "storage/spaces/lmdb_tables.h"
 #include "storage/store/store.h"
 
-_Static_assert(GN_CONTENTS_SPACES_MAX == GN_SPACES_MAX, "every space of a node must fit");
+_Static_assert(GN_CONTENTS_SPACES_MAX == GN_REPLICAS_MAX, "every space of a node must fit");
 
 /* ---- Spaces ---- */
 
@@ -55,7 +56,7 @@ static enum gn_err list_spaces(struct gn_contents *c, const struct gn_names *nam
 {
     struct gn_kv_ticket ticket;
     enum gn_err err = GN_OK;
-    for (uint32_t n = 0; c->spaces_len < GN_SPACES_MAX && (err = gn_lmdb_space_number(c->db, &n, n)) == GN_OK;) {
+    for (uint32_t n = 0; c->spaces_len < GN_REPLICAS_MAX && (err = gn_lmdb_space_number(c->db, &n, n)) == GN_OK;) {
         if (read_ticket(c, &ticket, n)) {
             c->has_lost_space |= note_of(c, n, GN_SPACE_INFO_DAMAGED).len > 0; /* Otherwise the node has left. */
             continue;
@@ -66,6 +67,7 @@ static enum gn_err list_spaces(struct gn_contents *c, const struct gn_names *nam
                                             .is_folder = note_of(c, n, GN_SPACES_NOTE_RESERVED).len > 0,
                                             .is_storage_only = ticket.seal == GN_KV_SEAL_CLOSED,
                                             .why_incomplete = why_incomplete(c, n)};
+        space->is_default = gn_default_note_read(c->db, n, &ticket.space) != GN_DEFAULT_NONE;
         const struct gn_slice name = names ? gn_names_of(names, &ticket.space) : gn_slice_str("");
         if (name.len > 0)
             (void)snprintf(space->name, sizeof space->name, "%.*s", (int)name.len, (const char *)name.data);

@@ -7,7 +7,7 @@
 #include "node/backup/backup.h"
 #include "rpc/api/names.h"
 
-#define GN_CONTENTS_SPACES_MAX 64U
+#define GN_CONTENTS_SPACES_MAX 65U
 /* These phrases complete the sentence "The replica is incomplete, because ...". */
 #define GN_CONTENTS_DAMAGED "it was damaged"
 #define GN_CONTENTS_UNSYNCED "it has never synced"
@@ -17,7 +17,7 @@ struct gn_contents_space {
     uint32_t number;
     char name[GN_API_NAME_MAX + 1U]; /* The local name, or "". */
     bool is_folder;                  /* The space describes the files of a synced folder. */
-    bool is_storage_only;
+    bool is_storage_only, is_default;
     const char *why_incomplete; /* A static phrase, or NULL if the replica is complete. */
 };
 

@@ -184,7 +184,7 @@ bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id)
 void gn_folders_list(void *service, struct gn_api_call *call)
 {
     struct gn_folders *all = service;
-    struct gn_api_folder items[GN_SPACES_MAX];
+    struct gn_api_folder items[GN_REPLICAS_MAX];
     size_t len = 0, cap = 0;
     GN_LIST_FOR (n, &all->slots)
         cap++;

@@ -24,7 +24,7 @@ bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct 
 /* Looks up the peer or space called `name`. out->name is valid until the names change. */
 bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name);
 /* Looks up a name that a space once had, and that is not in use now. The last GN_NAMES_MAX such names are remembered,
- * so that a script that still uses one does not publish its values as own keys. */
+ * so that a script that still uses one does not write to the default space. */
 bool gn_names_find_former(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name);
 /* Returns the name of `id`, or an empty slice. The result is valid until the names change. */
 struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id);

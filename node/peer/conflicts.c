@@ -11,7 +11,7 @@ static void begin_conflict_list(struct gn_peer_op *op)
     struct gn_api_kv_conflict_list request = {.prefix = gn_slice_str(op->args.subject),
                                               .after = gn_slice_str(op->args.text),
                                               .limit = GN_API_KV_CONFLICTS_PAGE};
-    if (gn_peer_resolve_space(op, &request.space))
+    if (gn_peer_resolve_key_space(op, &request.space, false))
         gn_spaces_list_conflicts(op->peer->node->spaces, &op->call, &request);
 }
 
@@ -61,7 +61,7 @@ enum gn_err gn_peer_kv_conflicts(struct gn_peer *peer, char why[GN_PEER_WHY_MAX]
 static void begin_dismiss(struct gn_peer_op *op)
 {
     struct gn_api_kv_dismiss request = {.key = gn_slice_str(op->args.subject), .version = op->args.number};
-    if (gn_peer_resolve_space(op, &request.space))
+    if (gn_peer_resolve_key_space(op, &request.space, false))
         gn_spaces_dismiss_conflicts(op->peer->node->spaces, &op->call, &request);
 }
 

@@ -37,7 +37,7 @@ static bool check_key(struct gn_peer_op *op, struct gn_slice key)
 static void begin_get(struct gn_peer_op *op)
 {
     struct gn_api_kv_get_request request = {.key = gn_slice_str(op->args.subject)};
-    if (check_key(op, request.key) && gn_peer_resolve_space(op, &request.space))
+    if (check_key(op, request.key) && gn_peer_resolve_key_space(op, &request.space, false))
         gn_api_kv_ops.kv_get(op->peer->node, &op->call, &request);
 }
 
@@ -88,7 +88,7 @@ static bool read_write(struct gn_peer_op *op, struct gn_api_kv_write_request *ou
                                             .cond = (enum gn_api_kv_if)w->condition,
                                             .version = w->version,
                                             .wait = op->args.number};
-    return check_write(op, w) && gn_peer_resolve_space(op, &out->space);
+    return check_write(op, w) && gn_peer_resolve_key_space(op, &out->space, !w->deleted);
 }
 
 static void begin_write(struct gn_peer_op *op)
@@ -147,7 +147,7 @@ enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
 static void begin_delete_prefix(struct gn_peer_op *op)
 {
     struct gn_api_kv_prefix request = {.prefix = gn_slice_str(op->args.subject), .wait = op->args.number};
-    if (gn_peer_resolve_space(op, &request.space))
+    if (gn_peer_resolve_key_space(op, &request.space, false))
         gn_api_kv_prefix_ops.kv_del_prefix(op->peer->node, &op->call, &request);
 }
 
@@ -209,7 +209,7 @@ static void begin_batch(struct gn_peer_op *op)
     for (size_t i = 0; i < request.len; i++)
         if (!check_write(op, &op->args.writes[i]))
             return;
-    if (!gn_peer_resolve_space(op, &request.space))
+    if (!gn_peer_resolve_key_space(op, &request.space, true))
         return;
     struct gn_api_kv_operation *items = calloc(request.len + 1U, sizeof *items);
     if (!items) {
@@ -248,7 +248,7 @@ static void begin_list(struct gn_peer_op *op)
         gn_api_fail(&op->call, GN_E_LIMIT, "the prefix or the starting key is longer than any key");
         return;
     }
-    if (!gn_peer_resolve_space(op, &request.space))
+    if (!gn_peer_resolve_key_space(op, &request.space, false))
         return;
     *(struct gn_id *)op->state = request.space;
     gn_api_kv_list_complete(op->peer->node, &op->call, &request);
@@ -301,7 +301,7 @@ static void start_watch(struct gn_peer_op *op, struct gn_api_kv_watch_request re
     request.prefix = gn_slice_str(op->args.subject);
     request.resume = op->args.number != GN_PEER_WATCH_NEW;
     request.after = op->args.number;
-    if (gn_peer_resolve_space(op, &request.space))
+    if (gn_peer_resolve_key_space(op, &request.space, false))
         gn_api_watch_ops.kv_watch(op->peer->node, &op->call, &request);
     gn_peer_op_establish(op);
 }

@@ -16,11 +16,23 @@ _Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == G
                    (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
                "the permission constants of the library and of the control API must match");
 
+static bool resolve_default(struct gn_peer_op *op, struct gn_id *out, bool creates)
+{
+    char why[GN_API_DETAIL_MAX];
+    const enum gn_err err = creates ? gn_spaces_create_default(op->peer->node->spaces, why) : GN_OK;
+    *out = gn_spaces_default(op->peer->node->spaces);
+    if (err)
+        gn_api_fail(&op->call, err, why);
+    return !err;
+}
+
 bool gn_peer_resolve_space(struct gn_peer_op *op, struct gn_id *out)
 {
     const char *text = op->args.space;
     struct gn_api_name named;
     *out = (struct gn_id){0};
+    if (text && strcmp(text, GN_PEER_DEFAULT_SPACE) == 0)
+        return resolve_default(op, out, false);
     if (!text || strcmp(text, "own") == 0 || gn_id_parse(out, text, strlen(text)) == GN_OK)
         return true;
     if (gn_api_names_ops.name_find(op->peer->node, &named, gn_slice_str(text))) {
@@ -29,6 +41,12 @@ bool gn_peer_resolve_space(struct gn_peer_op *op, struct gn_id *out)
     }
     gn_api_fail(&op->call, GN_E_INVALID, "unknown space: expected a 52-character id or a local name");
     return false;
+}
+
+bool gn_peer_resolve_key_space(struct gn_peer_op *op, struct gn_id *out, bool stores)
+{
+    const bool is_default = !op->args.space || strcmp(op->args.space, GN_PEER_DEFAULT_SPACE) == 0;
+    return is_default ? resolve_default(op, out, stores) : gn_peer_resolve_space(op, out);
 }
 
 static void begin_set_name(struct gn_peer_op *op)
@@ -129,7 +147,8 @@ static void begin_ticket(struct gn_peer_op *op)
                                                   .name = op->args.text};
     if (op->args.number > GN_PEER_KEEP)
         gn_api_fail(&op->call, GN_E_INVALID, "unknown permission: expected a value of enum gn_peer_right");
-    else if (gn_peer_resolve_space(op, &request.space))
+    else if (gn_peer_resolve_space(op, &request.space) &&
+             (!gn_api_is_absent_space(&request.space) || resolve_default(op, &request.space, true)))
         gn_api_export_ticket(op->peer->node, &op->call, &request);
 }
 
@@ -221,13 +240,14 @@ static void *copy_spaces(struct gn_peer_op *op, const void *result)
     for (size_t i = 0; list && i < from->len; i++) {
         const struct gn_api_space *s = &from->items[i];
         const bool is_large = gn_spaces_state(op->peer->node->spaces, &s->id).value_max == GN_KV_LARGE_VALUE_MAX;
+        const bool is_default = gn_spaces_is_default(op->peer->node->spaces, &s->id);
         list[i] = (struct gn_peer_space *)(list + from->len + 1U) + i;
-        *list[i] = (struct gn_peer_space){.right = right_of(s->role),
-                                          .flags = (s->is_public ? GN_PEER_SPACE_PUBLIC : 0) |
-                                                   (s->is_sealed ? GN_PEER_SPACE_SEALED : 0) |
-                                                   (is_large ? GN_PEER_SPACE_LARGE_VALUES : 0),
-                                          .members = s->members,
-                                          .reached = s->reached};
+        *list[i] = (struct gn_peer_space){
+            .right = right_of(s->role),
+            .flags = (s->is_public ? GN_PEER_SPACE_PUBLIC : 0) | (s->is_sealed ? GN_PEER_SPACE_SEALED : 0) |
+                     (is_large ? GN_PEER_SPACE_LARGE_VALUES : 0) | (is_default ? GN_PEER_SPACE_IS_DEFAULT : 0),
+            .members = s->members,
+            .reached = s->reached};
         gn_id_print(list[i]->id, &s->id);
     }
     return list;

@@ -23,6 +23,13 @@ void gn_spaces_allow_compression(struct gn_spaces *s, const struct gn_budget *bu
 /* Treats concurrent writes of equal values as conflicts. Call this before the event loop runs. */
 void gn_spaces_list_equal_writes(struct gn_spaces *s);
 
+/* Returns the id of the default space, or gn_api_absent_space. Reads, listings, waits and watches accept both ids. */
+struct gn_id gn_spaces_default(const struct gn_spaces *s);
+bool gn_spaces_is_default(const struct gn_spaces *s, const struct gn_id *space);
+/* Creates the default space and commits it, unless it exists. Returns the errors of gn_spaces_create, and fills `why`.
+ */
+GN_MUST_CHECK enum gn_err gn_spaces_create_default(struct gn_spaces *s, char why[GN_API_DETAIL_MAX]);
+
 /* Returns the state of the replica, without touching the store. All fields are zero if this node is not a member. */
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);
 /* Returns the module of first_sync.h for a space or folder, which is valid until the node leaves the space, or NULL. */

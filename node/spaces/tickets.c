@@ -15,6 +15,8 @@ bool gn_tickets_is_valid(const struct gn_kv_ticket *t)
 {
     struct gn_sodium_identity key;
     bool valid = t->seal != GN_KV_SEAL_CLOSED || (!t->is_owner && !t->can_write);
+    if (gn_api_is_absent_space(&t->space)) /* Such a ticket would imitate the default space. */
+        return false;
     if (t->is_owner) {
         gn_sodium_crypto_identity(&key, t->owner_seed);
         valid = valid && gn_id_eq(&key.id, &t->space);
@@ -126,6 +128,7 @@ enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *ho
     const size_t addrs_len = gn_host_addrs(host, addrs);
     for (size_t i = 0; i < addrs_len && ticket.peers_len < GN_KV_TICKET_PEERS_MAX; i++)
         ticket.peers[ticket.peers_len++] = (struct gn_contact){.id = *gn_host_id(host), .addr = addrs[i]};
+    gn_replica_mark_shared(replica);
     gn_kv_ticket_print(text, &ticket);
     gn_api_done(call, &(struct gn_api_ticket){.text = text, .writer = ticket.grant.writer});
     gn_kv_ticket_wipe(&ticket);

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/id.h"
 #include "base/slice.h"
@@ -16,6 +17,29 @@
 /* Minimum time to live in seconds for `kv_hold`. Expiry times are whole seconds, so a key with 1 s could expire
  * immediately. */
 #define GN_API_KV_HOLD_TTL_MIN_S 2U
+
+/* This word selects the node's default space wherever a local name is accepted. It is not a valid name, so neither a
+ * ticket nor a node without default spaces can give it another meaning. */
+#define GN_API_DEFAULT_SPACE "_default"
+/* The message for a key that the default space lacks. The clients recognise its start. */
+#define GN_API_KV_ONLY_OWN \
+    "the default space has no such key, but this node has published an own key of that name. To use that key, " \
+    "select the space 'own', as with --space own"
+
+/* Returns the id that stands for the default space until that space is created. To reads and watches, it is an empty
+ * space. No real space has this id, because it is not a valid public key. */
+static inline struct gn_id gn_api_absent_space(void)
+{
+    struct gn_id id;
+    memset(id.b, 0xff, sizeof id.b);
+    return id;
+}
+
+static inline bool gn_api_is_absent_space(const struct gn_id *space)
+{
+    const struct gn_id absent = gn_api_absent_space();
+    return gn_id_eq(space, &absent);
+}
 
 struct gn_api_kv_get_request {
     struct gn_id space;     /* The id of the key's space. The all-zero id selects this node's own keys. */

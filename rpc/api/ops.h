@@ -52,6 +52,10 @@
     REQUEST(kv_list, struct gn_api_kv_list_request, struct gn_api_kv_entries) \
     PLAIN(spaces, struct gn_api_spaces) \
     PLAIN(spaces_reclaim, void) \
+    /* Returns the id of the default space, or gn_api_absent_space. */ \
+    DIRECT(default_space, struct gn_id, (void *self)) \
+    /* Creates the default space unless it exists. `why` has GN_API_DETAIL_MAX bytes, and explains an error. */ \
+    DIRECT(default_space_create, enum gn_err, (void *self, char *why)) \
     REQUEST(space_create, struct gn_api_space_create, struct gn_api_space) \
     REQUEST(space_join, struct gn_api_space_join_request, struct gn_api_space) \
     REQUEST(space_export, struct gn_api_space_export_request, struct gn_api_ticket) \

@@ -72,6 +72,7 @@ struct gn_api_replica {
     uint64_t entries;
     uint64_t conflicts;       /* Conflicts that this node lists now, counted up to 10,000. */
     uint64_t conflicts_total; /* Conflicts that this node has found since it started. */
+    bool is_default;          /* True for the node's default space. */
     bool is_full;             /* True if the replica lacks entries that it could not store. */
     struct gn_api_member members[GN_API_MEMBERS_MAX];
     size_t members_len;

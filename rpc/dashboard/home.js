@@ -11,7 +11,7 @@ import { nameOf } from "./names.js";
 import { offerList } from "./offers.js";
 import { addressToShare, trafficChart } from "./overview.js";
 import { PeerRing, countPeers, isResponsive, wordOf } from "./peers.js";
-import { ROLES } from "./spaces.js";
+import { ROLES, spaceLabel } from "./spaces.js";
 import { state, watch, poll, repeat, loadSpaces, loadUploads } from "./state.js";
 
 const ITEMS_SHOWN = 10; // This limit applies to the peers, the spaces and the devices.
@@ -88,7 +88,7 @@ function transferPanel() {
   return { element, show };
 }
 
-const spaceItem = (space) => ({ id: space.id, status: space.trouble ? "warn" : "ok", title: space.name ?? short(space.id), href: `#/spaces?id=${space.id}`,
+const spaceItem = (space) => ({ id: space.id, status: space.trouble ? "warn" : "ok", title: spaceLabel(space), href: `#/spaces?id=${space.id}`,
   words: count(space.entries, "entry", "entries"),
   note: space.trouble ?? `${ROLES[space.role]}${space.members ? `, ${count(space.members, "other member")}, ${space.reached} reached` : ""}` });
 

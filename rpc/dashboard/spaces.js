@@ -14,6 +14,8 @@ import { ticketButton } from "./ticket.js";
 
 export const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
 
+export const spaceLabel = (space) => space.name ?? (space.default ? "_default" : short(space.id));
+
 const textInput = (attributes) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...attributes });
 
 // Creates or joins a space under the local name in the input `name`, and clears that input.
@@ -86,7 +88,7 @@ const memberLabel = (member) => swarmLabel(member.id) ?? member.host ?? member.n
 export async function ofDownMembers() {
   return (await api.get("/v1/replicas")).replicas.map((replica) => {
     const names = replica.members.filter(isDown).map(memberLabel);
-    return names.length > 0 && { status: "warn", subject: replica.name ?? short(replica.id), href: "#/spaces",
+    return names.length > 0 && { status: "warn", subject: spaceLabel(replica), href: "#/spaces",
       words: `This node cannot sync with ${names.join(", ")}.` };
   });
 }
@@ -152,9 +154,10 @@ class View {
     const who = writers(space);
     this.members = members(space, () => isLeaving);
     this.conflicts = closed ? null : conflicts(space);
-    this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, space.name ?? short(space.id))),
+    this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, spaceLabel(space))),
+      ...(space.default ? [h("p", { class: "note" }, "This is the node's default space. It holds the keys that commands and programs write without a space.")] : []),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, this.conflicts.element, changes.element]),
-      this.members.element, h("p", {}, ticketButton("space", space, space.name ?? short(space.id), who.load)), who.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
+      this.members.element, h("p", {}, ticketButton("space", space, spaceLabel(space), who.load)), who.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
   }
 
   close() {
@@ -173,7 +176,7 @@ export default {
     let spaces = [], chosen = new URLSearchParams(location.hash.split("?")[1]).get("id");
     const view = new View(() => load(null)), onNew = (space) => load(space.id).catch(() => {});
     const table = new Table("Spaces", [
-      { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, s.name ?? short(s.id))) },
+      { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, spaceLabel(s))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
       { name: "Entries", kind: "number extra", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
       { name: "Members in contact", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },

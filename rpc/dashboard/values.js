@@ -40,7 +40,7 @@ export default {
   show(main) {
     const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT.");
     main.append(h("h1", {}, "Values"), h("section", { "aria-labelledby": "own" }, h("h2", { id: "own" }, "This node's keys"),
-      h("p", { class: "note" }, "Any node of the network can read these keys and their values. Use a space for private data."), own.element), h("section", { "aria-labelledby": "records" },
+      h("p", { class: "note" }, "Any node of the network can read these keys and their values. Keys that were written without a space are private, and are on the page Spaces."), own.element), h("section", { "aria-labelledby": "records" },
       h("h2", { id: "records" }, "DHT records"), h("div", { class: "halves" }, putForm(), getForm())));
     return own.end;
   },

@@ -4,7 +4,7 @@
 #include "rpc/routes/common.h"
 #include "rpc/server/state.h"
 
-#define SPACES_MAX 64U
+#define SPACES_MAX 65U /* This number includes the default space. */
 /* A request can confirm about 38,000 members in all spaces together. */
 #define REMOVAL_JSON_MAX (UINT64_C(2) << 20U)
 

@@ -38,7 +38,8 @@ GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
 
 /* Documents the field that gn_rpc_name_add adds. */
 #define GN_RPC_NAME_FIELD GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_OPTIONAL)
-/* Adds the field "name" to a JSON object if the object's "id" has a local name. `object` may be NULL. */
+/* Adds the field "name" to a JSON object if the object's "id" has a local name, and the field "default" if that id
+ * belongs to the default space. `object` may be NULL. */
 void gn_rpc_name_add(const struct gn_rpc_task *t, json_t *object);
 /* Works like gn_rpc_respond, and adds the local names to the result or, if it is a list, to its elements. */
 void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result);

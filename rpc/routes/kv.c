@@ -112,12 +112,12 @@ static void on_value_with_writer(struct gn_rpc_task *t, const void *result)
     send_value(t, result, true);
 }
 
-/* Users often expect a key without a space to be shared between nodes, so the error explains that it is not. */
+/* Users often expect an own key to be shared between nodes, so the error explains that it is not. */
 static void on_own_key_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 {
     char why[GN_API_DETAIL_MAX];
     (void)snprintf(why, sizeof why,
-                   "%.90s. Without a space, a key belongs to the node that wrote it. Use --space with that node's id, "
+                   "%.90s. An own key belongs to the node that wrote it. Use --space with that node's id, "
                    "or with a space from 'kv space new'",
                    detail ? detail : gn_err_text(err));
     gn_rpc_task_fail(t, err, err == GN_E_NOT_FOUND ? why : detail);

@@ -23,6 +23,9 @@ void gn_rpc_name_add(const struct gn_rpc_task *t, json_t *object)
     const struct gn_slice name = ops->name_of(self, &id);
     if (name.len > 0)
         (void)json_object_set_new(object, "name", gn_json_bytes(name));
+    struct gn_id default_space;
+    if (gn_rpc_request_space(t, &default_space, gn_slice_str(GN_API_DEFAULT_SPACE)) && gn_id_eq(&id, &default_space))
+        (void)json_object_set_new(object, "default", json_true());
 }
 
 void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result)

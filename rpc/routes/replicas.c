@@ -64,10 +64,10 @@ static GN_JSON_TABLE(older_json, struct gn_api_older_member, NULL, GN_FIELD(id),
 
 static GN_JSON_TABLE(replica_json, struct gn_api_replica, NULL, GN_FIELD(id),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_space_name),
-                     GN_FIELD_AS("incomplete", state.incomplete), GN_FIELD_AS("offline", state.offline),
-                     GN_FIELD_AS("damaged", state.damaged), GN_FIELD_AS("full", is_full),
-                     GN_FIELD_AS("behind", state.behind, GN_NULLABLE), GN_FIELD(conflicts),
-                     GN_FIELD_AS("value_max", state.value_max),
+                     GN_FIELD_AS("default", is_default), GN_FIELD_AS("incomplete", state.incomplete),
+                     GN_FIELD_AS("offline", state.offline), GN_FIELD_AS("damaged", state.damaged),
+                     GN_FIELD_AS("full", is_full), GN_FIELD_AS("behind", state.behind, GN_NULLABLE),
+                     GN_FIELD(conflicts), GN_FIELD_AS("value_max", state.value_max),
                      GN_FIELD_LIST("members", members, members_len, member_json), GN_FIELD(members_total),
                      GN_FIELD_LIST("older_members", older, older_len, older_json));
 

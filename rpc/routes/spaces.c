@@ -16,9 +16,10 @@ static json_t *write_mark(const void *object)
 
 static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id), GN_RPC_NAME_FIELD,
                      GN_FIELD(role, .choices = "owner|writer|reader|keeper"), GN_FIELD_AS("public", is_public),
-                     GN_FIELD_AS("sealed", is_sealed), GN_FIELD(entries),
-                     GN_FIELD_COMPUTED("mark", GN_TYPE_STRING, .write = write_mark), GN_FIELD(members),
-                     GN_FIELD(reached), GN_FIELD_AS("equal_ago_ms", equal_ago_us, GN_AS_MS, GN_NULLABLE),
+                     GN_FIELD_AS("sealed", is_sealed), GN_FIELD_COMPUTED("default", GN_TYPE_BOOL, GN_OPTIONAL),
+                     GN_FIELD(entries), GN_FIELD_COMPUTED("mark", GN_TYPE_STRING, .write = write_mark),
+                     GN_FIELD(members), GN_FIELD(reached),
+                     GN_FIELD_AS("equal_ago_ms", equal_ago_us, GN_AS_MS, GN_NULLABLE),
                      GN_FIELD(trouble, GN_NULL_IF_ZERO));
 
 static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spaces", items, len, space_json),

@@ -68,9 +68,8 @@ static GN_JSON_TABLE(create_json, struct create_request, NULL, GN_FIELD(name, .c
                      GN_FIELD(files, GN_OPTIONAL), GN_FIELD(metrics, GN_OPTIONAL),
                      GN_FIELD_VALUES("origins", origins, origins_len, GN_OPTIONAL, .max = GN_TOKEN_ORIGINS_MAX));
 
-/* Resolves the request's spaces into `spaces`. Returns a message if the permissions are invalid, and NULL otherwise. */
-static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id spaces[GN_TOKEN_SCOPES_MAX],
-                                    char why[GN_API_DETAIL_MAX], const struct create_request *req)
+/* Returns a message if the permissions are invalid, and NULL otherwise. */
+static const char *check_permissions(const struct create_request *req)
 {
     const bool restricted = req->spaces_len + req->topics_len > 0 || req->files || req->metrics;
     if (!restricted && (req->spaces || req->topics)) /* An empty list must not silently grant access to everything. */
@@ -82,13 +81,6 @@ static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id sp
     for (size_t i = 0; req->topics && i < req->topics_len; i++)
         if (req->topics[i].len == 0 || req->topics[i].len > GN_API_TOPIC_MAX)
             return "invalid topic name: expected 1 to 255 bytes of UTF-8";
-    for (size_t i = 0; req->spaces && i < req->spaces_len; i++) {
-        if (gn_rpc_request_space(t, &spaces[i], req->spaces[i]))
-            continue;
-        (void)snprintf(why, GN_API_DETAIL_MAX, "unknown space '%.60s': expected an id, a local name or 'own'",
-                       (const char *)req->spaces[i].data);
-        return why;
-    }
     return NULL;
 }
 
@@ -121,13 +113,20 @@ static void begin_create(struct gn_rpc_task *t, void *request)
     struct gn_id spaces[GN_TOKEN_SCOPES_MAX];
     struct origins origins;
     char text[GN_TOKEN_TEXT_MAX], why[GN_API_DETAIL_MAX];
-    const char *invalid = read_permissions(t, spaces, why, req);
+    const char *invalid = check_permissions(req);
     if (!invalid)
         invalid = read_origins(&origins, why, req);
     if (!s->tokens_path || invalid) {
         gn_rpc_task_fail(t, invalid ? GN_E_INVALID : GN_E_UNSUPPORTED,
                          invalid ? invalid : "this server has no file in which to store tokens");
         return;
+    }
+    for (size_t i = 0; i < req->spaces_len; i++) {
+        const enum gn_err err = gn_rpc_request_real_space(t, &spaces[i], why, req->spaces[i]); /* A token stores ids. */
+        if (err) {
+            gn_rpc_task_fail(t, err, why);
+            return;
+        }
     }
     struct gn_token token = {.name = req->name,
                              .created = gn_os_clock_wall(),

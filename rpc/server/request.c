@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "rpc/json/json.h"
 #include "rpc/json/load.h"
 #include "rpc/server/state.h"
@@ -12,6 +13,8 @@
 #define PARTS_MAX 4096U
 /* Maximum number of JSON values in a request body. The largest batch, with every field present, has fewer. */
 #define VALUES_MAX 32768U
+
+_Static_assert(GN_JSON_DETAIL_MAX >= GN_API_DETAIL_MAX, "the parser passes its buffer to an operation");
 
 struct parser {
     struct gn_rpc_task *task;
@@ -37,12 +40,32 @@ static enum gn_err reject(struct parser *p, const struct gn_json_field *f, const
     return GN_E_INVALID;
 }
 
+static bool find_default_space(const struct gn_rpc_task *t, struct gn_id *out)
+{
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(default_space));
+    if (ops)
+        *out = ops->default_space(self);
+    return ops != NULL;
+}
+
+static enum gn_err create_selected_default(const struct gn_rpc_task *t, char *why, struct gn_slice text)
+{
+    void *self;
+    if (!gn_http_slice_is(text, GN_API_DEFAULT_SPACE))
+        return GN_OK;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(default_space_create));
+    return ops ? ops->default_space_create(self, why) : GN_OK;
+}
+
 static bool resolve_id(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text, bool peers_only)
 {
     void *self;
     struct gn_api_name entry;
     if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK)
         return true;
+    if (!peers_only && gn_http_slice_is(text, GN_API_DEFAULT_SPACE))
+        return find_default_space(t, out);
     const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(name_find));
     if (!ops || !ops->name_find(self, &entry, text) || (peers_only && entry.kind != GN_API_NAME_PEER))
         return false;
@@ -61,6 +84,18 @@ bool gn_rpc_request_space(const struct gn_rpc_task *t, struct gn_id *out, struct
     return gn_http_slice_is(text, "own") || resolve_id(t, out, text, false);
 }
 
+enum gn_err gn_rpc_request_real_space(const struct gn_rpc_task *t, struct gn_id *out, char why[GN_API_DETAIL_MAX],
+                                      struct gn_slice text)
+{
+    const enum gn_err err = create_selected_default(t, why, text);
+    if (err || gn_rpc_request_space(t, out, text))
+        return err;
+    (void)snprintf(why, GN_API_DETAIL_MAX,
+                   "unknown space '%.*s': expected an id, a local name, '" GN_API_DEFAULT_SPACE "' or 'own'",
+                   (int)gn_utf8_cut(text.data, text.len, 60), (const char *)text.data);
+    return GN_E_INVALID;
+}
+
 static enum gn_err parse_id(struct parser *p, const struct gn_json_field *f, struct gn_slice text)
 {
     struct gn_id *id = (void *)(p->request + f->offset);
@@ -69,6 +104,11 @@ static enum gn_err parse_id(struct parser *p, const struct gn_json_field *f, str
     if (!f->peer_name && strcmp(f->name, "space") != 0)
         return gn_id_parse(id, (const char *)text.data, text.len) ? reject(p, f, "an id of 52 base32 characters")
                                                                   : GN_OK;
+    /* Reads and deletions create nothing. The token's permission has been checked before this point. */
+    const bool stores = p->task->route->method == GN_HTTP_PUT || p->task->route->method == GN_HTTP_POST;
+    const enum gn_err err = stores && !f->peer_name ? create_selected_default(p->task, p->detail, text) : GN_OK;
+    if (err)
+        return err;
     return resolve_id(p->task, id, text, f->peer_name)
                ? GN_OK
                : reject(p, f, "an id of 52 base32 characters, or a name from /v1/names");
@@ -81,8 +121,9 @@ static enum gn_err parse_text(struct parser *p, const struct gn_json_field *f, s
     if (f->type == GN_TYPE_SLICE) {
         *(struct gn_slice *)member = text;
     } else if (f->type == GN_TYPE_ID) {
-        if (parse_id(p, f, text))
-            return GN_E_INVALID;
+        const enum gn_err err = parse_id(p, f, text);
+        if (err)
+            return err;
     } else {
         GN_CHECK(f->type == GN_TYPE_UINT || f->type == GN_TYPE_BOOL);
         if (gn_http_number(&number, text) || !gn_json_store_number(f, member, number))

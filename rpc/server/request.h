@@ -13,9 +13,13 @@ struct gn_slice gn_rpc_request_segment(const struct gn_rpc_task *t, const char *
 
 /* Parses `text` as an id or as the local name of a peer. Returns false if it is neither. */
 bool gn_rpc_request_peer(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text);
-/* Parses `text` as an id, as "own" for the all-zero id, or as a local name. A peer's name is accepted too, because a
- * peer's id selects that peer's own keys. Returns false if `text` is none of these. */
+/* Parses `text` as an id, as "own" for the all-zero id, as GN_API_DEFAULT_SPACE, or as a local name. A peer's name is
+ * accepted too, because a peer's id selects that peer's own keys. Returns false if `text` is none of these. */
 bool gn_rpc_request_space(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text);
+/* Works like gn_rpc_request_space, but first creates the default space if `text` selects it. Returns GN_E_INVALID for
+ * an unknown space, or an error of the store, and fills `why`. */
+GN_MUST_CHECK enum gn_err gn_rpc_request_real_space(const struct gn_rpc_task *t, struct gn_id *out,
+                                                    char why[GN_API_DETAIL_MAX], struct gn_slice text);
 
 /* Serves the task's route after the request body has arrived. */
 void gn_rpc_request_serve(struct gn_rpc_task *t, struct gn_slice body);

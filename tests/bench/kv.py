@@ -154,7 +154,7 @@ def measure_disk(report: Report, system: str, o: argparse.Namespace) -> None:
 def measure_stall(report: Report, system: str, o: argparse.Namespace) -> None:
     def write(node: Any, space: str, until: float) -> None:
         while time.monotonic() < until:
-            check(node.cli("kv", "put", "--space", space, "new", "v").returncode == 0 and node.cli("kv", "put", "new", "v").returncode == 0, "a write failed")
+            check(all(node.cli("kv", "put", "--space", to, "new", "v").returncode == 0 for to in (space, "own")), "a write failed")
             time.sleep(0.2)
 
     for sync_ms in (0, 500):

@@ -286,7 +286,7 @@ def the_check_fails_for_a_damaged_own_key() -> None:
         node, = swarm.start(1)
         say(node, "kv", "space", "new", "--name", "data")
         say(node, "kv", "put", "--space", "data", "key", "intact")
-        say(node, "kv", "put", "key", "an own value")
+        say(node, "kv", "put", "key", "an own value", "--space", "own")
         node.stop()
         database = pathlib.Path(node.dir, "store/data.mdb")
         for code in 0, 1:

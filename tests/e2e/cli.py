@@ -22,6 +22,7 @@ from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, check, main, run
 
 KEY = "a" * 52
 MISSING = "b" * 51 + "a"
+OWN = ("--space", "own")
 ESC = b"\x1b["
 swarm = None  # four nodes, for all tests that do not break theirs
 
@@ -260,18 +261,18 @@ def values_come_back_byte_by_byte():
 
 
 def put_waits_for_as_many_nodes_as_asked():
-    for args in ["put", "waited for"], ["kv", "put", "waited", "for"]:
+    for args in ["put", "waited for"], ["kv", "put", *OWN, "waited", "for"]:
         check(ask_json(*args, "--wait", "4")["replicas"] == 4, "four nodes are there")
         _, error = ask(*args, "--wait", "5", code=5)
         check("4 of 5 nodes" in error and "stored locally" in error, error)
         check("--timeout" not in error, f"it advises waiting for a fifth node that does not exist: {error}")
         check("16 nodes" in ask(*args, "--wait", "17", code=2)[1], "nobody says that it cannot be")
-    check(ask("kv", "get", "waited")[0] == b"for", "what too few acknowledged is gone")
+    check(ask("kv", "get", *OWN, "waited")[0] == b"for", "what too few acknowledged is gone")
 
 
 def one_byte_more_than_64_kib_is_refused():
     for args, stdin in ((["put"], b"x" * 65537), (["put", "-"], b"x" * 200000), (["put", "x" * 65537], None),
-                        (["kv", "put", "k"], b"x" * 65537)):
+                        (["kv", "put", "k", *OWN], b"x" * 65537)):
         out, error = ask(*args, stdin=stdin, code=6)
         check(out == b"" and "65536" in error and "share" in error, error)
     status, _, answer = swarm.nodes[0].ask("POST", "/v1/records", b"x" * 65537, {"Content-Type": "application/octet-stream"})
@@ -292,34 +293,34 @@ def what_a_node_calls_invalid_is_exit_2():
 
 def a_key_value_space_has_versions():
     owner, other = swarm.nodes[0], swarm.nodes[1]
-    check(ask("kv", "put", "color", "red")[0] == b"1\n", "the first version")
-    check(ask("kv", "put", "color", "blue")[0] == b"2\n", "the second")
-    check(ask("kv", "get", "color")[0] == b"blue", "own value")
+    check(ask("kv", "put", *OWN, "color", "red")[0] == b"1\n", "the first version")
+    check(ask("kv", "put", *OWN, "color", "blue")[0] == b"2\n", "the second")
+    check(ask("kv", "get", *OWN, "color")[0] == b"blue", "own value")
     check(ask("kv", "get", "color", "--space", owner.id, node=other)[0] == b"blue", "read by another node")
-    check("version mismatch: expected 1, found" in ask("kv", "put", "color", "x", "--if-version", "1", code=6)[1], "an old version")
-    check("exists" in ask("kv", "put", "color", "x", "--if-version", "0", code=6)[1], "create only")
-    check(ask("kv", "get", "color")[0] == b"blue", "a refused write changed it")
-    check(ask_json("kv", "put", "color", "green", "--if-version", "2")["version"] == 3, "compare and set")
-    check(ask("kv", "put", "fresh", "-", "--if-version", "0", stdin=b"\0\xff")[0] == b"1\n", "create")
-    check(ask("kv", "get", "fresh")[0] == b"\0\xff", "binary")
+    check("version mismatch: expected 1, found" in ask("kv", "put", *OWN, "color", "x", "--if-version", "1", code=6)[1], "an old version")
+    check("exists" in ask("kv", "put", *OWN, "color", "x", "--if-version", "0", code=6)[1], "create only")
+    check(ask("kv", "get", *OWN, "color")[0] == b"blue", "a refused write changed it")
+    check(ask_json("kv", "put", *OWN, "color", "green", "--if-version", "2")["version"] == 3, "compare and set")
+    check(ask("kv", "put", *OWN, "fresh", "-", "--if-version", "0", stdin=b"\0\xff")[0] == b"1\n", "create")
+    check(ask("kv", "get", *OWN, "fresh")[0] == b"\0\xff", "binary")
     for key in ("a/b", "c d%?&=#", "ü", "k" * 63, ".."):
-        ask("kv", "put", key, key)
-        check(ask("kv", "get", key)[0].decode() == key, f"key {key!r}")
-    check("63" in ask("kv", "put", "k" * 64, "x", code=6)[1], "a long key")
-    listed = ask_lines("kv", "list")
+        ask("kv", "put", *OWN, key, key)
+        check(ask("kv", "get", *OWN, key)[0].decode() == key, f"key {key!r}")
+    check("63" in ask("kv", "put", *OWN, "k" * 64, "x", code=6)[1], "a long key")
+    listed = ask_lines("kv", "list", *OWN)
     keys = [e["key"] for e in listed]
     check(keys == sorted(keys, key=str.encode) and {"color", "fresh", "a/b", "ü"} <= set(keys), f"{keys}")
-    check(len(ask("kv", "list")[0].splitlines()) == len(keys), "text and JSON differ in length")
-    check([e["key"] for e in ask_lines("kv", "list", "co")] == ["color"], "prefix")
-    check(ask("kv", "list", "zzz")[0] == b"", "an empty list is empty")
-    check(ask("kv", "del", "fresh", "--if-version", "7", code=6), "delete of another version")
-    check(ask("kv", "del", "fresh")[1] == "deleted\n", "a deletion is reported as a write")
-    check("deleted" in ask("kv", "get", "fresh", code=3)[1], "a deleted key")
-    check(ask_json("kv", "put", "fresh", "again", "--if-version", "0")["version"] == 3, "after its deletion")
+    check(len(ask("kv", "list", *OWN)[0].splitlines()) == len(keys), "text and JSON differ in length")
+    check([e["key"] for e in ask_lines("kv", "list", *OWN, "co")] == ["color"], "prefix")
+    check(ask("kv", "list", *OWN, "zzz")[0] == b"", "an empty list is empty")
+    check(ask("kv", "del", *OWN, "fresh", "--if-version", "7", code=6), "delete of another version")
+    check(ask("kv", "del", *OWN, "fresh")[1] == "deleted\n", "a deletion is reported as a write")
+    check("deleted" in ask("kv", "get", *OWN, "fresh", code=3)[1], "a deleted key")
+    check(ask_json("kv", "put", *OWN, "fresh", "again", "--if-version", "0")["version"] == 3, "after its deletion")
     check("owner" in ask("kv", "put", "color", "mine", "--space", owner.id, node=other, code=6)[1], "a foreign space")
     ask("kv", "list", "--space", owner.id, node=other, code=1)
-    ask("kv", "put", "brief", "x", "--ttl", "2s")  # an expiry is a whole second: 1s may be over at once
-    wait_for("the end of a short life", lambda: owner.cli("kv", "get", "brief").returncode == 3)
+    ask("kv", "put", *OWN, "brief", "x", "--ttl", "2s")  # an expiry is a whole second: 1s may be over at once
+    wait_for("the end of a short life", lambda: owner.cli("kv", "get", *OWN, "brief").returncode == 3)
 
 
 def everything_is_published_again_when_asked():
@@ -568,7 +569,7 @@ def colours_and_bars_only_on_a_terminal():
 
 
 def lists_have_headings_and_fit_the_terminal():
-    for args, title in ((["peers"], b"peer"), (["files"], b"id"), (["kv", "space", "list"], b"space")):
+    for args, title in ((["peers"], b"peer"), (["files"], b"id"), (["kv", "space", "list"], b"name")):
         code, out = on_terminal(*args)
         lines = out.replace(b"\r", b"").splitlines()
         check(code == 0 and lines[0].startswith(title + b" ") and len(lines) > 1, f"{args}: {out}")

@@ -11,7 +11,7 @@ import ghostnet  # noqa: E402
 
 
 def put(node, key, value, *flags):
-    return node.cli("kv", "put", key, value, *map(str, flags)).returncode
+    return node.cli("kv", "put", key, value, "--space", "own", *map(str, flags)).returncode
 
 
 def check_stale_node(swarm, save, restore):
@@ -19,13 +19,13 @@ def check_stale_node(swarm, save, restore):
     server, = swarm.start(1, ("--mode", "server"))
     node, = swarm.start(1, ("--mode", "client"))
     wait_for("the first write", lambda: put(node, "stale", "old") == 0)
-    old = ghostnet.Client(node.dir).space().entry("stale").version
+    old = ghostnet.Client(node.dir).space("own").entry("stale").version
     check(put(node, "ahead", "old") == put(node, "expired", "old", "--ttl", "1s") == 0, "a write has failed")
     save(node)
     check(all(put(node, key, "new") == 0 for key in ("stale", "ahead", "expired")), "an update has failed")
     node.stop()
     node = restore(node, server)
-    own, remote = ghostnet.Client(node.dir).space(), ghostnet.Client(server.dir).space(node.id)
+    own, remote = ghostnet.Client(node.dir).space("own"), ghostnet.Client(server.dir).space(node.id)
     wait_for("the server", lambda: put(node, "other", "1") == 0)
     wait_for("the expiry", lambda: own.get("expired") != b"old")
     with own.watch("stale") as changes:

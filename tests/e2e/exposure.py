@@ -127,11 +127,11 @@ def writes_to_the_dht_say_so_and_writes_to_a_space_stay_private():
     with Swarm() as swarm:
         node, stranger = swarm.start(2)
         space = node.cli("kv", "space", "new").stdout.decode().strip()
-        for args in (("put", "v"), ("kv", "put", "k", "v"), ("kv", "put", "a/b", "v", "--space", "own"),
+        for args in (("put", "v"), ("kv", "put", "k", "v", "--space", "own"), ("kv", "put", "a/b", "v", "--space", "own"),
                      ("kv", "import", "--space", "own"), ("kv", "put", "--from", "-", "--space", node.id), ("publish", "news", "v")):
             result = node.cli(*args, stdin=b"k=v\n")
             check(result.returncode == 0 and b"any node of the network can read" in result.stderr, f"{args}: {result.stderr!r}")
-        for args in (("put", "v"), ("kv", "put", "k", "v")):
+        for args in (("put", "v"), ("kv", "put", "k", "v", "--space", "own")):
             check(json.loads(node.cli(*args, "--json").stdout)["readable_by"] == "network", f"{args} --json names no readers")
         check(stranger.cli("kv", "get", "k", "--space", node.id).stdout == b"v", "the message is wrong: the key is private")
 

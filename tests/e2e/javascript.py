@@ -58,7 +58,7 @@ def run_with_two_nodes(script, origins=(), **settings):
         for name in ("todo", "notes"):
             node.json("POST", "/v1/spaces", {"name": name})
             other.json("POST", "/v1/spaces", {"name": name, "ticket": node.json("POST", f"/v1/spaces/{name}/tickets", {"right": "write"})["ticket"]})
-        options = ["--space", "todo", "--space", "notes", "--space", "own", "--topic", "news", "--files", *(f"--origin={o}" for o in origins)]
+        options = ["--space", "todo", "--space", "notes", "--space", "own", "--space", "_default", "--topic", "news", "--files", *(f"--origin={o}" for o in origins)]
         settings.update(nodes=[{"url": n.api, "token": new_token(n, "app", *options)} for n in (node, other)], dataDir=node.dir, origins=origins)
         rule = ("INPUT", "-p", "udp", "-j", "DROP")
         actions = {"stop": node.stop, "kill": node.kill, "start": lambda: node.start().wait_ready(),

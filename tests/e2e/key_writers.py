@@ -53,7 +53,7 @@ def every_interface_names_the_writer_also_after_a_revocation():
         when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime((version >> 11) // 1000))
         check(long.startswith(short[:-1]) and long.endswith(f"  {when}  {ids[NAME]}  {NAME}\n") and NAME not in short, long)
 
-        owner.space().put("mine", "1")
+        owner.space("own").put("mine", "1")
         check(facts_of(nodes[0], "own", "mine") == (nodes[0].id, None, None), "an own key")
         check(named.space(nodes[0].id).entry("mine").writer is None, "a key from the DHT")
 

@@ -258,7 +258,7 @@ def deleting_a_prefix_removes_exactly_its_keys_on_all_members():
         check(done.returncode == 0 and json.loads(done.stdout) == {"deleted": 4098}, f"{done}")
         check(set(exported(b, space)) == {"filler", "filler0"}, "the other member has other keys")
         check(a.json("DELETE", "/v1/kv/own?prefix=mine/") == {"deleted": 2} and set(exported(a, "own")) == {"mined"}, "own keys")
-        check(a.cli("kv", "del", "--prefix", "mine/", "--wait", "9").returncode == 3, "a deletion of no own keys is confirmed")
+        check(a.cli("kv", "del", "--prefix", "mine/", "--wait", "9", "--space", "own").returncode == 3, "a deletion of no own keys is confirmed")
         for attempt in (1, 2):
             done = a.cli("kv", "del", "--prefix", f"{space}/filler0", "--wait", "9", "--timeout", "1s")
             check(done.returncode == 5, f"attempt {attempt}: {done}")
@@ -301,7 +301,7 @@ def import_reads_files_as_people_write_them():
             done = node.cli("kv", "import", "-", "--space", three, stdin=b"good=1\n\n" + bad + b"\n")
             check(done.returncode == 2 and b"stdin:3: " in done.stderr, f"{bad[:40]}: {done.stderr}")
         check(exported(node, three) == {}, "keys of an invalid file are stored")
-        check(node.cli("kv", "import", stdin=b"a = 1\nb=2").returncode == 0 and exported(node, "own") == {"a": b"1", "b": b"2"}, "own keys")
+        check(node.cli("kv", "import", "--space", "own", stdin=b"a = 1\nb=2").returncode == 0 and exported(node, "own") == {"a": b"1", "b": b"2"}, "own keys")
 
 
 @extended

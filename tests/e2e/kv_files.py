@@ -118,7 +118,7 @@ def import_reads_the_exports_of_etcd_and_consul():
 
 
 @extended
-def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
+def the_name_of_a_space_selects_it_unless_keys_of_the_default_space_start_with_that_name():
     with Swarm() as swarm:
         node, = swarm.start(1)
         node.json("POST", "/v1/spaces", {"name": "team"})
@@ -126,7 +126,7 @@ def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
         for command in ("list", "export"):
             check(b"shared" in node.cli("kv", command, "team").stdout, f"kv {command} ignores the space")
         check(b"shared" in node.cli("kv", "watch", "team", "--after", "0", "--timeout", "1s").stdout, "kv watch ignores the space")
-        node.ask("PUT", "/v1/kv/own/teamwork", b"2")
+        node.ask("PUT", "/v1/kv/_default/teamwork", b"2")
         done = node.cli("-q", "kv", "export", "team")
         check(b"teamwork" in done.stdout and b"shared" not in done.stdout and b"warning" in done.stderr, f"{done}")
         for command in ("list", "export"):
@@ -134,9 +134,9 @@ def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
                 done = node.cli("-q", "kv", command, prefix)
                 check(done.returncode == 0 and (b"no space has the name 'tema'" in done.stderr if warns else not done.stderr), f"{done}")
         done = node.cli("kv", "del", "--prefix", "team")
-        check(done.returncode == 2 and exported(node, "own") and exported(node, "team"), f"{done}")
-        done = node.cli("kv", "del", "--prefix", "team", "--space", "own")
-        check(done.returncode == 0 and not exported(node, "own"), f"{done}")
+        check(done.returncode == 2 and exported(node, "_default") and exported(node, "team"), f"{done}")
+        done = node.cli("kv", "del", "--prefix", "team", "--space", "_default")
+        check(done.returncode == 0 and not exported(node, "_default"), f"{done}")
 
 
 @extended
@@ -154,4 +154,4 @@ if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
          import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
-         the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)
+         the_name_of_a_space_selects_it_unless_keys_of_the_default_space_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)

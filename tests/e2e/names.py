@@ -26,7 +26,7 @@ def names_are_accepted_in_place_of_ids():
         check(a.json("POST", "/v1/connect", {"peer": "laptop"})["id"] == b.id, "another peer was reached")
         check(a.json("POST", "/v1/dht/find", {"target": "laptop"})["target"] == b.id, "another target was looked up")
         check("name=laptop" in ok(a, "peers") and b.json("GET", "/v1/names")["names"] == [], "the name is not local")
-        ok(b, "kv", "put", "status", "awake")
+        ok(b, "kv", "put", "status", "awake", "--space", "own")
         check(ok(a, "kv", "get", "laptop/status") == "awake", "a peer's key is not found by the peer's name")
 
         space = ok(a, "kv", "space", "new", "--name", "team").strip()
@@ -42,7 +42,7 @@ def names_are_accepted_in_place_of_ids():
         check(entry["value"] == "10.0.2.9" and entry["expires"] == 0, entry)
         ok(b, "kv", "del", "work/printer/floor-2", "--wait", "2", "--if-version", str(entry["version"]))
         check(a.ask("GET", "/v1/kv/team/printer/floor-2")[0] == 404, "the deletion did not wait")
-        fails(b, 3, "belongs to the node that wrote it", "kv", "get", "missing")
+        fails(b, 3, "belongs to the node that wrote it", "kv", "get", "missing", "--space", "own")
 
         check(a.ask("POST", "/v1/peers/team/ping")[0] == 400 and a.ask("GET", "/v1/kv/tema/x")[0] == 400, "a wrong name")
         fails(a, 1, "belongs to another", "kv", "space", "new", "--name", "Laptop")

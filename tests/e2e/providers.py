@@ -59,7 +59,7 @@ def providers_are_found_and_can_be_dialled():
 def a_watch_follows_the_key_of_another_node():
     with Swarm() as swarm:
         a, b = swarm.start(2)
-        own, remote = ghostnet.Client(a.dir).space(), ghostnet.Client(b.dir).space(a.id)
+        own, remote = ghostnet.Client(a.dir).space("own"), ghostnet.Client(b.dir).space(a.id)
         own.put("state", "one")
         raises(ghostnet.NotFound, remote.watch)
         unjoined = ghostnet.Client(a.dir).create_space().id

@@ -23,7 +23,7 @@ def saved_in_store(node, name):
         if name not in f.read():
             return False
     # The file contains the key before its transaction is committed. A put returns only after a later commit.
-    put = node.cli("kv", "put", "barrier", "1")
+    put = node.cli("kv", "put", "barrier", "1", "--space", "own")
     check(put.returncode == 0, put.stderr)
     return True
 

@@ -54,8 +54,8 @@ def a_start_without_the_network_key_is_refused():
         for key in first, second:
             check(run("network", "new-key", key).returncode == 0, "no key was created")
         node, member = swarm.start(2, ["--network", "team", "--network-key", first])
-        ok(node, "kv", "put", "mine", "private")
-        ok(member, "kv", "put", "hers", "private", "--wait", "2")
+        ok(node, "kv", "put", "mine", "private", "--space", "own")
+        ok(member, "kv", "put", "hers", "private", "--space", "own", "--wait", "2")
         space = ok(node, "kv", "space", "new", "--public")[0]
         ok(node, "kv", "put", "open", "yes", "--space", space)
         wait_for("the public entry", lambda: member.cli("kv", "get", "open", "--space", space).stdout == b"yes")
@@ -88,29 +88,23 @@ def a_start_without_the_network_key_is_refused():
         node.start().wait_ready()
 
 
-def an_unknown_space_name_is_questioned():
+def an_unknown_space_name_causes_a_warning():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
         check("warning" not in ok(node, "kv", "put", "before/spaces", "v")[1], "a node without spaces has warned")
         ok(node, "kv", "space", "new", "--name", "team")
         env = write(os.path.join(swarm.dir, "app.env"), "PASSWORD=secret\n")
-        for args, stdin in ((("put", "taem/x", "v"), None), (("put", "taem/x"), env), (("put", "/x", "v"), None),
-                            (("put", "taem/x", "v", "--hold"), None), (("import", env), None), (("import",), env),
-                            (("put", "--from", env), None)):
-            code, screen = on_terminal(node, "kv", *args, answer=b"\n", stdin=stdin)
-            check(code == 6 and "[y/N]" in screen and "any node of the network can read" in screen, f"{args}: {code} {screen!r}")
-        check(own_keys(node) == ["before/spaces"], "a declined write was stored")
-
-        check(on_terminal(node, "kv", "put", "agreed/x", "v", answer=b"y\n")[0] == 0, "a confirmed write has failed")
-        for args in (("put", "meant/x", "v", "--space", "own"), ("import", env, "--space", "own"), ("put", "Team/x", "v"),
-                     ("put", "plain", "v")):
+        for args, stdin in ((("put", "taem/x", "v"), None), (("put", "taem/x"), env), (("put", "/x", "v"), None)):
+            code, screen = on_terminal(node, "kv", *args, stdin=stdin)
+            check(code == 0 and "is not the name of a space" in screen, f"{args}: {code} {screen!r}")
+        for args in (("put", "meant/x", "v", "--space", "own"), ("put", "meant/x", "v", "--space", "_default"), ("import", env),
+                     ("put", "_default/meant/x", "v"), ("put", "Team/x", "v"), ("put", "plain", "v")):
             code, screen = on_terminal(node, "kv", *args)
             check(code == 0 and "warning" not in screen, f"{args}: {code} {screen!r}")
         for options in ((), ("-q",), ("--json",)):
             warning = ok(node, "kv", "put", "script/x", "v", *options)[1]
             check("'script' is not the name of a space" in warning, f"{options}: silent")
-            check("continues without asking" in warning and "anyway" not in warning, f"{options}: {warning}")
-        check(own_keys(node) == ["PASSWORD", "agreed/x", "before/spaces", "meant/x", "plain", "script/x"], own_keys(node))
+        check(own_keys(node) == ["meant/x"], own_keys(node))
 
 
 @extended
@@ -139,7 +133,7 @@ def the_former_name_of_a_space_is_refused():
 def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
     with Swarm() as swarm:
         owner, member = swarm.start(2)
-        ok(member, "kv", "put", "Prefix/x", "v")
+        ok(member, "kv", "put", "Prefix/x", "v", "--space", "own")
         ok(member, "kv", "space", "new", "--name", "former")
         ok(member, "kv", "space", "name", "taken", "former")
 
@@ -258,7 +252,7 @@ def text_from_peers_cannot_control_the_terminal():
 
 
 if __name__ == "__main__":
-    main(a_start_without_the_network_key_is_refused, an_unknown_space_name_is_questioned, the_former_name_of_a_space_is_refused,
+    main(a_start_without_the_network_key_is_refused, an_unknown_space_name_causes_a_warning, the_former_name_of_a_space_is_refused,
          a_joining_node_adopts_the_name_unless_it_has_another_meaning, an_overlap_is_reported_with_any_option,
          the_ticket_of_a_pipe_ends_with_the_pipe,
          removing_the_last_rule_closes_a_permanent_service, text_from_peers_cannot_control_the_terminal)

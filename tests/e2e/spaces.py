@@ -299,18 +299,18 @@ def a_sealed_space_is_read_by_its_members_alone():
 def the_own_space_is_watched_like_any_other():
     with Swarm() as swarm:
         node, = swarm.start(2)[:1]
-        watch = subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "watch", "a/"], stdin=subprocess.DEVNULL,
+        watch = subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "watch", "a/", "--space", "own"], stdin=subprocess.DEVNULL,
                                  stdout=subprocess.PIPE, text=True)
         lines = []
         threading.Thread(target=lambda: lines.extend(watch.stdout), daemon=True).start()
 
         def heard():  # the watch may begin after the first writes
-            node.cli("kv", "put", "b", "no")
-            node.cli("kv", "put", "a/1", "yes")
+            node.cli("kv", "put", "b", "no", "--space", "own")
+            node.cli("kv", "put", "a/1", "yes", "--space", "own")
             return lines
         wait_for("the change", heard)
         check(all(line.endswith("put a/1 = yes\n") for line in lines), f"{lines}")
-        node.cli("kv", "put", "a/2", "soon over", "--ttl", "1s")
+        node.cli("kv", "put", "a/2", "soon over", "--ttl", "1s", "--space", "own")
         wait_for("its end", lambda: lines[-1].endswith("del a/2\n"))
         node.stop()
         check(watch.wait(10 * PATIENCE) == 1, "a watch that sees nothing any more looks as if it had ended well")

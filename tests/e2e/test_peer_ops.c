@@ -252,6 +252,41 @@ static void conditions_and_invalid_arguments_are_reported(void **state)
     assert_null(entry);
 }
 
+static void a_null_space_is_the_private_default_space_only_for_keys(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL;
+    struct gn_peer_entry *entry = NULL, **entries = NULL;
+    struct gn_peer_space **spaces = NULL;
+    char *ticket = NULL;
+    ASSERT_OK(gn_peer_kv_watch(r->one, r->why, &watch, NULL, NULL, GN_PEER_WATCH_ALL));
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, NULL, "k"), GN_E_NOT_FOUND);
+    assert_int_equal(gn_peer_kv_delete(r->one, r->why, NULL, "k"), GN_E_NOT_FOUND);
+    ASSERT_OK(gn_peer_kv_list(r->one, r->why, &entries, NULL, NULL, NULL));
+    ASSERT_OK(gn_peer_space_list(r->one, r->why, &spaces));
+    assert_true(!entries[0] && !spaces[1] && !(spaces[0]->flags & GN_PEER_SPACE_IS_DEFAULT));
+    free(entries);
+    free(spaces);
+
+    ASSERT_OK(gn_peer_kv_put(r->one, r->why, NULL, "k", "private", 7));
+    (void)expect_change(watch, "k", "private");
+    gn_peer_op_free(watch);
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, "own", "k"), GN_E_NOT_FOUND);
+    assert_int_equal(gn_peer_space_ticket(r->one, r->why, &ticket, NULL, GN_PEER_READ, NULL), GN_E_NOT_FOUND);
+    assert_int_equal(gn_peer_space_leave(r->one, r->why, NULL), GN_E_NOT_FOUND);
+    ASSERT_OK(gn_peer_space_list(r->one, r->why, &spaces));
+    assert_true(spaces[1] && spaces[1]->flags == GN_PEER_SPACE_IS_DEFAULT);
+    ASSERT_OK(gn_peer_kv_get(r->one, r->why, &entry, spaces[1]->id, "k"));
+    assert_int_equal(entry->expires, 0);
+    free(entry);
+    free(spaces);
+
+    ASSERT_OK(gn_peer_space_leave(r->one, r->why, GN_PEER_DEFAULT_SPACE));
+    ASSERT_OK(gn_peer_space_ticket(r->one, r->why, &ticket, GN_PEER_DEFAULT_SPACE, GN_PEER_READ, NULL));
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, NULL, "k"), GN_E_NOT_FOUND);
+    free(ticket);
+}
+
 static void a_slow_watcher_and_a_paged_listing_see_every_key(void **state)
 {
     enum { KEYS = 1100 };
@@ -513,6 +548,7 @@ int main(void)
         TEST(a_revoked_writer_cannot_write_and_its_entries_stay_until_they_are_erased),
         TEST(a_rekey_keeps_the_members_that_joined_before_a_time),
         TEST(conditions_and_invalid_arguments_are_reported),
+        TEST(a_null_space_is_the_private_default_space_only_for_keys),
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
         TEST(a_held_key_is_deleted_when_it_is_released),
         TEST(the_descriptor_reports_each_operation_once),

@@ -30,7 +30,7 @@ def values_and_keys_go_both_ways() -> str:
         check(set(client.known) == {id_of(n.id) for n in nodes}, f"it knows {len(client.known)} of 5 nodes")
         check(nodes[3].get(client.put_value(b"from Python")) == b"from Python", "a node reads what the client has written")
         check(client.get_value(nodes[1].put(b"from C")["key"]) == b"from C", "the client reads what a node has written")
-        check(nodes[2].cli("kv", "put", "colour", "green").returncode == 0, "kv put")
+        check(nodes[2].cli("kv", "put", "colour", "green", "--space", "own").returncode == 0, "kv put")
         check(client.get_key(id_of(nodes[2].id), "colour")[1] == b"green", "the client reads a node's own key")
         check(client.put_key("colour", b"blue", seq=1) > 0, "nobody stored the key")
         space = nodes[4].cli("kv", "get", "colour", "--space", text_of(client.id))

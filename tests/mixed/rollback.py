@@ -60,7 +60,7 @@ class Site:
                     self.ask(node, "PUT", f"/v1/kv/{space}/{key}?wait=2", name.encode())
                 self.ask(node, "DELETE", f"/v1/kv/{space}/deleted?wait=2")
             self.keys[name] = name.encode()
-            say(node, "kv", "put", "own", name)
+            say(node, "kv", "put", "own", name, "--space", "own")
             self.own_keys[node] = name
             self.values[node.put(name.encode())["key"]] = name.encode()
             self.files[name] = noise(100_000, len(self.files))
@@ -106,7 +106,7 @@ class Site:
     def verify(self):
         self.wait_for_keys()
         for node in self.nodes:
-            check(say(node, "kv", "get", "own") == self.own_keys[node], f"node {node.index} has lost its own key")
+            check(say(node, "kv", "get", "own", "--space", "own") == self.own_keys[node], f"node {node.index} has lost its own key")
             for space in self.spaces:
                 keys = [entry["key"] for entry in node.json("GET", f"/v1/kv/{space}")["entries"]]
                 check({key: self.ask(node, "GET", f"/v1/kv/{space}/{key}") for key in keys} == self.keys, f"node {node.index} has {keys}")
@@ -169,6 +169,35 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         site.fetch("v3", site.top / "second")
 
 
+def the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys():
+    with Swarm() as swarm:
+        libswarm.PROGRAM = NEW
+        friend, node = swarm.start(2)
+        node.options += ["--listen", node.listen]
+        say(node, "kv", "put", "k", "private")
+        space = node.json("GET", "/v1/spaces")["spaces"][0]["id"]
+        node.stop()
+        libswarm.PROGRAM = OLD
+        node.start().wait_ready()
+        check(say(node, "kv", "get", "k", "--space", space) == "private", "the old node has lost the key")
+        ticket = say(node, "kv", "space", "export", space, "--write")
+        say(node, "kv", "space", "new", "--name", "default")
+
+        libswarm.PROGRAM = NEW
+        for args in (("kv", "put", "k", "v"), ("kv", "get", "k"), ("kv", "del", "k"), ("kv", "list"), ("kv", "watch"), ("kv", "import"),
+                     ("kv", "export"), ("follow", "k", f"{swarm.dir}/app", "--once")):
+            done = node.cli(*args, stdin=b"k=v\n")
+            check(done.returncode == 1 and b"restart the node" in done.stderr, f"{done}")
+        check(say(node, "kv", "list", "--space", "own") == say(node, "kv", "list", "default") == "", "a key has gone to another space")
+
+        node.stop()
+        node.start().wait_ready()
+        say(friend, "kv", "space", "join", ticket)
+        say(friend, "kv", "put", "later", "v", "--space", space, "--wait", "2")
+        check((say(node, "kv", "get", "k"), say(node, "kv", "get", "later")) == ("private", "v"), "the default space has changed")
+        wait_for("the topic", lambda: node.cli("publish", "probe", "x", "--space", space).returncode == 0)
+
+
 def a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade():
     def swarm(program, action, *arguments):
         libswarm.PROGRAM = program
@@ -198,4 +227,5 @@ if __name__ == "__main__":
     if release_of(OLD) < OLDEST:  # main() would report a failure, because no case would pass.
         print("The rollback is not tested, because a user can go back only by one release.")
     else:
-        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)
+        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys,
+             a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)

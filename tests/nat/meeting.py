@@ -45,9 +45,9 @@ def nothing_is_sent_to_mainline_by_default():
         bob = homes.machine("b", "mainline = on\n")
         start_node(bob)
         bob.run("put", "hello", code=1, text="only on this node")
-        bob.run("kv", "put", "x", "1", code=1, text="a space, a running bootstrap node or 'public = join'")
-        bob.run("kv", "put", "x", "2", "--if-version", "1", code=1, text="has not taken effect")
-        check(bob.run("kv", "get", "x").strip() == "1", "the local value differs from the messages")
+        bob.run("kv", "put", "x", "1", "--space", "own", code=1, text="a space, a running bootstrap node or 'public = join'")
+        bob.run("kv", "put", "x", "2", "--space", "own", "--if-version", "1", code=1, text="has not taken effect")
+        check(bob.run("kv", "get", "x", "--space", "own").strip() == "1", "the local value differs from the messages")
         member = homes.machine("a", f"network = team\nbootstrap = {homes.lab.address('a')}:4747\n")
         member.run("send", "--internet", "--text", "x", "--timeout", "200ms", code=5, text="omit --internet")
 

@@ -62,6 +62,33 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
 
 
 @extended
+def an_idle_default_space_sends_nothing_until_its_first_ticket() -> None:
+    """The runs have the same seed, so the DHT's traffic differs only if the first commit shifts a timer. A restart then draws other
+    random numbers, which changes that traffic by up to 3%. The run with tickets shows that the test can see a space's traffic."""
+    def packets_sent(first_step: str) -> dict[str, float]:
+        run = result("run", scenario(rf"""
+            if machine.starts == 1:
+                {first_step}
+            async def count():
+                reader, writer = await asyncio.open_unix_connection(machine.folder.parent / "ghostnet/api.sock")
+                writer.write(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                lines = (await reader.read()).splitlines()
+                writer.close()
+                return sum(int(line.split()[1]) for line in lines if line.startswith(b'ghostnet_udp_packets_total{{direction="out"'))
+            await asyncio.sleep((1800 if machine.starts == 1 else machine.end - 1) + machine.number / 10 - machine.now)
+            machine.counter("first" if machine.starts == 1 else "restarted", await count())
+            if machine.starts == 1:
+                machine.crash(machine.number, 5)
+            """, nodes=8), "--set=scenario.duration=1h")
+        return run["workload"]["counters"]
+
+    unused, used, shared = map(packets_sent, ("pass", 'await node.space().put("k", "v")', "await node.space().ticket()"))
+    print(f"packets without a default space: {unused}, with one: {used}, after a ticket: {shared}")
+    for phase, noise in ("first", 0.002), ("restarted", 0.06):
+        check(0 < used[phase] <= unused[phase] * (1 + noise) < shared[phase] / 2, f"the {phase} nodes have sent too many or too few packets")
+
+
+@extended
 def an_idle_space_lists_one_member_and_stays_open_to_new_members() -> None:
     """After the first records have expired, the issuer of the tickets crashes, so only the DHT leads to the other member."""
     run = result("run", scenario(r"""
@@ -853,7 +880,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero, an_idle_space_lists_one_member_and_stays_open_to_new_members,
-         idle_halves_of_a_space_find_each_other,
+         idle_halves_of_a_space_find_each_other, an_idle_default_space_sends_nothing_until_its_first_ticket,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,

@@ -6,6 +6,7 @@ import type { Schemas } from "./schema.js";
 import { Space } from "./space.js";
 import { Stream } from "./stream.js";
 import { type Message, type SubscribeOptions, Subscription } from "./subscription.js";
+import { DEFAULT_SPACE } from "./watch.js";
 
 export type File = Schemas["File"];
 export type Transfer = Schemas["Transfer"];
@@ -81,10 +82,13 @@ export class BaseClient {
 
   // ---- Spaces ----
 
-  /** Returns the space with this id or local name. "own", no argument and the id of a node select that node's own keys. */
+  /**
+   * Returns the space with this id or local name. Without an argument, returns the node's private default space.
+   * "own" and the id of a node select that node's own keys, which any node of the network can read.
+   */
   space(...id: [id?: string | undefined]): Space {
-    // Every node can read the own keys, so an unset variable must not select them. Requests with an empty id fail.
-    return new Space(this.api, id.length === 0 ? "own" : id[0] ?? "");
+    // An unset variable must not send a space's keys to the default space. Requests with an empty id fail.
+    return new Space(this.api, id.length === 0 ? DEFAULT_SPACE : id[0] ?? "");
   }
 
   /** Creates a replicated space. Only members can read the space, unless it is public. */

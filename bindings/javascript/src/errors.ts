@@ -32,6 +32,9 @@ export class Incomplete extends Unavailable { override name = "Incomplete"; }
 /** The node's message for Incomplete starts with this text. */
 export const INCOMPLETE = "this replica is incomplete";
 
+/** The node's message starts with this text if an own key has the name of a key that the default space lacks. */
+export const ONLY_OWN = "the default space has no such key, but";
+
 const CLASSES: Record<string, typeof GhostnetError> = {
   INVALID: Invalid, MALFORMED: Invalid, LIMIT: Invalid,
   NOT_FOUND: NotFound,

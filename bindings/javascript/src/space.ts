@@ -1,7 +1,7 @@
 // The keys and topics of one space.
 import type { Api, RequestOf, ResponseOf } from "./api.js";
 import { type Bytes, type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
-import { ignoreNotFound, Incomplete, INCOMPLETE } from "./errors.js";
+import { ignoreNotFound, Incomplete, INCOMPLETE, NotFound, ONLY_OWN } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { Stream } from "./stream.js";
 import { type Message, type SubscribeOptions, Subscription } from "./subscription.js";
@@ -85,7 +85,12 @@ export class Space {
 
   /** Returns a key's value, or undefined if the key does not exist. */
   async get(key: string): Promise<Bytes | undefined> {
-    return (await this.#api.read("getKey", { path: { space: this.id, key } }).catch(ignoreNotFound))?.body;
+    try {
+      return (await this.#api.read("getKey", { path: { space: this.id, key } })).body;
+    } catch (error) {
+      if (error instanceof NotFound && error.message.startsWith(ONLY_OWN)) console.warn(`ghostnet: ${JSON.stringify(key)}: ${error.message}`);
+      return ignoreNotFound(error);
+    }
   }
 
   /** Sets a key, and returns when the write is on disk. */

@@ -24,6 +24,9 @@ export interface WatchOptions extends StreamOptions {
   renewals?: boolean;
 }
 
+/** The word with which the API selects the node's default space. */
+export const DEFAULT_SPACE = "_default";
+
 const MARK = { key: "", value: new Uint8Array(), deleted: false, version: 0, expires: 0, writer: "", size: 0, conflict: false, caught_up: true };
 
 export class Watch implements Source<Change> {
@@ -40,7 +43,8 @@ export class Watch implements Source<Change> {
 
   async #currentCursor(): Promise<number | undefined> {
     try {
-      return (await this.api.call("listKeys", { path: { space: this.space }, query: { prefix: this.prefix, limit: 1 } })).cursor || undefined;
+      const { cursor } = await this.api.call("listKeys", { path: { space: this.space }, query: { prefix: this.prefix, limit: 1 } });
+      return cursor || (this.space === DEFAULT_SPACE ? 0 : undefined); // The default space has the cursor 0 until its first write.
     } catch (error) {
       if (isTransient(error)) throw error;
       return undefined; // Another node's keys cannot be listed. The watch itself reports every other error.

@@ -257,8 +257,11 @@ class Client:
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def space(self, id: str = "own") -> Space:
-        """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
+    def space(self, id: str = "_default") -> Space:
+        """Returns the space with this id or local name, or else the node's private default space.
+
+        "own" and the id of a node select that node's own keys, which any node of the network can read.
+        """
         return Space(self._aio.space(id))
 
     def folder(self, id: str) -> Folder:

@@ -293,7 +293,9 @@ class Space:
         """Returns a key's value, or None if the key does not exist."""
         try:
             return (await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key)))[0]
-        except errors.NotFound:
+        except errors.NotFound as error:
+            if str(error).startswith(errors.ONLY_OWN):
+                warnings.warn(f"{key!r}: {error}", stacklevel=2)
             return None
 
     async def put(self, key: str, value: bytes | str, *, ttl: float | None = None, if_version: int | None = None,
@@ -469,7 +471,7 @@ class Space:
             query = {}
             await self._http.waiter.sleep(0.2)
         for replica in (await self._http.call(Request("GET", "/v1/replicas")))["replicas"]:
-            if self.id in (replica["id"], replica["name"]):
+            if self.id in (replica["id"], replica["name"]) or (self.id == "_default" and replica.get("default")):
                 return [decode(Member, member) for member in replica["members"]]
         raise errors.NotFound("this node is not a member of that space", "NOT_FOUND")
 
@@ -742,8 +744,11 @@ class Client:
 
     # ---- Spaces ----
 
-    def space(self, id: str = "own") -> Space:
-        """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
+    def space(self, id: str = "_default") -> Space:
+        """Returns the space with this id or local name, or else the node's private default space.
+
+        "own" and the id of a node select that node's own keys, which any node of the network can read.
+        """
         return Space(self, id)
 
     async def create_space(self, name: str | None = None, *, public: bool = False, sealed: bool = False,

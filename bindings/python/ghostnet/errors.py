@@ -47,6 +47,7 @@ class Incomplete(Unavailable):
 
 
 INCOMPLETE = "this replica is incomplete"  # The node's message for Incomplete starts with this text.
+ONLY_OWN = "the default space has no such key, but"  # The node's message starts so if an own key has the missing key's name.
 _CLASSES: dict[str, type[Error]] = {
     "INVALID": Invalid, "MALFORMED": Invalid, "LIMIT": Invalid,
     "NOT_FOUND": NotFound,

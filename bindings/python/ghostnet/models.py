@@ -58,6 +58,7 @@ class SpaceInfo:
     equal_ago_ms: float | None
     trouble: str | None
     name: str | None = None
+    default: bool = False  # True for the space that holds the node's keys without a space.
 
 
 @dataclass(frozen=True)

@@ -113,9 +113,12 @@ GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char
 /* Prints why the first `len` bytes of `text` are not an id, and returns GN_EXIT_USAGE. `what` names the argument, such
  * as "space id". `advice` is a sentence to append, or "". */
 int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
-/* Fills `id` from `text`, which is an id or a name. `what` describes the argument in errors, such as "space id". */
+/* Fills `id` from `text`, which is an id, a name or GN_API_DEFAULT_SPACE. `what` describes the argument in errors, such
+ * as "space id". */
 int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
-#define GN_CLI_SPACE_HELP "SPACE is the id or the local name of a space."
+/* Works like gn_cli_require_id_or_name, but leaves GN_API_DEFAULT_SPACE to the node, which may create that space. */
+int gn_cli_select_space(struct gn_cli *cli, char out[GN_ID_TEXT_LEN + 1], const char *text);
+#define GN_CLI_SPACE_HELP "SPACE is the id or the local name of a space, or _default for this node's default space."
 /* Removes surrounding whitespace, quotes and punctuation from `text` in place, and returns the start of the result. */
 char *gn_cli_trim(char *text);
 /* Fills `id` from a complete id, or from a prefix that matches exactly one id in `among`. Returns an exit code. */

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "node/names/names.h"
+#include "rpc/api/kv.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 
@@ -51,6 +52,25 @@ int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_
     return code;
 }
 
+bool gn_cli_is_default_space(const char *text)
+{
+    return strcmp(text, GN_API_DEFAULT_SPACE) == 0;
+}
+
+int gn_cli_find_default_space(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1])
+{
+    json_auto_t *response = NULL;
+    const int code = gn_cli_requestf(cli, &response, REQUEST_TIMEOUT, "GET", "/v1/spaces");
+    const json_t *spaces = json_object_get(response, "spaces");
+    for (size_t i = 0; i < json_array_size(spaces); i++) {
+        if (!json_is_true(json_object_get(json_array_get(spaces, i), "default")))
+            continue;
+        (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", gn_cli_text(json_array_get(spaces, i), "id"));
+        return GN_EXIT_DONE;
+    }
+    return code ? code : gn_cli_fail(GN_EXIT_NOT_FOUND, "nothing has been written to this node's default space yet");
+}
+
 int gn_cli_find_named_ids(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], size_t *count, struct gn_slice prefix,
                           const char *kind)
 {
@@ -81,16 +101,19 @@ static const char *name_or_id(const json_t *list, const char *id)
 int gn_cli_find_prefix(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice prefix)
 {
     json_t *response = NULL;
+    if (gn_slice_eq(prefix, gn_slice_str(GN_API_DEFAULT_SPACE))) {
+        (void)snprintf(id, GN_ID_TEXT_LEN + 1, GN_API_DEFAULT_SPACE);
+        return GN_EXIT_DONE;
+    }
     int code = request_names(cli, &response, prefix);
     const json_t *names = json_object_get(response, "names");
     if (!code && !find_entry(id, names, prefix, NULL))
         code = !find_entry(id, json_object_get(response, "former"), prefix, NULL)
                    ? GN_EXIT_NOT_FOUND
-                   : gn_cli_fail(
-                         GN_EXIT_USAGE,
-                         "'%.*s' is the former name of the space %s. Use the space's current name or id, or "
-                         "pass --space own if you mean one of this node's keys, which any node of the network can read",
-                         (int)prefix.len, (const char *)prefix.data, name_or_id(names, id));
+                   : gn_cli_fail(GN_EXIT_USAGE,
+                                 "'%.*s' is the former name of the space %s. Use the space's current name or id, or "
+                                 "pass --space " GN_API_DEFAULT_SPACE " if you mean a key of this node's default space",
+                                 (int)prefix.len, (const char *)prefix.data, name_or_id(names, id));
     json_decref(response);
     return code;
 }
@@ -140,10 +163,16 @@ int gn_cli_list_names(struct gn_cli *cli, const char *kind)
     return code;
 }
 
+const char *gn_cli_space_name(const json_t *space)
+{
+    const char *name = gn_cli_text(space, "name");
+    return !*name && json_is_true(json_object_get(space, "default")) ? GN_API_DEFAULT_SPACE : name;
+}
+
 bool gn_cli_any_named(const json_t *items)
 {
     for (size_t i = 0; i < json_array_size(items); i++)
-        if (json_object_get(json_array_get(items, i), "name"))
+        if (*gn_cli_space_name(json_array_get(items, i)))
             return true;
     return false;
 }

@@ -126,6 +126,11 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
             GN_EXIT_NOT_FOUND,
             "%s: the running node does not know this request. If ghostnet was upgraded, restart the node",
             cli->command->name);
+    /* The commands send only ids, "own" and the word for the default space. */
+    if (err == GN_E_INVALID && strstr(detail, "invalid path parameter \"space\""))
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s: the running node has no default space. If ghostnet was upgraded, restart the node",
+                           cli->command->name);
     if (err == GN_E_FULL && is_command(cli, "subscribe"))
         return gn_cli_fail(GN_EXIT_REFUSED, "%s: %s", cli->command->name, detail);
     if (err == GN_E_EXISTS && is_command(cli, "fetch") && !gn_cli_value(cli, "force"))

@@ -96,11 +96,21 @@ int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], c
 {
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
+    if (gn_cli_is_default_space(text))
+        return gn_cli_find_default_space(cli, id);
     const int code = gn_cli_find_name(cli, id, gn_slice_str(text), NULL);
     if (code != GN_EXIT_NOT_FOUND)
         return code;
     return gn_cli_reject_id(what, text, strlen(text),
                             gn_names_is_valid(gn_slice_str(text)) ? "No peer or space has this name either" : "");
+}
+
+int gn_cli_select_space(struct gn_cli *cli, char out[GN_ID_TEXT_LEN + 1], const char *text)
+{
+    if (!gn_cli_is_default_space(text))
+        return gn_cli_require_id_or_name(cli, out, text, "space id");
+    (void)snprintf(out, GN_ID_TEXT_LEN + 1, "%s", text);
+    return GN_EXIT_DONE;
 }
 
 int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)

@@ -10,8 +10,15 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/kv/own_keys.h"
+#include "overlay/msg/record.h"
+#include "rpc/api/kv_batch.h"
 
-#define TTL_MAX GN_HOURS(48) /* The longest lifetime that the node accepts for a record. */
+/* Returns true for `put`, and for the node's own keys. */
+static bool writes_to_dht(const struct gn_cli *cli)
+{
+    const char *space = gn_cli_value(cli, "space");
+    return space ? strcmp(space, "own") == 0 : strcmp(cli->command->name, "put") == 0;
+}
 
 int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s)
 {
@@ -21,8 +28,11 @@ int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s)
         return GN_EXIT_DONE;
     if (gn_units_parse_duration(&ttl, text, strlen(text)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration such as 30s, 10m or 2h", text);
-    if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
+    if (writes_to_dht(cli) && (ttl < GN_SECONDS(1) || ttl > GN_SECONDS(GN_RECORD_TTL_MAX)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration from 1s to 48h", text);
+    if (ttl < GN_SECONDS(1) || ttl > GN_SECONDS(GN_API_KV_TTL_MAX_S))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration from 1s to %llud", text,
+                           (unsigned long long)GN_API_KV_TTL_MAX_S / 86400U);
     *ttl_s = ttl / GN_SECONDS(1);
     return GN_EXIT_DONE;
 }
@@ -43,8 +53,7 @@ int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, stru
 {
     char seconds[24];
     const char *wait = gn_cli_value(cli, "wait");
-    const bool may_await_sync =
-        (request->headers_len > 0 || strcmp(request->method, "DELETE") == 0) && gn_cli_value(cli, "space");
+    const bool may_await_sync = request->headers_len > 0 || strcmp(request->method, "DELETE") == 0;
     if (wait && (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --wait '%.40s': expected a number of nodes, such as 3", wait);
     if (wait)

@@ -17,7 +17,7 @@
 
 struct watcher {
     struct gn_cli *cli;
-    char space[GN_ID_TEXT_LEN + 1U]; /* The id of the space, or "own". */
+    char space[GN_ID_TEXT_LEN + 1U]; /* The id of the space, GN_API_DEFAULT_SPACE or "own". */
     const char *key;
     bool is_polled;
     uint64_t version, expires; /* These fields describe the newest value that a poll has found. */
@@ -33,10 +33,10 @@ static int select_space(struct watcher *w)
 {
     const char *space = gn_cli_value(w->cli, "space"), *slash = strchr(w->key, '/');
     struct gn_id id;
-    if (space ? strcmp(space, "own") == 0 : !slash)
+    if (space && strcmp(space, "own") == 0)
         return GN_EXIT_DONE;
-    if (space)
-        return gn_cli_require_id_or_name(w->cli, w->space, space, "space id");
+    if (space || !slash)
+        return gn_cli_select_space(w->cli, w->space, space ? space : GN_API_DEFAULT_SPACE);
     const struct gn_slice name = gn_slice_of(w->key, (size_t)(slash - w->key));
     w->key = slash + 1;
     if (gn_id_parse(&id, (const char *)name.data, name.len) == GN_OK) {
@@ -46,10 +46,11 @@ static int select_space(struct watcher *w)
     const int code = gn_cli_find_prefix(w->cli, w->space, name);
     return code != GN_EXIT_NOT_FOUND
                ? code
-               : gn_cli_fail(code,
-                             "follow: no space has the name '%.*s'. Join the space, or pass --space own for one of "
-                             "this node's keys",
-                             (int)name.len, (const char *)name.data);
+               : gn_cli_fail(
+                     code,
+                     "follow: no space has the name '%.*s'. Join the space, or pass --space " GN_API_DEFAULT_SPACE
+                     " for a key of the default space",
+                     (int)name.len, (const char *)name.data);
 }
 
 /* Waits as `kv space wait` does, because a restored replica would otherwise roll the directory back. */
@@ -188,8 +189,10 @@ static int report_problem(struct watcher *w, int code, const char *before_key, c
     return GN_EXIT_DONE;
 }
 
-static int report_missing_key(struct watcher *w)
+static int report_missing_key(struct watcher *w, const struct gn_rpc_response *response)
 {
+    if (strcmp(response->detail, GN_API_KV_ONLY_OWN) == 0)
+        return report_problem(w, GN_EXIT_NOT_FOUND, "the key", " has no value: " GN_API_KV_ONLY_OWN);
     return report_problem(w, GN_EXIT_NOT_FOUND, "the key",
                           w->is_polled ? " has no value in the DHT, and this node is not a member of that space"
                                        : " has no value");
@@ -252,7 +255,7 @@ static int read_key(struct watcher *w)
     code = gn_cli_request(w->cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
                           GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
     if (code == GN_EXIT_NOT_FOUND)
-        return report_missing_key(w);
+        return report_missing_key(w, &response);
     if (code || (w->is_polled && is_stale(w, &response)))
         return code;
     return report_value(w, &response);

@@ -37,7 +37,8 @@ static const char *ticket_of(struct gn_cli *cli)
 }
 
 /* If --space is missing and the first argument has the form SPACE/REST, turns SPACE into the value of --space. SPACE is
- * an id or a local name. If `is_prefix` is true, an id is also accepted without the slash. Returns an exit code. */
+ * an id, a local name or GN_API_DEFAULT_SPACE. If `is_prefix` is true, only a name needs the slash. Returns an exit
+ * code. */
 static int split_space_argument(struct gn_cli *cli, bool is_prefix)
 {
     static const struct gn_cli_option option = {.name = "space"};
@@ -48,7 +49,7 @@ static int split_space_argument(struct gn_cli *cli, bool is_prefix)
     char *argument = cli->args[0];
     const size_t len = strcspn(argument, "/");
     const bool has_slash = argument[len] == '/', is_id = gn_id_parse(&parsed, argument, len) == GN_OK;
-    if (!has_slash && !(is_id && is_prefix))
+    if (!has_slash && !(is_prefix && (is_id || gn_cli_is_default_space(argument))))
         return GN_EXIT_DONE;
     const int code = is_id ? GN_EXIT_DONE : gn_cli_find_prefix(cli, id, gn_slice_of(argument, len));
     if (code)
@@ -60,44 +61,29 @@ static int split_space_argument(struct gn_cli *cli, bool is_prefix)
     return GN_EXIT_DONE;
 }
 
-/* Sets `*found` to true if one of the node's own keys starts with `prefix`. Returns an exit code. */
-static int find_own_prefix(struct gn_cli *cli, bool *found, const char *prefix)
-{
-    struct gn_rpc_target target;
-    json_t *answer = NULL;
-    gn_rpc_target_init(&target, "/v1/kv/own?limit=1");
-    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
-                                    GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
-    *found = json_array_size(json_object_get(answer, "entries")) > 0;
-    json_decref(answer);
-    return code;
-}
-
-/* Warns if `prefix`, which selects no space, matches no own key and may start with a mistyped name of a space. Returns
- * an exit code. */
+/* Warns if `prefix`, which selects no space, matches no key of the default space and may start with a mistyped name of
+ * a space. Returns an exit code. */
 static int warn_if_unknown_space(struct gn_cli *cli, const char *prefix)
 {
     const struct gn_slice name = gn_slice_of(prefix, strcspn(prefix, "/"));
-    bool has_spaces = false, has_own_keys = false;
+    bool has_spaces = false, has_keys = false;
     int code = gn_names_is_valid(name) ? gn_cli_has_spaces(cli, &has_spaces) : GN_EXIT_DONE;
     if (!code && has_spaces)
-        code = find_own_prefix(cli, &has_own_keys, prefix);
-    if (!code && has_spaces && !has_own_keys)
-        gn_cli_warn(
-            "no space has the name '%.*s', and none of this node's own keys matches. See 'ghostnet kv space list' "
-            "for the names, or add --space own",
-            (int)name.len, prefix);
+        code = gn_cli_find_key_prefix(cli, &has_keys, GN_API_DEFAULT_SPACE, prefix);
+    if (!code && has_spaces && !has_keys)
+        gn_cli_warn("no space has the name '%.*s', and no key of the default space matches. See 'ghostnet kv space "
+                    "list' for the names, or add --space " GN_API_DEFAULT_SPACE,
+                    (int)name.len, prefix);
     return code;
 }
 
 /* Works like split_space_argument for a PREFIX argument. The bare name of a space also selects that space, unless it
- * is a prefix of the node's own keys. */
+ * is a prefix of keys in the default space. */
 static int split_prefix_argument(struct gn_cli *cli)
 {
     static const struct gn_cli_option option = {.name = "space"};
     char id[GN_ID_TEXT_LEN + 1U];
-    bool has_own_keys = false;
+    bool has_keys = false;
     int code = split_space_argument(cli, true);
     if (code || cli->args_len == 0 || !*cli->args[0] || gn_cli_value(cli, "space") ||
         cli->given_len == GN_CLI_GIVEN_MAX)
@@ -106,17 +92,19 @@ static int split_prefix_argument(struct gn_cli *cli)
     code = gn_cli_find_name(cli, id, gn_slice_str(name), "space");
     if (code)
         return code == GN_EXIT_NOT_FOUND ? warn_if_unknown_space(cli, name) : code;
-    code = find_own_prefix(cli, &has_own_keys, name);
-    if (has_own_keys) {
-        gn_cli_warn("using this node's own keys that start with '%s', not the space of that name. Write '%s/' "
-                    "for the space, or add --space own",
+    cli->is_optional = true; /* A node without default spaces must still list the space of that name. */
+    (void)gn_cli_find_key_prefix(cli, &has_keys, GN_API_DEFAULT_SPACE, name);
+    cli->is_optional = false;
+    if (has_keys) {
+        gn_cli_warn("using the keys of the default space that start with '%s', not the space of that name. Write "
+                    "'%s/' for the space, or add --space " GN_API_DEFAULT_SPACE,
                     name, name);
-    } else if (!code) {
+    } else {
         cli->args[0] = name + strlen(name);
         cli->given[cli->given_len].option = &option;
         cli->given[cli->given_len++].value = name;
     }
-    return code;
+    return GN_EXIT_DONE;
 }
 
 /* Builds the API path for `key`, which may have the form ID/KEY. If `key` is NULL, builds the path of the space. */
@@ -136,7 +124,7 @@ static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const cha
         key += GN_ID_TEXT_LEN + 1U;
     }
     if (space && strcmp(space, "own") != 0 && space != named) {
-        const int code = gn_cli_require_id_or_name(cli, named, space, "space id");
+        const int code = gn_cli_select_space(cli, named, space);
         if (code)
             return code;
         space = named;
@@ -144,7 +132,7 @@ static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const cha
     if (key && !*key)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid key: expected at least one character");
     gn_rpc_target_init(target, "/v1/kv/");
-    gn_rpc_target_segment(target, gn_slice_str(space ? space : "own"));
+    gn_rpc_target_segment(target, gn_slice_str(space ? space : GN_API_DEFAULT_SPACE));
     if (key) {
         size_t len = strlen(key);
         while (len > 1 && (key[len - 1] == '\n' || key[len - 1] == '\r') && strcmp(cli->command->name, "kv del") != 0)
@@ -257,12 +245,14 @@ static int cmd_kv_put(struct gn_cli *cli)
             "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
     int code = split_space_argument(cli, false);
     if (!code)
-        code = gn_cli_confirm_own_key(cli, cli->args[0]);
+        code = gn_cli_warn_of_mistyped_space(cli, cli->args[0]);
     if (!code)
         code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code || !answer)
         return code;
     code = print_written(cli, answer, false);
+    if (!cli->json && !gn_cli_value(cli, "space"))
+        gn_cli_say(cli, "the key is in this node's default space, which is private until you invite other nodes");
     if (cli->args_len > 1) {
         char command[96];
         (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
@@ -272,13 +262,12 @@ static int cmd_kv_put(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_put_options[] = {
-    {"ttl", 0, "T",
-     "time until the key expires, from 1s to 48h (default 2h without --space, and never in a replicated space)"},
+    {"ttl", 0, "T", "time until the key expires (default never; for own keys 2h, and at most 48h)"},
     {"hold", 0, NULL, "keep running and renew the key; delete the key when the command ends (default --ttl 15s)"},
     {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
-    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
+    {"space", 0, "SPACE", "write to this space instead of the default space; 'own' publishes the key in the DHT"},
     {"from", 0, "FILE", "read the keys from FILE, or from stdin for '-', as 'kv import' does"},
     {"literal", 0, NULL, "with --from, split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
@@ -290,12 +279,13 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
     .summary = "set a key and print its new version",
     .help = "Sets KEY to VALUE, which can be up to 64 KiB, or 1 MiB in a space that was created with --large-values.\n"
             "Reads the value from stdin if VALUE is '-' or missing.\n\n"
-            "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
-            "be up to 63 bytes long. Any node of the network can read the key and its value.\n\n"
-            "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
-            "expires unless you pass --ttl. It can be up to 255 bytes long. You can also write SPACE/KEY. If\n"
-            "this node has spaces and SPACE is not one of them, the command asks on a terminal, and warns in a\n"
-            "script. Pass --space own if one of this node's keys contains a slash.\n\n"
+            "Without --space, the key goes into this node's default space. Only this node can read that space,\n"
+            "until you invite others with 'ghostnet kv space invite _default'. A key can be up to 255 bytes\n"
+            "long, and never expires unless you pass --ttl.\n\n"
+            "You can write SPACE/KEY instead of --space SPACE (see 'ghostnet help kv space'). If this node has\n"
+            "other spaces and SPACE is not one of them, the command warns, unless you pass --space _default.\n\n"
+            "--space own publishes the key in the DHT, where any node of the network can read the key and its\n"
+            "value. Such an own key can be up to 63 bytes long, and expires after 2 hours (see --ttl).\n\n"
             "With --hold, the key exists for as long as the command runs. If the node crashes or loses its\n"
             "connection, the other members see the key expire after --ttl. A held key is not a lock: another\n"
             "write can replace it, and the command then exits with 6.",
@@ -388,7 +378,7 @@ static int cmd_kv_get(struct gn_cli *cli)
 
 static const struct gn_cli_option kv_get_options[] = {
     {"space", 0, "SPACE",
-     "read from a replicated space (by id, name or ticket) or from another node instead of this node's own keys"},
+     "read from this space (by id, name or ticket), from another node, or from this node's own keys for 'own'"},
     {"output", 'o', "PATH", "write to this file instead of stdout"},
     {0},
 };
@@ -417,7 +407,7 @@ static int refuse_space_name(struct gn_cli *cli, const char *prefix)
         return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
     return gn_cli_fail(GN_EXIT_USAGE,
                        "nothing was deleted, because '%s' is the name of a space. Write '%s/PREFIX' for keys of that "
-                       "space, or add --space own for this node's own keys",
+                       "space, or add --space " GN_API_DEFAULT_SPACE " for keys of the default space",
                        prefix, prefix);
 }
 
@@ -441,10 +431,10 @@ static int delete_prefix(struct gn_cli *cli)
         code = gn_cli_request(cli, &request, GN_MINUTES(10), NULL, &answer);
     const double deleted = gn_cli_number(answer, "deleted");
     if (!code)
-        gn_cli_print_result(cli, answer, "deleted %.0f %skey%s", deleted, gn_cli_value(cli, "space") ? "" : "own ",
-                            gn_cli_plural(deleted));
+        gn_cli_print_result(cli, answer, "deleted %.0f key%s%s", deleted, gn_cli_plural(deleted),
+                            gn_cli_value(cli, "space") ? "" : " of the default space");
     json_decref(answer);
-    return code;
+    return code || deleted > 0 ? code : gn_cli_point_to_own_keys(cli, cli->args[0]);
 }
 
 static int cmd_kv_del(struct gn_cli *cli)
@@ -473,7 +463,7 @@ static const struct gn_cli_option kv_del_options[] = {
     {"prefix", 0, NULL, "delete all keys that start with KEY, which must not be empty"},
     {"if-version", 0, "V", "delete only if the current version is V"},
     {"wait", 0, "N", "wait until N nodes have stored the deletion; exit with 5 if fewer do"},
-    {"space", 0, "SPACE", "delete from this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "delete from this space instead of the default space, or from the own keys for 'own'"},
     {0},
 };
 
@@ -481,8 +471,10 @@ const struct gn_cli_command gn_cli_cmd_kv_del = {
     .name = "kv del",
     .args = "KEY",
     .summary = "delete a key, or all keys with a prefix",
-    .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 48 hours,\n"
-            "or for 30 days in a replicated space, so that old copies of the key do not return.",
+    .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 30 days,\n"
+            "or for 48 hours for an own key, so that old copies of the key do not return.\n\n"
+            "Deleting or replacing a key does not erase a secret. If another machine wrote the value, that\n"
+            "machine keeps an undo copy for 30 days. Conflicts and backups keep old values too.",
     .options = kv_del_options,
     .args_min = 1,
     .args_max = 1,
@@ -561,6 +553,7 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
                               GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
         if (code)
             return code;
+        const bool is_empty = !*after && json_array_size(json_object_get(answer, "entries")) == 0;
         cursor = *after ? cursor : json_integer_value(json_object_get(answer, "cursor"));
         json_array_foreach(json_object_get(answer, "entries"), i, entry)
         {
@@ -577,6 +570,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         else if (!*after && *gn_cli_why_behind(answer))
             gn_cli_warn("this replica is incomplete, because %s. Keys may be missing", gn_cli_why_behind(answer));
         json_decref(answer);
+        if (is_empty)
+            return gn_cli_point_to_own_keys(cli, cli->args_len ? cli->args[0] : "");
         if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
             return gn_cli_fail(
                 GN_EXIT_FAILED,
@@ -613,7 +608,7 @@ static int cmd_kv_list(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_list_options[] = {
-    {"space", 0, "SPACE", "list this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "list this space instead of the default space, or this node's own keys for 'own'"},
     {"long", 'l', NULL, "also show when each key was written, and the id and the name of its writer"},
     {0},
 };
@@ -669,7 +664,7 @@ static int explain_polling(struct gn_cli *cli, const char *target)
 {
     json_auto_t *spaces = NULL, *node = NULL;
     const char *id = strrchr(target, '/') + 1;
-    if (cli->args_len == 0 || strcmp(id, "own") == 0)
+    if (cli->args_len == 0 || strcmp(id, "own") == 0 || gn_cli_is_default_space(id))
         return GN_EXIT_DONE;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
                               GN_CLI_LOOKUP_TIMEOUT, NULL, &spaces);
@@ -721,7 +716,7 @@ static int cmd_kv_watch(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_watch_options[] = {
-    {"space", 0, "SPACE", "watch this replicated space or node instead of this node's own keys"},
+    {"space", 0, "SPACE", "watch this space or node instead of the default space, or the own keys for 'own'"},
     {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
     {"no-renewals", 0, NULL, "omit the renewals of held keys, which change only the expiry time"},
     {"mark", 0, NULL, "print a cursor and 'caught up' when all earlier changes have been printed"},
@@ -782,8 +777,8 @@ static int cmd_kv_import(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_import_options[] = {
-    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
-    {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, for keys that have no expiry time in the file"},
+    {"space", 0, "SPACE", "write to this space instead of the default space; 'own' publishes the keys in the DHT"},
+    {"ttl", 0, "T", "time until the keys expire, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
     {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
@@ -800,9 +795,8 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
             "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
             "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
             "written in batches of up to 4,096.\n\n"
-            "Without --space, the keys become this node's own keys. Any node of the network can read them, and\n"
-            "they expire after 2 hours (see --ttl). The command therefore asks on a terminal, and warns in a\n"
-            "script, unless you pass --space own.",
+            "Without --space, the keys go into this node's private default space. With --space own, any node of\n"
+            "the network can read them, and they expire after 2 hours (see --ttl).",
     .options = kv_import_options,
     .args_max = 1,
     .run = cmd_kv_import,
@@ -815,7 +809,7 @@ static int cmd_kv_export(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_export_options[] = {
-    {"space", 0, "SPACE", "export this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "export this space instead of the default space, or this node's own keys for 'own'"},
     {"format", 0, "FORMAT", "jsonl for JSON Lines (the default), or env for KEY=VALUE lines"},
     {"backup", 0, "FILE", "read the space from this backup, or from stdin for '-'; no node is needed"},
     {"passphrase-file", 0, "FILE", "read the backup's passphrase from the first line of FILE instead of prompting"},

@@ -6,10 +6,13 @@
 
 #include "base/base64.h"
 #include "cli/commands/access/rekey.h"
+#include "cli/commands/common/names.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/own_keys.h"
 #include "cli/commands/kv/replicas.h"
 #include "cli/commands/node/backup.h"
+#include "rpc/api/kv.h"
 #include "rpc/json/kv_file.h"
 
 struct export
@@ -134,13 +137,19 @@ static bool export_saved_key(void *data, struct gn_slice key, struct gn_slice va
     return !ex->code && !ex->cli->write_error;
 }
 
+static bool is_selected_space(const struct gn_contents_space *s, const char *name)
+{
+    struct gn_id id;
+    if (gn_cli_is_default_space(name))
+        return s->is_default;
+    return gn_id_parse(&id, name, strlen(name)) == GN_OK ? gn_id_eq(&s->id, &id) : strcasecmp(s->name, name) == 0;
+}
+
 static int export_saved_space(struct export *ex, const struct gn_contents *c, const char *name, const char *prefix)
 {
     const struct gn_contents_space *space = NULL;
-    struct gn_id id;
-    const bool is_id = gn_id_parse(&id, name, strlen(name)) == GN_OK;
     for (const struct gn_contents_space *s = c->spaces; s < c->spaces + c->spaces_len; s++)
-        if (!s->is_folder && (is_id ? gn_id_eq(&s->id, &id) : strcasecmp(s->name, name) == 0))
+        if (!s->is_folder && is_selected_space(s, name))
             space = s;
     if (!space)
         return gn_cli_fail(GN_EXIT_NOT_FOUND,
@@ -165,9 +174,9 @@ static int export_saved_space(struct export *ex, const struct gn_contents *c, co
 static int export_backup(struct export *ex, const char *file, const char *prefix)
 {
     struct gn_contents contents;
-    const char *name = gn_cli_value(ex->cli, "space");
-    if (!name || !*name || strcmp(name, "own") == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "--backup requires --space with the name or id of a replicated space");
+    const char *given = gn_cli_value(ex->cli, "space"), *name = given ? given : GN_API_DEFAULT_SPACE;
+    if (!*name || strcmp(name, "own") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "with --backup, --space must be the name or id of a replicated space");
     int code = gn_cli_backup_open(ex->cli, &contents, file);
     if (!code)
         code = export_saved_space(ex, &contents, name, prefix);
@@ -215,5 +224,7 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
         }
     }
     json_decref(page);
+    if (!code && ex.printed == 0)
+        code = gn_cli_point_to_own_keys(cli, prefix);
     return code ? code : report_export(&ex);
 }

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/os_clock.h"
+#include "cli/commands/common/names.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
 #include "cli/commands/kv/own_keys.h"
@@ -67,6 +68,11 @@ static int inspect_space(struct import *im)
     json_t *answer = NULL, *space = NULL;
     size_t i = 0;
     const char *wanted = strrchr(im->space.text, '/') + 1;
+    if (gn_cli_is_default_space(wanted)) { /* That space may not exist yet. */
+        im->is_replicated = true;
+        im->limits = (struct limits){GN_KV_ENTRY_KEY_MAX, GN_KV_ENTRY_VALUE_MAX, GN_API_KV_TTL_MAX_S};
+        return GN_EXIT_DONE;
+    }
     im->limits = (struct limits){GN_RECORD_SALT_MAX - 1U, GN_KV_ENTRY_VALUE_MAX, GN_RECORD_TTL_MAX};
     const int code = gn_cli_request(im->cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
                                     GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
@@ -101,12 +107,13 @@ static bool names_space(const struct import *im, const struct gn_kv_file_item *i
            gn_id_parse(&space, (const char *)item->key.data, GN_ID_TEXT_LEN) == GN_OK;
 }
 
-static bool writes_own_keys(const struct import *im)
+/* A batch belongs to one replicated space. */
+static bool can_use_batches(const struct import *im)
 {
-    for (size_t i = 0; !im->is_replicated && i < im->len; i++)
-        if (!names_space(im, &im->items[i]))
-            return true;
-    return false;
+    for (size_t i = 0; i < im->len; i++)
+        if (names_space(im, &im->items[i]))
+            return false;
+    return im->is_replicated;
 }
 
 /* Returns false and sets f->problem if the node would refuse `item`. */
@@ -256,8 +263,7 @@ static void drop_repeated_keys(struct import *im)
 
 /* ---- Storing the keys ---- */
 
-/* Stores the next key with a separate PUT request. Keys outside a replicated space are separate DHT records, so they
- * cannot be written in batches. */
+/* Stores the next key with a separate PUT request. */
 static int store_one(struct import *im)
 {
     const struct gn_kv_file_item *item = &im->items[im->stored];
@@ -380,11 +386,7 @@ static int store_batches(struct import *im)
 
 static int store_all(struct import *im)
 {
-    int code = writes_own_keys(im) ? gn_cli_confirm_own_import(im->cli) : GN_EXIT_DONE;
-    if (code)
-        return code;
-    if (im->is_replicated)
-        code = store_batches(im);
+    int code = can_use_batches(im) ? store_batches(im) : GN_EXIT_DONE;
     while (!code && im->stored < im->len)
         code = store_one(im);
     if (code)
@@ -392,7 +394,9 @@ static int store_all(struct import *im)
             code, "%s:%u: the import stopped at this line, after %zu of %zu keys. You can safely run the import again",
             im->file, im->items[im->stored].line, im->stored, im->len);
     gn_cli_say(im->cli, "%zu key%s stored", im->stored, gn_cli_plural((double)im->stored));
-    if (writes_own_keys(im))
+    if (im->stored > 0 && !gn_cli_value(im->cli, "space"))
+        gn_cli_say(im->cli, "keys without a space are in this node's default space");
+    if (im->stored > 0 && !im->is_replicated)
         gn_cli_say(im->cli, GN_CLI_NETWORK_READS " these keys and their values");
     return GN_EXIT_DONE;
 }

@@ -1,8 +1,8 @@
-/* cli/commands/kv/own_keys.h - keeps a value that is meant for a space from becoming one of the node's own keys.
+/* cli/commands/kv/own_keys.h - explains where a key has gone, and who can read it.
  *
- * Own keys are clear DHT records, so a mistyped or forgotten space would publish the value. On a terminal, the
- * functions ask the user. In a script, they print a warning and let the write proceed. `--space own` silences both.
- * Each function that returns an int returns an exit code, and has printed the error.
+ * A key without a space belongs to the private default space. The user may have meant a space whose name is mistyped,
+ * or one of the node's own keys, which are clear DHT records. Each function that returns an int returns an exit code,
+ * and has printed the error.
  */
 #ifndef GN_CLI_COMMANDS_KV_OWN_KEYS_H
 #define GN_CLI_COMMANDS_KV_OWN_KEYS_H
@@ -11,15 +11,17 @@
 
 #define GN_CLI_NETWORK_READS "any node of the network can read"
 
-/* Confirms a write of `key` without --space, if the key contains a slash and the node has spaces. */
-int gn_cli_confirm_own_key(struct gn_cli *cli, const char *key);
-/* Confirms an import of own keys, unless --space was given. */
-int gn_cli_confirm_own_import(struct gn_cli *cli);
+/* Sets `*found` to true if a key of `space`, which is "own" or GN_API_DEFAULT_SPACE, starts with `prefix`. */
+int gn_cli_find_key_prefix(struct gn_cli *cli, bool *found, const char *space, const char *prefix);
+/* Sets `*has_spaces` to true if the node has another replicated space than its default space. */
+int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces);
+
+/* Warns of a write of `key` without --space, if the key contains a slash and gn_cli_has_spaces finds a space. */
+int gn_cli_warn_of_mistyped_space(struct gn_cli *cli, const char *key);
+/* Call this when no key has matched `prefix`. Without --space, it warns if own keys match. */
+int gn_cli_point_to_own_keys(struct gn_cli *cli, const char *prefix);
 /* Prints who can read the data if the API's `response` to a write says that the whole network can. `subject` is a
  * phrase such as "this key". */
 void gn_cli_print_readers(const struct gn_cli *cli, const json_t *response, const char *subject);
-
-/* Sets `*has_spaces` to true if the node has at least one replicated space. Returns an exit code. */
-int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces);
 
 #endif

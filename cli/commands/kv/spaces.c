@@ -46,9 +46,10 @@ static void print_space(const struct gn_cli *cli, const json_t *space)
     }
     if (json_is_number(equal))
         gn_units_show_duration(ago, (gn_time_us)(json_number_value(equal) * 1000.0));
-    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s%s%s\n", gn_cli_text(space, "id"),
+    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s%s%s%s\n", gn_cli_text(space, "id"),
                  gn_cli_text(space, "role"), gn_cli_number(space, "entries"), gn_cli_number(space, "reached"),
                  gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "",
+                 json_is_true(json_object_get(space, "default")) ? "  default" : "",
                  *gn_cli_text(space, "name") ? "  name=" : "", gn_cli_text(space, "name"));
     if (is_storage_only(space) && fflush(stdout) == 0)
         gn_cli_say(cli, "this node is a storage-only member of %.8s", gn_cli_text(space, "id"));
@@ -69,7 +70,7 @@ static void list_space(struct gn_listing *l, const json_t *space, bool named)
                    gn_cli_number(space, "members"));
     if (gn_cli_number(space, "members") == 0)
         (void)snprintf(members, sizeof members, "no other members");
-    const char *const cells[] = {gn_cli_text(space, "name"),
+    const char *const cells[] = {gn_cli_space_name(space),
                                  gn_cli_text(space, "id"),
                                  is_storage_only(space) ? "storage-only" : gn_cli_text(space, "role"),
                                  entries,
@@ -394,7 +395,7 @@ static int space_invite(struct gn_cli *cli)
     char id[GN_ID_TEXT_LEN + 1], writers[GN_ID_TEXT_LEN + 32];
     int code = check_invite_options(cli);
     if (!code)
-        code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+        code = gn_cli_select_space(cli, id, cli->args[0]);
     if (code)
         return code;
     (void)snprintf(writers, sizeof writers, "/v1/spaces/%s/writers", id);
@@ -628,6 +629,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "disk, and members sync their changes whenever they can reach each other.\n"
             "Only members can read a space, unless it is --public.\n"
             "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.\n"
+            "Otherwise they use this node's default space, which you can write as _default.\n"
             "'ghostnet help kv space ACTION' explains an action and its options.",
     .args_min = 1,
     .args_max = -1,

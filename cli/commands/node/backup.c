@@ -18,6 +18,7 @@
 #include "base/units.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
 #include "cli/commands/kv/replicas.h"
 #include "node/rotation/key_history.h"
 #include "node/system/os_datadir.h"
@@ -155,6 +156,8 @@ static bool report_contents(json_t *report, const struct gn_contents *c, bool co
         has_damage |= is_damaged;
         gn_id_print(id, &s->id);
         json_t *space = report_space(report, id, s->name, is_damaged ? GN_CONTENTS_DAMAGED : s->why_incomplete);
+        if (s->is_default)
+            (void)json_object_set_new(space, "default", json_true());
         if (is_counted)
             (void)json_object_set_new(space, "keys", json_integer(keys));
     }
@@ -235,7 +238,10 @@ static int save_running(struct gn_cli *cli, json_t *report, const struct gn_back
     const json_t *replicas = json_object_get(response, "replicas");
     for (size_t i = 0; i < json_array_size(replicas); i++) {
         const json_t *r = json_array_get(replicas, i);
-        (void)report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(cli, r));
+        json_t *space =
+            report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(cli, r));
+        if (json_is_true(json_object_get(r, "default")))
+            (void)json_object_set_new(space, "default", json_true());
     }
     const enum gn_err err = gn_backup_save(why, job);
     return err == GN_E_VERSION && !job->has_fd ? save_from_copies(cli, *job) : exit_code_of(err, why);
@@ -489,7 +495,7 @@ static void print_contents(const json_t *report)
     for (size_t i = 0; i < json_array_size(spaces); i++) {
         const json_t *space = json_array_get(spaces, i);
         const double keys = gn_cli_number(space, "keys");
-        (void)printf("space   %s  %-12s  ", gn_cli_text(space, "id"), gn_cli_text(space, "name"));
+        (void)printf("space   %s  %-12s  ", gn_cli_text(space, "id"), gn_cli_space_name(space));
         if (json_object_get(space, "keys"))
             (void)printf("%.0f key%s", keys, gn_cli_plural(keys));
         else

@@ -71,7 +71,8 @@ static int cmd_token_new(struct gn_cli *cli)
 
 static const struct gn_cli_option token_new_options[] = {
     {"read-only", 0, NULL, "forbid writing and publishing"},
-    {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
+    {"space", 0, "SPACE",
+     "allow access to this space (an id, a name, _default, or 'own' for the own keys); can be repeated"},
     {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
     {"files", 0, NULL, "allow uploading files, and reading this node's unrestricted files by their links"},
     {"metrics", 0, NULL, "allow reading /metrics"},

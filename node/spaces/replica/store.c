@@ -10,6 +10,7 @@
 #include "base/os_clock.h"
 #include "node/names/names.h"
 #include "node/spaces/conflicts/renewals.h"
+#include "node/spaces/replica/default_note.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/sync/source.h"
 #include "overlay/spaces/epoch.h"
@@ -46,6 +47,7 @@ struct gn_replica {
     struct gn_space_store *db;
     uint32_t number; /* The number that identifies this space in the LMDB store. */
     struct gn_kv_ticket ticket;
+    enum gn_default_state default_state;
     enum gn_replica_key_state key_state;
     uint8_t unshared_key[32]; /* See gn_replica_traffic_key. */
     /* The keys that encrypt names and values. They are valid only if ticket.seal is GN_KV_SEAL_OPEN. */
@@ -381,7 +383,8 @@ enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, s
     return err ? err : write_note(r, name, value);
 }
 
-/* Writes the ticket, the grants and the `checking` flag to the open batch. Rolls the batch back on an error. */
+/* Writes the ticket, the grants, the `checking` flag and the note of a default space to the open batch, so that no
+ * crash separates them. Rolls the batch back on an error. */
 static enum gn_err save_rights(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
@@ -400,6 +403,8 @@ static enum gn_err save_rights(struct gn_replica *r)
                                      gn_slice_of(grants, gn_kv_writers_encode(&r->writers, grants, cap)));
     if (!err)
         err = gn_lmdb_space_set_info(r->db, r->number, NOTE_CHECKING, gn_slice_str(r->check.active ? "1" : ""));
+    if (!err && gn_replica_is_default(r))
+        err = gn_default_note_write(r->db, r->number, &r->ticket.space, r->default_state);
     memset(text, 0, sizeof text);
     gn_alloc_free(r->set->env->alloc, grants);
     if (err)
@@ -430,6 +435,27 @@ enum gn_err gn_replica_commit_rights(struct gn_replica *r)
     if (!err)
         err = save_rights(r);
     return err ? err : gn_spaces_store_commit(r->store);
+}
+
+/* ---- The default space ---- */
+
+bool gn_replica_is_default(const struct gn_replica *r)
+{
+    return r->default_state != GN_DEFAULT_NONE;
+}
+
+bool gn_replica_is_unshared(const struct gn_replica *r)
+{
+    return r->default_state == GN_DEFAULT_UNSHARED;
+}
+
+void gn_replica_mark_shared(struct gn_replica *r)
+{
+    if (!gn_replica_is_unshared(r))
+        return;
+    r->default_state = GN_DEFAULT_SHARED;
+    /* A full disk must not prevent a ticket. If the change is lost, the first sync with a member repeats it. */
+    (void)!gn_replica_commit_rights(r);
 }
 
 /* ---- Permissions ---- */
@@ -757,7 +783,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
 {
     struct gn_replica_set *set = gn_commit_replicas(s);
     *out = NULL;
-    if (set->replicas_len == GN_SPACES_MAX)
+    if (set->replicas_len == GN_REPLICAS_MAX)
         return GN_E_LIMIT;
     const size_t item_max = GN_KV_LIMIT(GN_KV_ITEM_MAX, ticket->has_large_values);
     if (!gn_buffer_room(&set->text, set->env->alloc, item_max) ||
@@ -788,7 +814,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     return GN_OK;
 }
 
-enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s, const struct gn_kv_ticket *ticket)
+static enum gn_err new_replica(struct gn_replica **out, struct gn_spaces_store *s, const struct gn_kv_ticket *ticket)
 {
     uint32_t number = 0;
     enum gn_err err = GN_OK;
@@ -804,6 +830,24 @@ enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s, c
         gn_replica_free(*out);
         *out = NULL;
     }
+    return err;
+}
+
+enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s, const struct gn_kv_ticket *ticket)
+{
+    size_t ordinary = 0;
+    GN_LIST_FOR (n, &gn_commit_replicas(s)->replicas)
+        ordinary += !gn_replica_is_default(GN_CONTAINER_OF(n, struct gn_replica, node));
+    *out = NULL;
+    return ordinary < GN_SPACES_MAX ? new_replica(out, s, ticket) : GN_E_LIMIT;
+}
+
+enum gn_err gn_replica_new_default(struct gn_replica **out, struct gn_spaces_store *s,
+                                   const struct gn_kv_ticket *ticket)
+{
+    const enum gn_err err = new_replica(out, s, ticket);
+    if (!err)
+        (*out)->default_state = GN_DEFAULT_UNSHARED;
     return err;
 }
 
@@ -900,6 +944,7 @@ static enum gn_err load_replica(struct gn_spaces_store *s, struct gn_replica **o
     if (err)
         return err;
     struct gn_replica *r = *out;
+    r->default_state = gn_default_note_read(db, number, &r->ticket.space);
     err = gn_lmdb_space_info(db, &info, number, NOTE_WRITERS);
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err; /* A sync delivers the grants again. */

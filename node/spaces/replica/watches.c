@@ -26,6 +26,7 @@ struct gn_watches {
     struct gn_watches_shared *shared;
     struct gn_replica *replica;
     const struct gn_first_sync *first_sync;
+    bool is_early; /* True if the watches wait for the creation of the default space. `replica` is then NULL. */
     struct gn_list watches;
     /* The watches that are up to date, by the hash of their prefix. NULL while the space has no watches. */
     struct gn_list *buckets;
@@ -274,8 +275,8 @@ static void serve_current_watches(struct gn_watches *all, uint64_t last)
 static uint64_t read_watch_cursor(const struct gn_api_call *call)
 {
     const struct watch *w = call->work;
-    const uint64_t cursor = gn_spaces_store_cursor(w->all->shared->store);
-    return w->is_current && cursor <= w->all->delivered ? cursor : 0;
+    const uint64_t cursor = w->is_current ? gn_spaces_store_cursor(w->all->shared->store) : 0;
+    return cursor <= w->all->delivered ? cursor : 0;
 }
 
 /* ---- The watches that read on their own ---- */
@@ -380,9 +381,30 @@ bool gn_watches_are_idle(const struct gn_watches *all)
     return gn_list_is_empty(&all->watches) && !all->buckets;
 }
 
+/* A space that does not exist has no earlier changes. The cursor 0 of the mark resumes before the first write. */
+static void report_early_marks(struct gn_watches *all)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&all->behind));) {
+        struct watch *w = GN_CONTAINER_OF(n, struct watch, queue_node);
+        gn_list_remove(n);
+        w->busy = true;
+        if (w->marks)
+            gn_api_part(w->call, &(struct gn_api_kv_event){.base.at_ms = gn_os_clock_wall_ms()});
+        w->busy = false;
+        if (w->over)
+            watch_free(w);
+        else
+            w->marks &= w->call->full;
+    }
+}
+
 void gn_watches_report(struct gn_watches *all)
 {
     struct gn_list waiting;
+    if (all->is_early) {
+        report_early_marks(all);
+        return;
+    }
     if (gn_list_is_empty(&all->watches)) {
         gn_alloc_free(all->shared->env->alloc, all->buckets);
         all->buckets = NULL;
@@ -452,10 +474,23 @@ static bool record_known_key(void *data, const struct gn_space_entry *row)
     return scan->work < GN_RENEWAL_FILTER_MAX;
 }
 
+static void position_watch(struct watch *w, const struct gn_api_kv_watch_request *req)
+{
+    const struct gn_watches_shared *shared = w->all->shared;
+    w->mark_after = gn_spaces_store_last_change(shared->store);
+    w->cursor = req->resume ? req->after : gn_spaces_store_last_durable(shared->store);
+    if (w->cursor == 0 && w->prefix_len > 0) /* Without memory, the watch reads all changes. */
+        w->initial = gn_prefix_changes_new(shared->env->alloc, shared->store);
+    if (req->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
+        (void)!gn_replica_list(w->all->replica, req->prefix, gn_slice_str(""), record_known_key,
+                               &(struct known_keys){.watch = w});
+}
+
 void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
     struct gn_watches_shared *shared = all->shared;
-    if (!all->replica && (req->resume || req->marks)) {
+    const bool has_history = all->replica || all->is_early;
+    if (!has_history && (req->resume || req->marks)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     "this node's own space has no history. Only a replicated space can be watched from a cursor");
         return;
@@ -470,6 +505,8 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     enum gn_err err = gn_group_is_closing(shared->env->group) ? GN_E_CLOSED : GN_OK;
     if (!err && all->replica)
         err = prepare_replica(all, &horizon, req);
+    if (!err && all->is_early && req->resume && req->after > 0) /* The cursor belongs to a former default space. */
+        err = GN_E_STALE;
     struct watch *w = err ? NULL : gn_alloc_zeroed(shared->env->alloc, 1, sizeof *w + req->prefix.len);
     if (!w) {
         gn_api_fail(call, err ? err : GN_E_NO_MEMORY, why_watch_fails(err));
@@ -485,19 +522,34 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     gn_spaces_store_set_watched(shared->store, true);
     call->work = w;
     call->cancel = on_watch_cancel;
-    if (!all->replica)
+    if (!has_history)
         return;
-    w->mark_after = gn_spaces_store_last_change(shared->store);
-    w->cursor = req->resume ? req->after : gn_spaces_store_last_durable(shared->store);
-    if (w->cursor == 0 && w->prefix_len > 0) /* Without memory, the watch reads all changes. */
-        w->initial = gn_prefix_changes_new(shared->env->alloc, shared->store);
-    if (req->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
-        (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
-                               &(struct known_keys){.watch = w});
+    if (all->replica)
+        position_watch(w, req);
     if (req->read_cursor)
         *req->read_cursor = read_watch_cursor;
     call->on_room = on_watch_writable;
     fall_behind(w);
+}
+
+void gn_watches_adopt(struct gn_watches *all, struct gn_watches *early)
+{
+    uint64_t horizon = 0;
+    GN_CHECK(all->replica && early->is_early);
+    if (gn_list_is_empty(&early->watches))
+        return;
+    const enum gn_err err = prepare_replica(all, &horizon, &(struct gn_api_kv_watch_request){.resume = false});
+    for (struct gn_list_node *n; (n = gn_list_first(&early->watches));) {
+        struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
+        gn_list_remove(n);
+        gn_list_push_back(&all->watches, n);
+        w->all = all;
+        w->horizon = horizon;
+        if (err)
+            end_watch(w, err);
+        else
+            fall_behind(w); /* The watch reads from its cursor, which is still 0. */
+    }
 }
 
 struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_replica *replica,
@@ -511,6 +563,14 @@ struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_re
     gn_list_init(&all->behind);
     if (replica)
         gn_replica_on_put(replica, on_entry_stored, all);
+    return all;
+}
+
+struct gn_watches *gn_watches_new_early(struct gn_watches_shared *shared)
+{
+    struct gn_watches *all = gn_watches_new(shared, NULL, NULL);
+    if (all)
+        all->is_early = true;
     return all;
 }
 

@@ -27,6 +27,10 @@ struct gn_watches_shared {
  * NULL if there is no memory. */
 struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_replica *replica,
                                   const struct gn_first_sync *first_sync);
+/* Creates the watches of the default space for the time before that space exists. They report only their marks. */
+struct gn_watches *gn_watches_new_early(struct gn_watches_shared *shared);
+/* Moves the watches of `early` to the new, empty replica of `all`, where they report every change. */
+void gn_watches_adopt(struct gn_watches *all, struct gn_watches *early);
 void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches must have ended. */
 
 /* Starts a watch as gn_spaces_watch_keys describes, and takes ownership of `call`. With `marks`, the watch also

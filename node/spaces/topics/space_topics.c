@@ -101,6 +101,8 @@ static const char *why_excluded(const struct gn_space_topics *t)
 {
     if (gn_replica_key_state(t->replica) == GN_REPLICA_KEY_WITHHELD)
         return GN_REKEYING_REMOVED;
+    if (gn_replica_is_unshared(t->replica))
+        return "the default space has no topics until its first ticket. See 'kv space invite'";
     return t->gossip ? NULL : "this node is stopping, or could not join the gossip topic of the space";
 }
 

@@ -26,7 +26,7 @@ struct gn_announce {
     struct gn_list busy; /* The spaces that a commit concerns. They have new writes or watches, or are public. */
     uint64_t lost;       /* The value of gn_spaces_store_lost when the last batch was submitted. */
     struct gn_watches_shared watches;
-    struct gn_watches *own_watches;
+    struct gn_watches *own_watches, *early_watches;
     struct gn_alarm push; /* Timer that resumes work that did not fit into one loop iteration. */
     uint64_t own_changes; /* Number of changes in the node's own space since the node started. */
     /* Expiry time of each key that was written to the node's own space since the node started. */
@@ -196,7 +196,8 @@ void gn_announce_left(struct gn_announce_space *sp)
 
 void gn_announce_departure(struct gn_announce_space *sp)
 {
-    (void)!publish_message(sp, gn_slice_str(GN_PUSHES_DEPARTURE));
+    if (!gn_replica_is_unshared(sp->replica))
+        (void)!publish_message(sp, gn_slice_str(GN_PUSHES_DEPARTURE));
 }
 
 /* Only the neighbours of a member notice that it has stopped. */
@@ -386,7 +387,7 @@ static void join_topic(struct gn_announce_space *sp)
     const struct gn_spaces_env *env = sp->announce->env;
     sp->published = gn_spaces_store_last_change(sp->announce->store);
     mark_announce_busy(sp); /* That change may be rolled back. */
-    if (!env->topics)
+    if (!env->topics || gn_replica_is_unshared(sp->replica))
         return;
     derive_key(&sp->topic, sp, "ghostnet/1 t");
     enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
@@ -406,7 +407,7 @@ static void leave_topic(struct gn_announce_space *sp)
     gn_members_clear_neighbours(sp->members);
 }
 
-void gn_announce_rekeyed(struct gn_announce_space *sp)
+void gn_announce_rejoin(struct gn_announce_space *sp)
 {
     leave_topic(sp);
     join_topic(sp);
@@ -646,6 +647,17 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
     gn_watches_add(sp ? sp->watches : a->own_watches, call, req);
 }
 
+void gn_announce_watch_early(struct gn_announce *a, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
+{
+    gn_watches_add(a->early_watches, call, req);
+}
+
+void gn_announce_adopt_watches(struct gn_announce_space *sp)
+{
+    mark_announce_busy(sp);
+    gn_watches_adopt(sp->watches, sp->announce->early_watches);
+}
+
 /* ---- The node's own space ---- */
 
 #define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
@@ -728,6 +740,7 @@ static bool can_read_events(const struct gn_announce *a)
 static void on_announce_push(void *owner)
 {
     struct gn_announce *a = owner;
+    gn_watches_report(a->early_watches);
     if (can_read_events(a))
         put_public_records(a);
     GN_LIST_FOR (n, &a->busy)
@@ -822,7 +835,10 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
         return NULL;
     a->watches = (struct gn_watches_shared){.env = env, .store = store};
     a->own_watches = gn_watches_new(&a->watches, NULL, NULL);
-    if (!a->own_watches) {
+    a->early_watches = gn_watches_new_early(&a->watches);
+    if (!a->own_watches || !a->early_watches) {
+        gn_watches_free(a->own_watches);
+        gn_watches_free(a->early_watches);
         gn_alloc_free(env->alloc, a);
         return NULL;
     }
@@ -842,6 +858,7 @@ void gn_announce_close(struct gn_announce *a)
 {
     GN_CHECK(gn_group_is_closing(a->env->group));
     gn_watches_end(a->own_watches);
+    gn_watches_end(a->early_watches);
     GN_LIST_FOR (n, &a->spaces)
         gn_watches_end(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
     while (stop_next_put(a))
@@ -856,6 +873,7 @@ void gn_announce_free(struct gn_announce *a)
         return;
     GN_CHECK(gn_list_is_empty(&a->spaces) && gn_list_is_empty(&a->puts));
     gn_watches_free(a->own_watches);
+    gn_watches_free(a->early_watches);
     gn_map_fini(&a->own_expiries);
     gn_alloc_free(a->env->alloc, a);
 }

@@ -32,7 +32,8 @@ void gn_announce_submitted(struct gn_announce *a);
 /* Saves the progress of DHT publishing, and starts the DHT puts that are due. */
 void gn_announce_tick(struct gn_announce *a);
 
-/* Adds a space and joins its gossip topic. Borrows all arguments. Returns NULL if there is no memory. */
+/* Adds a space and joins its gossip topic, unless the replica is unshared. Borrows all arguments. Returns NULL if there
+ * is no memory. */
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
                                           const struct gn_first_sync *first_sync, struct gn_rekeying *rekeying);
 /* Publishes that this node has deleted its replica, so that no purge waits for the node. */
@@ -45,8 +46,8 @@ void gn_announce_leave(struct gn_announce_space *sp);
 bool gn_announce_is_busy(const struct gn_announce_space *sp);
 void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which gn_announce_is_busy must be false. */
 
-/* Moves to the gossip topic of the replica's new read key. */
-void gn_announce_rekeyed(struct gn_announce_space *sp);
+/* Moves to the gossip topic of the replica's current read key, after a rekey or after the replica has become shared. */
+void gn_announce_rejoin(struct gn_announce_space *sp);
 const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp); /* Returns the id of the gossip topic. */
 /* Records a local write, which is sent to the members after it has been committed. */
 void gn_announce_wrote(struct gn_announce_space *sp, uint64_t first_change);
@@ -63,6 +64,11 @@ GN_MUST_CHECK enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, co
 /* Starts a watch as gn_watches_add does. If `sp` is NULL, the watch is on the node's own space. */
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
                        const struct gn_api_kv_watch_request *req);
+/* Starts a watch on the default space before that space exists. gn_announce_adopt_watches moves such watches to `sp`,
+ * which must have no entries yet. */
+void gn_announce_watch_early(struct gn_announce *a, struct gn_api_call *call,
+                             const struct gn_api_kv_watch_request *req);
+void gn_announce_adopt_watches(struct gn_announce_space *sp);
 /* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 

@@ -59,7 +59,8 @@ async function membersReceiveTheTopicsOfASpace({ node, other, text }) {
 async function streamsSurviveACrash({ node, other, text, perform }) {
   const space = node.space("notes"), states = [];
   await space.put("w/old", BINARY);
-  const all = await space.watch("w/", { after: 0, mark: true }), unread = await space.watch("w/"), own = await node.space().watch();
+  const all = await space.watch("w/", { after: 0, mark: true }), unread = await space.watch("w/"), own = await node.space("own").watch();
+  const early = await node.space().watch(); // Unless a token has created it, the default space does not exist yet.
   const idle = await Promise.all([1, 2, 3, 4].map(() => space.watch("idle"))); // These exceed a browser's six connections.
   equal([(await next(all)).value, (await next(all)).caught_up], [BINARY, true]);
   const messages = await node.subscribe("news", {
@@ -88,10 +89,12 @@ async function streamsSurviveACrash({ node, other, text, perform }) {
   equal([text(message.data), message.gap, states], ["after", true, [false, true]]);
   await node.publish("news", "");
   equal((await next(messages)).gap, false);
+  await node.space().put("plain", "private");
+  equal([text((await next(early)).value), await node.space("own").get("plain")], ["private", undefined]);
   await space.delete("w/old");
   equal((await next(all)).deleted, true);
   await fails(space.watch("", { after: 2 ** 52 }).then(next), "Stale");
-  [all, unread, messages].forEach((stream) => stream.close());
+  [all, unread, early, messages].forEach((stream) => stream.close());
 }
 
 export async function checkPackage(context) {

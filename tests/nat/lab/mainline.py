@@ -258,7 +258,7 @@ def a_finished_send_does_not_make_a_put_succeed() -> None:
         start_node(alice)
         homes.send(pause=5)
         alice.run("put", "hello", code=1, text="only on this node")
-        alice.run("kv", "put", "x", "1", code=1, text="only on this node")
+        alice.run("kv", "put", "x", "1", "--space", "own", code=1, text="only on this node")
 
 
 def an_unpublished_code_expires_with_exit_code_5() -> None:
