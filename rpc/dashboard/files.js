@@ -258,7 +258,7 @@ async function makeRoom() {
 async function checkFiles() {
   const { files, damaged_files: bad, repairing, unrepaired } = await api.ask("POST", "/v1/storage/check", { repair: true });
   const mended = repairing ? " The repairs are listed under Transfers. Each replaced file is kept as NAME.before-repair." : " No repair could be started.";
-  const left = unrepaired ? " Files that belong into an empty directory, which may be a mount point, or under a newer version are not repaired." : "";
+  const left = unrepaired ? " Files that belong into an empty directory, which may be a mount point, or into the path of another version are not repaired." : "";
   toast(bad ? `${count(bad, "file")} of ${Math.max(files, bad)} damaged on this disk.${mended}${left}` : `All ${files} files are intact.`, bad > 0);
   await loadFiles();
 }

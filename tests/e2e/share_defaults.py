@@ -269,10 +269,20 @@ def a_repair_writes_neither_into_a_mount_point_nor_over_a_newer_version():
         expect(keeper.cli("files", "--check"))
         second = share(giver, make(top / "v2", {"same": b"1", "shorter": b"3"}))["link"]
         expect(keeper.cli("fetch", second, "-o", top / "disk/app", "--force", "--delete"))
-        expect(keeper.cli("files", "--check", "--repair"), 1, "nor over a newer version")
+        expect(keeper.cli("fetch", second, "-o", top / "another copy"))
+        expect(keeper.cli("files", "--check", "--repair"), 0, "0 damaged")
         check(not differences(top / "v2", top / "disk/app"), "the repair has mixed two versions")
-        expect(keeper.cli("files", "--unpin", first))
-        expect(keeper.cli("files", "--check"))
+
+
+def a_repair_does_not_undo_a_rollback_between_pinned_versions():
+    with nodes(2) as (top, giver, keeper):
+        trees = make(top / "v1", {"page": b"1", "old": b"2"}), make(top / "v2", {"page": b"333", "new": b"4"})
+        first, second = (share(giver, tree)["link"] for tree in trees)
+        for link in first, second, first:
+            expect(keeper.cli("fetch", link, "-o", top / "app", "--force", "--delete"))
+            expect(keeper.cli("files", "--pin", link))
+        expect(keeper.cli("files", "--check", "--repair"), 1, "nor into the path of another version")
+        check(not differences(top / "v1", top / "app"), "the repair has mixed two versions")
 
 
 def commands_accept_a_link_and_a_standalone_fetch_mentions_the_network():
@@ -293,4 +303,5 @@ if __name__ == "__main__":
          a_link_for_browsers_names_the_omitted_links_and_fails_after_an_unreadable_path,
          protection_reaches_new_copies_and_their_mirrors, a_site_that_was_built_with_umask_027_stays_readable,
          many_scattered_marks_leave_the_pages_readable, a_check_finds_and_repairs_the_missing_files_of_kept_copies,
-         a_repair_writes_neither_into_a_mount_point_nor_over_a_newer_version, commands_accept_a_link_and_a_standalone_fetch_mentions_the_network)
+         a_repair_writes_neither_into_a_mount_point_nor_over_a_newer_version, a_repair_does_not_undo_a_rollback_between_pinned_versions,
+         commands_accept_a_link_and_a_standalone_fetch_mentions_the_network)

@@ -151,8 +151,9 @@ static int check_files(struct gn_cli *cli)
     if (gn_cli_number(answer, "unrepaired") > 0)
         code =
             gn_cli_fail(GN_EXIT_FAILED, "some files are not repaired. A repair writes neither into an empty directory, "
-                                        "which may be a mount point, nor over a newer version, and at most 100 run at "
-                                        "a time. Mount the disk and repeat the command, or fetch the link again");
+                                        "which may be a mount point, nor into the path of another version, and at most "
+                                        "100 run at a time. Mount the disk and repeat the command, fetch the link "
+                                        "again, or unshare the version that you no longer need");
     json_decref(answer);
     return code;
 }

@@ -272,19 +272,26 @@ static void list_damaged(struct gn_files_verify *v, const struct gn_id *id, cons
 
 static void search_next_copy(struct gn_files_verify *v);
 
-/* Returns true if a later share or download has the same path, so that a repair would put old files into it. */
-static bool is_superseded(struct gn_files_verify *v, const struct gn_files_item *item, const char *path)
+static bool has_copy_at(const struct gn_files_item *item, const char *path)
 {
-    struct gn_blob_entry own, later;
-    const struct gn_files_item *other;
-    if (gn_files_item_entry(v->catalog, &own, &item->id))
-        return true;
-    for (uint32_t cursor = 0; (other = gn_files_item_next(v->catalog, &cursor));) {
-        if (other != item && other->path && strcmp(other->path, path) == 0 &&
-            gn_files_item_entry(v->catalog, &later, &other->id) == GN_OK && later.mtime_ns >= own.mtime_ns)
+    for (const char *each = item->path; each && *each; each += strlen(each) + 1U)
+        if (strcmp(each, path) == 0)
             return true;
-    }
     return false;
+}
+
+/* Returns the latest time at which the node got another share or download that has a copy at `path`, or 0. */
+static int64_t time_of_other_version(struct gn_files_verify *v, const struct gn_files_item *item, const char *path)
+{
+    struct gn_blob_entry entry;
+    const struct gn_files_item *other;
+    int64_t latest = 0;
+    for (uint32_t cursor = 0; (other = gn_files_item_next(v->catalog, &cursor));) {
+        if (other != item && has_copy_at(other, path) && gn_files_item_entry(v->catalog, &entry, &other->id) == GN_OK &&
+            entry.mtime_ns > latest)
+            latest = entry.mtime_ns;
+    }
+    return latest;
 }
 
 /* The node deletes a stored file on purpose if one of the user's own files has the same content. */
@@ -298,13 +305,19 @@ static void report_missing(struct gn_files_verify *v, const struct gn_files_item
 {
     const struct gn_missing *m = &v->missing;
     const uint64_t before = v->damaged_files;
+    const int64_t other_time = m->root ? time_of_other_version(v, item, m->root) : 0;
+    struct gn_blob_entry own;
+    /* The files that the user has replaced with a later version are not damaged. */
+    if (other_time != 0 && gn_files_item_entry(v->catalog, &own, &item->id) == GN_OK && other_time >= own.mtime_ns)
+        return;
     for (const struct gn_missing_file *file = m->files; file < m->files + m->len; file++) {
         if (m->paths || !is_served_from_elsewhere(v, &file->id))
             list_damaged(v, &file->id, file->path, true);
     }
     if (!v->repair || v->damaged_files == before)
         return;
-    if (m->is_away || (m->root && is_superseded(v, item, m->root)))
+    /* After a rollback, the path holds the earlier version, and a repair would mix the two. */
+    if (m->is_away || other_time != 0)
         v->unrepaired++;
     else
         fetch_again(v, item, m->root);
