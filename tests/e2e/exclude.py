@@ -79,6 +79,8 @@ def a_pattern_matches_under_the_typed_path():
             links = expect(node.cli("share", "config", "./log/", "log/.", "--exclude-from", top / "rules", *mode, cwd=project)).split()
             found = [paths_of(node, link) for link in links]
             check(found == [{"routes", "config/routes"}, {".keep", "own.log"}, {".keep", "own.log", "a.log"}], str(found))
+        for mode in MODES:
+            expect(node.cli("share", "config", "--exclude", "config/*", *mode, cwd=project), 0, "the share contains no data")
         first = expect(node.cli("share", make(top / "v1", {"key-1": noise(KIB), "app-1": noise(KIB, 1)})))
         for number, mode in enumerate(MODES):
             make(top / "dist", {"key-2": noise(KIB) + bytes([number]), "app-2": noise(KIB, 1) + b"!"})

@@ -150,6 +150,19 @@ static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, e
     return code;
 }
 
+static void explain_empty_share(const json_t *file, enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude)
+{
+    const bool is_folder = strcmp(gn_cli_text(file, "kind"), "folder") == 0;
+    if (gn_cli_number(file, "skipped") > gn_cli_number(file, "omitted"))
+        gn_cli_warn("the share contains no data, because its entries were skipped%s",
+                    symlinks == GN_API_SYMLINKS_FOLLOW
+                        ? ""
+                        : ". To share the destinations of symbolic links, pass --symlinks follow");
+    else if (exclude->set && is_folder) /* An ignore file can have a line for all files of the build's directory. */
+        gn_cli_warn("the share contains no data. Patterns also match the path as you have typed it. To match only the "
+                    "entries inside a folder, write 'PATH/.'");
+}
+
 /* Adds the entries that the share lacks to *unreadable. */
 static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argument, enum gn_api_symlinks symlinks,
                      struct gn_cli_exclude *exclude)
@@ -198,11 +211,8 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     }
     if (!code && is_exposed)
         warn_about_exposure(file);
-    if (!code && skipped > (json_int_t)gn_cli_number(file, "omitted") && gn_cli_number(file, "size") == 0)
-        gn_cli_warn("the share contains no data, because its entries were skipped%s",
-                    symlinks == GN_API_SYMLINKS_FOLLOW
-                        ? ""
-                        : ". To share the destinations of symbolic links, pass --symlinks follow");
+    if (!code && gn_cli_number(file, "size") == 0)
+        explain_empty_share(file, symlinks, exclude);
     *unreadable += (uint64_t)gn_cli_number(file, "unreadable");
     json_decref(file);
     return code;
