@@ -164,7 +164,9 @@ static gn_time_us requery_interval(uint64_t range_bytes, const struct gn_fetch_p
                                    const struct gn_fetch_have *h, gn_time_us now)
 {
     const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
-    const gn_time_us by_rate = p->rate > 0 ? range_bytes * GN_SECONDS(1) / p->rate / REQUERIES_PER_RANGE : 0;
+    /* The replies to these queries alone would give a provider that was never asked for data a tiny rate. */
+    const bool has_rate = p->rate > 0 && (p->delivered || p->requests_len > 0);
+    const gn_time_us by_rate = has_rate ? range_bytes * GN_SECONDS(1) / p->rate / REQUERIES_PER_RANGE : 0;
     return range_bytes < GN_FETCH_RANGE_BYTES ? gn_time_min(gn_time_max(by_age, by_rate), GN_FETCH_REQUERY)
                                               : GN_FETCH_REQUERY;
 }

@@ -156,6 +156,22 @@ static void a_progress_map_decides_which_files_are_requested_and_queried(void **
     assert_true(next_act(GN_FETCH_REQUEST, &act) && act.file == missing);
 }
 
+static void a_downloader_that_has_nothing_yet_is_asked_again_soon(void **state)
+{
+    static const uint8_t nothing[BLOCKS / 8U];
+    struct gn_fetch_act act;
+    (void)state;
+    const uint32_t peer = add_provider(1);
+    gn_fetch_provider_is_partial(f, peer);
+    connect_provider(peer, GN_MS(1));
+    for (unsigned i = 0; i < 8U; i++) {
+        assert_true(next_act(GN_FETCH_QUERY, &act));
+        gn_fetch_progress(f, peer, 100, now); /* These are the bytes of the reply. */
+        gn_fetch_available(f, peer, file, false, gn_slice_of(nothing, sizeof nothing), now);
+        now += GN_FETCH_REQUERY / 4U;
+    }
+}
+
 static void a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take(void **state)
 {
     struct gn_fetch_act act;
@@ -308,6 +324,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(the_stall_timeout_follows_the_round_trip_and_doubles),
         T(a_progress_map_decides_which_files_are_requested_and_queried),
+        T(a_downloader_that_has_nothing_yet_is_asked_again_soon),
         T(a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take),
         T(overdue_dials_free_their_slots_without_raising_the_connection_limit),
         T(a_table_of_departed_providers_searches_again_and_dials_a_new_provider_first),
