@@ -119,8 +119,9 @@ static size_t find_first_key(const struct gn_features *f, uint64_t feature, size
     return low;
 }
 
-/* Gives a vote to each owner of each scanned feature. Returns the number of candidates. */
-static size_t collect_votes(struct gn_features *f, size_t features)
+/* Gives a vote to each owner of each scanned feature. A feature with too many owners counts only if `counts_common` is
+ * true, and then for its first owners. Returns the number of candidates. */
+static size_t collect_votes(struct gn_features *f, size_t features, bool counts_common)
 {
     size_t candidates = 0, first = 0;
     for (size_t i = 0; i < features; i++) {
@@ -129,9 +130,9 @@ static size_t collect_votes(struct gn_features *f, size_t features)
         while (owners <= OWNERS_MAX && first + owners < f->keys_len &&
                (f->keys[first + owners] & ~FILE_MASK) == f->found[i])
             owners++;
-        if (owners > OWNERS_MAX)
+        if (owners > OWNERS_MAX && !counts_common)
             continue;
-        for (size_t at = first; at < first + owners; at++) {
+        for (size_t at = first; at < first + gn_min(owners, OWNERS_MAX); at++) {
             const uint32_t file = (uint32_t)(f->keys[at] & FILE_MASK);
             if (f->files[file].votes++ == 0)
                 f->candidates[candidates++] = file;
@@ -141,16 +142,13 @@ static size_t collect_votes(struct gn_features *f, size_t features)
     return candidates;
 }
 
-bool gn_features_find(struct gn_features *f, uint32_t *file, struct gn_slice content)
+/* Also clears the votes. */
+static bool elect_base(struct gn_features *f, uint32_t *file, size_t candidates, size_t length)
 {
     struct old_file best = {0};
-    if (!f->is_sorted)
-        qsort(f->keys, f->keys_len, sizeof *f->keys, compare_keys);
-    f->is_sorted = true;
-    const size_t candidates = collect_votes(f, scan_features(f, content));
     for (size_t i = 0; i < candidates; i++) {
         struct old_file *old = &f->files[f->candidates[i]];
-        const bool repays = old->votes * f->spacing * BYTES_PER_COMMON_BYTE >= old->length + content.len;
+        const bool repays = old->votes * f->spacing * BYTES_PER_COMMON_BYTE >= old->length + length;
         const bool is_better = old->votes > best.votes || (old->votes == best.votes && old->length < best.length);
         if (repays && is_better) {
             best = *old;
@@ -159,4 +157,16 @@ bool gn_features_find(struct gn_features *f, uint32_t *file, struct gn_slice con
         old->votes = 0;
     }
     return best.votes > 0;
+}
+
+bool gn_features_find(struct gn_features *f, uint32_t *file, struct gn_slice content)
+{
+    if (!f->is_sorted)
+        qsort(f->keys, f->keys_len, sizeof *f->keys, compare_keys);
+    f->is_sorted = true;
+    const size_t features = scan_features(f, content);
+    if (elect_base(f, file, collect_votes(f, features, false), content.len))
+        return true;
+    /* Among many nearly equal variants, all features are common, and any variant is a good base. */
+    return elect_base(f, file, collect_votes(f, features, true), content.len);
 }

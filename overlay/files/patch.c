@@ -79,8 +79,8 @@ enum gn_err gn_patch_index_open(struct gn_patch_index *out, struct gn_slice byte
     *out = (struct gn_patch_index){.records = gn_slice_of(bytes.data + GN_PATCH_HEADER, size - GN_PATCH_HEADER),
                                    .offset = size};
     struct gn_patch_index rest = *out;
-    for (uint64_t next_entry = 0; gn_patch_index_next(&rest, &record); next_entry = record.entry + UINT64_C(1)) {
-        if (record.entry < next_entry || ++out->files > GN_PATCH_FILES_MAX)
+    for (uint64_t next = 0; gn_patch_index_next(&rest, &record); next = gn_patch_rank(record.entry) + UINT64_C(1)) {
+        if (gn_patch_rank(record.entry) < next || ++out->files > GN_PATCH_FILES_MAX)
             return GN_E_MALFORMED;
     }
     return rest.records.len == 0 && rest.offset == length ? GN_OK : GN_E_MALFORMED;

@@ -43,6 +43,12 @@ struct gn_patch_record {
     uint64_t start, end;    /* The offsets in the patch between which the file's pieces are stored. */
 };
 
+/* The records of an index have increasing ranks. The manifest is first, so that its pieces arrive with the index. */
+static inline uint32_t gn_patch_rank(uint32_t entry)
+{
+    return entry == GN_PATCH_MANIFEST ? 0 : entry + 1U;
+}
+
 /* Returns the number of groups in a file of `length` bytes. */
 uint32_t gn_patch_groups(uint64_t length);
 

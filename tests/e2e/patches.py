@@ -468,6 +468,45 @@ def a_rebuilt_folder_without_copy_explains_its_missing_patch():
     with nodes(1) as (top, node):
         first = publish(node, make(top / "dist", {"a-1": noise(4 * KIB)}))
         expect(node.cli("share", make(top / "dist", {"a-2": noise(4 * KIB) + b"!"}), "--since", first), 0, "Share each version with --copy")
+        done = node.cli("share", make(top / "dist", {"unrelated": noise(4 * KIB, 1)}), "--since", first)
+        check(b"--copy" not in done.stderr, done.stderr)
+
+
+def a_dated_export_is_paired_by_its_name_unless_that_guess_is_useless():
+    def export(day):
+        return b"".join(b"2027-01-%02d,%s\n" % (day, noise(8, row).hex().encode()) for row in range(5000))
+
+    old, new = {"stock-01.csv": export(1), "note-1": b"a secret of 4711"}, {"stock-02.csv": export(2), "note-2": b"plain text, " * 99}
+    with nodes(1) as (top, node):
+        file = json.loads(publish(node, make(top / "v2", new), publish(node, make(top / "v1", old)), "--json"))
+        patch = patches_of(node)[0].read_bytes()
+        check(file["renamed"] == [{"from": "stock-01.csv", "to": "stock-02.csv"}] and len(patch) < 15 * KIB, f"{file} {len(patch)}")
+        check(discovery_key(old["note-1"]) not in patch, "the patch names a useless base")
+
+
+def the_manifest_has_no_record_after_a_secret_was_removed():
+    def has_record(name, files, *options):
+        link = publish(node, make(top / name, many_files(2) | files), first, *options)
+        return any(path.read_bytes()[5:37] == id_bytes(link) and path.read_bytes()[41:45] == b"\xff" * 4 for path in patches_of(node))
+
+    pin, other = {"pin": b"1234"}, {"other": b"5678"}
+    with nodes(1) as (top, node):
+        (make(top / "v1", many_files(1) | pin | other) / "pin").chmod(0o600)
+        first = publish(node, top / "v1")
+        check(has_record("without-other", pin), "an ordinary removal has prevented the record")
+        check(not has_record("without-pin", other), "the record confirms a guess of the private file")
+        check(not has_record("excluded", pin | other | {"new": b""}, "--exclude", "other"), "the record confirms a guess of the excluded file")
+
+
+@extended
+def a_mirror_without_the_old_manifest_keeps_the_whole_patch():
+    """The manifest's piece is longer than a block of the patch, because the folder has many new, random names."""
+    old = {f"{i}": b"%d" % i for i in range(2000)} | {"large": noise(MIB), "medium": noise(100 * KIB, 2)}
+    new = {noise(120, i).hex(): b"" for i in range(4500)} | {name: old[name] + noise(len(old[name]), 1) for name in ("large", "medium")}
+    with nodes(2) as (top, publisher, mirror):
+        _, link = publish_two(top, publisher, old, new)
+        update(mirror, link, top / "v2", top / "mirror", "--reuse", top / "v1")
+        check("&patch=" in mirror.json("GET", "/v1/files")["files"][0]["link"], "the mirror has dropped the patch")
 
 
 def many_files(number):
@@ -713,6 +752,8 @@ if __name__ == "__main__":
          added_files_are_paired_by_content_but_not_with_private_excluded_or_kept_files, a_large_manifest_is_patched_if_the_node_has_the_old_one,
          a_long_patch_is_fetched_in_two_rounds_and_a_wrong_manifest_is_downloaded, stored_and_partial_patches_of_format_1_are_deleted_at_the_start,
          a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_rebuilt_folder_without_copy_explains_its_missing_patch,
+         a_dated_export_is_paired_by_its_name_unless_that_guess_is_useless, the_manifest_has_no_record_after_a_secret_was_removed,
+         a_mirror_without_the_old_manifest_keeps_the_whole_patch,
          a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse, a_base_that_many_records_name_is_hashed_once,
          a_large_file_waits_for_a_busy_provider_beside_a_mirror,
          moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,

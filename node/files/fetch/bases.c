@@ -47,6 +47,8 @@ struct gn_files_bases {
     struct candidate *files;
     struct content_slot *by_content; /* The located files, sorted by their new content. */
     size_t len;
+    size_t files_with_pieces;
+    uint64_t manifest_end; /* The end of the manifest's pieces in the patch, or 0. */
 };
 
 bool gn_files_bases_may_exist(const struct gn_files_update *update)
@@ -165,6 +167,11 @@ static void select_entries(struct gn_files_bases *all, struct gn_files_catalog *
     struct gn_id id;
     size_t end = 0;
     for (uint32_t next = 0; gn_patch_index_next(&all->index, &record);) {
+        if (record.entry == GN_PATCH_MANIFEST) {
+            all->manifest_end = record.end;
+            continue;
+        }
+        all->files_with_pieces += record.start < record.end;
         for (; next <= record.entry; next++) {
             position = (struct gn_files_position){.index = next, .at = end};
             if (!gn_manifest_next(update->selection->manifest, &e, &end))
@@ -182,10 +189,9 @@ static void select_manifest(struct gn_files_bases *all, struct gn_files_catalog 
                             const struct gn_files_update *update)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
-    struct gn_patch_record record = {0};
-    while (record.entry != GN_PATCH_MANIFEST)
-        if (!gn_patch_index_next(&all->index, &record))
-            return;
+    struct gn_patch_record record;
+    if (!gn_patch_index_next(&all->index, &record) || record.entry != GN_PATCH_MANIFEST)
+        return;
     const struct gn_files_item *base = gn_files_item_by_key(catalog, &record.base_key);
     const uint32_t flags = GN_BLOB_MANIFEST | GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED;
     const bool is_served_folder = base && base->name && (base->flags & flags) == GN_BLOB_MANIFEST;
@@ -332,6 +338,11 @@ void gn_files_bases_cancel(struct gn_files_bases *all)
 size_t gn_files_bases_len(const struct gn_files_bases *all)
 {
     return all->len;
+}
+
+uint64_t gn_files_bases_spare_end(const struct gn_files_bases *all)
+{
+    return all->len == all->files_with_pieces ? all->manifest_end : 0;
 }
 
 struct gn_files_base *gn_files_bases_at(struct gn_files_bases *all, size_t index)

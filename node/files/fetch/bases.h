@@ -62,6 +62,9 @@ void gn_files_bases_cancel(struct gn_files_bases *all);
 
 /* The remaining functions may be called after gn_files_bases_locate. The files are sorted by their entries. */
 size_t gn_files_bases_len(const struct gn_files_bases *all);
+/* Returns the end of the manifest's pieces if the files need all other pieces, and otherwise 0. The node can pass only
+ * a complete patch on, so those pieces are then worth their bytes. */
+uint64_t gn_files_bases_spare_end(const struct gn_files_bases *all);
 struct gn_files_base *gn_files_bases_at(struct gn_files_bases *all, size_t index);
 /* Returns the file with this new content, or NULL. */
 struct gn_files_base *gn_files_bases_find(struct gn_files_bases *all, const struct gn_id *id);

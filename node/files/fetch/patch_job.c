@@ -16,7 +16,9 @@
 #define STALL_ROUND_TRIPS 4U
 /* Beside a mirror, the node queues only until a mirror of this speed would have sent the patched files. */
 #define MIRROR_BYTES_PER_US 20U
+/* The publisher is spared this long for a connected downloader, and briefly for one that may be unreachable. */
 #define SPARE_TIME GN_SECONDS(2)
+#define SPARE_TIME_WHILE_DIALLING GN_MS(250)
 /* A patch may have this length even if the selected files are smaller. */
 #define LENGTH_ALWAYS_ALLOWED (UINT64_C(64) * 1024U * 1024U)
 
@@ -26,8 +28,9 @@ enum patch_stage {
     STAGE_INDEX,    /* The first `index_len` bytes are being fetched. */
     STAGE_READING,  /* A worker thread is reading the index. */
     STAGE_LOCATING, /* A worker thread is looking for the bases. */
+    STAGE_MANIFEST, /* The manifest's pieces, which follow the index, are being fetched. */
+    STAGE_PAUSED,   /* The first round has ended, and the second has not begun. */
     STAGE_PIECES,
-    STAGE_PAUSED,    /* The pieces of the manifest have arrived, and the second round has not begun. */
     STAGE_FINISHING, /* A worker thread is moving the complete patch to its final name. */
     STAGE_ENDED,     /* No more pieces will arrive. */
 };
@@ -37,24 +40,23 @@ struct gn_files_patch_job {
     struct gn_blob_state what;
     enum patch_stage stage;
     bool is_working, is_pumping, is_planned, is_stopped;
-    bool awaits_files; /* The second round has not begun, and the job has not failed. */
-    bool is_complete;  /* The whole patch is stored under its final name. */
+    bool is_complete; /* The whole patch is stored under its final name. */
     struct gn_job work;
     enum gn_err err;
     size_t index_len;
+    uint64_t head_len; /* The leading bytes that the next schedule includes besides the index. */
     struct gn_files_bases *bases;
     struct gn_files_part *part;
     struct gn_fetch *fetch; /* The scheduler, or NULL once no more requests are needed. */
     struct gn_files_providers *providers;
     uint32_t file;         /* The scheduler's number of the patch, or UINT32_MAX. */
     uint64_t recent_bytes; /* Bytes that have arrived since `progress_at`. */
-    gn_time_us progress_at, queued_at, spares_until;
+    gn_time_us progress_at, queued_at, spares_since;
     bool has_mirror;        /* A provider has the whole version, but lacks the patch. */
     gn_time_us queue_until; /* See MIRROR_BYTES_PER_US. */
 };
 
 static void pump_patch(struct gn_files_patch_job *job);
-static void end_round(struct gn_files_patch_job *job, enum patch_stage stage);
 
 /* ---- ending the download ---- */
 
@@ -109,7 +111,6 @@ static void give_up(struct gn_files_patch_job *job, enum gn_err err)
         job->bases = NULL;
     }
     job->stage = STAGE_ENDED;
-    job->awaits_files = false;
     close_part(job, true);
     end_download(job);
 }
@@ -167,7 +168,7 @@ static void schedule_patch(struct gn_files_patch_job *job, enum patch_stage stag
     for (uint32_t range = 0; range * size < job->what.length; range++) {
         while (next < bases && gn_files_bases_at(job->bases, next)->patch.record.end <= range * size)
             next++;
-        if (range * size >= job->index_len &&
+        if (range * size >= gn_max(job->index_len, job->head_len) &&
             (next == bases || gn_files_bases_at(job->bases, next)->patch.record.start >= (range + 1U) * size))
             gn_fetch_file_mark(job->fetch, job->file, range);
     }
@@ -210,16 +211,41 @@ static void run_locate_bases(struct gn_job *w)
     gn_files_bases_locate(GN_CONTAINER_OF(w, struct gn_files_patch_job, work)->bases);
 }
 
+/* The scheduler stays open for the second round. */
+static void end_first_round(struct gn_files_patch_job *job)
+{
+    job->stage = STAGE_PAUSED;
+    release_all_files(job);
+}
+
+/* The patch is not published yet, so its ranges are still as short as those of the index. */
+static void fetch_manifest_pieces(struct gn_files_patch_job *job)
+{
+    if (gn_files_bases_len(job->bases) == 0 || job->is_complete) {
+        end_first_round(job);
+        return;
+    }
+    job->head_len = gn_files_bases_at(job->bases, 0)->patch.record.end;
+    schedule_patch(job, STAGE_MANIFEST);
+}
+
 static void on_bases_located(struct gn_job *w)
 {
     struct gn_files_patch_job *job = GN_CONTAINER_OF(w, struct gn_files_patch_job, work);
     job->is_working = false;
     if (job->is_stopped)
         return;
-    if (job->is_complete) {
-        end_round(job, STAGE_ENDED);
+    if (job->config.update.is_manifest) {
+        fetch_manifest_pieces(job);
         return;
     }
+    if (job->is_complete) {
+        job->stage = STAGE_ENDED;
+        gn_files_patch_job_keep(job);
+        end_download(job);
+        return;
+    }
+    job->head_len = gn_files_bases_spare_end(job->bases);
     uint64_t bytes = 0;
     for (size_t i = 0; i < gn_files_bases_len(job->bases); i++)
         bytes += gn_files_bases_at(job->bases, i)->patch.record.base_length;
@@ -270,12 +296,12 @@ static bool spares_publisher(struct gn_files_patch_job *job, const struct gn_fet
 {
     struct gn_fetch_stats stats;
     gn_fetch_stats(job->fetch, &stats);
-    if (job->stage != STAGE_PIECES || !act->in_swarm || act->may_refer || stats.connected < 2U ||
-        may_be_downloader(job, act->provider))
+    if (job->stage != STAGE_PIECES || !act->in_swarm || act->may_refer || may_be_downloader(job, act->provider))
         return false;
-    if (job->spares_until == 0)
-        job->spares_until = gn_time_add(now, SPARE_TIME);
-    return now < job->spares_until;
+    if (job->spares_since == 0)
+        job->spares_since = now;
+    const bool has_other_provider = stats.connected >= 2U;
+    return gn_time_sub(now, job->spares_since) < (has_other_provider ? SPARE_TIME : SPARE_TIME_WHILE_DIALLING);
 }
 
 static void request_patch_range(struct gn_files_patch_job *job, const struct gn_fetch_act *act)
@@ -309,12 +335,14 @@ static void end_scheduled_patch(struct gn_files_patch_job *job)
     job->file = UINT32_MAX;
     if (job->stage == STAGE_INDEX) {
         start_work(job, STAGE_READING, run_read_index, on_index_read);
+    } else if (job->stage == STAGE_MANIFEST) {
+        end_first_round(job);
     } else if (gn_blob_part_complete(gn_files_part_blob(job->part))) {
         /* The last files wait for this step, so that the transfer cannot end before the patch can be kept. */
         job->stage = STAGE_FINISHING;
         gn_files_part_finish(job->part);
     } else {
-        end_round(job, job->awaits_files ? STAGE_PAUSED : STAGE_ENDED);
+        end_download(job);
     }
 }
 
@@ -461,47 +489,25 @@ static void read_complete_patch(struct gn_files_patch_job *job)
         start_work(job, STAGE_READING, run_read_index, on_index_read);
 }
 
-static void begin_second_round(struct gn_files_patch_job *job)
+bool gn_files_patch_job_awaits_files(const struct gn_files_patch_job *job)
 {
-    GN_CHECK(job->awaits_files && !job->is_working && !job->config.update.is_manifest);
-    job->awaits_files = false;
-    job->spares_until = 0;
+    return job->stage == STAGE_PAUSED && !job->is_stopped;
+}
+
+void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update,
+                                   const struct gn_files_providers *known)
+{
+    GN_CHECK(gn_files_patch_job_awaits_files(job) && job->is_planned && !job->is_working && update->selection);
+    job->config.update = *update;
+    job->is_planned = false;
+    if (job->fetch)
+        gn_files_providers_copy(known, job->providers);
     gn_files_bases_release(job->bases);
     job->bases = NULL;
     if (job->is_complete)
         read_complete_patch(job);
     else if (adopt_descriptor(job, gn_blob_part_dup(gn_files_part_blob(job->part))))
         start_work(job, STAGE_READING, run_read_index, on_index_read);
-}
-
-/* All pieces of the round have arrived. The scheduler stays open in STAGE_PAUSED. */
-static void end_round(struct gn_files_patch_job *job, enum patch_stage stage)
-{
-    GN_CHECK(stage == STAGE_PAUSED || stage == STAGE_ENDED);
-    job->stage = stage;
-    /* A manifest without a base does not wait for this round, so its files can have been requested already. */
-    if (job->awaits_files && !job->config.update.is_manifest) {
-        begin_second_round(job);
-    } else if (stage == STAGE_PAUSED) {
-        release_all_files(job);
-    } else {
-        gn_files_patch_job_keep(job);
-        end_download(job);
-    }
-}
-
-bool gn_files_patch_job_awaits_files(const struct gn_files_patch_job *job)
-{
-    return job->awaits_files && !job->is_stopped;
-}
-
-void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update)
-{
-    GN_CHECK(gn_files_patch_job_awaits_files(job) && job->is_planned && update->selection);
-    job->config.update = *update;
-    job->is_planned = false;
-    if (job->stage == STAGE_PAUSED || job->stage == STAGE_ENDED)
-        begin_second_round(job);
 }
 
 static void on_patch_stored(void *owner, struct gn_files_part *g, enum gn_err err)
@@ -514,7 +520,8 @@ static void on_patch_stored(void *owner, struct gn_files_part *g, enum gn_err er
         read_complete_patch(job);
     } else {
         job->is_complete = true;
-        end_round(job, STAGE_ENDED);
+        gn_files_patch_job_keep(job);
+        end_download(job);
     }
 }
 
@@ -588,7 +595,6 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
                                                         .wake = on_patch_providers_found,
                                                         .owner = job};
     job->config = *config;
-    job->awaits_files = config->update.is_manifest;
     job->file = UINT32_MAX;
     job->index_len = (size_t)GN_FILES_PATCH_INDEX_LEAVES * GN_MERKLE_LEAF;
     job->progress_at = gn_os_clock_now();
@@ -647,7 +653,7 @@ void gn_files_patch_job_tick(struct gn_files_patch_job *job, uint64_t window, gn
         return;
     gn_fetch_set_window(job->fetch, window);
     gn_files_providers_tick(job->providers, now);
-    const bool is_fetching = job->stage == STAGE_INDEX || job->stage == STAGE_PIECES;
+    const bool is_fetching = job->stage == STAGE_INDEX || job->stage == STAGE_MANIFEST || job->stage == STAGE_PIECES;
     if ((is_fetching || job->stage == STAGE_BLOCKED) && is_stalled(job, now))
         give_up(job, GN_E_TIMEOUT);
     else if (job->stage == STAGE_BLOCKED)

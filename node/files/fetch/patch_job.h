@@ -44,7 +44,8 @@ struct gn_files_patch_job *gn_files_patch_job_start(const struct gn_files_patch_
 /* Returns true if the job has only had its round for the manifest, and can continue. */
 bool gn_files_patch_job_awaits_files(const struct gn_files_patch_job *job);
 /* Begins the second round of such a job. `planned` may be called before this function returns. */
-void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update);
+void gn_files_patch_job_plan_files(struct gn_files_patch_job *job, const struct gn_files_update *update,
+                                   const struct gn_files_providers *known);
 
 /* The following functions accept NULL for `job`. */
 

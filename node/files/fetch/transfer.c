@@ -949,7 +949,7 @@ static bool start_patch(struct gn_files_transfer *t)
         .owner = t};
     if (t->patch && gn_files_patch_job_awaits_files(t->patch)) {
         enter_phase(t, PHASE_PATCH);
-        gn_files_patch_job_plan_files(t->patch, &config.update);
+        gn_files_patch_job_plan_files(t->patch, &config.update, t->providers);
         return true;
     }
     if (t->patch || !t->target || !(t->patch = gn_files_patch_job_start(&config, t->providers)))

@@ -173,9 +173,11 @@ static enum gn_err encode_group(struct gn_diff *d, struct source_group *g, bool 
         d->samples ? gn_samples_match(d->samples, d->matches, MATCHES_MAX, gn_slice_of(d->content, g->len)) : 0;
     const enum gn_err err = encode_best(d, g, locate_group(d, g, matches));
     *is_useful = g->frame_len < g->len - g->len / 16U;
-    if (err || !is_large || g->frame_len < g->len / 64U)
+    /* A record names its base, so a guessed base must prove to be useful. */
+    const bool needs_comparison = d->pairs[d->position].is_guess || (is_large && g->frame_len >= g->len / 64U);
+    if (err || !needs_comparison)
         return err;
-    if (!d->samples)
+    if (is_large && !d->samples && g->frame_len >= g->len / 64U)
         return (d->samples = gn_samples_new(d->env->alloc, g->base_length)) ? GN_OK : GN_E_NO_MEMORY;
     const size_t plain = plain_size(d, d->content, g->len);
     *is_useful = g->frame_len < plain - plain / 8U;

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/map.h"
 #include "base/minmax.h"
 #include "node/files/catalog/catalog.h"
@@ -23,6 +24,10 @@ enum content_flag {
     IS_CHOSEN = 4, /* The content has a pair, or is among the files to read. */
 };
 
+struct queue {
+    uint32_t first, last, len;
+};
+
 struct gn_files_pairs {
     const struct gn_files_env *env;
     struct gn_diff_pair *pairs;
@@ -32,7 +37,8 @@ struct gn_files_pairs {
     size_t files_len, files_cap, old_len, position;
     struct gn_features *features;
     uint8_t *buffer;
-    bool has_unreadable_old_file, has_file_without_base;
+    struct gn_map namesakes; /* Maps the hash of a path without its digits to a struct queue of old files. */
+    uint32_t *next_namesake; /* The successor of each old file in its queue. */
 };
 
 /* The state of gn_files_pairs_new. */
@@ -63,8 +69,9 @@ static bool add_pair(struct gn_files_pairs *p, const struct gn_pairs_file *file,
 
 static int compare_pairs(const void *left, const void *right)
 {
-    const struct gn_diff_pair *a = left, *b = right;
-    return (a->entry > b->entry) - (a->entry < b->entry);
+    const uint32_t a = gn_patch_rank(((const struct gn_diff_pair *)left)->entry);
+    const uint32_t b = gn_patch_rank(((const struct gn_diff_pair *)right)->entry);
+    return (a > b) - (a < b);
 }
 
 struct gn_diff_pair *gn_files_pairs_take(struct gn_files_pairs *p, size_t *len)
@@ -102,11 +109,18 @@ static struct gn_pairs_file file_of(const struct gn_manifest_entry *e, uint32_t 
     return file;
 }
 
-static bool is_usable_base(const struct merge *m, const struct gn_manifest_entry *base)
+static bool is_excluded(const struct merge *m, const struct gn_manifest_entry *old)
 {
     char path[GN_NAME_PATH_MAX + 1U];
-    gn_manifest_path_decode(path, base->path);
-    return base->length > 0 && !gn_files_exclude_has(m->older->exclude, path, false);
+    if (!m->older->exclude)
+        return false;
+    gn_manifest_path_decode(path, old->path);
+    return gn_files_exclude_has(m->older->exclude, path, false);
+}
+
+static bool is_usable_base(const struct merge *m, const struct gn_manifest_entry *base)
+{
+    return base->length > 0 && !is_excluded(m, base);
 }
 
 /* Adds `flags` to the content `id`, and sets *before to its earlier flags. */
@@ -121,13 +135,26 @@ static enum gn_err mark_content(struct merge *m, uint8_t *before, const struct g
     return GN_OK;
 }
 
+static bool has_removed_secret(const struct merge *m)
+{
+    struct gn_manifest_entry e;
+    struct path_cursor kept = {.at = 0};
+    for (size_t end = 0; gn_manifest_next(&m->older->manifest, &e, &end);) {
+        const bool is_removed = gn_manifest_is_file(&e) && !seek_file(&m->version->manifest, &kept, e.path);
+        if (is_removed && (gn_private_has(m->older->private_files, end) || is_excluded(m, &e)))
+            return true;
+    }
+    return false;
+}
+
 /* A large manifest is most of an update, and a downloader of the old version has the old manifest. */
 static void pair_manifests(struct merge *m)
 {
     const struct gn_pairs_file file = {
         .id = m->version->id, .length = m->version->manifest.bytes.len, .entry = GN_PATCH_MANIFEST};
     const struct gn_pairs_file base = {.id = m->older->id, .length = m->older->manifest.bytes.len};
-    if (file.length >= GN_PATCH_MANIFEST_MIN)
+    /* The record confirms a guess of the old manifest, and therefore of the files that only that manifest lists. */
+    if (file.length >= GN_PATCH_MANIFEST_MIN && !has_removed_secret(m))
         (void)add_pair(m->p, &file, &base);
 }
 
@@ -233,7 +260,8 @@ static enum gn_err prepare_reading(struct gn_files_pairs *p)
     }
     p->features = gn_features_new(p->env->alloc, (uint32_t)p->old_len, old_bytes);
     p->buffer = gn_alloc_resize(p->env->alloc, NULL, (size_t)longest);
-    return p->features && p->buffer ? GN_OK : GN_E_NO_MEMORY;
+    p->next_namesake = gn_alloc_zeroed(p->env->alloc, p->old_len, sizeof *p->next_namesake);
+    return p->features && p->buffer && p->next_namesake ? GN_OK : GN_E_NO_MEMORY;
 }
 
 const struct gn_pairs_file *gn_files_pairs_peek(const struct gn_files_pairs *p, size_t ahead)
@@ -251,19 +279,62 @@ static enum gn_err read_start(struct gn_files_pairs *p, const struct gn_blob_ent
     return err;
 }
 
+/* A dated export can differ in every line, and so shares no feature with its predecessor. Its name still does. */
+static uint64_t hash_without_digits(struct gn_slice path)
+{
+    uint8_t rest[GN_NAME_PATH_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < path.len && len < sizeof rest; i++)
+        if (path.data[i] < '0' || path.data[i] > '9')
+            rest[len++] = path.data[i];
+    return gn_hash_table(rest, len);
+}
+
+static enum gn_err add_namesake(struct gn_files_pairs *p, uint32_t number)
+{
+    const uint64_t name = hash_without_digits(p->files[number].path);
+    void *value = NULL;
+    const enum gn_err err = gn_map_add(&p->namesakes, &value, &name);
+    if (err && err != GN_E_EXISTS)
+        return err;
+    struct queue *queue = value;
+    if (queue->len++ == 0)
+        queue->first = number;
+    else
+        p->next_namesake[queue->last] = number;
+    queue->last = number;
+    return GN_OK;
+}
+
+/* Each old file is guessed only once, because a wrong guess costs a whole comparison. */
+static bool take_namesake(struct gn_files_pairs *p, uint32_t *number, const struct gn_pairs_file *file)
+{
+    const uint64_t name = hash_without_digits(file->path);
+    struct queue *queue = gn_map_get(&p->namesakes, &name);
+    if (!queue || queue->len == 0)
+        return false;
+    *number = queue->first;
+    queue->first = p->next_namesake[*number];
+    queue->len--;
+    return true;
+}
+
 static void pair_added_file(struct gn_files_pairs *p, const struct gn_pairs_file *file, struct gn_slice content)
 {
     uint32_t base = 0;
-    if (!gn_features_find(p->features, &base, content))
-        p->has_file_without_base = true;
-    else if (!add_pair(p, file, &p->files[base]))
+    const bool is_similar = gn_features_find(p->features, &base, content);
+    if (!is_similar && !take_namesake(p, &base, file))
+        return;
+    if (add_pair(p, file, &p->files[base]))
+        p->pairs[p->pairs_len - 1U].is_guess = !is_similar;
+    else
         p->position = p->files_len; /* The index is full, so the remaining files need not be read. */
 }
 
 enum gn_err gn_files_pairs_read(struct gn_files_pairs *p, const struct gn_blob_entry *entry)
 {
     GN_CHECK(p->position < p->files_len);
-    const size_t number = p->position++;
+    const uint32_t number = (uint32_t)p->position++;
     const struct gn_pairs_file *file = &p->files[number];
     const struct gn_slice content = gn_slice_of(p->buffer, bytes_to_read(file));
     if (!entry)
@@ -271,18 +342,12 @@ enum gn_err gn_files_pairs_read(struct gn_files_pairs *p, const struct gn_blob_e
     const enum gn_err err = read_start(p, entry, content.len);
     if (err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS)
         return err;
-    if (err)
-        p->has_unreadable_old_file |= file->is_old;
-    else if (file->is_old)
-        gn_features_add(p->features, (uint32_t)number, content);
-    else
+    if (!err && file->is_old)
+        gn_features_add(p->features, number, content);
+    else if (!err)
         pair_added_file(p, file, content);
-    return GN_OK;
-}
-
-bool gn_files_pairs_lacks_base(const struct gn_files_pairs *p)
-{
-    return p->has_file_without_base && p->has_unreadable_old_file;
+    /* An unreadable old file is a namesake too, so that the writer of the patch reports it as missing. */
+    return file->is_old ? add_namesake(p, number) : GN_OK;
 }
 
 /* ---- life cycle ---- */
@@ -295,6 +360,7 @@ enum gn_err gn_files_pairs_new(struct gn_files_pairs **out, const struct gn_file
         return GN_E_NO_MEMORY;
     const size_t pairs_max = (size_t)gn_min(version->manifest.files + 1U, GN_PATCH_FILES_MAX);
     *p = (struct gn_files_pairs){.env = env, .index_len = GN_PATCH_HEADER};
+    gn_map_init(&p->namesakes, env->alloc, sizeof(uint64_t), sizeof(struct queue), 0);
     p->pairs = gn_alloc_zeroed(env->alloc, pairs_max, sizeof *p->pairs);
     if (!p->pairs)
         return GN_E_NO_MEMORY;
@@ -317,6 +383,8 @@ void gn_files_pairs_free(struct gn_files_pairs *p)
     if (!p)
         return;
     gn_features_free(p->features);
+    gn_map_fini(&p->namesakes);
+    gn_alloc_free(p->env->alloc, p->next_namesake);
     gn_alloc_free(p->env->alloc, p->buffer);
     gn_alloc_free(p->env->alloc, p->files);
     gn_alloc_free(p->env->alloc, p->pairs);

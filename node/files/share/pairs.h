@@ -1,7 +1,8 @@
 /* node/files/share/pairs.h - chooses the base of each changed file in a folder.
  *
  * An old file at the same path is the base. An added file gets the most similar of the old contents that the new
- * version lacks, so those files must be read. Any thread may call this module, but only one thread at a time.
+ * version lacks, so those files must be read. If none is similar, a path that differs only in its digits is tried.
+ * Any thread may call this module, but only one thread at a time.
  */
 #ifndef GN_NODE_FILES_SHARE_PAIRS_H
 #define GN_NODE_FILES_SHARE_PAIRS_H
@@ -17,6 +18,7 @@ struct gn_diff_pair {
     struct gn_id id, base;
     uint64_t length, base_length;
     struct gn_slice path, base_path; /* These slices point into the manifests, and are empty unless the paths differ. */
+    bool is_guess;                   /* Only the paths resemble each other. */
     bool has_piece;                  /* The writer of the patch sets this field when it uses the base. */
 };
 
@@ -50,9 +52,7 @@ const struct gn_pairs_file *gn_files_pairs_peek(const struct gn_files_pairs *p, 
 /* Reads the next file through its index entry, and blocks. Skips the file if `entry` is NULL or cannot be read. Returns
  * GN_E_NO_MEMORY or GN_E_DESCRIPTORS on failure. */
 GN_MUST_CHECK enum gn_err gn_files_pairs_read(struct gn_files_pairs *p, const struct gn_blob_entry *entry);
-/* Returns true if an added file has no base, and an old file could not be read. */
-bool gn_files_pairs_lacks_base(const struct gn_files_pairs *p);
-/* Gives the pairs after the last read, sorted by their entries. A content is paired only once, and pairs that do not
+/* Gives the pairs after the last read, in the order of an index. A content is paired only once, and pairs that do not
  * fit into an index are omitted. */
 struct gn_diff_pair *gn_files_pairs_take(struct gn_files_pairs *p, size_t *len);
 

@@ -272,7 +272,6 @@ static void continue_search(struct gn_job *w)
         gn_job_start(&s->work, s->env->group, GN_JOB_HEAVY, run_read_batch, continue_search);
         return;
     }
-    s->unlisted += gn_files_pairs_lacks_base(s->search);
     s->pairs = gn_files_pairs_take(s->search, &s->pairs_len);
     gn_files_pairs_free(s->search);
     s->search = NULL;

@@ -37,14 +37,16 @@ static void the_file_with_the_most_common_parts_wins_and_the_shorter_one_in_a_ti
     gn_features_free(f);
 }
 
-static void a_part_of_16_files_counts_and_a_part_of_17_does_not(void **state)
+static void a_part_of_17_files_counts_only_if_no_rarer_part_finds_a_base(void **state)
 {
     (void)state;
-    struct gn_features *f = gn_features_new(gn_alloc_default(), 33, 33U * PART);
+    struct gn_features *f = gn_features_new(gn_alloc_default(), 34, 67U * PART);
     for (uint32_t i = 0; i < 33; i++)
-        gn_features_add(f, i, content_of(i < 16 ? "a" : "b"));
-    assert_in_range(base_of(f, content_of("a")), 0, 15);
-    assert_int_equal(base_of(f, content_of("b")), NONE);
+        gn_features_add(f, i, content_of(i < 16 ? "ab" : "cd"));
+    gn_features_add(f, 33, content_of("e"));
+    assert_in_range(base_of(f, content_of("abe")), 0, 15);
+    assert_int_equal(base_of(f, content_of("cde")), 33);
+    assert_in_range(base_of(f, content_of("cd")), 16, 32);
     gn_features_free(f);
 }
 
@@ -77,7 +79,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_file_with_the_most_common_parts_wins_and_the_shorter_one_in_a_tie),
-        cmocka_unit_test(a_part_of_16_files_counts_and_a_part_of_17_does_not),
+        cmocka_unit_test(a_part_of_17_files_counts_only_if_no_rarer_part_finds_a_base),
         cmocka_unit_test(a_small_common_part_does_not_pair_large_files),
         cmocka_unit_test(periodic_data_stays_within_the_limits),
     };
