@@ -484,6 +484,24 @@ def a_dated_export_is_paired_by_its_name_unless_that_guess_is_useless():
         check(discovery_key(old["note-1"]) not in patch, "the patch names a useless base")
 
 
+@extended
+def numbered_photos_cost_the_publisher_little_more_than_photos_with_unrelated_names():
+    def cpu_ticks():
+        fields = pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return int(fields[11]) + int(fields[12])
+
+    def cost(name):
+        folder = make(top / name, {f"{name}-{10 + i}.jpg": noise(4 * MIB, f"{name}{i}") for i in range(10)})
+        before = cpu_ticks()
+        publish(node, folder, first)
+        return cpu_ticks() - before
+
+    with nodes(1) as (top, node):
+        first = publish(node, make(top / "v1", {f"photo-{i}.jpg": noise(4 * MIB, i) for i in range(10)}))
+        unrelated, numbered = cost("other"), cost("photo")
+        check(numbered < 3.5 * unrelated, f"numbered photos took {numbered} ticks, and other photos took {unrelated}")
+
+
 def the_manifest_has_no_record_after_a_secret_was_removed():
     def has_record(name, files, *options):
         link = publish(node, make(top / name, many_files(2) | files), first, *options)
@@ -753,7 +771,7 @@ if __name__ == "__main__":
          a_long_patch_is_fetched_in_two_rounds_and_a_wrong_manifest_is_downloaded, stored_and_partial_patches_of_format_1_are_deleted_at_the_start,
          a_busy_provider_does_not_hold_a_patch_beside_a_mirror, a_rebuilt_folder_without_copy_explains_its_missing_patch,
          a_dated_export_is_paired_by_its_name_unless_that_guess_is_useless, the_manifest_has_no_record_after_a_secret_was_removed,
-         a_mirror_without_the_old_manifest_keeps_the_whole_patch,
+         a_mirror_without_the_old_manifest_keeps_the_whole_patch, numbered_photos_cost_the_publisher_little_more_than_photos_with_unrelated_names,
          a_patch_does_not_confirm_a_file_behind_a_link_that_leaves_reuse, a_base_that_many_records_name_is_hashed_once,
          a_large_file_waits_for_a_busy_provider_beside_a_mirror,
          moved_data_of_a_large_file_costs_no_more_with_a_patch, a_download_shows_progress_while_its_patch_arrives,

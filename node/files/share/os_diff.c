@@ -76,13 +76,20 @@ static enum gn_err compress_at(struct gn_diff *d, struct source_group *g, size_t
     return ZSTD_isError(g->frame_len) ? GN_E_NO_MEMORY : GN_OK;
 }
 
+static bool has_shrunk(const struct source_group *g)
+{
+    return g->frame_len < g->len - g->len / 16U;
+}
+
 static enum gn_err compress_group(struct gn_diff *d, struct source_group *g, size_t window_len)
 {
-    const bool has_whole_base = window_len == g->base_length;
+    const bool has_whole_base = window_len == g->base_length, is_guess = d->pairs[d->position].is_guess;
     /* LEVEL_SMALL spends most of its time on indexing a long window, and most changed files are almost unchanged. */
-    if (!has_whole_base || window_len > LONG_WINDOW) {
+    if (!has_whole_base || window_len > LONG_WINDOW || is_guess) {
         const enum gn_err err = compress_at(d, g, window_len, LEVEL_FAST);
-        if (err || !has_whole_base || g->frame_len < g->len / TINY_FRAME_DIVISOR)
+        /* Numbered photos have similar names, but no level can compress one against another. */
+        const bool is_unrelated = is_guess && !has_shrunk(g);
+        if (err || !has_whole_base || is_unrelated || g->frame_len < g->len / TINY_FRAME_DIVISOR)
             return err;
     }
     return compress_at(d, g, window_len, LEVEL_SMALL);
@@ -172,7 +179,7 @@ static enum gn_err encode_group(struct gn_diff *d, struct source_group *g, bool 
     const size_t matches =
         d->samples ? gn_samples_match(d->samples, d->matches, MATCHES_MAX, gn_slice_of(d->content, g->len)) : 0;
     const enum gn_err err = encode_best(d, g, locate_group(d, g, matches));
-    *is_useful = g->frame_len < g->len - g->len / 16U;
+    *is_useful = has_shrunk(g);
     /* A record names its base, so a guessed base must prove to be useful. */
     const bool needs_comparison = d->pairs[d->position].is_guess || (is_large && g->frame_len >= g->len / 64U);
     if (err || !needs_comparison)
