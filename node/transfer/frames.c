@@ -9,6 +9,7 @@
 
 #define LEVEL 3
 #define SHRINK_MIN 512U /* Shorter contents cannot save a packet. */
+#define PART_MIN 128U   /* A shorter part rarely saves the headers of two frames and of zstd. */
 #define SAMPLE_RUNS 64U
 #define SAMPLE_RUN 64U
 
@@ -65,6 +66,52 @@ size_t gn_frames_compress(uint8_t *frame, size_t len, const struct gn_frames_cut
     (void)ZSTD_freeCCtx(zstd);
     gn_alloc_free(alloc, out);
     return len;
+}
+
+/* ---- compressing parts of a content ---- */
+
+static void add_frame(struct gn_frames_encoder *e, size_t payload_len, size_t content_len)
+{
+    gn_frames_write_header(e->out + e->out_len, payload_len, content_len);
+    e->out_len += GN_FRAMES_HEADER + payload_len;
+    e->rest = gn_slice_of(e->rest.data + content_len, e->rest.len - content_len);
+}
+
+static void encode_raw(struct gn_frames_encoder *e, size_t len)
+{
+    if (len == 0)
+        return;
+    memcpy(e->out + e->out_len + GN_FRAMES_HEADER, e->rest.data, len);
+    add_frame(e, len, len);
+}
+
+static void encode_piece(struct gn_frames_encoder *e, struct gn_slice piece)
+{
+    /* A piece pays for its own header and for that of the raw frame before it, so the output never overflows. */
+    const size_t headers = (size_t)2 * GN_FRAMES_HEADER, raw_len = (size_t)(piece.data - e->rest.data);
+    GN_CHECK(piece.data >= e->rest.data && raw_len + piece.len <= e->rest.len);
+    if (piece.len < PART_MIN || (!e->zstd && !(e->zstd = ZSTD_createCCtx())))
+        return;
+    uint8_t *payload = e->out + e->out_len + (raw_len > 0 ? headers + raw_len : GN_FRAMES_HEADER);
+    const size_t payload_len = ZSTD_compressCCtx(e->zstd, payload, piece.len - headers, piece.data, piece.len, LEVEL);
+    if (ZSTD_isError(payload_len))
+        return;
+    encode_raw(e, raw_len);
+    add_frame(e, payload_len, piece.len);
+}
+
+void gn_frames_encode_part(struct gn_frames_encoder *e, struct gn_slice part)
+{
+    for (size_t at = 0; at < part.len; at += GN_FRAMES_CONTENT_MAX)
+        encode_piece(e, gn_slice_of(part.data + at, (size_t)gn_min(part.len - at, GN_FRAMES_CONTENT_MAX)));
+}
+
+size_t gn_frames_encoder_end(struct gn_frames_encoder *e)
+{
+    encode_raw(e, e->rest.len);
+    (void)ZSTD_freeCCtx(e->zstd);
+    e->zstd = NULL;
+    return e->out_len;
 }
 
 /* ---- decoding ---- */

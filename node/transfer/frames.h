@@ -38,6 +38,21 @@ bool gn_frames_may_shrink(struct gn_slice content);
  * Leaves the frame unchanged if the result would not be shorter, or if memory has run out. */
 size_t gn_frames_compress(uint8_t *frame, size_t len, const struct gn_frames_cuts *cuts, const struct gn_alloc *alloc);
 
+/* Turns a content into frames, and compresses only chosen parts of it, each by itself. Set the first two fields, and
+ * zero the others. */
+struct gn_frames_encoder {
+    uint8_t *out;         /* Has room for the content and one header. */
+    struct gn_slice rest; /* The end of the content, which is not in a frame yet. */
+    size_t out_len;
+    struct ZSTD_CCtx_s *zstd;
+};
+
+/* Compresses `part`, which lies in e->rest after all earlier parts. The part stays raw if it would save less than its
+ * headers cost, or if memory has run out. */
+void gn_frames_encode_part(struct gn_frames_encoder *e, struct gn_slice part);
+/* Writes the rest, releases the encoder, and returns the length of all frames. */
+size_t gn_frames_encoder_end(struct gn_frames_encoder *e);
+
 /* A zeroed decoder expects the first frame. The fields are private. */
 struct gn_frames_decoder {
     uint8_t header[GN_FRAMES_HEADER];

@@ -25,18 +25,20 @@ static void add_compressed_seed(const struct gn_kv_row *row)
     gn_store_u32(frame, GN_KV_ENTRIES_TYPE << 24U | (uint32_t)(len - GN_KV_HEADER));
     fuzz_seed_put((const uint8_t[]){0, 12, 0, 0, 0}, 5);
     fuzz_seed_put(frame, gn_sync_compression_shrink(frame, len, NULL));
+    GN_CHECK(frame[0] == GN_KV_COMPRESSED_TYPE);
     fuzz_seed_end();
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-    char key[3] = "k0";
+    char key[3] = "k0", value[160] = "";
     (void)argc;
     (void)argv;
     gn_kv_replica_init(&own, 's');
     gn_kv_replica_init(&other, 'o');
+    memset(value, 'v', sizeof value - 1U); /* A shorter value would not be compressed. */
     for (key[1] = 'a'; key[1] <= 'z'; key[1]++)
-        gn_kv_replica_put(&own, key, "value");
+        gn_kv_replica_put(&own, key, value);
     add_compressed_seed(&own.rows[0]);
     return 0;
 }

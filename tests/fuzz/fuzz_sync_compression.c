@@ -9,13 +9,26 @@
 #include "tests/support/fuzz_seeds.h"
 
 #define CAP 40000U
+#define VALUE_AT 59U /* The offset of the value in an item of format 1 whose key has one byte. */
 
-/* Fills an ENTRIES frame with repetitions of `pattern`, and returns its length after compression. */
-static size_t shrink_pattern(uint8_t *frame, size_t body_len, struct gn_slice pattern)
+/* Returns the body of an ENTRIES frame with one entry, whose value consists of repetitions of `pattern`. */
+static const uint8_t *body_with_value(size_t body_len, struct gn_slice pattern)
+{
+    static uint8_t body[CAP + 1U];
+    const size_t value_len = body_len - 3U - GN_KV_ENTRY_FIXED - 1U;
+    gn_store_u32(body, (uint32_t)(body_len - 3U) << 8U | 1U);
+    body[VALUE_AT - 15U] = body[VALUE_AT - 6U] = 1; /* These are the version and the length of the key. */
+    gn_store_u32(body + VALUE_AT - 4U, (uint32_t)value_len);
+    for (size_t i = 0; i < value_len; i++)
+        body[VALUE_AT + i] = pattern.data[i % pattern.len];
+    return body;
+}
+
+/* Fills an ENTRIES frame with `body`, and returns its length after compression. */
+static size_t shrink_body(uint8_t *frame, const uint8_t *body, size_t body_len)
 {
     gn_store_u32(frame, GN_KV_ENTRIES_TYPE << 24U | (uint32_t)body_len);
-    for (size_t i = 0; i < body_len; i++)
-        frame[GN_KV_HEADER + i] = pattern.data[i % pattern.len];
+    memcpy(frame + GN_KV_HEADER, body, body_len);
     return gn_sync_compression_shrink(frame, GN_KV_HEADER + body_len, NULL);
 }
 
@@ -26,7 +39,9 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     (void)argc;
     (void)argv;
     for (size_t i = 0; i < GN_ARRAY_LEN(lengths); i++) {
-        const size_t len = shrink_pattern(frame, lengths[i], gn_slice_str("{\"state\": \"open\"}"));
+        const uint8_t *body = body_with_value(lengths[i], gn_slice_str("{\"state\": \"open\"}"));
+        const size_t len = shrink_body(frame, body, lengths[i]);
+        GN_CHECK(frame[0] == GN_KV_COMPRESSED_TYPE);
         for (size_t copies = 1; copies <= 3; copies++) {
             for (size_t k = 0; k < copies; k++)
                 fuzz_seed_put(frame + GN_KV_HEADER, len - GN_KV_HEADER);
@@ -49,13 +64,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(err ? err == GN_E_MALFORMED : len > 0 && len <= CAP);
 
     const size_t body_len = GN_SYNC_COMPRESSION_MIN + size % 100U;
-    len = shrink_pattern(frame, body_len, gn_slice_of(data, size)) - GN_KV_HEADER;
+    const uint8_t *original = body_with_value(body_len, gn_slice_of(data, size));
+    len = shrink_body(frame, original, body_len) - GN_KV_HEADER;
     GN_CHECK(len == (gn_load_u32(frame) & 0xffffffU) && len <= body_len);
     if (frame[0] == GN_KV_COMPRESSED_TYPE)
         GN_CHECK(gn_sync_compression_expand(body, &len, body_len, NULL) == GN_OK);
-    GN_CHECK(len == body_len);
-    for (size_t i = 0; i < len; i++)
-        GN_CHECK(body[i] == data[i % size]);
+    GN_CHECK(len == body_len && memcmp(body, original, len) == 0);
     free(frame);
     return 0;
 }

@@ -5,7 +5,36 @@
 
 #include "base/check.h"
 #include "node/transfer/frames.h"
+#include "overlay/spaces/group.h"
 #include "overlay/spaces/session.h"
+
+/* Each value is compressed by itself, and the keys are not compressed. The length of a sync would otherwise show
+ * whether a text that an outsider has chosen repeats a secret under another key. */
+static void encode_values(struct gn_frames_encoder *encoder, struct gn_slice item_bytes)
+{
+    struct gn_kv_item item;
+    struct gn_kv_entry entry;
+    if (gn_kv_item_decode(&item, item_bytes))
+        return; /* A member of an older release is sent an invalid item on purpose. */
+    for (unsigned i = 0; i < item.proof.size; i++) {
+        if (item.entries[i].len > 0 && gn_kv_entry_decode(&entry, item.entries[i]) == GN_OK)
+            gn_frames_encode_part(encoder, entry.value);
+    }
+}
+
+/* Writes the body of an ENTRIES frame as the body of a COMPRESSED frame, and returns the length of the latter. */
+static size_t encode_body(uint8_t *out, struct gn_slice body)
+{
+    struct gn_frames_encoder encoder = {.out = out, .rest = body};
+    struct gn_reader items;
+    gn_reader_init(&items, body);
+    while (gn_reader_left(&items) > 0 && !items.failed) {
+        size_t len = (size_t)gn_reader_u8(&items) << 16U;
+        len |= gn_reader_u16(&items);
+        encode_values(&encoder, gn_reader_take(&items, len));
+    }
+    return gn_frames_encoder_end(&encoder);
+}
 
 /* Returns the new length of the frame. */
 static size_t shrink_frame(uint8_t *frame, size_t body_len, const struct gn_alloc *alloc)
@@ -14,9 +43,7 @@ static size_t shrink_frame(uint8_t *frame, size_t body_len, const struct gn_allo
     uint8_t *copy = is_eligible ? gn_alloc_resize(alloc, NULL, GN_FRAMES_HEADER + body_len) : NULL;
     if (!copy)
         return GN_KV_HEADER + body_len;
-    gn_frames_write_header(copy, body_len, body_len);
-    memcpy(copy + GN_FRAMES_HEADER, frame + GN_KV_HEADER, body_len);
-    const size_t len = gn_frames_compress(copy, GN_FRAMES_HEADER + body_len, &(struct gn_frames_cuts){0}, alloc);
+    const size_t len = encode_body(copy, gn_slice_of(frame + GN_KV_HEADER, body_len));
     if (len < body_len) {
         gn_store_u32(frame, GN_KV_COMPRESSED_TYPE << 24U | (uint32_t)len);
         memcpy(frame + GN_KV_HEADER, copy, len);

@@ -9,11 +9,11 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* A shorter body is not compressed, because it would save little, and its length would reveal more about each value. */
+/* A shorter body is not compressed, because it would save little. */
 #define GN_SYNC_COMPRESSION_MIN ((size_t)16 * 1024U)
 
-/* Compresses the long ENTRIES frames in the output of gn_kv_session_write, in place, and returns the new length. A
- * frame stays unchanged if it would not become shorter, or if memory has run out. */
+/* Compresses each value in the long ENTRIES frames of gn_kv_session_write's output by itself, in place, and returns
+ * the new length. A frame stays unchanged if it would not become shorter, or if memory has run out. */
 size_t gn_sync_compression_shrink(uint8_t *frames, size_t len, const struct gn_alloc *alloc);
 /* Replaces the `*len` bytes of a COMPRESSED frame's body with their content, and updates `*len`. `body` has room for
  * `cap` bytes. Returns GN_E_MALFORMED if the body is invalid or its content is longer than `cap`, or GN_E_NO_MEMORY. */
