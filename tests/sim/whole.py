@@ -62,6 +62,55 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
 
 
 @extended
+def a_full_member_downloads_little_and_catches_up_when_room_appears() -> str:
+    """The last node fills a third of its store with a space of its own, and joins a space that grows to 5 MB and keeps changing."""
+    def run(remedy: str, who: int) -> str:
+        lines = sim("run", scenario(f"""
+            KEYS = {{f"{{i}}/{{j}}" for i in range(10) for j in range(25)}}
+            async def fill(space, batches):
+                for i in range(batches):
+                    await space.batch([ghostnet.Put(f"{{i}}/{{j}}", os.urandom(20000)) for j in range(25)])
+            async def write():
+                await asyncio.sleep(30)
+                await fill(data, 10)
+                while True:
+                    await data.put("clock", str(machine.now), wait=2)  # Such a write is pushed, and not gossiped.
+                    await asyncio.sleep(10)
+            if machine.number == 0:
+                data = await node.create_space("data")
+                machine.shared["ticket"] = await data.ticket("read")
+                writing = asyncio.create_task(write())
+            else:
+                own = await node.create_space("own-data")
+                await fill(own, 6)
+                data = await node.join_space(await machine.shared.wait("ticket"))
+            async def problem():
+                return next(s.trouble for s in await node.spaces() if s.id == data.id)
+            await asyncio.sleep(machine.begin + 120 - machine.now)
+            before = (await node.status()).bytes_in
+            await asyncio.sleep(machine.begin + 1190 - machine.now)
+            if machine.number == 2:
+                machine.shared["stored"] = {{entry.key for entry in await data.keys()}}
+            await asyncio.sleep(machine.begin + 1200 - machine.now)
+            received, was_full = (await node.status()).bytes_in - before, bool(await problem())
+            if machine.number == {who}:
+                {remedy}
+            await asyncio.sleep(15)
+            if machine.number == 2:
+                print("RESULT", received, was_full, bool(await problem()))
+            await asyncio.sleep(60)
+            """, "settle = 1s\n[group servers]\nnodes = 2\n[group small]\nnodes = 1\nnodes.options = storage.spaces-max=8MiB\n", nodes=3),
+            "--duration", "21m", "-v")
+        received, was_full, is_full = re.search(r"RESULT (\d+) (\w+) (\w+)", lines.stdout + lines.stderr).groups()
+        check(was_full == "True" and int(received) < 4e6, f"the member received {received} bytes, and was full: {was_full}")
+        check(is_full == "False", f"the member is still incomplete 15 s after: {remedy}")
+        return f"{int(received) / 1e6:.1f} MB"
+    # These deletions free no room, so only a sync can show the member that it is complete.
+    delete = "for key in sorted(KEYS - machine.shared['stored']): await data.delete(key)"
+    return ", ".join((run("await own.leave(force=True)", 2), run(delete, 0)))
+
+
+@extended
 def an_idle_default_space_sends_nothing_until_its_first_ticket() -> None:
     """The runs have the same seed, so the DHT's traffic differs only if the first commit shifts a timer. A restart then draws other
     random numbers, which changes that traffic by up to 3%. The run with tickets shows that the test can see a space's traffic."""
@@ -880,6 +929,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero, an_idle_space_lists_one_member_and_stays_open_to_new_members,
+         a_full_member_downloads_little_and_catches_up_when_room_appears,
          idle_halves_of_a_space_find_each_other, an_idle_default_space_sends_nothing_until_its_first_ticket,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,

@@ -19,6 +19,10 @@
  *   A session is postponed.                              1 s
  *   A session fails.                                     1 s, doubling to 12 s (5 minutes after an hour or a refusal)
  *
+ * A sync with a full store transfers everything that the store lacks, only to discard it. The interval therefore grows
+ * to 30 minutes while either side lacks room, and new entries request no sync with a full member. A deletion, new room
+ * or any other news suspends that back-off for one sync.
+ *
  * At least once a second, gn_schedule_decide gives each active member the first of these states that applies.
  *
  *   state        condition                                                  next sync
@@ -43,6 +47,7 @@
 
 #define SYNC_INTERVAL GN_SECONDS(60)      /* Interval between syncs with a member that appears to be up to date. */
 #define IDLE_SYNC_INTERVAL GN_MINUTES(30) /* The interval grows to this length while the space does not change. */
+#define FULL_INTERVAL_FACTOR 4U /* The interval is this multiple of the time for which a store has been full. */
 /* If every sync is overdue by this long, the node assumes that it was offline. */
 #define OFFLINE_AFTER GN_SECONDS(30)
 #define PAUSE GN_MS(200) /* Minimum pause between two syncs with the same member. */
@@ -76,9 +81,16 @@ void gn_schedule_check(const struct gn_schedule *s)
     /* Only a requested sync can wait for further changes, and that wait is limited. */
     GN_CHECK(s->forward_by == 0 || s->behind);
     GN_CHECK(s->forward_by <= s->forward_since + FORWARD_DELAY_BULK_MAX);
+    GN_CHECK(s->full_since <= s->synced_at);
+    GN_CHECK(!s->has_held_entries || (s->full_since != 0 && !s->may_progress));
 }
 
 /* ---- The decision ---- */
+
+static bool awaits_room(const struct gn_schedule *s)
+{
+    return s->full_since != 0 && !s->may_progress;
+}
 
 bool gn_schedule_is_partner(const struct gn_schedule *s, const struct gn_schedule_facts *facts)
 {
@@ -90,7 +102,8 @@ gn_time_us gn_schedule_interval(const struct gn_schedule *s)
 {
     /* The interval is the time for which the space had been idle at the last sync, so it doubles with each sync. */
     const gn_time_us idle = s->failures == 0 && s->synced_at > s->active_at ? s->synced_at - s->active_at : 0;
-    return gn_time_min(gn_time_max(idle, SYNC_INTERVAL), IDLE_SYNC_INTERVAL);
+    const gn_time_us pause = awaits_room(s) ? FULL_INTERVAL_FACTOR * (s->synced_at - s->full_since) : idle;
+    return gn_time_min(gn_time_max(pause, SYNC_INTERVAL), IDLE_SYNC_INTERVAL);
 }
 
 bool gn_schedule_is_recent(const struct gn_schedule *s, gn_time_us now)
@@ -223,6 +236,19 @@ void gn_schedule_note_difference(struct gn_schedule *s, gn_time_us now)
         s->differs_at = s->active_at = now;
 }
 
+bool gn_schedule_hold_entries(struct gn_schedule *s)
+{
+    s->has_held_entries = awaits_room(s);
+    return s->has_held_entries;
+}
+
+void gn_schedule_expect_progress(struct gn_schedule *s)
+{
+    s->behind |= s->has_held_entries;
+    s->has_held_entries = false;
+    s->may_progress = true;
+}
+
 void gn_schedule_network_changed(struct gn_schedule *s, gn_time_us now)
 {
     gn_schedule_request(s, true);
@@ -262,12 +288,14 @@ void gn_schedule_begin(struct gn_schedule *s, struct gn_schedule_turns *turns, c
         turns->taken_at = now;
     s->behind = false;
     s->forward_by = 0;
-    s->meeting = true;
+    gn_schedule_note_session(s, true);
     s->begun_at = now;
 }
 
 void gn_schedule_note_session(struct gn_schedule *s, bool is_running)
 {
+    if (is_running && !s->meeting)
+        s->may_progress = false; /* The new session makes that progress. Later news can be too late for it. */
     s->meeting = is_running;
 }
 
@@ -280,6 +308,12 @@ void gn_schedule_synced(struct gn_schedule *s, const struct gn_schedule_outcome 
         s->differs_at = 0;
     else if (outcome->refused_there && !s->differs_at)
         s->differs_at = now; /* The refused entry may have been written while the previous sync was ending. */
+    if (!outcome->lacks_room) {
+        gn_schedule_expect_progress(s);
+        s->full_since = 0;
+    } else if (s->full_since == 0) {
+        s->full_since = now;
+    }
     set_reach(s, GN_MEMBER_REACHED);
     s->behind |= outcome->must_repeat;
     s->silent = s->must_sync = false;

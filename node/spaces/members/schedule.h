@@ -42,6 +42,9 @@ struct gn_schedule {
     gn_time_us polled_at;     /* When a poll requested a sync, or 0 if that sync has ended. */
     gn_time_us differs_at;    /* When the replicas first differed after they had been equal, or 0. */
     gn_time_us active_at;     /* When the replica last changed, or the member last had a problem. */
+    gn_time_us full_since;    /* When a series of syncs began in which either side lacked room, or 0. */
+    bool may_progress;        /* True if the next sync of that series can achieve more than the last one. */
+    bool has_held_entries;    /* True if new entries wait for that sync, instead of requesting it. */
 };
 
 /* The turns that all members of a space share. In a zeroed value, the first turn is free. */
@@ -72,6 +75,7 @@ struct gn_schedule_outcome {
     bool must_repeat;    /* Another session is needed. */
     bool is_equal;       /* The session has left both replicas equal. */
     bool refused_there;  /* The member has refused entries from this node. */
+    bool lacks_room;     /* Either side has refused entries because its store is full. */
     gn_time_us equal_at; /* When this session or an earlier one last left the replicas equal, or 0. */
 };
 
@@ -124,6 +128,11 @@ void gn_schedule_note_import(struct gn_schedule *s);
 void gn_schedule_note_activity(struct gn_schedule *s, gn_time_us now);
 /* Records that the replicas differ. The first difference counts as activity. */
 void gn_schedule_note_difference(struct gn_schedule *s, gn_time_us now);
+/* Returns true if new entries must wait for the next periodic sync, because the member had no room for the last ones.
+ * Otherwise the caller requests a sync. */
+bool gn_schedule_hold_entries(struct gn_schedule *s);
+/* Suspends the back-off of a full store for one sync, and requests that sync if entries were held. */
+void gn_schedule_expect_progress(struct gn_schedule *s);
 /* Requests an immediate sync, and restarts the back-off. */
 void gn_schedule_network_changed(struct gn_schedule *s, gn_time_us now);
 

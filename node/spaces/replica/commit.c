@@ -12,7 +12,8 @@
 #include "storage/spaces/lmdb_tables.h"
 #include "storage/store/os_commit_meter.h"
 
-#define REPLICATED_MS 250U     /* Maximum delay before a commit that no caller is waiting for. */
+#define REPLICATED_MS 250U                   /* Maximum delay before a commit that no caller is waiting for. */
+#define ROOM_GAIN_MIN (UINT64_C(64) * 1024U) /* Ordinary commits change the room by a few pages. */
 #define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
 #define FULL_LOG_INTERVAL GN_MINUTES(1)
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
@@ -47,6 +48,8 @@ struct gn_spaces_store {
     gn_time_us full_until, log_full_after, reclaim_until;
     bool is_crowded;
     uint64_t capacity;
+    bool stays_full;     /* True if the store has gained no room since a batch has last found none. */
+    uint64_t least_room; /* The lowest room in bytes since gn_spaces_store_await_room has last returned true. */
     const char *advice;
     char why_failed[GN_LMDB_STORE_WHY_MAX]; /* The details of a failed batch, until its waiters have been notified. */
     char why_full[GN_LMDB_STORE_WHY_MAX];
@@ -103,6 +106,7 @@ static void decide_batch(struct gn_spaces_store *s, struct pending_batch *b, enu
     memmove(s->why_failed, why, strlen(why) + 1U);
     if (err == GN_E_NO_SPACE) {
         s->full_until = gn_os_clock_now() + FULL_FOR;
+        s->stays_full = true;
         if (gn_os_clock_now() < s->log_full_after)
             return;
         s->log_full_after = gn_os_clock_now() + FULL_LOG_INTERVAL;
@@ -342,6 +346,18 @@ void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice)
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
 {
     return gn_os_clock_now() < s->full_until;
+}
+
+bool gn_spaces_store_await_room(struct gn_spaces_store *s)
+{
+    const uint64_t capacity = gn_lmdb_space_capacity(s->db);
+    const uint64_t room = capacity - gn_min(capacity, gn_lmdb_space_occupied(s->db));
+    const bool has_gained = room >= s->least_room + ROOM_GAIN_MIN;
+    s->least_room = has_gained ? room : gn_min(room, s->least_room);
+    s->stays_full = s->stays_full && !has_gained;
+    if (s->stays_full)
+        s->full_until = gn_os_clock_now() + FULL_FOR;
+    return has_gained;
 }
 
 bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)

@@ -94,6 +94,9 @@ uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s);
 void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice);
 /* Returns true if a batch has recently failed for lack of space. */
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
+/* Call this regularly while a replica lacks entries for which the store had no room. Returns true if the store has
+ * gained room since the last call. Until then it counts as full, so that the next sync can deliver deletions. */
+bool gn_spaces_store_await_room(struct gn_spaces_store *s);
 /* Returns true if the store is full or nearly full. */
 bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
 /* Updates that state, as each commit of a batch does. */

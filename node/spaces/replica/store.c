@@ -69,6 +69,7 @@ struct gn_replica {
     gn_replica_put_fn on_put;
     void *on_put_owner;
     bool news;
+    bool has_deletions; /* See gn_replica_take_deletions. */
 };
 
 /* ---- Batches ---- */
@@ -323,6 +324,7 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
         err = gn_renewals_follow(&r->losers, slot->place, &slot->entry, e);
     if (!err)
         gn_replica_see(r, e->version);
+    r->has_deletions |= !err && (e->flags & GN_KV_TOMBSTONE);
     return gn_spaces_store_fail_on(r->store, err);
 }
 
@@ -588,6 +590,13 @@ bool gn_replica_take_news(struct gn_replica *r)
     const bool news = r->news;
     r->news = false;
     return news;
+}
+
+bool gn_replica_take_deletions(struct gn_replica *r)
+{
+    const bool has_deletions = r->has_deletions;
+    r->has_deletions = false;
+    return has_deletions;
 }
 
 enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant)

@@ -136,6 +136,36 @@ static void further_changes_postpone_the_forwarding_for_a_limited_time(void **st
     }
 }
 
+static void sync_at(struct gn_schedule *s, gn_time_us now, bool lacks_room)
+{
+    gn_schedule_begin(s, &(struct gn_schedule_turns){0}, &distant, now);
+    gn_schedule_note_session(s, false);
+    gn_schedule_synced(s, &(struct gn_schedule_outcome){.lacks_room = lacks_room}, now);
+    gn_schedule_check(s);
+}
+
+static void a_full_store_delays_syncs_until_progress_is_possible(void **state)
+{
+    struct gn_schedule s = {SYNCED};
+    (void)state;
+    sync_at(&s, START, true);
+    assert_int_equal(gn_schedule_interval(&s), GN_MINUTES(1));
+    sync_at(&s, START + GN_MINUTES(1), true);
+    assert_int_equal(gn_schedule_interval(&s), GN_MINUTES(4));
+    assert_true(gn_schedule_hold_entries(&s) && !s.behind);
+
+    gn_schedule_expect_progress(&s);
+    assert_true(s.behind && !gn_schedule_hold_entries(&s));
+    assert_int_equal(gn_schedule_interval(&s), GN_MINUTES(1));
+    sync_at(&s, START + GN_MINUTES(10), true);
+    assert_int_equal(gn_schedule_interval(&s), GN_MINUTES(30));
+
+    assert_true(gn_schedule_hold_entries(&s));
+    sync_at(&s, START + GN_MINUTES(40), false);
+    assert_true(s.behind && !gn_schedule_hold_entries(&s));
+    assert_int_equal(gn_schedule_interval(&s), GN_MINUTES(1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +173,7 @@ int main(void)
         cmocka_unit_test(a_spot_check_consumes_the_turn_but_a_requested_sync_does_not),
         cmocka_unit_test(a_longer_wait_and_fewer_failures_win_the_turn),
         cmocka_unit_test(the_backoff_doubles_up_to_a_limit_that_depends_on_the_failure),
+        cmocka_unit_test(a_full_store_delays_syncs_until_progress_is_possible),
         cmocka_unit_test(further_changes_postpone_the_forwarding_for_a_limited_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
