@@ -92,8 +92,10 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
         gn_api_op_fail(op, GN_E_CONFLICT, "another write stored a different version of the value during this write");
         return;
     }
-    if (ev->err) {
-        gn_signed_write_fail(op, ev->err, !s->uses_cas);
+    const bool has_only_own_copy = ev->err == GN_E_QUOTA && ev->stored > 0;
+    /* A node that has a key accepts its deletion despite the quota, so no other node is left to serve the value. */
+    if (ev->err && !(has_only_own_copy && s->w.tombstone)) {
+        gn_signed_write_fail(op, ev->err, !s->uses_cas || has_only_own_copy);
         return;
     }
     s->result.replicas = ev->stored;
@@ -122,6 +124,11 @@ void gn_signed_write_fail(struct gn_api_op *op, enum gn_err err, bool is_kept)
                        "a space%s",
                        local,
                        has_key ? " or a running bootstrap node" : ", a running bootstrap node or 'public = join'");
+    else if (err == GN_E_QUOTA)
+        (void)snprintf(text, sizeof text,
+                       "the other nodes refused the value, because they are full or have reached their limit of 1000 "
+                       "keys from one subnet. %s. To store many keys, use a space",
+                       local);
     else if (err == GN_E_TIMEOUT)
         (void)snprintf(text, sizeof text, "no other node acknowledged the value. %s",
                        is_kept ? "The write has taken effect on this node, which will publish it later" : local);

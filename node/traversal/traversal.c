@@ -201,7 +201,8 @@ static void on_published(void *data, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     if (!gn_group_is_closing(&r->group)) {
-        gn_traversal_engine_published(r->engine, publication_result(r, ev->err));
+        const bool has_own_copy = ev->err == GN_E_QUOTA && ev->stored > 0; /* An early retry would be refused too. */
+        gn_traversal_engine_published(r->engine, publication_result(r, has_own_copy ? GN_OK : ev->err));
         GN_LOG(r->config.log, GN_LOG_DEBUG, "reach.published", GN_F_ERR("err", ev->err), GN_F_U64("nodes", ev->stored));
         arm_timer(r, gn_links_now(r->links));
     }

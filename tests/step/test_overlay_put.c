@@ -73,6 +73,29 @@ static void put_that_nobody_takes_says_why(void **state)
     script_end(&s);
 }
 
+static void own_copy_is_no_success_if_every_other_holder_is_over_its_quota(void **state)
+{
+    (void)state;
+    for (unsigned accepting = 0; accepting < 2; accepting++) {
+        struct script s;
+
+        script_begin(&s, GN_MODE_SERVER);
+        size_t first = put_until_writes(&s, 3, 0);
+        script_store_answer(&s, GN_E_NOT_FOUND, NULL);
+        script_store_answer(&s, GN_OK, NULL);
+        for (unsigned i = 0; i < 3; i++) {
+            struct gn_msg_reply r = {.status = i + accepting < 3 ? GN_MSG_QUOTA : GN_MSG_OK};
+
+            assert_false(s.done);
+            script_answer(&s, &s.sent[first + i], &r);
+        }
+        assert_true(s.done);
+        assert_int_equal(s.end.err, accepting ? GN_OK : GN_E_QUOTA);
+        assert_int_equal(s.end.stored, 1U + accepting);
+        script_end(&s);
+    }
+}
+
 static void lost_race_of_compare_and_set_is_a_conflict(void **state)
 {
     struct script s;
@@ -689,6 +712,7 @@ int main(void)
         cmocka_unit_test(put_counts_what_each_node_says),
         cmocka_unit_test(nodes_near_the_target_are_written_to_while_they_are_looked_for),
         cmocka_unit_test(put_that_nobody_takes_says_why),
+        cmocka_unit_test(own_copy_is_no_success_if_every_other_holder_is_over_its_quota),
         cmocka_unit_test(lost_race_of_compare_and_set_is_a_conflict),
         cmocka_unit_test(stale_token_is_renewed_once),
         cmocka_unit_test(write_too_long_for_the_path_goes_by_stream),

@@ -159,7 +159,7 @@ static enum gn_err put_start(struct gn_kad *k, struct gn_op *op)
 static bool put_has_result(const struct gn_op *op)
 {
     /* Success is not reported before the local copy is durable. */
-    return op->write.stored > 0 && !op->local.awaits_keep;
+    return op->write.stored > 0 && !op->local.awaits_keep && !gn_op_write_is_over_quota(op);
 }
 
 const struct gn_op_hooks gn_op_put_hooks = {

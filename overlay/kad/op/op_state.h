@@ -84,6 +84,9 @@ void gn_op_write_settle(struct gn_kad *k, struct gn_op *op);
 void gn_op_write_give_up(struct gn_kad *k, struct gn_op *op);
 /* Handles a write that could not be sent. After a shortage of this node's own resources, the write stays pending. */
 void gn_op_write_unsent(struct gn_kad *k, struct gn_op *op, struct gn_lookup_node *n, enum gn_err err);
+/* Returns true if other nodes have refused a caller's put for their quota, and none has stored it. The local copy is no
+ * success then, because a reader gives up after the replies of the other holders. */
+bool gn_op_write_is_over_quota(const struct gn_op *op);
 /* Returns true if a caller's put must wait for slow nodes, because the `copies` on other nodes are too few for the
  * network or for the caller. An isolated node does not wait. */
 bool gn_op_write_needs_copies(const struct gn_kad *k, const struct gn_op *op, size_t copies);

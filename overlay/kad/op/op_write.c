@@ -41,6 +41,12 @@ static enum gn_err put_result(const struct gn_op *op)
     return op->lookup.queries > 0 ? GN_E_TIMEOUT : GN_E_UNREACHABLE;
 }
 
+bool gn_op_write_is_over_quota(const struct gn_op *op)
+{
+    const bool has_caller = op->type == GN_CMD_PUT && op->id != 0 && op->write.ticket == 0;
+    return has_caller && op->write.remote == 0 && op->write.full > 0;
+}
+
 static bool relies_on_publisher(const struct gn_op *op)
 {
     return (op->flags & GN_CMDF_KEEP) != 0 || op->local.counts_as_copy;
@@ -82,7 +88,7 @@ static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
     bool may = op->write.ticket == 0 && op->id != 0 && !op->sybil.crowded && (op->flags & GN_CMDF_CAS) == 0 &&
                (k->without & GN_WITHOUT_OPTIMISM) == 0;
 
-    if (!may || op->write.conflicts > 0 || op->local.keep_err != GN_OK) {
+    if (!may || op->write.conflicts > 0 || op->local.keep_err != GN_OK || gn_op_write_is_over_quota(op)) {
         return false;
     }
     return (are_others_late(op) && !gn_op_write_needs_copies(k, op, (size_t)op->write.remote + op->write.full)) ||
@@ -110,7 +116,7 @@ static bool puts_are_sound(const struct gn_op *op)
 static bool awaits_passed_node(struct gn_kad *k, const struct gn_op *op)
 {
     return op->lookup.has_hurried && put_result(op) == GN_OK && op->local.keep_err == GN_OK &&
-           gn_lookup_await_late(k, &op->lookup);
+           !gn_op_write_is_over_quota(op) && gn_lookup_await_late(k, &op->lookup);
 }
 
 void gn_op_write_settle(struct gn_kad *k, struct gn_op *op)
@@ -139,6 +145,9 @@ void gn_op_write_settle(struct gn_kad *k, struct gn_op *op)
         if (err == GN_OK && is_keeping(k, op)) {
             return;
         }
+    }
+    if (err == GN_OK && gn_op_write_is_over_quota(op)) {
+        err = GN_E_QUOTA;
     }
     gn_op_done(k, op, op->local.keep_err != GN_OK ? (enum gn_err)op->local.keep_err : err);
 }
