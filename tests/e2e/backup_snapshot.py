@@ -183,15 +183,24 @@ def an_incomplete_replica_is_named_by_every_command():
         for ticket in tickets.values():
             member.cli("kv", "space", "join", ticket, "--timeout", "1s")
         wait_for("the full store", lambda: any(r["full"] for r in member.json("GET", "/v1/replicas")["replicas"]), 30)
+        for name in "new", "large":
+            done = member.cli("kv", "list", name)
+            check(done.returncode == 1 and bool(done.stdout) == (name == "large") and b"incomplete" in done.stderr, f"{name}: {done.stderr}")
         file = f"{swarm.dir}/backup"
-        for code, *command in ((0, "backup", file), (1, "backup", file + "2", "--move", "--require-complete"),
-                               (0, "restore", "--check", file + "2")):
+        for code, *command in ((1, "backup", file), (1, "backup", file + "2", "--move"), (1, "restore", "--check", file + "2")):
             done = member.cli(*command, "-q", "--json", *passphrase(swarm))
             reasons = {space["name"]: space["reason"] for space in json.loads(done.stdout)["spaces"]}
             check(done.returncode == code and b"space large" in done.stderr and
                   reasons == {"new": "it has never synced", "large": "it is full"}, f"{done}")
         for code, name in (1, "new"), (3, "unknown"):
             check((done := run("kv", "export", "--backup", file, "--space", name, *passphrase(swarm))).returncode == code, f"{done}")
+        restored = Node(swarm, 2)
+        check(restored.cli("restore", file, *passphrase(swarm)).returncode == 0, "an incomplete backup cannot be restored")
+        say(restored.start().wait_ready(), "kv", "space", "leave", "large", "--force")
+        say(restored, "kv", "space", "offline", "new")
+        say(restored, "kv", "list", "new")
+        say(restored, "backup", file + "3", *passphrase(swarm))
+        say(restored, "restore", "--check", file + "3", *passphrase(swarm))
         check(owner.cli("backup", "-", "--move", *passphrase(swarm)).returncode == 2 and owner.running, "a node moved into a pipe")
 
 
@@ -213,6 +222,8 @@ def a_replica_that_is_cut_off_or_rekeyed_out_is_named():
         member.stop()
         owner.stop()
         expect(owner.start().wait_ready(), b"not in sync")
+        say(owner, "backup", f"{swarm.dir}/while-the-member-is-off", *passphrase(swarm))
+        say(owner, "kv", "list", "data")
         say(owner, "kv", "space", "rekey", "data", "--without", member.id, "--yes")
         expect(owner, b"")
         member.start().wait_ready()

@@ -531,7 +531,17 @@ static void print_key(const struct gn_cli *cli, struct gn_listing *list, const j
         (void)printf("%s\n", left);
 }
 
-static int list_keys(struct gn_cli *cli, struct gn_listing *list)
+static void warn_about_replica(const json_t *page)
+{
+    gn_cli_rekey_warn_removed(page);
+    if (json_is_true(json_object_get(page, "incomplete")))
+        gn_cli_warn("this replica is incomplete, because it %s. Keys may be missing",
+                    json_is_true(json_object_get(page, "damaged")) ? "was damaged" : "has never synced");
+    else if (*gn_cli_why_behind(page))
+        gn_cli_warn("this replica is incomplete, because %s. Keys may be missing", gn_cli_why_behind(page));
+}
+
+static int list_keys(struct gn_cli *cli, struct gn_listing *list, bool *lacks_keys)
 {
     struct gn_rpc_target target;
     char after[KEY_SHOWN] = "";
@@ -563,12 +573,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         }
         more = json_is_true(json_object_get(answer, "more"));
         if (!*after)
-            gn_cli_rekey_warn_removed(answer);
-        if (!*after && json_is_true(json_object_get(answer, "incomplete")))
-            gn_cli_warn("this replica is incomplete, because it %s. Keys may be missing",
-                        json_is_true(json_object_get(answer, "damaged")) ? "was damaged" : "has never synced");
-        else if (!*after && *gn_cli_why_behind(answer))
-            gn_cli_warn("this replica is incomplete, because %s. Keys may be missing", gn_cli_why_behind(answer));
+            warn_about_replica(answer);
+        *lacks_keys |= gn_cli_lacks_keys(answer);
         json_decref(answer);
         if (is_empty)
             return gn_cli_point_to_own_keys(cli, cli->args_len ? cli->args[0] : "");
@@ -599,11 +605,15 @@ static int cmd_kv_list(struct gn_cli *cli)
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing list;
     gn_listing_init(&list, gn_cli_value(cli, "long") ? long_columns : columns);
+    bool lacks_keys = false;
     int code = split_prefix_argument(cli);
     if (!code)
-        code = list_keys(cli, width ? &list : NULL);
+        code = list_keys(cli, width ? &list : NULL, &lacks_keys);
     gn_listing_print(&list, stdout, width);
     gn_listing_fini(&list);
+    if (!code && lacks_keys)
+        return gn_cli_fail(GN_EXIT_FAILED, "kv list: the list has only the keys that this replica has. Wait for the "
+                                           "others with 'ghostnet kv space wait', or list them on another member");
     return code;
 }
 
@@ -619,7 +629,9 @@ const struct gn_cli_command gn_cli_cmd_kv_list = {
     .summary = "list keys",
     .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.\n"
             "You can write SPACE or SPACE/PREFIX instead of --space SPACE.\n"
-            "With --json, each line also has the cursor from which 'kv watch --after' continues the list.",
+            "With --json, each line also has the cursor from which 'kv watch --after' continues the list.\n\n"
+            "If the replica has never synced, is damaged or has refused entries, the command lists the keys\n"
+            "that it has, and exits with 1.",
     .options = kv_list_options,
     .args_max = 1,
     .run = cmd_kv_list,

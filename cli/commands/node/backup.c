@@ -105,6 +105,8 @@ static int read_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], b
 
 /* ---- The report, which is a JSON object ---- */
 
+#define LACKS_KEYS "the backup lacks keys, because a replica is incomplete. Keep your earlier backups"
+
 static json_t *new_report(const char *file)
 {
     return json_pack("{s:o,s:b,s:[]}", "file", gn_json_text(file), "complete", true, "spaces");
@@ -128,6 +130,15 @@ static json_t *report_space(json_t *report, const char *id, const char *name, co
         report_gap(report, text);
     }
     return json_array_append_new(json_object_get(report, "spaces"), space) == 0 ? space : NULL;
+}
+
+/* Returns true if a space has refused entries, or awaits its first sync or a repair. */
+static bool has_incomplete_space(const struct gn_contents *c)
+{
+    for (const struct gn_contents_space *s = c->spaces; s < c->spaces + c->spaces_len; s++)
+        if (s->why_incomplete && !s->is_folder)
+            return true;
+    return false;
 }
 
 static bool count_key(void *count, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
@@ -226,7 +237,7 @@ static int save_from_copies(struct gn_cli *cli, struct gn_backup_job job)
 }
 
 /* The states are requested first, so that a first sync that ends after the snapshot does not count. */
-static int save_running(struct gn_cli *cli, json_t *report, const struct gn_backup_job *job)
+static int save_running(struct gn_cli *cli, json_t *report, bool *lacks_keys, const struct gn_backup_job *job)
 {
     char why[GN_BACKUP_WHY_MAX];
     json_auto_t *response = NULL;
@@ -240,6 +251,7 @@ static int save_running(struct gn_cli *cli, json_t *report, const struct gn_back
         const json_t *r = json_array_get(replicas, i);
         json_t *space =
             report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(cli, r));
+        *lacks_keys |= gn_cli_lacks_keys(r) || json_is_true(json_object_get(r, "damaged"));
         if (json_is_true(json_object_get(r, "default")))
             (void)json_object_set_new(space, "default", json_true());
     }
@@ -287,18 +299,22 @@ static int check_stdout(bool move)
                : GN_EXIT_DONE;
 }
 
-static void report_stopped(json_t *report, const char *folder)
+/* Returns true if the backup lacks keys. */
+static bool report_stopped(json_t *report, const char *folder)
 {
     char why[GN_BACKUP_WHY_MAX];
     struct gn_contents contents;
-    if (gn_contents_open_folder(&contents, why, folder))
+    const enum gn_err err = gn_contents_open_folder(&contents, why, folder);
+    if (err)
         report_gap(report, why);
-    (void)report_contents(report, &contents, false);
+    const bool has_damage = report_contents(report, &contents, false) || err == GN_E_CORRUPT;
+    const bool lacks_keys = has_damage || has_incomplete_space(&contents);
     gn_contents_close(&contents);
+    return lacks_keys;
 }
 
 /* Backs up a stopped node. Holding the lock of the data folder prevents a node from starting during the backup. */
-static int save_stopped(const struct gn_cli *cli, json_t *report, struct gn_backup_job job, bool move)
+static int save_stopped(const struct gn_cli *cli, json_t *report, bool *lacks_keys, struct gn_backup_job job, bool move)
 {
     char why[GN_BACKUP_WHY_MAX];
     struct gn_datadir dir;
@@ -308,7 +324,7 @@ static int save_stopped(const struct gn_cli *cli, json_t *report, struct gn_back
     job.folder = dir.path;
     err = gn_backup_save(why, &job);
     if (!err)
-        report_stopped(report, dir.path);
+        *lacks_keys = report_stopped(report, dir.path);
     if (!err && move) {
         err = gn_datadir_mark_moved(&dir);
         if (err)
@@ -352,7 +368,7 @@ static int cmd_backup(struct gn_cli *cli)
         code = check_identity(cli);
     if (!code)
         code = read_passphrase(cli, passphrase, true);
-    bool running = false;
+    bool running = false, lacks_keys = false;
     if (!code)
         code = find_node(cli, &running);
     const struct gn_backup_job job = {.folder = cli->data_dir,
@@ -369,7 +385,8 @@ static int cmd_backup(struct gn_cli *cli)
         code = gn_cli_cmd_stop.run(cli);
     const bool stopped = !code && running && move;
     if (!code)
-        code = job.is_running ? save_running(cli, report, &job) : save_stopped(cli, report, job, move);
+        code = job.is_running ? save_running(cli, report, &lacks_keys, &job)
+                              : save_stopped(cli, report, &lacks_keys, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
@@ -381,6 +398,8 @@ static int cmd_backup(struct gn_cli *cli)
         gn_cli_print_json(report);
     else if (!code && json && json_dumpf(report, stderr, JSON_COMPACT) == 0)
         (void)fputc('\n', stderr);
+    if (!code && lacks_keys)
+        return gn_cli_fail(GN_EXIT_FAILED, LACKS_KEYS);
     if (!code && gn_cli_value(cli, "require-complete") && !json_is_true(json_object_get(report, "complete")))
         return gn_cli_fail(GN_EXIT_FAILED, "the backup is incomplete, and --require-complete was given");
     return code;
@@ -390,7 +409,7 @@ static const struct gn_cli_option backup_options[] = {
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
     {"no-content", 0, NULL, "leave out the uploads and downloads that are stored in the data folder"},
-    {"require-complete", 0, NULL, "exit with 1 if a replica is incomplete or behind; the backup is still written"},
+    {"require-complete", 0, NULL, "also exit with 1 if a replica is out of sync with the other members"},
     {0},
 };
 
@@ -402,7 +421,8 @@ const struct gn_cli_command gn_cli_cmd_backup = {
             "Files outside the data folder are not included, such as shared files, the files of synced folders\n"
             "and a configured network key. A key from 'network rotate-key' is in the data folder, and is included.\n\n"
             "FILE appears only when it has been written completely. '-' writes the backup to stdout, and --json\n"
-            "then prints to stderr. A warning names each space whose replica is incomplete or behind.\n\n"
+            "then prints to stderr. If a replica has never synced, is damaged or has refused entries, the\n"
+            "command writes the backup, names the space, and exits with 1.\n\n"
             "Never run two nodes with the same identity. To move a node, run 'ghostnet backup FILE --move' on\n"
             "the old machine and 'ghostnet restore FILE' on the new machine.",
     .options = backup_options,
@@ -523,17 +543,18 @@ static int check_backup(struct gn_cli *cli)
         if (c.spaces[i].is_folder)
             (void)json_array_append_new(json_object_get(report, "folders"), json_string(id));
     }
-    const bool has_damaged_record = c.has_damaged_record;
+    const bool has_damaged_record = c.has_damaged_record, lacks_keys = has_incomplete_space(&c);
     if (has_damaged_record)
         report_gap(report, "an own key or another DHT record is damaged");
     gn_contents_close(&c);
     (cli->json ? gn_cli_print_json : print_contents)(report);
     if (has_damaged_record && !has_damage) /* A restart does not repair a record. */
         return gn_cli_fail(GN_EXIT_FAILED, "the backup contains a damaged database. Keep your earlier backups");
-    return has_damage ? gn_cli_fail(GN_EXIT_FAILED,
-                                    "the backup contains a damaged database. Keep your earlier backups, restart the "
-                                    "node so that it repairs the database, and run 'ghostnet doctor'")
-                      : GN_EXIT_DONE;
+    if (has_damage)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "the backup contains a damaged database. Keep your earlier backups, restart the "
+                           "node so that it repairs the database, and run 'ghostnet doctor'");
+    return lacks_keys ? gn_cli_fail(GN_EXIT_FAILED, LACKS_KEYS) : GN_EXIT_DONE;
 }
 
 /* Root continues as the owner of the data folder, whose node could not read files of root. That is impossible if the
@@ -599,7 +620,7 @@ static int cmd_restore(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option restore_options[] = {
-    {"check", 0, NULL, "only verify the backup and list its contents; exit with 1 if it is damaged"},
+    {"check", 0, NULL, "only verify the backup and list its contents; exit with 1 if it is damaged or lacks keys"},
     {"new-identity", 0, NULL, "give the node a new id, because the original machine was lost or stolen"},
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {0},
