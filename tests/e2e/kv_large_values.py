@@ -1,4 +1,6 @@
 """A space that is created with --large-values holds values of 1 MiB through every interface."""
+import base64
+import json
 import os
 import pathlib
 import random
@@ -104,6 +106,30 @@ def a_backup_restores_format_6():
         swarm.drain()
 
 
+def a_watch_prints_whole_values():
+    values = {"short": b"1", "long": "é".encode() * 2500, "binary": b"\0\xff", "largest": VALUE, "watch": b"w" * 5000}
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        run(node, "kv", "space", "new", "--name", "log", "--large-values")
+        for key, value in values.items():
+            run(node, "kv", "put", f"log/{key}", stdin=value)
+        command = [os.environ["GN_PROGRAM"], "kv", "watch", "log", "--json", "--after", "0", "--data-dir", node.dir]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as watch:
+            try:
+                changes = [json.loads(watch.stdout.readline()) for _ in range(3)]
+                # The command now blocks while it prints the largest value, so it reads the last key only after this write.
+                values["watch"] = b"x" * 5000
+                run(node, "kv", "put", "log/watch", stdin=values["watch"])
+                run(node, "kv", "del", "log/long")
+                changes += [json.loads(watch.stdout.readline()) for _ in range(3)]
+            finally:
+                watch.terminate()
+        deletion = changes.pop()
+        check(deletion["deleted"] and deletion["value"] is None and watch.returncode == 0, f"{deletion}, exit {watch.returncode}")
+        printed = {c["key"]: base64.b64decode(c["value_base64"]) if c["value"] is None else c["value"].encode() for c in changes}
+        check(printed == values and "value_base64" not in changes[1], f"the watch has printed {[(c['key'], c['size']) for c in changes]}")
+
+
 if __name__ == "__main__":
     main(a_large_value_reaches_the_members_and_survives_a_crash, only_the_option_allows_large_values,
-         large_values_are_exported_imported_and_listed_as_conflicts, a_backup_restores_format_6)
+         large_values_are_exported_imported_and_listed_as_conflicts, a_backup_restores_format_6, a_watch_prints_whole_values)

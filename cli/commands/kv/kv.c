@@ -6,6 +6,7 @@
 
 #include "base/id.h"
 #include "base/units.h"
+#include "base/utf8.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/names.h"
@@ -639,11 +640,52 @@ const struct gn_cli_command gn_cli_cmd_kv_list = {
 
 /* ---- watch ---- */
 
+struct watcher {
+    struct gn_cli *cli;
+    struct gn_cli reader; /* This copy has its own connection, because the watch occupies that of `cli`. */
+    struct gn_rpc_target space;
+    bool is_polled;
+};
+
+static int add_value(json_t *change, struct gn_slice value)
+{
+    if (gn_utf8_is_text(value.data, value.len))
+        return json_object_set_new(change, "value", gn_json_bytes(value));
+    json_auto_t *encoded = gn_kv_file_json(gn_slice_str(""), value);
+    return json_object_set(change, "value_base64", json_object_get(encoded, "value_base64"));
+}
+
+/* Prints a change as JSON, and returns an exit code. Events omit long and binary values, so those are read first. */
+static int print_change_with_value(struct watcher *w, json_t *change)
+{
+    struct gn_rpc_target target = w->space;
+    struct gn_rpc_response response;
+    if (json_is_true(json_object_get(change, "deleted")) || json_is_string(json_object_get(change, "value"))) {
+        gn_cli_print_json(change);
+        return GN_EXIT_DONE;
+    }
+    gn_rpc_target_raw(&target, "/");
+    gn_rpc_target_segment(&target, gn_slice_str(gn_cli_text(change, "key")));
+    const int code = gn_cli_request(&w->reader, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                                    GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    if (code && code != GN_EXIT_NOT_FOUND)
+        return code;
+    json_auto_t *version = code ? NULL : header_number(&response, "etag");
+    const bool is_current = json_equal(version, json_object_get(change, "version"));
+    if (is_current && add_value(change, response.body) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "kv watch: out of memory");
+    /* A replaced value is skipped, because the later change follows. A lookup may merely have missed the value. */
+    if (is_current || w->is_polled)
+        gn_cli_print_json(change);
+    return GN_EXIT_DONE;
+}
+
 static enum gn_err on_change(void *data, struct gn_slice line)
 {
-    struct gn_cli *cli = data;
+    struct watcher *w = data;
+    struct gn_cli *cli = w->cli;
     json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
-    const json_t *change = json_object_get(message, "data");
+    json_t *change = json_object_get(message, "data");
     if (!message)
         return GN_E_MALFORMED;
     if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
@@ -653,7 +695,8 @@ static enum gn_err on_change(void *data, struct gn_slice line)
         (void)printf(cli->json ? "{\"cursor\":%.0f,\"caught_up\":true}\n" : "%.0f  caught up\n",
                      gn_cli_number(change, "cursor"));
     } else if (cli->json) {
-        gn_cli_print_json(change);
+        cli->refusal_code = print_change_with_value(w, change);
+        cli->stream_complete = cli->refusal_code != GN_EXIT_DONE;
     } else {
         char key[1100], value[200];
         const json_t *text = json_object_get(change, "value");
@@ -668,11 +711,11 @@ static enum gn_err on_change(void *data, struct gn_slice line)
             (void)printf("%.0f  put %s = %s\n", gn_cli_number(change, "cursor"), key, value);
     }
     json_decref(message);
-    return gn_cli_end_line(cli);
+    return cli->stream_complete ? GN_E_CANCELLED : gn_cli_end_line(cli);
 }
 
 /* The node cannot distinguish another node from a space that it has not joined, so the user must see its choice. */
-static int explain_polling(struct gn_cli *cli, const char *target)
+static int explain_polling(struct gn_cli *cli, bool *is_polled, const char *target)
 {
     json_auto_t *spaces = NULL, *node = NULL;
     const char *id = strrchr(target, '/') + 1;
@@ -687,14 +730,15 @@ static int explain_polling(struct gn_cli *cli, const char *target)
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"},
                               GN_CLI_LOOKUP_TIMEOUT, NULL, &node);
-    if (!code && strcmp(gn_cli_text(node, "id"), id) != 0)
+    *is_polled = !code && strcmp(gn_cli_text(node, "id"), id) != 0;
+    if (*is_polled)
         gn_cli_say(cli, "%.8s is not a space of this node, so one key is looked up every %u s", id, GN_API_KV_POLL_S);
     return code;
 }
 
 static int cmd_kv_watch(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
+    struct watcher w = {.cli = cli};
     const char *after = gn_cli_value(cli, "after");
     if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
         return gn_cli_fail(GN_EXIT_USAGE,
@@ -702,11 +746,12 @@ static int cmd_kv_watch(struct gn_cli *cli)
                            after);
     int code = split_prefix_argument(cli);
     if (!code)
-        code = kv_target(cli, &target, NULL);
+        code = kv_target(cli, &w.space, NULL);
     if (!code)
-        code = explain_polling(cli, target.text);
+        code = explain_polling(cli, &w.is_polled, w.space.text);
     if (code)
         return code;
+    struct gn_rpc_target target = w.space;
     gn_rpc_target_raw(&target, "/watch");
     if (cli->args_len)
         gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
@@ -723,8 +768,13 @@ static int cmd_kv_watch(struct gn_cli *cli)
                                      .headers_len = 1,
                                      .interruptible = true,
                                      .on_line = on_change,
-                                     .data = cli};
-    return gn_cli_listen(cli, &request);
+                                     .data = &w};
+    w.reader = *cli;
+    w.reader.client = NULL;
+    w.reader.allow_not_found = w.reader.listening = true;
+    code = gn_cli_listen(cli, &request);
+    gn_rpc_client_free(w.reader.client);
+    return code == GN_EXIT_INTERRUPTED ? GN_EXIT_DONE : code;
 }
 
 static const struct gn_cli_option kv_watch_options[] = {
@@ -740,7 +790,8 @@ const struct gn_cli_command gn_cli_cmd_kv_watch = {
     .args = "[PREFIX]",
     .summary = "print changes to keys as they happen",
     .help = "Prints one line for each change to a key that starts with PREFIX, until you press Ctrl-C.\n"
-            "Each line starts with a cursor, which you can pass to --after to resume later.\n\n"
+            "Each line starts with a cursor, which you can pass to --after to resume later. With --json, a\n"
+            "line has the whole value, which is in the field value_base64 if it is not text.\n\n"
             "If SPACE is another node, PREFIX must be one complete key. The command prints the current value,\n"
             "and then looks for changes every 5 seconds. The key must exist, or 'ghostnet peers' must list the node.",
     .options = kv_watch_options,

@@ -14,7 +14,7 @@
 
 /* Default timeout of `publish`. It includes the time to find the topic's members. */
 #define PUBLISH_TIMEOUT GN_SECONDS(20)
-#define SHOWN_MAX 4096U /* The most bytes of a message that are printed without --json. */
+#define SHOWN_MAX 4096U /* The most bytes of a message that a terminal shows without --json. */
 #define LINES_MAX 256U  /* The most lines and bytes that one request publishes. */
 #define LINES_BYTES 65536U
 #define EVENT_MAX ((size_t)8 << 20) /* JSON needs up to six bytes for each byte of a message. */
@@ -228,23 +228,28 @@ const struct gn_cli_command gn_cli_cmd_publish = {
 };
 
 /* Prints the start of the publisher's id and the message on one line, with the topic if a pattern has matched it. */
-static void print_message(const struct gn_cli *cli, const json_t *message)
+static enum gn_err print_message(const struct gn_cli *cli, const json_t *message)
 {
-    char line[SHOWN_MAX], text[SHOWN_MAX], topic[NAME_SHOWN];
+    char topic[NAME_SHOWN];
     const char *name = gn_cli_text(message, "topic");
     const char *data = json_string_value(json_object_get(message, "text"));
     data = data ? data : gn_cli_text(message, "hex");
     const size_t len = length_of_line(data, strlen(data));
-    (void)snprintf(line, sizeof line, "%.*s", (int)len, data);
-    if (len >= sizeof line)
+    const bool is_truncated = len >= SHOWN_MAX && isatty(STDOUT_FILENO);
+    char *text = strndup(data, is_truncated ? SHOWN_MAX - 1U : len);
+    if (!text)
+        return GN_E_NO_MEMORY;
+    if (is_truncated)
         gn_cli_warn("a line of %zu bytes was truncated to 4 KiB. Use --json to print complete messages", len);
-    gn_cli_sanitize(text, sizeof text, line);
+    gn_cli_sanitize(text, strlen(text) + 1U, text);
     gn_cli_sanitize(topic, sizeof topic, strcmp(name, cli->args[0]) == 0 ? "" : name);
     const double missed = gn_cli_number(message, "missed");
     if (missed > 0)
         (void)fprintf(stderr, "(missed %.0f message%s from %.*s)\n", missed, gn_cli_plural(missed), ID_SHOWN,
                       gn_cli_text(message, "publisher"));
     (void)printf("%.*s %s%s%s\n", ID_SHOWN, gn_cli_text(message, "publisher"), topic, *topic ? " " : "", text);
+    free(text);
+    return GN_OK;
 }
 
 /* Reports that the node dropped messages because this command read too slowly. With --json, the loss is a line that
@@ -311,12 +316,13 @@ static enum gn_err print_event(struct gn_cli *cli, struct gn_slice line)
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     const char *type = gn_cli_text(event, "type");
     const json_t *what = json_object_get(event, "data");
+    enum gn_err err = GN_OK;
     if (!event)
         return GN_E_MALFORMED;
     if (strcmp(type, "message") == 0 && cli->json)
         gn_cli_print_json(what);
     else if (strcmp(type, "message") == 0)
-        print_message(cli, what);
+        err = print_message(cli, what);
     else if (strcmp(type, "neighbours") == 0 && *gn_cli_text(what, "trouble"))
         gn_cli_say(cli, "%s", gn_cli_text(what, "trouble"));
     else if (strcmp(type, "neighbours") == 0 && cli->verbose)
@@ -326,7 +332,7 @@ static enum gn_err print_event(struct gn_cli *cli, struct gn_slice line)
     else if (strcmp(type, "refused") == 0)
         print_refusal(cli, what);
     json_decref(event);
-    return GN_OK;
+    return err;
 }
 
 struct event_reader {
@@ -394,7 +400,7 @@ const struct gn_cli_command gn_cli_cmd_subscribe = {
     .summary = "print the messages of a topic as they arrive",
     .help = "Prints one line per message, with the start of the publisher's id and the text, until you press\n"
             "Ctrl-C. Binary messages are printed in hex. --json prints all fields. -v also reports neighbours.\n"
-            "Without --json, a line is truncated to 4 KiB, and control characters are printed as '?'.\n\n"
+            "Without --json, control characters are printed as '?', and a terminal shows only 4 KiB of a line.\n\n"
             "With --space, TOPIC can be a pattern such as 'sensors/*'. Each line then also names the topic.",
     .options = subscribe_options,
     .args_min = 1,
