@@ -325,7 +325,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_get(struct gn_peer *peer, char wh
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                    const char *key, const void *value, size_t len);
 /* Deletes `key`. Returns GN_E_NOT_FOUND if `space` is a replicated space that does not contain the key. Other errors
- * are the same as for gn_peer_kv_put. */
+ * are the same as for gn_peer_kv_put. If another machine wrote the value, the members keep an undo copy for 30 days. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       const char *space, const char *key);
 /* Deletes all keys that start with `prefix`, and stores their number in `*deleted` unless that is NULL. Up to 4,096

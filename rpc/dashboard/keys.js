@@ -105,6 +105,7 @@ const WRITER_COLUMNS = [
 // `empty` is the text for a space without keys. The optional `changes` list receives every change.
 export function keys(space, empty, writable = true, changes = null) {
   let most = 100, asked = 0, timer = null, previews = new Map();
+  const undoCopies = space === "own" ? "" : " If another machine wrote a value, the members keep an undo copy for 30 days.";
   const previewOf = (entry) => previews.get(`${entry.version} ${entry.key}`);
   const table = new Table("Keys", [
     { name: "Key", kind: "most", sort: (e) => e.key, stamp: previewOf, cell: (e) => h("span", {}, e.key, h("code", { class: "label preview" }, previewOf(e))) },
@@ -117,7 +118,7 @@ export function keys(space, empty, writable = true, changes = null) {
       open.addEventListener("click", act(open, () => editor.open(entry.key)));
       const remove = h("button", { type: "button", class: "quiet", "aria-label": `Delete ${entry.key}` }, "Delete");
       remove.addEventListener("click", act(remove, async () => {
-        if (!confirm(`Delete ${entry.key}? The value will be deleted on all nodes.`)) return;
+        if (!confirm(`Delete ${entry.key}? The value will be deleted on all nodes.${undoCopies}`)) return;
         await editor.change("DELETE", entry.key, `"${entry.version}"`);
         toast(`Deleted ${entry.key}.`);
       }));
@@ -134,7 +135,7 @@ export function keys(space, empty, writable = true, changes = null) {
   const clear = h("button", { type: "button", class: "quiet", hidden: true }, "Delete all keys with this prefix");
   clear.addEventListener("click", act(clear, async () => {
     const prefix = begin.value;
-    if (!confirm(`Delete all keys that start with “${prefix}”? They will be deleted on all nodes.`)) return;
+    if (!confirm(`Delete all keys that start with “${prefix}”? They will be deleted on all nodes.${undoCopies}`)) return;
     const { deleted } = await api.ask("DELETE", `/v1/kv/${space}?prefix=${encodeURIComponent(prefix)}`);
     toast(`Deleted ${count(deleted, "key")}.`);
   }));

@@ -99,7 +99,10 @@ export class Space {
     return this.#api.call("putKey", { path: { space: this.id, key }, query, header: conditionHeader(options), body: toBytes(value) });
   }
 
-  /** Deletes a key. Throws NotFound if a replicated space has no such key. */
+  /**
+   * Deletes a key. Throws NotFound if a replicated space has no such key.
+   * If another machine wrote the value, the members keep an undo copy for 30 days.
+   */
   async delete(key: string, options: Condition & Replication = {}): Promise<Written> {
     return this.#api.call("deleteKey", { path: { space: this.id, key }, query: replicationQuery(options), header: conditionHeader(options) });
   }

@@ -310,7 +310,10 @@ class Space:
 
     async def delete(self, key: str, *, if_version: int | None = None, wait: int | None = None,
                      timeout: float | None = None) -> Written:
-        """Deletes a key. Raises NotFound if a replicated space has no such key."""
+        """Deletes a key. Raises NotFound if a replicated space has no such key.
+
+        If another machine wrote the value, the members keep an undo copy for 30 days.
+        """
         request = Request("DELETE", "/v1/kv/{space}/{key}", self.id, key, query={"wait": wait, "timeout": timeout},
                           headers=_condition(if_version))
         return decode(Written, await self._http.call(request))

@@ -474,8 +474,8 @@ const struct gn_cli_command gn_cli_cmd_kv_del = {
     .summary = "delete a key, or all keys with a prefix",
     .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 30 days,\n"
             "or for 48 hours for an own key, so that old copies of the key do not return.\n\n"
-            "Deleting or replacing a key does not erase a secret. If another machine wrote the value, that\n"
-            "machine keeps an undo copy for 30 days. Conflicts and backups keep old values too.",
+            "Deleting or replacing a key does not erase a secret. If another machine wrote the value, the\n"
+            "members keep an undo copy for 30 days. Conflicts and backups keep old values too.",
     .options = kv_del_options,
     .args_min = 1,
     .args_max = 1,
