@@ -162,7 +162,7 @@ static bool visit_stored_key(void *data, const struct gn_space_entry *row)
     if (w->err || !gn_kv_entry_is_live(&e, w->now) || !gn_utf8_is_text(row->key.data, row->key.len) ||
         gn_sealing_show_value(w->cipher, &w->scratch, &e))
         return !w->err;
-    return w->fn(w->data, row->key, e.value, e.expires);
+    return w->fn(w->data, row->key, &e);
 }
 
 enum gn_err gn_contents_each_key(const struct gn_contents *c, const struct gn_contents_space *space,

@@ -5,6 +5,7 @@
 #include "base/id.h"
 #include "base/time.h"
 #include "node/backup/backup.h"
+#include "overlay/spaces/entry.h"
 #include "rpc/api/names.h"
 
 #define GN_CONTENTS_SPACES_MAX 65U
@@ -41,8 +42,8 @@ GN_MUST_CHECK enum gn_err gn_contents_open_folder(struct gn_contents *c, char wh
                                                   const char *folder);
 void gn_contents_close(struct gn_contents *c); /* Call this also after an error. */
 
-/* `expires` is 0 for a key that never expires. The function returns false to stop. */
-typedef bool (*gn_contents_key_fn)(void *data, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
+/* Receives a key and its decrypted entry. The function returns false to stop. */
+typedef bool (*gn_contents_key_fn)(void *data, struct gn_slice key, const struct gn_kv_entry *entry);
 /* Visits, in order, the keys that start with `prefix` and have not expired. Returns an error of the database. */
 GN_MUST_CHECK enum gn_err gn_contents_each_key(const struct gn_contents *c, const struct gn_contents_space *space,
                                                struct gn_slice prefix, gn_contents_key_fn fn, void *data);

@@ -533,8 +533,12 @@ static enum gn_err collect_item(struct gn_kv_file *f, json_t *by_key, json_t *wa
     const uint64_t ttl_s = item->expires ? item->expires - now : item->ttl_s;
     if (has_expired)
         warning = "the key has expired, and is skipped";
+    else if (item->is_saved && !f->has_saved)
+        warning = "the file comes from a backup or from leaving a space, and replaces newer values. 'ghostnet kv "
+                  "import' would keep those values";
     else if (!warning && json_object_getn(by_key, key, item->key.len))
         warning = "the key is repeated, and its last value is stored";
+    f->has_saved |= item->is_saved && !has_expired;
     if (warning && json_array_append_new(warnings, json_sprintf("line %u: %s", item->line, warning)))
         return GN_E_NO_MEMORY;
     if (json_array_size(warnings) > GN_API_KV_BATCH_MAX)

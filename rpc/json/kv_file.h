@@ -18,6 +18,8 @@ struct gn_kv_file_item {
         value;         /* The key is UTF-8 text without NUL. It is empty only if the line is skipped with a warning. */
     uint64_t ttl_s;    /* The value of the JSON field "ttl", or 0 if it is absent. */
     gn_wall_s expires; /* The value of the JSON field "expires", or 0 if it is absent. */
+    uint64_t version;  /* The value of the JSON field "version", or 0 if it is absent. */
+    bool is_saved;     /* The line comes from a backup or a file of unsent writes, so the key may have changed since. */
     unsigned line;     /* Number of the input line on which the item starts. */
     unsigned entry;    /* Position of the item in a JSON array, starting at 1, or 0 outside an array. */
     bool is_sealed;    /* The key and the value are encrypted. */
@@ -36,6 +38,7 @@ struct gn_kv_file {
     uint8_t *at, *end;
     enum gn_kv_file_mode mode;
     bool accepts_sealed; /* The caller can decrypt the lines that a storage-only member has saved. */
+    bool has_saved;      /* gn_kv_file_batch has warned of a saved line. */
     unsigned lines;      /* Number of input lines that have been consumed. */
     uint8_t separator;   /* The '=' or tab of the previous pair, or 0 before the first pair. */
     enum { GN_KV_FILE_NO_DOCUMENT, GN_KV_FILE_ARRAY, GN_KV_FILE_ETCD } document; /* The open JSON document. */

@@ -44,9 +44,13 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
         const bool is_number = !strcmp(name, "ttl") || !strcmp(name, "expires") || !strcmp(name, "version");
         if (!strcmp(name, "writer") || !strcmp(name, "writer_name") || !strcmp(name, "written_ms"))
             continue; /* `kv get --json` prints these fields, which describe the earlier write. */
+        if (!strcmp(name, "saved") && !json_is_boolean(value))
+            return reject(f, "invalid field \"saved\": expected true or false");
+        if (!strcmp(name, "saved"))
+            continue;
         if (!is_string && !is_number)
-            return reject(f, "unknown field: expected only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\" "
-                             "and \"version\"");
+            return reject(f, "unknown field: expected only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\", "
+                             "\"version\" and \"saved\"");
         if (is_string ? json_is_string(value) : json_is_integer(value) && json_integer_value(value) >= 0)
             continue;
         (void)snprintf(f->problem, sizeof f->problem, "invalid field \"%.20s\": expected %s", name,
@@ -77,6 +81,8 @@ static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *
         return GN_E_MALFORMED;
     if (decode_field(&out->key, f->at, sealed ? sealed : json_object_get(object, "key"), out->is_sealed))
         return reject(f, "invalid field \"sealed_key\": expected standard base64 with padding");
+    out->version = (uint64_t)json_integer_value(json_object_get(object, "version"));
+    out->is_saved = json_is_true(json_object_get(object, "saved"));
     out->ttl_s = (uint64_t)json_integer_value(json_object_get(object, "ttl"));
     out->expires = (gn_wall_s)json_integer_value(json_object_get(object, "expires"));
     if (decode_field(&out->value, f->at + out->key.len, encoded ? encoded : json_object_get(object, "value"),

@@ -1,11 +1,13 @@
 """Key files as other programs write them: each file gives the intended keys, or an error that names the line and the cause."""
 import base64
 import json
+import pathlib
 import re
 import string
 
+from backup_snapshot import passphrase
 from kv_batches import batch, exported
-from libswarm import Swarm, check, extended, main
+from libswarm import Swarm, check, extended, main, wait_for
 
 
 class Importer:
@@ -150,8 +152,55 @@ def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
         check(batch(node, space, largest)[0] == 200, "a batch with every field is refused")
 
 
+def import_keeps_values_that_are_newer_than_a_backup():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+
+        def kv(*args, stdin=None):
+            check((done := node.cli("kv", *args, stdin=stdin)).returncode == 0, f"{done}")
+            return done
+
+        many = {f"k{i}": b"old" for i in range(2500)}  # These keys need several pages, and some are prefixes of others.
+        batch(node, "_default", [{"key": key, "value": "old"} for key in many])
+        node.cli("backup", f"{swarm.dir}/nightly", *passphrase(swarm))
+        saved = kv("export", "--backup", f"{swarm.dir}/nightly", *passphrase(swarm)).stdout
+        copied, live = kv("get", "k1", "--json").stdout, kv("export", "k2499").stdout
+        newer = dict.fromkeys(["k1", "k10", "k2499", "k999", *(f"k0{i}" for i in range(1500))], b"new")
+        batch(node, "_default", [{"key": key, "value": "new"} for key in newer] + [{"key": key, "delete": True} for key in ("k0", "k100", "k998")])
+
+        said = kv("import", stdin=saved).stderr.decode()
+        check(exported(node, "_default") == many | newer, "the import has not restored exactly the deleted keys")
+        check("4 keys with a newer value" in said and "2493 unchanged" in said and "3 keys stored" in said, said)
+        check(b"7 keys with a newer value" in kv("import", "-q", stdin=saved).stderr, "a second import is silent")
+        kv("import", stdin=copied + live)
+        check(exported(node, "_default") == many | newer | {"k1": b"old", "k2499": b"old"}, "a line that is not saved was skipped")
+        kv("import", "--overwrite", stdin=saved)
+        check(exported(node, "_default") == newer | many, "--overwrite has kept a newer value")
+        warnings = node.json("POST", "/v1/import/parse", {"text": saved.decode()})["warnings"]
+        check(len(warnings) == 1 and "replaces newer values" in warnings[0], warnings)
+
+
+@extended
+def import_keeps_values_that_are_newer_than_unsent_writes():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        left, space = (node.json("POST", "/v1/spaces", {})["id"] for _ in range(2))
+        batch(node, space, [{"key": "older", "value": "first"}])
+        wait_for("a later version", lambda: batch(node, left, [{"key": key, "value": "unsent"} for key in ("older", "newer", "missing")]) and
+                 node.json("GET", f"/v1/kv/{left}")["entries"][-1]["version"] > node.json("GET", f"/v1/kv/{space}")["entries"][0]["version"])
+        unsent = pathlib.Path(node.json("DELETE", f"/v1/spaces/{left}?report=1")["file"])
+        marked = unsent.read_bytes()
+        unsent.write_bytes(marked.replace(b',"saved":true', b""))  # Release 0.8.0 has written such files.
+        check(unsent.read_bytes() != marked, "the lines have no mark")
+        for source in {"stdin": marked}, {}:
+            batch(node, space, [{"key": "newer", "value": "kept"}, {"key": "missing", "delete": True}])
+            done = node.cli("kv", "import", "-" if source else str(unsent), "--space", space, **source)
+            check(done.returncode == 0 and exported(node, space) == {"older": b"unsent", "newer": b"kept", "missing": b"unsent"}, f"{done}")
+
+
 if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
          import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
+         import_keeps_values_that_are_newer_than_a_backup, import_keeps_values_that_are_newer_than_unsent_writes,
          the_name_of_a_space_selects_it_unless_keys_of_the_default_space_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)

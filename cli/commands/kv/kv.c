@@ -843,6 +843,7 @@ static const struct gn_cli_option kv_import_options[] = {
     {"space", 0, "SPACE", "write to this space instead of the default space; 'own' publishes the keys in the DHT"},
     {"ttl", 0, "T", "time until the keys expire, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
+    {"overwrite", 0, NULL, "let the lines of a backup or of unsent writes replace newer values"},
     {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
 };
@@ -857,7 +858,8 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
             "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
             "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
             "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
-            "written in batches of up to 4,096.\n\n"
+            "written in batches of up to 4,096. A line from 'kv export --backup' or 'kv space leave' is skipped\n"
+            "if its key has a newer value, unless you pass --overwrite.\n\n"
             "Without --space, the keys go into this node's private default space. With --space own, any node of\n"
             "the network can read them, and they expire after 2 hours (see --ttl).",
     .options = kv_import_options,
@@ -885,8 +887,8 @@ const struct gn_cli_command gn_cli_cmd_kv_export = {
     .summary = "print keys and values for 'kv import'",
     .help = "Prints the keys that start with PREFIX and their values, in sorted order. Only JSON Lines can hold\n"
             "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.\n\n"
-            "To undo a deletion, pipe the output of --backup into 'ghostnet kv import --space SPACE'. That also\n"
-            "overwrites newer values of the exported keys.",
+            "To undo a deletion, pipe the output of --backup into 'ghostnet kv import --space SPACE'. That keeps\n"
+            "newer values. To roll those back too, add --overwrite to the import.",
     .options = kv_export_options,
     .args_max = 1,
     .run = cmd_kv_export,

@@ -28,7 +28,9 @@ struct export
     int code; /* The exit code of the last key from a backup. */
 };
 
-static int print_key_value(const struct export *ex, struct gn_slice key, struct gn_slice value, json_int_t expires)
+/* `saved_version` is the version of a key in a backup, and 0 for a key of the running node. */
+static int print_key_value(const struct export *ex, struct gn_slice key, struct gn_slice value, json_int_t expires,
+                           json_int_t saved_version)
 {
     char name[100], shown[100];
     if (ex->as_pairs && gn_kv_file_is_text(key) && gn_kv_file_is_text(value)) {
@@ -44,7 +46,9 @@ static int print_key_value(const struct export *ex, struct gn_slice key, struct 
                            shown);
     }
     json_t *line = gn_kv_file_json(key, value);
-    const bool failed = !line || (expires != 0 && json_object_set_new(line, "expires", json_integer(expires)) != 0);
+    bool failed = !line || (expires != 0 && json_object_set_new(line, "expires", json_integer(expires)) != 0);
+    if (!failed && saved_version != 0)
+        failed = json_object_update_new(line, json_pack("{s:I,s:b}", "version", saved_version, "saved", true)) != 0;
     if (!failed)
         gn_cli_print_json(line);
     json_decref(line);
@@ -54,7 +58,7 @@ static int print_key_value(const struct export *ex, struct gn_slice key, struct 
 static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
 {
     return print_key_value(ex, gn_slice_str(gn_cli_text(entry, "key")), value,
-                           json_integer_value(json_object_get(entry, "expires")));
+                           json_integer_value(json_object_get(entry, "expires")), 0);
 }
 
 static int export_listed_value(struct export *ex, const json_t *entry)
@@ -128,10 +132,10 @@ static int report_export(const struct export *ex)
     return GN_EXIT_DONE;
 }
 
-static bool export_saved_key(void *data, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+static bool export_saved_key(void *data, struct gn_slice key, const struct gn_kv_entry *entry)
 {
     struct export *ex = data;
-    ex->code = print_key_value(ex, key, value, (json_int_t)expires);
+    ex->code = print_key_value(ex, key, entry->value, (json_int_t)entry->expires, (json_int_t)entry->version);
     ex->printed++;
     ex->cli->write_error = ferror(stdout) ? errno : 0;
     return !ex->code && !ex->cli->write_error;
@@ -177,6 +181,8 @@ static int export_backup(struct export *ex, const char *file, const char *prefix
     const char *given = gn_cli_value(ex->cli, "space"), *name = given ? given : GN_API_DEFAULT_SPACE;
     if (!*name || strcmp(name, "own") == 0)
         return gn_cli_fail(GN_EXIT_USAGE, "with --backup, --space must be the name or id of a replicated space");
+    if (ex->as_pairs)
+        gn_cli_say(ex->cli, "KEY=VALUE lines have no versions, so importing them also replaces newer values");
     int code = gn_cli_backup_open(ex->cli, &contents, file);
     if (!code)
         code = export_saved_space(ex, &contents, name, prefix);

@@ -1,4 +1,5 @@
 /* cli/commands/kv/kv_import.c - checks a file of keys, and stores the keys in batches. */
+#include <fnmatch.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "cli/commands/common/names.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/kv_saved.h"
 #include "cli/commands/kv/own_keys.h"
 #include "node/spaces/replica/cipher.h"
 #include "overlay/spaces/ticket.h"
@@ -15,7 +17,7 @@
 #include "rpc/json/kv_file.h"
 
 /* Upper bound on the JSON size in bytes of one batch operation, without its key and value. */
-#define OPERATION_OVERHEAD 64U
+#define OPERATION_OVERHEAD 96U
 #define BATCH_TIMEOUT GN_SECONDS(60)
 #define WARNINGS_SHOWN 20U
 
@@ -29,7 +31,7 @@ struct import {
     const char *file; /* The name of the input file as it appears in messages. */
     gn_cli_kv_target_fn target_of;
     struct gn_rpc_target space;
-    bool is_replicated, is_sealed, has_cipher;
+    bool is_replicated, is_sealed, has_cipher, has_saved;
     struct gn_cipher cipher;
     struct limits limits;
     uint64_t ttl_s; /* Time to live in seconds from the option --ttl, or 0 if the option is absent. */
@@ -192,6 +194,14 @@ static const char *position_of(char out[40], const struct gn_kv_file_item *item)
     return out;
 }
 
+/* Returns true if the item must not replace a newer value. Older files of unsent writes have only their name to show
+ * that their lines are saved. */
+static bool is_guarded(const struct import *im, const struct gn_kv_file_item *item)
+{
+    const bool is_saved = item->is_saved || (item->version > 0 && fnmatch("*unsent-*.jsonl", im->file, 0) == 0);
+    return is_saved && !gn_cli_value(im->cli, "overwrite");
+}
+
 static int parse_file(struct import *im, struct gn_kv_file *f)
 {
     struct gn_kv_file_item item;
@@ -206,6 +216,8 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
                                f->problem);
         if (item.warning && warnings++ < WARNINGS_SHOWN)
             gn_cli_warn("%s:%s: %s", im->file, position_of(position, &item), item.warning);
+        item.is_saved = is_guarded(im, &item);
+        im->has_saved |= item.is_saved && item.key.len > 0;
         if (item.expires && item.expires <= gn_os_clock_wall())
             expired++;
         else if (item.key.len && !add_item(im, &item))
@@ -243,8 +255,6 @@ static void drop_repeated_keys(struct import *im)
 {
     size_t kept = 0;
     unsigned dropped = 0, replacement = 0;
-    if (im->len == 0)
-        return;
     qsort(im->items, im->len, sizeof *im->items, compare_keys_and_positions);
     for (size_t i = 0; i < im->len; i++) {
         if (i + 1U == im->len || !gn_slice_eq(im->items[i].key, im->items[i + 1U].key)) {
@@ -258,7 +268,19 @@ static void drop_repeated_keys(struct import *im)
         gn_cli_warn("%s:%u: this key is also on line %u. The last value of a repeated key is stored", im->file,
                     replacement, dropped);
     im->len = kept;
+}
+
+/* Removes the items that must not be stored, and leaves the others in the order of the file. */
+static int select_items(struct import *im)
+{
+    int code = GN_EXIT_DONE;
+    if (im->len == 0)
+        return code;
+    drop_repeated_keys(im);
+    if (im->has_saved)
+        code = gn_cli_kv_skip_newer(im->cli, im->items, &im->len, &im->space, im->is_replicated);
     qsort(im->items, im->len, sizeof *im->items, compare_positions);
+    return code;
 }
 
 /* ---- Storing the keys ---- */
@@ -301,7 +323,9 @@ static json_t *next_operations(const struct import *im, size_t first)
         if (bytes > GN_API_KV_BATCH_BYTES)
             break;
         json_t *op = gn_kv_file_json(item->key, item->value);
+        /* The condition protects a value that is written after the comparison with the saved line. */
         if (json_array_append_new(operations, op) ||
+            (item->is_saved && json_object_set_new(op, "if_version", json_integer((json_int_t)item->version))) ||
             (ttl_s && json_object_set_new(op, "ttl", json_integer((json_int_t)ttl_s)))) {
             json_decref(operations);
             return NULL;
@@ -427,10 +451,10 @@ int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn t
         code = parse_file(
             &im,
             &(struct gn_kv_file){.at = text, .end = text + len, .mode = mode_of(cli), .accepts_sealed = im.is_sealed});
-    if (!code) {
-        drop_repeated_keys(&im);
+    if (!code)
+        code = select_items(&im);
+    if (!code)
         code = store_all(&im);
-    }
     gn_cipher_wipe(&im.cipher);
     free(im.items);
     free(text);

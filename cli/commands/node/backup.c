@@ -141,9 +141,9 @@ static bool has_incomplete_space(const struct gn_contents *c)
     return false;
 }
 
-static bool count_key(void *count, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+static bool count_key(void *count, struct gn_slice key, const struct gn_kv_entry *entry)
 {
-    (void)key, (void)value, (void)expires;
+    (void)key, (void)entry;
     ++*(json_int_t *)count;
     return true;
 }
