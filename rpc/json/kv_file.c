@@ -473,6 +473,18 @@ enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
                : reject(f, "invalid key: expected UTF-8 without NUL. Save the file as UTF-8");
 }
 
+const char *gn_kv_file_ambiguity(const struct gn_kv_file *f)
+{
+    if (f->values != GN_KV_VALUES_BY_FORM)
+        return NULL;
+    if (f->without_flags.has_encoded && !f->without_flags.has_plain)
+        return "the values look like base64, as in a file for Consul, but the entries have no "
+               "\"flags\". " GN_KV_FILE_CHOOSE;
+    if (f->with_flags.has_plain && !f->with_flags.has_encoded)
+        return "the entries have Consul's \"flags\", but their values do not look like base64. " GN_KV_FILE_CHOOSE;
+    return NULL;
+}
+
 /* ---- Printing ---- */
 
 bool gn_kv_file_is_text(struct gn_slice bytes)
@@ -565,6 +577,8 @@ json_t *gn_kv_file_batch(char *why, struct gn_slice text, gn_wall_s now)
         memcpy(copy, text.data, text.len);
     while (!err && (err = gn_kv_file_next(&f, &item)) == GN_OK)
         err = collect_item(&f, by_key, json_object_get(batch, "warnings"), &item, now);
+    if (err == GN_E_NOT_FOUND && gn_kv_file_ambiguity(&f))
+        err = reject(&f, gn_kv_file_ambiguity(&f));
     for (void *at = json_object_iter(by_key); at && err == GN_E_NOT_FOUND; at = json_object_iter_next(by_key, at))
         if (json_array_append(json_object_get(batch, "operations"), json_object_iter_value(at)))
             err = GN_E_NO_MEMORY;

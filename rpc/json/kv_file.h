@@ -32,11 +32,25 @@ enum gn_kv_file_mode {
     GN_KV_FILE_LITERAL, /* Each line is split at its first '=' or tab, and both parts are kept byte for byte. */
 };
 
-/* The state of the parser for an import file. To start, point `at` and `end` at text with LF line endings, set `mode`,
- * and zero the other fields. */
+/* The encoding of the JSON field "value", apart from etcd's. Consul's files have base64, but may lack "flags". */
+enum gn_kv_file_values {
+    GN_KV_VALUES_BY_FORM, /* The value is base64 if its entry has "flags". See gn_kv_file_ambiguity. */
+    GN_KV_VALUES_BASE64,
+    GN_KV_VALUES_PLAIN,
+};
+
+/* The evidence on the encoding of the values that have one form. */
+struct gn_kv_file_evidence {
+    bool has_encoded, has_plain;
+};
+
+/* The state of the parser for an import file. To start, point `at` and `end` at text with LF line endings, set `mode`
+ * and `values`, and zero the other fields. */
 struct gn_kv_file {
     uint8_t *at, *end;
     enum gn_kv_file_mode mode;
+    enum gn_kv_file_values values;
+    struct gn_kv_file_evidence with_flags, without_flags;
     bool accepts_sealed; /* The caller can decrypt the lines that a storage-only member has saved. */
     bool has_saved;      /* gn_kv_file_batch has warned of a saved line. */
     unsigned lines;      /* Number of input lines that have been consumed. */
@@ -50,6 +64,10 @@ struct gn_kv_file {
  * GN_E_NOT_FOUND at the end of the text. If a line is invalid, returns GN_E_MALFORMED and sets f->problem and
  * out->line. */
 GN_MUST_CHECK enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out);
+
+/* Call this at the end of the text. Returns a static message if the values contradict the encoding that their form
+ * implies, in which case no item must be stored. Otherwise returns NULL. */
+const char *gn_kv_file_ambiguity(const struct gn_kv_file *f);
 
 /* Returns true if `bytes` is UTF-8 text whose only control characters are tabs and line endings. */
 bool gn_kv_file_is_text(struct gn_slice bytes);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "rpc/json/json.h"
 
 #define ENTRY_VALUES_MAX 64U /* An entry of any known form has fewer fields than this. */
@@ -65,6 +66,26 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
     return GN_OK;
 }
 
+/* A word of four or eight letters is valid base64 too, but rarely decodes to text. */
+static bool is_decoded_text(struct gn_slice decoded)
+{
+    for (size_t i = 0; i < decoded.len; i++)
+        if (decoded.data[i] < ' ' && !strchr("\t\r\n", decoded.data[i]))
+            return false;
+    return decoded.len > 0 && gn_utf8_is_text(decoded.data, decoded.len);
+}
+
+/* Examines an entry of an array, which may be Consul's if it has only a key and a value. Overwrites `scratch`. */
+static void weigh_entry_without_flags(struct gn_kv_file_evidence *evidence, uint8_t *scratch, const json_t *object)
+{
+    struct gn_slice decoded;
+    const json_t *value = json_object_get(object, "value");
+    if (!value || json_object_size(object) != 2U || decode_field(&decoded, scratch, value, true))
+        evidence->has_plain = true;
+    else if (is_decoded_text(decoded))
+        evidence->has_encoded = true;
+}
+
 static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *out, json_t *object)
 {
     const json_t *encoded = json_object_get(object, "value_base64");
@@ -85,9 +106,12 @@ static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *
     out->is_saved = json_is_true(json_object_get(object, "saved"));
     out->ttl_s = (uint64_t)json_integer_value(json_object_get(object, "ttl"));
     out->expires = (gn_wall_s)json_integer_value(json_object_get(object, "expires"));
+    if (f->document == GN_KV_FILE_ARRAY)
+        weigh_entry_without_flags(&f->without_flags, f->at + out->key.len, object);
     if (decode_field(&out->value, f->at + out->key.len, encoded ? encoded : json_object_get(object, "value"),
-                     encoded != NULL))
-        return reject(f, "invalid field \"value_base64\": expected standard base64 with padding");
+                     encoded || f->values == GN_KV_VALUES_BASE64))
+        return reject(f, encoded ? "invalid field \"value_base64\": expected standard base64 with padding"
+                                 : "invalid field \"value\": expected standard base64 with padding");
     return GN_OK;
 }
 
@@ -119,9 +143,18 @@ static const json_t *consul_field(const json_t *object, const char *lower, const
 static enum gn_err read_consul_entry(struct gn_kv_file *f, struct gn_kv_file_item *out, const json_t *object)
 {
     const json_t *value = consul_field(object, "value", "Value");
-    if (!value || decode_field(&out->key, f->at, consul_field(object, "key", "Key"), false) ||
-        decode_field(&out->value, f->at + out->key.len, value, true))
+    if (!(json_is_string(value) || json_is_null(value)) ||
+        decode_field(&out->key, f->at, consul_field(object, "key", "Key"), false))
         return reject(f, "invalid entry of Consul: expected \"key\" as text, and \"value\" in base64");
+    if (decode_field(&out->value, f->at + out->key.len, value, f->values != GN_KV_VALUES_PLAIN))
+        return reject(f,
+                      "invalid entry of Consul: expected \"value\" in base64. If the values are already decoded, use "
+                      "'kv import --values plain'");
+    const struct gn_slice text = string_of(value);
+    if (is_decoded_text(out->value) || (text.len > 0 && text.data[text.len - 1U] == '='))
+        f->with_flags.has_encoded = true;
+    else if (text.len > 0)
+        f->with_flags.has_plain = true;
     if (is_set(consul_field(object, "flags", "Flags")))
         out->warning = "the key has flags in Consul. The flags are not imported";
     return GN_OK;

@@ -10,6 +10,8 @@
 /* Maximum size of one entry. The largest value fits even if each of its bytes is written as \u00XX. */
 #define GN_KV_JSON_ENTRY_MAX 8388608U
 
+#define GN_KV_FILE_CHOOSE "Use 'kv import --values base64' to decode the values, or '--values plain' to keep them"
+
 /* Returns true if a JSON array of objects, or a response of etcd, starts at f->at. */
 bool gn_kv_json_is_document(const struct gn_kv_file *f);
 /* Parses the next entry of the document that starts at f->at, or that f->document says is open. Returns GN_E_NOT_FOUND

@@ -152,6 +152,28 @@ def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
         check(batch(node, space, largest)[0] == 200, "a batch with every field is refused")
 
 
+def import_refuses_a_file_for_consul_whose_encoding_is_unclear():
+    def array(values, **more):
+        return json.dumps([{"key": key, "value": value, **more} for key, value in values.items()])
+
+    words, settings = {"on": "true", "port": "5432", "none": ""}, {"host": "db.example.org", "port": "5432", "none": ""}
+    encoded = {key: b64(value) for key, value in settings.items()}
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for text in array(encoded), array(settings, flags=0), array(words, flags=0):
+            code, message, keys = importer.run(text)
+            check(code == 2 and not keys and "base64" in message and "--values plain" in message, f"{text}: exit {code}, {message}")
+            importer.node.json("POST", "/v1/import/parse", {"text": text}, expect=(400,))
+        importer.reads(array(encoded), settings, "import", "--values", "base64")
+        importer.reads(array(encoded), encoded, "import", "--values", "plain")
+        importer.reads(array(settings, flags=0), settings, "import", "--values", "plain")
+        importer.reads(array(words), words)
+        importer.reads(array(encoded, ttl=60), encoded)
+        importer.reads(json.dumps({"key": "secret", "value": b64("text")}), {"secret": b64("text")})
+        importer.reads(array({"binary": "/w=="}, flags=0), {"binary": "\ufffd"})
+        check(importer.run("a=1", "import", "--values", "hex")[0] == 2, "an unknown encoding is accepted")
+
+
 def import_keeps_values_that_are_newer_than_a_backup():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -202,5 +224,6 @@ if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
          import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
+         import_refuses_a_file_for_consul_whose_encoding_is_unclear,
          import_keeps_values_that_are_newer_than_a_backup, import_keeps_values_that_are_newer_than_unsent_writes,
          the_name_of_a_space_selects_it_unless_keys_of_the_default_space_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)

@@ -843,6 +843,7 @@ static const struct gn_cli_option kv_import_options[] = {
     {"space", 0, "SPACE", "write to this space instead of the default space; 'own' publishes the keys in the DHT"},
     {"ttl", 0, "T", "time until the keys expire, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
+    {"values", 0, "FORM", "read the JSON field \"value\" as base64 or plain; an ambiguous file for Consul needs this"},
     {"overwrite", 0, NULL, "let the lines of a backup or of unsent writes replace newer values"},
     {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},

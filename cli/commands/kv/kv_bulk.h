@@ -10,7 +10,7 @@
 typedef int (*gn_cli_kv_target_fn)(struct gn_cli *cli, struct gn_rpc_target *target, const char *key);
 
 /* Validates the entire file at `path`, or stdin for "-", and then stores its keys on the node. Uses the options
- * --ttl, --wait, --literal and --overwrite. */
+ * --ttl, --wait, --literal, --overwrite and --values. */
 int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of);
 /* Prints every key that starts with `prefix`, together with its value, in the format that --format selects. */
 int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of);

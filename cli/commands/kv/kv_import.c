@@ -223,6 +223,8 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
         else if (item.key.len && !add_item(im, &item))
             return fail_for_memory(im);
     }
+    if (gn_kv_file_ambiguity(f))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: %s. No keys were stored", im->file, gn_kv_file_ambiguity(f));
     if (im->len + expired == 0)
         gn_cli_warn("%s has no keys. Check the program that produced the input", im->file);
     if (warnings > WARNINGS_SHOWN)
@@ -432,13 +434,30 @@ static enum gn_kv_file_mode mode_of(const struct gn_cli *cli)
     return gn_cli_value(cli, "from") ? GN_KV_FILE_LENIENT : GN_KV_FILE_STRICT;
 }
 
+static int read_values_option(const struct gn_cli *cli, enum gn_kv_file_values *out)
+{
+    const char *text = gn_cli_value(cli, "values");
+    if (!text)
+        *out = GN_KV_VALUES_BY_FORM;
+    else if (strcmp(text, "base64") == 0)
+        *out = GN_KV_VALUES_BASE64;
+    else if (strcmp(text, "plain") == 0)
+        *out = GN_KV_VALUES_PLAIN;
+    else
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --values '%.40s': expected base64 or plain", text);
+    return GN_EXIT_DONE;
+}
+
 int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of)
 {
     const bool from_stdin = strcmp(path, "-") == 0;
     struct import im = {.cli = cli, .file = from_stdin ? "stdin" : path, .target_of = target_of};
     uint8_t *text = NULL;
     size_t len = 0;
-    int code = target_of(cli, &im.space, NULL);
+    enum gn_kv_file_values values = GN_KV_VALUES_BY_FORM;
+    int code = read_values_option(cli, &values);
+    if (!code)
+        code = target_of(cli, &im.space, NULL);
     if (!code)
         code = gn_cli_read_ttl(cli, &im.ttl_s);
     if (!code)
@@ -450,7 +469,8 @@ int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn t
     if (!code)
         code = parse_file(
             &im,
-            &(struct gn_kv_file){.at = text, .end = text + len, .mode = mode_of(cli), .accepts_sealed = im.is_sealed});
+            &(struct gn_kv_file){
+                .at = text, .end = text + len, .mode = mode_of(cli), .values = values, .accepts_sealed = im.is_sealed});
     if (!code)
         code = select_items(&im);
     if (!code)

@@ -8,8 +8,8 @@
 
 /* Compares the saved items with the keys at the API path `space`, removes those whose key has a live value that is as
  * new or newer, and prints their number. The `version` of each remaining saved item becomes that of the key's live
- * value, or 0, as the condition for its write. No key may occur twice, and the items change their order. Returns an exit
- * code. */
+ * value, or 0, as the condition for its write. No key may occur twice, and the items change their order. Returns an
+ * exit code. */
 int gn_cli_kv_skip_newer(struct gn_cli *cli, struct gn_kv_file_item *items, size_t *len,
                          const struct gn_rpc_target *space, bool is_replicated);
 
