@@ -74,6 +74,20 @@ def a_key_without_a_space_is_private_and_permanent():
         check([json.loads(line)["key"] for line in kv(node, "export")[0].splitlines()] == ["db/password", "port"], "the export differs")
 
 
+def only_the_dht_limits_a_lifetime_to_two_days():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        kv(node, "space", "new", "--name", "app")
+        for space in "_default", "app":
+            kv(node, "put", "put", "v", "--space", space, "--ttl", "7d")
+            kv(node, "import", "--space", space, "--ttl", "7d", stdin=b"imported=v")
+            days = [round((entry["expires"] - time.time()) / 86400) for entry in node.json("GET", f"/v1/kv/{space}")["entries"]]
+            check(days == [7, 7], f"the keys of {space} last {days} days")
+        for space, ttl, limit in ("own", "49h", "48h"), ("app", "36501d", "36500d"), ("app", "999ms", "1s"):
+            check(limit in kv(node, "put", "k", "v", "--space", space, "--ttl", ttl, code=2)[1], f"the limit of {space} is not named")
+        check("48 hours" in kv(node, "put", "k", "v", "--space", node.id, "--ttl", "49h", code=6)[1], "the node accepts a longer own key")
+
+
 def a_missing_key_points_to_the_own_key_of_that_name():
     with Swarm() as swarm:
         node = swarm.start(2)[0]
@@ -334,7 +348,7 @@ def a_limited_token_uses_the_default_space_only_if_it_names_that_space():
 
 
 if __name__ == "__main__":
-    main(a_key_without_a_space_is_private_and_permanent, a_missing_key_points_to_the_own_key_of_that_name,
+    main(a_key_without_a_space_is_private_and_permanent, only_the_dht_limits_a_lifetime_to_two_days, a_missing_key_points_to_the_own_key_of_that_name,
          concurrent_first_writes_share_one_space_and_reach_the_earlier_watches, a_waiting_watch_does_not_delay_a_stop_and_follow_sees_the_first_link,
          a_crash_during_the_first_write_leaves_no_space_or_the_default_space, a_first_write_on_a_full_disk_fails_and_can_be_repeated,
          no_ticket_captures_the_keys_of_the_default_space, the_default_space_can_be_shared_rekeyed_and_left,

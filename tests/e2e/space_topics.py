@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import pathlib
+import pty
 import signal
 import subprocess
 
@@ -177,16 +178,26 @@ def packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey():
                 reader.kill()
 
 
-def subscribe_warns_when_it_truncates_a_message():
+def subscribe_truncates_a_message_only_on_a_terminal():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
         space = ghostnet.Client(node.dir).create_space("app")
-        with running(PROGRAM, "--data-dir", node.dir, "subscribe", "-v", "--space", "app", "log", stderr=subprocess.STDOUT) as command:
-            wait_for("the subscription", lambda: "0 neighbours" in command.stdout.readline())
-            space.publish("log", "x" * 4095 + "\n")
-            check(command.stdout.readline() == f"{node.id[:8]} {'x' * 4095}\n", "the longest complete line has changed")
-            space.publish("log", "x" * 4096)
-            check("4096 bytes was truncated" in command.stdout.readline(), "the warning is missing")
+        subscribe = (PROGRAM, "--data-dir", node.dir, "subscribe", "-v", "--space", "app", "log")
+        ours, theirs = pty.openpty()
+        with open(ours) as screen, running(*subscribe, stderr=subprocess.STDOUT) as piped, \
+                subprocess.Popen(subscribe, stdout=theirs, stderr=theirs) as shown:
+            try:
+                os.close(theirs)
+                for output in piped.stdout, screen:
+                    wait_for("the subscription", lambda output=output: "0 neighbours" in output.readline())
+                space.publish("log", "x" * 4095 + "\n")
+                for output in piped.stdout, screen:
+                    check(output.readline() == f"{node.id[:8]} {'x' * 4095}\n", "the longest line of a terminal has changed")
+                space.publish("log", "x" * 12000 + "\x1b")
+                check(piped.stdout.readline() == f"{node.id[:8]} {'x' * 12000}?\n", "the pipe lacks the whole message")
+                check("12001 bytes was truncated" in screen.readline(), "the warning is missing")
+            finally:
+                shown.kill()
 
 
 def python_reports_the_losses_of_a_burst():
@@ -206,4 +217,4 @@ main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead
      redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member,
      a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted, a_rekey_does_not_count_earlier_messages_as_missed,
      packed_messages_keep_their_order_topics_and_numbers_also_across_a_rekey,
-     subscribe_warns_when_it_truncates_a_message, python_reports_the_losses_of_a_burst)
+     subscribe_truncates_a_message_only_on_a_terminal, python_reports_the_losses_of_a_burst)
