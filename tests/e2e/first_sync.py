@@ -43,7 +43,7 @@ def a_replica_stays_incomplete_until_it_meets_a_complete_replica():
         check(held.returncode != 0 and b"incomplete" in held.stderr, f"{held}")
         check(b"never synced" in b.cli("doctor").stdout and b"never synced" in b.cli("status").stdout, "the operator is not told")
         listed, exported = b.cli("kv", "list", "--space", space), b.cli("kv", "export", "--space", space)
-        check(listed.returncode == 0 and b"plain" in listed.stdout and b"incomplete" in listed.stderr, f"{listed}")
+        check(listed.returncode == 1 and b"plain" in listed.stdout and b"incomplete" in listed.stderr, f"{listed}")
         check(exported.returncode == 1 and b"incomplete" in exported.stderr, f"{exported}")
         check(b.cli("kv", "space", "wait", space, "--timeout", "1s").returncode == 5, "the wait did not time out")
         check(b.cli("kv", "space", "offline", space).returncode == 0, "offline")

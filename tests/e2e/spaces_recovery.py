@@ -323,7 +323,9 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
         restart(owner)
         put(owner, space, "k", "replaced")
         codes = [owner.cli("kv", "import", saved, "--space", target).returncode for target in ("own", other, space)]
-        check(codes == [2, 2, 0] and get(owner, space, "k") == "last copy", f"{codes}")
+        check(codes == [2, 2, 0] and get(owner, space, "k") == "replaced", f"{codes}")
+        done = owner.cli("kv", "import", saved, "--space", space, "--overwrite")
+        check(done.returncode == 0 and get(owner, space, "k") == "last copy", f"{done}")
 
 
 @extended
