@@ -360,6 +360,20 @@ def a_renewal_of_an_old_flask_session_undoes_no_logout():
         check(there.delete("popped") and not there.set("popped", {"user": "alice"}, 600) and not there.has("popped"), "an ended id was used again")
 
 
+@needs("cachelib", "flask_caching")
+def an_earlier_change_does_not_replace_a_flask_session_without_a_stamp():
+    """The package of 0.8.0 writes sessions as a site without renewals does."""
+    with Swarm() as swarm:
+        app, _, sessions = flask_site(start_shop(swarm)[1])
+        for value in {"token": 1}, {"user": "alice", "token": 1}:
+            sessions.set("id", value, 600)
+        app.config["SESSION_REFRESH_EACH_REQUEST"] = False
+        sessions.set("id", {"token": 1}, 600)
+        app.config["SESSION_REFRESH_EACH_REQUEST"] = True
+        sessions.set("id", sessions.get("id"), 600)
+        check(sessions.get("id") == {"token": 1}, "a renewal has undone the logout")
+
+
 class Retired:
     """The test deletes this class."""
 
@@ -441,4 +455,4 @@ if __name__ == "__main__":
          the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use,
          small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout, a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing,
          a_renewal_of_an_old_flask_session_undoes_no_logout, add_and_touch_need_not_load_the_old_value,
-         a_missing_key_and_a_lost_condition_keep_the_connection)
+         a_missing_key_and_a_lost_condition_keep_the_connection, an_earlier_change_does_not_replace_a_flask_session_without_a_stamp)

@@ -63,6 +63,11 @@ class SessionStore(PickleStore):
         copy = self._read(name + CHANGED) if session.stamp else None
         return max(session, parse(copy[0]), key=lambda each: each.stamp) if copy else session
 
+    def _first_stamp(self, name: str) -> int:
+        """Returns the stamp for a value that was written without one. That value has replaced the changes that have arrived so far."""
+        copy = self._read(name + CHANGED)
+        return parse(copy[0]).stamp + 1 if copy else 1
+
     def _has_ended(self, name: str) -> bool:
         return self._space.get(name + ENDED) is not None
 
@@ -87,7 +92,7 @@ class SessionStore(PickleStore):
         if old is None:  # No machine can renew an earlier value of a new session, so it needs no copy.
             self._put(name, self._seal(name, stamped(pickled, time.time_ns()), expiry), expiry)
         elif is_equal(old, value, pickled) or expiry <= time.time():
-            self._put(name, self._seal(name, stamped(pickled, max(old.stamp, 1)), expiry), expiry)
+            self._put(name, self._seal(name, stamped(pickled, old.stamp or self._first_stamp(name)), expiry), expiry)
         else:
             data, lifetime = stamped(pickled, max(time.time_ns(), old.stamp + 1)), expiry - time.time()
             self._space.batch([Put(each, self._seal(each, data, time.time() + lasts), node_ttl(lasts))
