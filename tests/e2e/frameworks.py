@@ -275,6 +275,7 @@ def small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout
                 with contextlib.suppress(ghostnet.Error):
                     while space.put(f"other/{time.time()}", bytes(size)):
                         pass
+            cache.clear()
             sessions(key).flush()
             check("user" not in sessions(key) and not cache.delete("missing"), "the logout")
 

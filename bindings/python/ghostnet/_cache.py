@@ -5,6 +5,7 @@ the key in the space, the expiry and the pickle. The prefix "1/" in the key is t
 """
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import hmac
 import logging
@@ -14,7 +15,7 @@ import random
 import struct
 import time
 import weakref
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
 from . import errors
 from ._blocking import Space
@@ -100,6 +101,16 @@ def node_ttl(seconds: float) -> float | None:
 
 def does_not_fit(error: errors.Error) -> bool:
     return error.code in ("NO_SPACE", "LIMIT")
+
+
+@contextlib.contextmanager
+def unless_full() -> Iterator[None]:
+    """Lets a deletion succeed without its mark. A full store accepts no value that is on its way either."""
+    try:
+        yield
+    except errors.Error as error:
+        if not does_not_fit(error):
+            raise
 
 
 def sign(secret: str | bytes, name: str, payload: bytes) -> bytes:
@@ -218,11 +229,8 @@ class PickleStore:
         name = self._name_of(key)
         if self._read(name):
             return self._delete(name)  # Only one of several concurrent callers succeeds.
-        try:
+        with unless_full():
             self._erase(name)
-        except errors.Error as error:
-            if not does_not_fit(error):  # A full store accepts no value that is on its way either.
-                raise
         return False
 
     def clear(self) -> None:
@@ -230,7 +238,8 @@ class PickleStore:
         try:
             self._space.delete_prefix(self._prefix)
         finally:
-            self._last_clear.version = self._space.put(self._prefix + CLEARED, b"").version
+            with unless_full():
+                self._last_clear.version = self._space.put(self._prefix + CLEARED, b"").version
 
     def _swap(self, key: str, change: Callable[[Found | None], Found | None]) -> bool:
         """Atomically replaces a pickle and its expiry with the result of `change`. Returns false if that result is None."""
