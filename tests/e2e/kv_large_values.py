@@ -130,6 +130,25 @@ def a_watch_prints_whole_values():
         check(printed == values and "value_base64" not in changes[1], f"the watch has printed {[(c['key'], c['size']) for c in changes]}")
 
 
+def a_watch_without_renewals_prints_a_value_that_was_renewed_meanwhile():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        run(node, "kv", "space", "new", "--name", "log", "--large-values")
+        for key, value in ("first", b"1"), ("largest", VALUE), ("held", b"h" * 5000):
+            run(node, "kv", "put", f"log/{key}", "--ttl", "10m", stdin=value)
+        command = [os.environ["GN_PROGRAM"], "kv", "watch", "log", "--json", "--after", "0", "--no-renewals", "--data-dir", node.dir]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as watch:
+            try:
+                watch.stdout.readline()  # The command now blocks while it prints the largest value.
+                run(node, "kv", "put", "log/held", "--ttl", "20m", stdin=b"h" * 5000)
+                run(node, "kv", "put", "log/last", "1")
+                changes = [json.loads(watch.stdout.readline()) for _ in range(2)]
+            finally:
+                watch.terminate()
+        check(changes[1]["value"] == "h" * 5000, f"the watch has printed {[c['key'] for c in changes]}")
+
+
 if __name__ == "__main__":
     main(a_large_value_reaches_the_members_and_survives_a_crash, only_the_option_allows_large_values,
-         large_values_are_exported_imported_and_listed_as_conflicts, a_backup_restores_format_6, a_watch_prints_whole_values)
+         large_values_are_exported_imported_and_listed_as_conflicts, a_backup_restores_format_6, a_watch_prints_whole_values,
+         a_watch_without_renewals_prints_a_value_that_was_renewed_meanwhile)

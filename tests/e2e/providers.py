@@ -90,6 +90,9 @@ def a_watch_can_omit_renewals():
                 written = space.put(key, value, ttl=600) if value else space.delete(key)
                 for watch in [everything] + [quiet] * is_news:
                     check(watch.next(WAIT).version == written.version, f"a wrong change precedes {key}={value}")
+            for _ in "the write", "a renewal before the watch reads the value":
+                space.put("binary", b"\0\xff", ttl=600)
+            check(quiet.next(WAIT).value == b"\0\xff", "a renewal has hidden the write")
         swarm.drain()
 
 

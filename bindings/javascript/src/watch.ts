@@ -62,10 +62,12 @@ export class Watch implements Source<Change> {
   }
 
   /** Events omit binary and long values. Returns undefined if a later change has already replaced such a value. */
-  async #valueOf({ key, value, deleted, version }: ChangeEvent): Promise<Bytes | undefined> {
+  async #valueOf({ key, value, deleted, version, size }: ChangeEvent): Promise<Bytes | undefined> {
     if (deleted || value !== null) return toBytes(value ?? "");
     const response = await this.api.read("getKey", { path: { space: this.space, key } }).catch(ignoreNotFound);
-    return response?.header("etag")?.endsWith(`"${version}"`) ? response.body : undefined;
+    // A renewal changes the version too, and no later change follows if the watch omits renewals.
+    const mayBeRenewed = !this.#renewals && response?.body.length === size;
+    return mayBeRenewed || response?.header("etag")?.endsWith(`"${version}"`) ? response?.body : undefined;
   }
 
   async convert({ type, data }: FeedEvent): Promise<Change | undefined> {

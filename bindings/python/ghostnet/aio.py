@@ -180,9 +180,9 @@ class Stream(Generic[T]):
 
 
 class _Watch(Stream[Change]):
-    def __init__(self, connection: Connection, space: Space) -> None:
+    def __init__(self, connection: Connection, space: Space, renewals: bool) -> None:
         super().__init__(connection)
-        self._space = space
+        self._space, self._renewals = space, renewals
         self._pending: dict[str, Any] | None = None  # Keeps a change if the task is cancelled while reading its value.
 
     async def _value_of(self, change: dict[str, Any]) -> bytes | None:
@@ -193,7 +193,9 @@ class _Watch(Stream[Change]):
             entry = await self._space.entry(change["key"])
         except errors.NotFound:
             return None
-        return entry.value if entry.version == change["version"] else None
+        # A renewal changes the version too, and no later change follows if the watch omits renewals.
+        may_be_renewed = not self._renewals and len(entry.value) == change["size"]
+        return entry.value if may_be_renewed or entry.version == change["version"] else None
 
     async def _read(self, deadline: float | None) -> Change:
         while True:
@@ -399,7 +401,7 @@ class Space:
         """
         request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch",
                           query={"prefix": prefix or None, "after": after, "mark": 1 if mark else None, "renewals": None if renewals else 0})
-        return _Watch(await self._http.events(request), self)
+        return _Watch(await self._http.events(request), self, renewals)
 
     async def publish(self, topic: str, data: bytes | str) -> int:
         """Sends up to 15 KiB, or 1 MiB with large values, to a topic. Returns the same count as Client.publish. Requires permission to write.

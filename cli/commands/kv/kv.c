@@ -671,7 +671,10 @@ static int print_change_with_value(struct watcher *w, json_t *change)
     if (code && code != GN_EXIT_NOT_FOUND)
         return code;
     json_auto_t *version = code ? NULL : header_number(&response, "etag");
-    const bool is_current = json_equal(version, json_object_get(change, "version"));
+    /* A renewal changes the version too, and no later change follows if the watch omits renewals. */
+    const bool may_be_renewed = !code && gn_cli_value(w->cli, "no-renewals") &&
+                                (json_int_t)response.body.len == json_integer_value(json_object_get(change, "size"));
+    const bool is_current = may_be_renewed || json_equal(version, json_object_get(change, "version"));
     if (is_current && add_value(change, response.body) != 0)
         return gn_cli_fail(GN_EXIT_FAILED, "kv watch: out of memory");
     /* A replaced value is skipped, because the later change follows. A lookup may merely have missed the value. */

@@ -56,6 +56,13 @@ async function membersReceiveTheTopicsOfASpace({ node, other, text }) {
   messages.close();
 }
 
+async function aRenewalHidesNoBinaryValue({ node }) {
+  const space = node.space("notes"), quiet = await space.watch("held/", { renewals: false });
+  for (const ttl of [600, 900]) await space.put("held/binary", BINARY, { ttl });
+  equal((await next(quiet)).value, BINARY);
+  quiet.close();
+}
+
 async function streamsSurviveACrash({ node, other, text, perform }) {
   const space = node.space("notes"), states = [];
   await space.put("w/old", BINARY);
@@ -98,7 +105,8 @@ async function streamsSurviveACrash({ node, other, text, perform }) {
 }
 
 export async function checkPackage(context) {
-  for (const step of [keysAndBatchesWork, uploadsCanBeRead, membersReceiveTheTopicsOfASpace, streamsSurviveACrash]) await step(context);
+  for (const step of [keysAndBatchesWork, uploadsCanBeRead, membersReceiveTheTopicsOfASpace, aRenewalHidesNoBinaryValue, streamsSurviveACrash])
+    await step(context);
 }
 
 export async function revokingEndsAWatch(node, perform) {
