@@ -292,6 +292,7 @@ def a_backup_restores_the_default_space_and_a_member_wakes_it():
         for index, options in (2, ["--new-identity"]), (3, []):
             restored = Node(swarm, index, [] if options else ["--bootstrap", friend.address, "--listen", node.listen])
             check((done := restored.cli("restore", file, *options, *passphrase(swarm))).returncode == 0, f"{done}")
+            check((b"leave _default" in done.stderr) == bool(options), "the user is not told that the lost machine owns the space")
             restored.start().wait_ready()
             check(default_id(restored) == space and kv(restored, "get", "k")[0] == "saved", "the restored node has another default space")
             check(not options or not has_topic(restored), "a space without a ticket has joined its topic")

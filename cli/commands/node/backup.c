@@ -613,7 +613,9 @@ static int cmd_restore(struct gn_cli *cli)
     if (job.new_identity)
         gn_cli_say(cli, "the node has a new id, so its own keys and its links to the old id no longer work. Pair it "
                         "again, and join each rekeyed folder and space with a new invitation. If the original node "
-                        "owned a folder or space, it keeps the owner's key, so copy that data to a new one");
+                        "owned a folder or space, it keeps the owner's key, so copy that data to a new one. That "
+                        "includes the default space, which 'ghostnet kv export', 'kv space leave _default' and 'kv "
+                        "import' replace");
     gn_cli_say(cli, "restored the node into %s. Start it with 'ghostnet run', and do not start the original node again",
                cli->data_dir);
     return GN_EXIT_DONE;
