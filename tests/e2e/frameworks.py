@@ -375,6 +375,20 @@ def an_earlier_change_does_not_replace_a_flask_session_without_a_stamp():
         check(sessions.get("id") == {"token": 1}, "a renewal has undone the logout")
 
 
+@needs("cachelib", "flask_caching")
+def a_replica_that_has_never_synced_serves_the_sessions_and_values_that_it_has():
+    with Swarm() as swarm:
+        (owner, space), (node,) = start_shop(swarm), swarm.start(1)
+        ticket = space.ticket("write")
+        owner.stop()
+        _, caching, sessions = flask_site(ghostnet.Client(node.dir).space(node.json("POST", "/v1/spaces", {"ticket": ticket})["id"]))
+        for value in {"token": 1}, {"user": "alice"}:
+            check(sessions.set("id", value, 600) and sessions.get("id") == value, "the session")
+        check(caching.set("page", 1) and caching.get("page") == 1, "the cached value")
+        raises(ghostnet.Incomplete, sessions.get, "unknown")
+        check(sessions.delete("id"), "the logout")
+
+
 class Retired:
     """The test deletes this class."""
 
@@ -456,4 +470,5 @@ if __name__ == "__main__":
          the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use,
          small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout, a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing,
          a_renewal_of_an_old_flask_session_undoes_no_logout, add_and_touch_need_not_load_the_old_value,
-         a_missing_key_and_a_lost_condition_keep_the_connection, an_earlier_change_does_not_replace_a_flask_session_without_a_stamp)
+         a_missing_key_and_a_lost_condition_keep_the_connection, an_earlier_change_does_not_replace_a_flask_session_without_a_stamp,
+         a_replica_that_has_never_synced_serves_the_sessions_and_values_that_it_has)

@@ -15,7 +15,7 @@ import random
 import struct
 import time
 import weakref
-from typing import Any, Callable, Iterator, Sequence
+from typing import Any, Callable, Iterator, Sequence, TypeVar
 
 from . import errors
 from ._blocking import Space
@@ -41,6 +41,7 @@ CLEARED = "cleared"  # The version of this key under a prefix is the time of the
 CLEARED_SECONDS = 1  # A process reads that key at most this often.
 
 log = logging.getLogger("ghostnet")
+T = TypeVar("T")
 Found = tuple[bytes, float]  # A pickle and its expiry.
 Secrets = Callable[[], Sequence[str | bytes]]  # The first secret signs, and all of them verify.
 
@@ -113,6 +114,14 @@ def unless_full() -> Iterator[None]:
             raise
 
 
+def if_arrived(read: Callable[[str], T], name: str) -> T | None:
+    """Reads a key that only protects another one. An incomplete replica may lack that key, as a cut-off machine does."""
+    try:
+        return read(name)
+    except errors.Incomplete:
+        return None
+
+
 def sign(secret: str | bytes, name: str, payload: bytes) -> bytes:
     key = hashlib.sha256(b"ghostnet/1 cache " + (secret.encode() if isinstance(secret, str) else secret)).digest()
     return hmac.digest(key, b"%s\0%s" % (name.encode(), payload), "sha256")
@@ -160,7 +169,8 @@ class PickleStore:
         """A machine that was cut off can deliver a value from before the last `clear`."""
         last, now = self._last_clear, time.monotonic()
         if now - last.read_at >= CLEARED_SECONDS:
-            last.version, last.read_at = self._fetch(self._prefix + CLEARED)[1], now
+            mark = if_arrived(self._fetch, self._prefix + CLEARED)
+            last.version, last.read_at = mark[1] if mark else 0, now
         return version < last.version
 
     def _read_versioned(self, name: str) -> tuple[Found | None, int]:

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from . import errors
 from ._blocking import Space
-from ._cache import PICKLE_PROTOCOL, SESSIONS, PickleStore, Secrets, does_not_fit, expiry_after, node_ttl
+from ._cache import PICKLE_PROTOCOL, SESSIONS, PickleStore, Secrets, does_not_fit, expiry_after, if_arrived, node_ttl
 from .models import Delete, Put
 
 ENDED, CHANGED = "/ended", "/changed"
@@ -60,16 +60,16 @@ class SessionStore(PickleStore):
         if not found:
             return None
         session = parse(found[0])
-        copy = self._read(name + CHANGED) if session.stamp else None
+        copy = if_arrived(self._read, name + CHANGED) if session.stamp else None
         return max(session, parse(copy[0]), key=lambda each: each.stamp) if copy else session
 
     def _first_stamp(self, name: str) -> int:
         """Returns the stamp for a value that was written without one. That value has replaced the changes that have arrived so far."""
-        copy = self._read(name + CHANGED)
+        copy = if_arrived(self._read, name + CHANGED)
         return parse(copy[0]).stamp + 1 if copy else 1
 
     def _has_ended(self, name: str) -> bool:
-        return self._space.get(name + ENDED) is not None
+        return if_arrived(self._space.get, name + ENDED) is not None
 
     def _load(self, key: str) -> Session | None:
         name = self._name_of(key)
@@ -86,7 +86,7 @@ class SessionStore(PickleStore):
     def save(self, key: str, value: Any, seconds: float | None) -> bool:
         """Works like `put`, for a framework that also writes an unchanged session. Returns false if the session has ended."""
         name, expiry, pickled = self._name_of(key), expiry_after(seconds), pickle.dumps(value, PICKLE_PROTOCOL)
-        old = self._latest(name)
+        old = if_arrived(self._latest, name)
         if old is None and self._has_ended(name):
             return False
         if old is None:  # No machine can renew an earlier value of a new session, so it needs no copy.
@@ -102,7 +102,7 @@ class SessionStore(PickleStore):
     def end(self, key: str, lifetime: float) -> None:
         """Deletes a session for good, even if it has not arrived yet. `lifetime` is the application's default in seconds."""
         name = self._name_of(key)
-        found = self._read(name)
+        found = if_arrived(self._read, name)
         lifetime = max(lifetime, found[1] - time.time() if found else 0)
         deletions = [Delete(name), Delete(name + CHANGED)]
         try:
