@@ -12,10 +12,12 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_tree.h"
 
 #define SIGNAL_POLL GN_MS(50)
+#define FIXED_ARGUMENTS 7U /* The words of `ghostnet run` that precede the contacts. */
 
 void gn_process_block_signals(void)
 {
@@ -48,9 +50,11 @@ void gn_process_exec_self(char *const argv[])
 static int exec_node(void *launch)
 {
     const struct gn_process_config *config = launch;
-    char log[PATH_MAX], data[PATH_MAX + 16], network[128], bootstrap[2][GN_CONTACT_TEXT_MAX + 16];
+    char log[PATH_MAX], data[PATH_MAX + 16], network[128];
+    char bootstrap[GN_PROCESS_CONTACTS_MAX][GN_CONTACT_TEXT_MAX + 16];
     char words[][24] = {"ghostnet", "run", "--listen=127.0.0.1:0", "--no-mdns", "--no-portmap"};
-    char *argv[] = {words[0], words[1], data, words[2], words[3], words[4], network, NULL, NULL, NULL};
+    char *argv[FIXED_ARGUMENTS + GN_PROCESS_CONTACTS_MAX + 1U] = {words[0], words[1], data,   words[2],
+                                                                  words[3], words[4], network};
 
     /* The log is outside the data folder, because a node rejects a folder that contains unrelated files. */
     (void)snprintf(log, sizeof log, "%s.log", config->dir);
@@ -59,15 +63,19 @@ static int exec_node(void *launch)
         return GN_OS_CHILD_NOT_RUN;
     (void)snprintf(data, sizeof data, "--data-dir=%s", config->dir);
     (void)snprintf(network, sizeof network, "--network=%s", config->network);
-    for (size_t i = 0, len = 7; i < 2; i++) {
-        if (config->bootstrap[i] && *config->bootstrap[i]) {
-            (void)snprintf(bootstrap[i], sizeof bootstrap[i], "--bootstrap=%s", config->bootstrap[i]);
-            argv[len++] = bootstrap[i];
-        }
+    for (size_t i = 0; i < config->contacts->len; i++) {
+        (void)snprintf(bootstrap[i], sizeof bootstrap[i], "--bootstrap=%s", config->contacts->texts[i]);
+        argv[FIXED_ARGUMENTS + i] = bootstrap[i];
     }
     gn_process_exec_self(argv);
     perror("cannot execute ghostnet");
     return GN_OS_CHILD_NOT_RUN;
+}
+
+void gn_process_add_contact(struct gn_process_contacts *contacts, const char *id, const char *address)
+{
+    GN_CHECK(contacts->len < GN_PROCESS_CONTACTS_MAX);
+    (void)snprintf(contacts->texts[contacts->len++], GN_CONTACT_TEXT_MAX, "%s@%s", id, address);
 }
 
 bool gn_process_spawn(struct gn_process *p, const struct gn_process_config *config)

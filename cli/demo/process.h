@@ -12,10 +12,18 @@
 #include "base/os_child.h"
 #include "base/time.h"
 
+#define GN_PROCESS_CONTACTS_MAX 64U /* A node accepts this many bootstrap addresses. */
+
+/* The nodes to join through, as ID@HOST:PORT. */
+struct gn_process_contacts {
+    char texts[GN_PROCESS_CONTACTS_MAX][GN_CONTACT_TEXT_MAX];
+    size_t len;
+};
+
 struct gn_process_config {
     const char *dir; /* The node's data folder. The node writes its log to DIR.log. */
     const char *network;
-    const char *bootstrap[2]; /* The nodes to join through, as ID@HOST:PORT. NULL and empty strings are skipped. */
+    const struct gn_process_contacts *contacts;
     /* Runs in the child process before the node starts, unless it is NULL. If it returns false, the child exits. */
     bool (*prepare)(const void *data);
     const void *data;
@@ -33,6 +41,8 @@ void gn_process_block_signals(void);
 /* Returns true if SIGINT or SIGTERM is pending. */
 bool gn_process_interrupted(void);
 
+/* Appends a contact to a list that is not full. */
+void gn_process_add_contact(struct gn_process_contacts *contacts, const char *id, const char *address);
 /* Starts a node without mDNS and port mapping. Returns false and sets errno on failure. */
 bool gn_process_spawn(struct gn_process *p, const struct gn_process_config *config);
 /* Waits until the node has joined its network, and fills p->id and p->listen. Returns GN_E_CLOSED if the node exits,

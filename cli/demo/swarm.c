@@ -41,13 +41,14 @@ static enum gn_err spawn_node(struct gn_swarm *s)
     if (s->len == GN_SWARM_MAX)
         return fail_swarm(s, GN_E_LIMIT, "too many nodes", "");
     struct gn_swarm_node *node = &s->nodes[s->len];
-    char dir[sizeof node->dir], first[GN_ID_TEXT_LEN + 80];
+    struct gn_process_contacts contacts = {0};
+    char dir[sizeof node->dir];
     if (snprintf(dir, sizeof dir, "%s/node%zu", s->dir, s->len) >= (int)sizeof dir)
         return fail_swarm(s, GN_E_LIMIT, "cannot start a node", "the path of its folder is too long");
     memcpy(node->dir, dir, sizeof dir);
-    (void)snprintf(first, sizeof first, "%s@%s", s->nodes[0].process.id, s->nodes[0].process.listen);
-    const struct gn_process_config config = {
-        .dir = dir, .network = "ghostnet-demo", .bootstrap = {s->len ? first : NULL}};
+    if (s->len > 0)
+        gn_process_add_contact(&contacts, s->nodes[0].process.id, s->nodes[0].process.listen);
+    const struct gn_process_config config = {.dir = dir, .network = "ghostnet-demo", .contacts = &contacts};
     if (!gn_process_spawn(&node->process, &config))
         return fail_swarm(s, gn_err_from_errno(errno), "cannot start a node", strerror(errno));
     s->len++;

@@ -1,13 +1,16 @@
 /* cli/swarm/commands.c - the subcommands of `ghostnet swarm`. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/contact.h"
+#include "base/os_child.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
@@ -57,6 +60,24 @@ static int parse_count(unsigned *out, const char *text, const char *what, unsign
     return GN_EXIT_DONE;
 }
 
+/* Marks the nodes of a list such as "1,3-5" in `is_listed`. Returns an exit code. */
+static int parse_node_list(bool *is_listed, const char *text, unsigned size)
+{
+    for (const char *item = text; item; item = strchr(item, ',') ? strchr(item, ',') + 1 : NULL) {
+        const size_t len = strcspn(item, ","), first_len = strcspn(item, ",-");
+        const size_t last_at = first_len < len ? first_len + 1U : 0;
+        uint64_t first = 0, last = 0;
+        if (gn_http_number(&first, gn_slice_of(item, first_len)) ||
+            gn_http_number(&last, gn_slice_of(item + last_at, len - last_at)) || first > last || last >= size)
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "invalid nodes '%.40s': expected numbers from 0 to %u, or ascending ranges such as 0-%u",
+                               text, size - 1U, size - 1U);
+        while (first <= last)
+            is_listed[first++] = true;
+    }
+    return GN_EXIT_DONE;
+}
+
 /* Prints `value` and releases it. Returns an exit code. */
 static int print_swarm_json(json_t *value)
 {
@@ -96,7 +117,7 @@ static int swarm_up(struct swarm_command *s)
         return code;
     if (!s->cli->json)
         gn_cli_say(s->cli, "starting %u node%s in %s", count, gn_cli_plural(count), s->folder.path);
-    code = gn_swarm_nodes_start(&s->folder, s->nodes, count, "", "");
+    code = gn_swarm_nodes_start(&s->folder, &(struct gn_process_contacts){0}, s->nodes, count, true);
     if (!code && gn_process_interrupted())
         code = GN_EXIT_INTERRUPTED;
     if (code) {
@@ -231,21 +252,94 @@ static int exec_for_member(const struct gn_cli *cli, char *dir)
     return code;
 }
 
-static int swarm_exec(struct swarm_command *s)
+/* Replaces this process with the command for one node. Returns an exit code on failure. */
+static int exec_on_node(const struct swarm_command *s, unsigned node)
 {
     char dir[GN_SWARM_FOLDER_PATH_MAX];
-    unsigned node = 0;
 
-    int code = gn_swarm_folder_open(&s->folder, false);
-    if (!code)
-        code = parse_count(&node, s->cli->args[0], "node", 0, s->folder.record.nodes ? s->folder.record.nodes - 1U : 0);
-    if (code)
-        return code;
     if (gn_swarm_folder_pid(&s->folder, node) == 0)
         return gn_cli_fail(GN_EXIT_NO_NODE, "node %u is not running. See 'ghostnet swarm status%s'", node,
                            s->folder.option);
     gn_swarm_folder_path(dir, &s->folder, node, "");
     return exec_for_member(s->cli, dir);
+}
+
+struct listed_command {
+    const struct swarm_command *swarm;
+    unsigned node;
+};
+
+/* The first command would consume the input, and the others would take its end for an empty value. A descriptor that
+ * is open only for writing makes each command fail instead. */
+static int exec_without_input(void *data)
+{
+    const struct listed_command *command = data;
+    const int unreadable = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+    if (unreadable < 0 || dup2(unreadable, STDIN_FILENO) < 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot open /dev/null: %s", strerror(errno));
+    return exec_on_node(command->swarm, command->node);
+}
+
+/* Runs the command for one node in a child process, and returns its exit code. */
+static int run_on_node(const struct swarm_command *s, unsigned node)
+{
+    struct listed_command command = {s, node};
+    const struct gn_os_child_config config = {.run = exec_without_input, .data = &command};
+    struct gn_os_child *child = NULL;
+    struct gn_os_child_exit ended = {0};
+
+    gn_cli_say(s->cli, "node %u:", node);
+    enum gn_err err = gn_os_child_start(&child, &config);
+    if (!err)
+        err = gn_os_child_finish(child, &ended, GN_TIME_NEVER);
+    gn_os_child_free(child);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot run the command: %s", gn_err_text(err)) : ended.code;
+}
+
+/* A failure does not stop the later nodes. Returns the exit code of the first command that has failed. */
+static int run_on_listed_nodes(const struct swarm_command *s, const bool *is_listed)
+{
+    unsigned count = 0, failures = 0, first_failed = 0;
+    int first_code = GN_EXIT_DONE;
+
+    for (unsigned node = 0; node < s->folder.record.nodes; node++) {
+        if (!is_listed[node])
+            continue;
+        const int code = run_on_node(s, node);
+        count++;
+        failures += code != GN_EXIT_DONE;
+        if (code && !first_code) {
+            first_code = code;
+            first_failed = node;
+        }
+    }
+    if (failures == 0)
+        return GN_EXIT_DONE;
+    return gn_cli_fail(first_code, "the command has failed on %u of %u node%s, first on node %u", failures, count,
+                       gn_cli_plural(count), first_failed);
+}
+
+static int swarm_exec(struct swarm_command *s)
+{
+    bool is_listed[GN_SWARM_RECORD_NODES_MAX] = {false};
+    const char *list = s->cli->args[0];
+    const bool is_all = strcmp(list, "all") == 0;
+    uint64_t only_node = 0;
+
+    int code = gn_swarm_folder_open(&s->folder, false);
+    const unsigned size = s->folder.record.nodes;
+    if (!code && size == 0)
+        code = gn_cli_fail(GN_EXIT_NO_NODE, "the swarm has no nodes");
+    if (!code && !is_all)
+        code = parse_node_list(is_listed, list, size);
+    if (code)
+        return code;
+    if (gn_http_number(&only_node, gn_slice_str(list)) == GN_OK)
+        return exec_on_node(s, (unsigned)only_node);
+    for (unsigned node = 0; node < size && is_all; node++)
+        is_listed[node] = true;
+    return run_on_listed_nodes(s, is_listed);
 }
 
 static int cmd_swarm_exec(struct gn_cli *cli)
@@ -255,11 +349,14 @@ static int cmd_swarm_exec(struct gn_cli *cli)
 
 const struct gn_cli_command gn_cli_cmd_swarm_exec = {
     .name = "swarm exec",
-    .args = "NODE COMMAND...",
-    .summary = "run a command on one node of the swarm",
-    .help = "Runs a ghostnet command on the node with the number NODE, and exits with that command's exit code.\n"
-            "Everything after NODE belongs to the command, so --dir must come before NODE. For example:\n\n"
-            "  ghostnet swarm exec 7 put --ttl 5m hello",
+    .args = "NODES COMMAND...",
+    .summary = "run a command on nodes of the swarm",
+    .help = "Runs a ghostnet command on the node with the given number, and exits with that command's exit code.\n"
+            "Everything after NODES belongs to the command, so --dir must come before NODES. For example:\n\n"
+            "  ghostnet swarm exec 7 put --ttl 5m hello\n\n"
+            "NODES can also be all, or a list such as 3-5 or 1,7. The command then runs on one node after another,\n"
+            "and cannot read standard input. Each node's number is printed to standard error before its output.\n"
+            "The exit code is that of the first command that has failed.",
     .options = dir_options,
     .args_min = 2,
     .args_max = -1,
@@ -305,28 +402,43 @@ static void choose_leavers(struct swarm_command *s, const struct churn_plan *pla
     }
 }
 
-/* Finds a responsive node among the first `count` entries of s->nodes, or leaves `contact` empty. The node must be on
- * `side` if `is_same` is true, and on another side otherwise. */
-static void find_contact(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count,
-                         unsigned side, bool is_same)
+/* Adds a node to `contacts` if it responds, and returns true in that case. */
+static bool add_if_responsive(struct gn_process_contacts *contacts, const struct swarm_command *s, unsigned node)
 {
-    *contact = '\0';
-    for (unsigned i = 0; i < count && !*contact; i++) {
-        if ((s->sides[s->nodes[i]] == side) != is_same)
-            continue;
-        json_t *node = gn_swarm_nodes_describe(&s->folder, s->nodes[i]);
-        if (*gn_cli_text(node, "id"))
-            (void)snprintf(contact, GN_CONTACT_TEXT_MAX, "%s@%s", gn_cli_text(node, "id"),
-                           gn_cli_text(node, "address"));
-        json_decref(node);
-    }
+    json_t *description = gn_swarm_nodes_describe(&s->folder, node);
+    const bool responds = *gn_cli_text(description, "id") != '\0';
+
+    if (responds)
+        gn_process_add_contact(contacts, gn_cli_text(description, "id"), gn_cli_text(description, "address"));
+    json_decref(description);
+    return responds;
 }
 
-/* Starts stopped nodes, one side after another. Each node also gets a contact on another side, because a side whose
- * nodes were all replaced would otherwise never find the other sides again. */
+/* Adds one responsive node of `side` to `contacts`. Returns false if that side has none. */
+static bool add_contact_on(struct gn_process_contacts *contacts, const struct swarm_command *s, unsigned side)
+{
+    for (unsigned node = 0; node < s->folder.record.nodes; node++)
+        if (s->sides[node] == side && add_if_responsive(contacts, s, node))
+            return true;
+    return false;
+}
+
+/* Starts stopped nodes of one side. They also get a contact on every other side, because those sides may know only
+ * addresses that no longer exist, and would then stay apart after `swarm heal`. */
+static int start_side(const struct swarm_command *s, unsigned side, const unsigned *nodes, unsigned count)
+{
+    struct gn_process_contacts contacts = {0};
+    const bool is_first_on_side = !add_contact_on(&contacts, s, side);
+
+    /* One place is kept for the side's first node. If the list overflows, the following sides still form a ring. */
+    for (unsigned step = 1; step < GN_SWARM_SIDES_MAX && contacts.len + 1U < GN_PROCESS_CONTACTS_MAX; step++)
+        (void)add_contact_on(&contacts, s, (side + step) % GN_SWARM_SIDES_MAX);
+    return gn_swarm_nodes_start(&s->folder, &contacts, nodes, count, is_first_on_side);
+}
+
+/* Starts stopped nodes, one side after another. */
 static int start_members(struct swarm_command *s, const unsigned *nodes, unsigned count)
 {
-    char contact[GN_CONTACT_TEXT_MAX], beyond_cut[GN_CONTACT_TEXT_MAX];
     unsigned batch[GN_SWARM_RECORD_NODES_MAX];
     int code = gn_swarm_sides_read(s->sides, &s->folder);
 
@@ -335,11 +447,8 @@ static int start_members(struct swarm_command *s, const unsigned *nodes, unsigne
         for (unsigned i = 0; i < count; i++)
             if (s->sides[nodes[i]] == side)
                 batch[len++] = nodes[i];
-        if (len == 0)
-            continue;
-        find_contact(contact, s, s->folder.record.nodes, side, true);
-        find_contact(beyond_cut, s, s->folder.record.nodes, side, false);
-        code = gn_swarm_nodes_start(&s->folder, batch, len, contact, beyond_cut);
+        if (len > 0)
+            code = start_side(s, side, batch, len);
     }
     return code;
 }
@@ -347,14 +456,15 @@ static int start_members(struct swarm_command *s, const unsigned *nodes, unsigne
 /* Checks that one of the first `count` entries of s->nodes responds. Returns an exit code. */
 static int check_survivors(const struct swarm_command *s, unsigned count)
 {
-    char contact[GN_CONTACT_TEXT_MAX];
+    struct gn_process_contacts survivors = {0};
 
-    find_contact(contact, s, count, UINT8_MAX + 1U, false);
-    return *contact ? GN_EXIT_DONE
-                    : gn_cli_fail(GN_EXIT_NO_NODE,
-                                  "no running node would remain for new nodes to join. Start again "
-                                  "with 'ghostnet swarm down%s' and 'ghostnet swarm up N%s'",
-                                  s->folder.option, s->folder.option);
+    for (unsigned i = 0; i < count; i++)
+        if (add_if_responsive(&survivors, s, s->nodes[i]))
+            return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_NO_NODE,
+                       "no running node would remain for new nodes to join. Start again "
+                       "with 'ghostnet swarm down%s' and 'ghostnet swarm up N%s'",
+                       s->folder.option, s->folder.option);
 }
 
 static int churn_round(struct swarm_command *s, const struct churn_plan *plan, unsigned round)
@@ -517,24 +627,6 @@ const struct gn_cli_command gn_cli_cmd_swarm_grow = {
 };
 
 /* ---- cut and heal ---- */
-
-/* Marks the nodes of a list such as "1,3-5" in `is_listed`. Returns an exit code. */
-static int parse_node_list(bool *is_listed, const char *text, unsigned size)
-{
-    for (const char *item = text; item; item = strchr(item, ',') ? strchr(item, ',') + 1 : NULL) {
-        const size_t len = strcspn(item, ","), first_len = strcspn(item, ",-");
-        const size_t last_at = first_len < len ? first_len + 1U : 0;
-        uint64_t first = 0, last = 0;
-        if (gn_http_number(&first, gn_slice_of(item, first_len)) ||
-            gn_http_number(&last, gn_slice_of(item + last_at, len - last_at)) || first > last || last >= size)
-            return gn_cli_fail(GN_EXIT_USAGE,
-                               "invalid nodes '%.40s': expected numbers from 0 to %u, or ascending ranges such as 0-%u",
-                               text, size - 1U, size - 1U);
-        while (first <= last)
-            is_listed[first++] = true;
-    }
-    return GN_EXIT_DONE;
-}
 
 static int swarm_cut(struct swarm_command *s)
 {

@@ -179,9 +179,9 @@ static void record_member_id(const struct gn_swarm_folder *f, unsigned node, con
         (void)gn_cli_fail(GN_EXIT_FAILED, "cannot record the id of node %u in %s: %s", node, path, gn_err_text(err));
 }
 
-/* Starts up to BATCH_MAX nodes. If `contact` is empty, they found the network, and `contact` is set to the first. */
-static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *sides, const unsigned *nodes,
-                       unsigned count, char contact[GN_CONTACT_TEXT_MAX], const char *beyond_cut)
+/* Starts up to BATCH_MAX nodes. With `adds_contact`, the first of them is then added to `contacts`. */
+static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *sides,
+                       struct gn_process_contacts *contacts, const unsigned *nodes, unsigned count, bool adds_contact)
 {
     struct gn_process batch[BATCH_MAX] = {{0}};
     const gn_time_us until = gn_os_clock_now() + JOIN_TIMEOUT;
@@ -192,7 +192,7 @@ static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *s
         const struct swarm_member member = {f, sides, nodes[i], getpid()};
         const struct gn_process_config config = {.dir = dir,
                                                  .network = f->record.network,
-                                                 .bootstrap = {contact, beyond_cut},
+                                                 .contacts = contacts,
                                                  .prepare = detach_member,
                                                  .data = &member,
                                                  .outlives_parent = true};
@@ -211,23 +211,23 @@ static int start_batch(const struct gn_swarm_folder *f, struct gn_swarm_sides *s
             record_member_id(f, nodes[i], batch[i].id);
         gn_process_release(&batch[i]);
     }
-    if (!code && !*contact)
-        (void)snprintf(contact, GN_CONTACT_TEXT_MAX, "%s@%.21s", batch[0].id, batch[0].listen);
+    if (!code && adds_contact)
+        gn_process_add_contact(contacts, batch[0].id, batch[0].listen);
     return code;
 }
 
-int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap,
-                         const char *beyond_cut)
+int gn_swarm_nodes_start(const struct gn_swarm_folder *f, struct gn_process_contacts *contacts, const unsigned *nodes,
+                         unsigned count, bool is_first_on_side)
 {
-    char contact[GN_CONTACT_TEXT_MAX];
     struct gn_swarm_sides *sides = NULL;
     int code = gn_swarm_sides_prepare(&sides, f, nodes, count);
 
-    (void)snprintf(contact, sizeof contact, "%s", bootstrap);
     for (unsigned done = 0, len = 0; done < count && !code; done += len) {
-        const unsigned len_max = *contact ? BATCH_MAX : 1U;
+        const bool is_founder =
+            is_first_on_side && done == 0; /* It starts alone, because the others need its address. */
+        const unsigned len_max = is_founder ? 1U : BATCH_MAX;
         len = count - done < len_max ? count - done : len_max;
-        code = start_batch(f, sides, nodes + done, len, contact, beyond_cut);
+        code = start_batch(f, sides, contacts, nodes + done, len, is_founder);
     }
     gn_os_swarm_sides_unmap(sides);
     return code;

@@ -181,6 +181,37 @@ def sides_survive_restarts_and_churn_and_rejoin_after_heal():
 
 
 @extended
+def three_sides_rejoin_although_their_only_contact_has_restarted():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "6")
+        for step in ("cut 2-3", "cut 4-5", "churn --nodes 5", "restart 0", "heal"):
+            swarm(folder, *step.split())
+        wait_for("one network", lambda: all(node["peers"] >= 5 for node in swarm(folder, "status")["nodes"]), 90)
+
+
+def exec_runs_on_each_listed_node_and_reports_failures():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "4")
+        nodes = swarm(folder, "status")["nodes"]
+
+        def on(listed, *words, **options):
+            return run("swarm", "exec", "--dir", folder, listed, *words, **options)
+
+        for listed, numbers in (("all", [0, 1, 2, 3]), ("3,0-1", [0, 1, 3])):
+            done = on(listed, "id")
+            check(done.returncode == 0 and done.stdout.decode().split() == [contact_of(folder, n) for n in numbers], f"{done}")
+            check(re.findall(rb"node (\d+):", done.stderr) == [b"%d" % n for n in numbers], f"{done}")
+        done = on("1-2", "kv", "put", "k", "-", stdin=b"value")
+        check(done.returncode != 0 and on("2", "kv", "get", "k").returncode == 3, f"an empty value was stored: {done}")
+        check(on("1", "kv", "put", "k", "-", stdin=b"value").returncode == 0, "a single node cannot read the input")
+        check(on("2-4", "id").returncode == 2, "a range beyond the swarm was accepted")
+        os.kill(nodes[1]["pid"], signal.SIGKILL)
+        wait_for("the crash", lambda: swarm(folder, "status")["running"] == 3)
+        done = on("all", "id")
+        check(done.returncode == 4 and len(done.stdout.split()) == 3 and b"1 of 4 nodes, first on node 1" in done.stderr, f"{done}")
+
+
+@extended
 def a_node_outside_the_swarm_is_on_side_0():
     with swarm_folder() as folder, Swarm() as others:
         network = swarm(folder, "up", "2")["network"]
@@ -332,6 +363,7 @@ if __name__ == "__main__":
     main(a_swarm_outlives_up_and_can_be_crawled_churned_and_removed, one_crawl_runs_at_a_time_and_can_be_cancelled,
          the_ids_outlive_node_0_and_need_no_further_entry_in_the_folder,
          both_sides_of_a_cut_write_and_merge_after_heal, sides_survive_restarts_and_churn_and_rejoin_after_heal,
+         three_sides_rejoin_although_their_only_contact_has_restarted, exec_runs_on_each_listed_node_and_reports_failures,
          a_node_outside_the_swarm_is_on_side_0, cut_works_during_churn_and_refuses_a_node_of_an_older_version,
          down_spares_a_process_with_a_reused_id_and_unrelated_files,
          an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low,
