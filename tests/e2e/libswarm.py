@@ -118,6 +118,11 @@ class Node:
         check(status == 201, f"put on node {self.index}: {status} {answer[:300]!r}")
         return json.loads(answer)
 
+    def put_beyond_the_quota(self, values):
+        """Checks that the other holders accept the first value, and refuse the last one."""
+        statuses = [self.ask("POST", "/v1/records", value, {"Content-Type": "application/octet-stream"})[0] for value in values]
+        check((statuses[0], statuses[-1]) == (201, 403) and set(statuses) == {201, 403}, f"puts on node {self.index}: {statuses}")
+
     def get(self, key):
         """The bytes, or None when no node has it."""
         status, _, answer = self.ask("GET", f"/v1/records/{key}")

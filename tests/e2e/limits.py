@@ -185,8 +185,7 @@ def values_of_others_keep_to_their_limit():
     with Swarm() as swarm:
         node = configured(swarm, "[dht]\nstore-max = 1MiB\n")
         (other,) = swarm.start(1, ["--bootstrap", node.address])
-        for i in range(40):
-            other.put(random.Random(i).randbytes(60000))
+        other.put_beyond_the_quota(random.Random(i).randbytes(60000) for i in range(40))
         wait_for("values", lambda: node.json("GET", "/v1/node")["records"] > 3, 10)
         held = node.json("GET", "/v1/node")["record_bytes"]
         check(200000 < held <= 1 << 20, f"{held} bytes are held")

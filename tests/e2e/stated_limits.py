@@ -63,8 +63,7 @@ def a_full_store_is_reported_as_a_reached_limit():
         writer, = swarm.start(1)
         writer.put(b"small")
         check(b"store-max" not in full.cli("status").stdout, "an empty store was reported")
-        for number in range(40):
-            writer.put(b"%30000d" % number)
+        writer.put_beyond_the_quota(b"%30000d" % number for number in range(40))
         check(b"store-max: 1" in full.cli("status").stdout, "status does not report the full store")
         check(b'ghostnet_limit_binds{limit="store-max"} 1' in full.ask("GET", "/metrics")[2], "the metric is not set")
         names(full.cli("limits", "store-max=2MiB"), "restart")
