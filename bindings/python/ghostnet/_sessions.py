@@ -8,6 +8,7 @@ Such a machine still has the old session, and its next write would win. Two furt
 """
 from __future__ import annotations
 
+import base64
 import contextlib
 import pickle
 import struct
@@ -16,7 +17,8 @@ from typing import Any, NamedTuple
 
 from . import errors
 from ._blocking import Space
-from ._cache import PICKLE_PROTOCOL, SESSIONS, PickleStore, Secrets, does_not_fit, expiry_after, if_arrived, node_ttl
+from ._cache import PICKLE_PROTOCOL, SESSIONS, Found, PickleStore, Secrets, does_not_fit, expiry_after, if_arrived, node_ttl
+from ._http import Request, run_blocking
 from .models import Delete, Put
 
 ENDED, CHANGED = "/ended", "/changed"
@@ -41,6 +43,19 @@ def stamped(pickled: bytes, stamp: int) -> bytes:
     return pickled + TRAILER.pack(stamp, TRAILER_END)
 
 
+def latest(found: Found | None, copy: Found | None) -> Session | None:
+    """Returns a session with its last change. A value without a stamp has replaced the changes that have arrived so far."""
+    if not found:
+        return None
+    session = parse(found[0])
+    if not copy:
+        return session
+    change = parse(copy[0])
+    if not session.stamp:
+        return Session(session.pickled, change.stamp + 1)
+    return change if change.stamp > session.stamp else session
+
+
 def is_equal(session: Session, value: Any, pickled: bytes) -> bool:
     """Equal values can have different pickles."""
     with contextlib.suppress(Exception):  # The old value's class may be gone, and a comparison can raise too.
@@ -54,27 +69,27 @@ class SessionStore(PickleStore):
     def __init__(self, space: Space, secrets: Secrets) -> None:
         super().__init__(space, SESSIONS, secrets)
 
-    def _latest(self, name: str) -> Session | None:
-        """Returns the session with its last change, even if it has ended."""
-        found = self._read(name)
-        if not found:
-            return None
-        session = parse(found[0])
-        copy = if_arrived(self._read, name + CHANGED) if session.stamp else None
-        return max(session, parse(copy[0]), key=lambda each: each.stamp) if copy else session
-
-    def _first_stamp(self, name: str) -> int:
-        """Returns the stamp for a value that was written without one. That value has replaced the changes that have arrived so far."""
-        copy = if_arrived(self._read, name + CHANGED)
-        return parse(copy[0]).stamp + 1 if copy else 1
-
-    def _has_ended(self, name: str) -> bool:
-        return if_arrived(self._space.get, name + ENDED) is not None
+    def _list(self, name: str) -> dict[str, Found | None]:
+        """Reads a session and its protecting keys, normally with one request. An incomplete replica returns the keys that it has."""
+        found: dict[str, Found | None] = {}
+        query, has_more = {"prefix": name}, True
+        while has_more:
+            page = run_blocking(self._http.call(Request("GET", "/v1/spaces/{space}/entries", self._space.id, query=query)))
+            for entry in page["entries"]:
+                key = query["after"] = entry["key"]
+                is_valid = key != name + ENDED and not self._was_cleared(entry["version"])
+                found[key] = self._verify(key, base64.b64decode(entry["value_base64"])) if is_valid else None
+            has_more = page["more"]
+        return found
 
     def _load(self, key: str) -> Session | None:
         name = self._name_of(key)
-        session = self._latest(name)
-        return session if session and not self._has_ended(name) else None
+        stored = self._list(name)
+        if name + ENDED in stored:
+            return None
+        if name not in stored:  # This read raises an error if the session may only not have arrived yet.
+            stored[name] = self._read(name)
+        return latest(stored.get(name), stored.get(name + CHANGED))
 
     def get(self, key: str, default: Any = None) -> Any:
         session = self._load(key)
@@ -86,13 +101,14 @@ class SessionStore(PickleStore):
     def save(self, key: str, value: Any, seconds: float | None) -> bool:
         """Works like `put`, for a framework that also writes an unchanged session. Returns false if the session has ended."""
         name, expiry, pickled = self._name_of(key), expiry_after(seconds), pickle.dumps(value, PICKLE_PROTOCOL)
-        old = if_arrived(self._latest, name)
-        if old is None and self._has_ended(name):
+        stored = self._list(name)
+        if name + ENDED in stored:
             return False
+        old = latest(stored.get(name), stored.get(name + CHANGED))
         if old is None:  # No machine can renew an earlier value of a new session, so it needs no copy.
             self._put(name, self._seal(name, stamped(pickled, time.time_ns()), expiry), expiry)
         elif is_equal(old, value, pickled) or expiry <= time.time():
-            self._put(name, self._seal(name, stamped(pickled, old.stamp or self._first_stamp(name)), expiry), expiry)
+            self._put(name, self._seal(name, stamped(pickled, old.stamp or 1), expiry), expiry)
         else:
             data, lifetime = stamped(pickled, max(time.time_ns(), old.stamp + 1)), expiry - time.time()
             self._space.batch([Put(each, self._seal(each, data, time.time() + lasts), node_ttl(lasts))
