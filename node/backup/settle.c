@@ -17,6 +17,7 @@
 #include "node/folders/settings.h"
 #include "node/names/names.h"
 #include "node/spaces/members/roster.h"
+#include "node/spaces/replica/default_note.h"
 #include "node/spaces/reserve.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
@@ -327,7 +328,8 @@ static enum gn_err settle_folders(struct settling *s, char why[GN_LMDB_STORE_WHY
         err = gn_lmdb_space_number(db, &space, space);
         if (!err)
             err = pause_folder(s, db, space);
-        if (!err && s->original)
+        /* As a member of a private default space, the lost machine would be sent every later key. */
+        if (!err && s->original && !gn_default_note_is_unshared(db, space))
             err = gn_roster_note_original(db, space, s->original);
     }
     gn_lmdb_space_close(db);

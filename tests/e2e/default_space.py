@@ -301,6 +301,22 @@ def a_backup_restores_the_default_space_and_a_member_wakes_it():
 
 
 @extended
+def a_lost_machine_gets_no_key_from_its_restored_copy():
+    with Swarm() as swarm:
+        lost, = swarm.start(1)
+        file = f"{swarm.dir}/backup"
+        kv(lost, "put", "k", "saved")
+        check(lost.cli("backup", file, *passphrase(swarm)).returncode == 0, "the backup has failed")
+        restored = Node(swarm, 1, ["--bootstrap", lost.address])
+        check(restored.cli("restore", file, "--new-identity", *passphrase(swarm)).returncode == 0, "the restore has failed")
+        restored.start().wait_ready()
+        kv(restored, "put", "later", "secret")
+        members = kv(restored, "space", "members", "_default")[0]
+        check(spaces(restored)[0]["members"] == 0 and not has_topic(restored), f"the space has a member: {members}")
+        check(keys(lost) == ["k"] and keys(restored) == ["k", "later"], f"the lost machine has {keys(lost)}")
+
+
+@extended
 def the_default_space_does_not_count_towards_the_limit():
     for before in 64, 0:
         with Swarm() as swarm:
@@ -354,4 +370,5 @@ if __name__ == "__main__":
          a_crash_during_the_first_write_leaves_no_space_or_the_default_space, a_first_write_on_a_full_disk_fails_and_can_be_repeated,
          no_ticket_captures_the_keys_of_the_default_space, the_default_space_can_be_shared_rekeyed_and_left,
          an_invitation_creates_the_space_and_a_rekey_keeps_it_unshared, a_backup_restores_the_default_space_and_a_member_wakes_it,
+         a_lost_machine_gets_no_key_from_its_restored_copy,
          the_default_space_does_not_count_towards_the_limit, a_limited_token_uses_the_default_space_only_if_it_names_that_space)

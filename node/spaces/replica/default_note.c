@@ -31,6 +31,12 @@ enum gn_default_state gn_default_note_read(struct gn_space_store *db, uint32_t n
     return state;
 }
 
+bool gn_default_note_is_unshared(struct gn_space_store *db, uint32_t number)
+{
+    struct gn_id space;
+    return read_state(db, &space, number) == GN_DEFAULT_UNSHARED;
+}
+
 enum gn_err gn_default_note_write(struct gn_space_store *db, uint32_t number, const struct gn_id *space,
                                   enum gn_default_state state)
 {

@@ -18,6 +18,8 @@ enum gn_default_state {
 
 /* Returns the state of the stored replica `number`, whose ticket is for `space`. */
 enum gn_default_state gn_default_note_read(struct gn_space_store *db, uint32_t number, const struct gn_id *space);
+/* Returns true if the stored replica `number` has the note of a default space that was never shared. */
+bool gn_default_note_is_unshared(struct gn_space_store *db, uint32_t number);
 /* Writes the note to the open batch. Returns an error of the database. */
 GN_MUST_CHECK enum gn_err gn_default_note_write(struct gn_space_store *db, uint32_t number, const struct gn_id *space,
                                                 enum gn_default_state state);
