@@ -14,7 +14,10 @@
 #define MISSED_MAX 2U
 #define SLOWNESS_MAX 7U
 #define LATE GN_MS(750) /* If a timer fires this late, the local node is overloaded and its peers are not to blame. */
-#define DIFFERS_MAX 2U
+/* A peer's set of shared topics may differ from the local set for this long. A frame that changes a link can wait in
+ * the queues of both directions, and does so for much longer during a burst. */
+#define DIFFERS_SECONDS 4U
+#define BUSY_DIFFERS_SECONDS 30U
 /* Rate limit for the new frames from one peer, each of which has a signature to verify. */
 #define MESSAGES_PER_S 2000U
 #define MESSAGES_BURST 8000U
@@ -37,8 +40,8 @@ struct gn_gossip_peer {
     gn_time_us heard;
     gn_time_us pinged; /* Time at which the pending PING was sent, or 0 if none is pending. */
     uint8_t missed;    /* Number of consecutive PINGs without a reply. */
-    /* Number of consecutive keep-alives in which the peer's set of shared topics differed from the local set. */
-    uint8_t differs;
+    uint64_t difference; /* XOR of `topics` and the value in the peer's last keep-alive. */
+    gn_time_us differs_since;
     uint32_t nonce;
     uint64_t topics; /* XOR of the 8-byte ids of the topics in which this peer is a neighbour. */
     gn_time_us srtt_us;
@@ -277,14 +280,19 @@ void gn_gossip_peer_on_partial(struct gn_gossip_peers *ps, const struct gn_conta
     gn_gossip_peer_on_frame(ps, from, EXTRA_PONG_BYTES);
 }
 
-/* Checks that the peer agrees on the set of shared topics. Two mismatches in a row mean that frames were lost with a
+/* Checks that the peer agrees on the set of shared topics. A lasting difference means that frames were lost with a
  * connection, so the peer's links are reset. */
-static void compare_topics(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, uint64_t topics)
+static void compare_topics(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_gossip_frame *f)
 {
-    p->differs = topics == p->topics ? 0 : (uint8_t)(p->differs + 1U);
-    if (p->differs < DIFFERS_MAX)
+    const struct gn_gossip_core *c = ps->core;
+    const bool is_busy = p->full || (f->type == GN_GOSSIP_PONG && f->nonce == 0);
+    const gn_time_us patience = (is_busy ? BUSY_DIFFERS_SECONDS : DIFFERS_SECONDS) * c->second;
+    if ((f->topics ^ p->topics) != p->difference)
+        p->differs_since = c->now;
+    p->difference = f->topics ^ p->topics;
+    if (p->difference == 0 || gn_time_sub(c->now, p->differs_since) < patience)
         return;
-    p->differs = 0;
+    p->difference = 0;
     struct gn_id id = p->contact.id;
     ps->fn(ps->ctx, &id, GN_GOSSIP_PEER_DIFFERS);
 }
@@ -307,7 +315,7 @@ void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_con
         p->missed = 0;
     }
     if (p)
-        compare_topics(ps, p, f->topics);
+        compare_topics(ps, p, f);
     else if (f->type == GN_GOSSIP_PING)
         close_stream(ps, from);
 }

@@ -137,6 +137,36 @@ static void pause_subscriber_until_it_is_lost(void)
         gossip_bus_run(&bus, GN_MS(100));
 }
 
+/* Member 1 claims that it shares no topic with member 0. */
+static void send_wrong_pong(uint32_t nonce)
+{
+    uint8_t bytes[16];
+    const struct gn_gossip_frame pong = {.type = GN_GOSSIP_PONG, .nonce = nonce};
+    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
+                                       .peer = bus.members[1].contact,
+                                       .data = gn_slice_of(bytes, gn_gossip_frame_write(bytes, sizeof bytes, &pong))};
+    assert_int_equal(gossip_bus_step(&bus, 0, in), GN_OK);
+}
+
+static unsigned count_seconds_until_the_links_are_reset(uint32_t nonce)
+{
+    unsigned seconds = 0;
+    join_two_members();
+    for (send_wrong_pong(nonce); bus.members[0].down == 0 && seconds < 100; seconds++) {
+        bus.now += GN_SECONDS(1);
+        send_wrong_pong(nonce);
+    }
+    gossip_bus_fini(&bus);
+    return seconds;
+}
+
+static void only_a_lasting_difference_in_the_shared_topics_resets_the_links(void **state)
+{
+    (void)state;
+    assert_int_equal(count_seconds_until_the_links_are_reset(7), 4);
+    assert_int_equal(count_seconds_until_the_links_are_reset(0), 30);
+}
+
 static void a_drained_stream_resumes_each_topic_that_is_still_joined(void **state)
 {
     static const uint8_t tags[] = {9, 200, 3, 120, 60};
@@ -309,6 +339,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_not_forever),
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
+        cmocka_unit_test(only_a_lasting_difference_in_the_shared_topics_resets_the_links),
         cmocka_unit_test(a_drained_stream_resumes_each_topic_that_is_still_joined),
         cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
         cmocka_unit_test(the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause),
