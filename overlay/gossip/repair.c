@@ -14,6 +14,7 @@
 #define GRAFT_DELAY_MAX GN_MS(400)
 #define GRAFT_RETRY_MIN GN_MS(300)
 #define GIVE_UP GN_SECONDS(20)      /* A request and its response may each wait in a full stream. */
+#define PROMISED_MAX GN_MINUTES(2) /* A source cannot prolong the wait for a frame beyond this time. */
 #define RELINK_WAIT GN_SECONDS(10)  /* The time in which a new neighbour may announce the frames of a lost one. */
 #define WINDOW_BYTES (256U * 1024U) /* A window has about this many bytes, and at most WINDOW_MAX frames. */
 #define WINDOW_MAX 256U
@@ -30,6 +31,8 @@ struct source {
     struct gn_buffer queue;            /* An array of struct announcement. */
     size_t window_len;                 /* The announcements at the front that have been added to `missing`. */
     gn_time_us served_at;              /* The time at which a requested frame last arrived. */
+    gn_time_us served_request;         /* The time at which that frame was requested. */
+    gn_time_us promised_at;            /* The time at which the source last stated that requests are waiting there. */
     bool is_overdue;                   /* Another neighbour had to be asked since then. */
 };
 
@@ -182,6 +185,8 @@ void gn_gossip_repair_on_ihave(struct gn_gossip_repair *r, unsigned link, const 
 {
     struct gn_gossip_core *c = r->core;
     struct source *s = &r->sources[link];
+    if (f->data.len == 0)
+        s->promised_at = c->now;
     for (size_t i = 0; i < f->data.len; i += 8U) {
         const struct announcement a = {gn_load_u64(f->data.data + i), c->now, (f->flags & GN_GOSSIP_OLD) != 0};
         const size_t len = count_announcements(s);
@@ -221,6 +226,7 @@ struct gn_gossip_arrival gn_gossip_repair_on_frame(struct gn_gossip_repair *r, u
         r->response_us = gn_time_max(gn_time_sub(now, w->first_asked_at), r->response_us / 8U * 7U);
     if (s && (w->asked & (1U << link))) {
         s->served_at = now;
+        s->served_request = link == w->last_asked ? w->asked_at : w->first_asked_at;
         s->is_overdue = false;
     }
     (void)gn_map_remove(&r->missing, &id);
@@ -247,6 +253,17 @@ static unsigned pick_graft_link(const struct gn_gossip_repair *r, const struct m
     return best;
 }
 
+/* Returns the last time at which the request for the frame is known to have waited at a source, or 0. A source serves
+ * its requests in order, so it no longer has this request if it has served a later one. */
+static gn_time_us last_promise(const struct gn_gossip_repair *r, const struct missing *w)
+{
+    gn_time_us latest = 0;
+    for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
+        if ((w->asked & (1U << i)) && r->sources[i].served_request <= w->asked_at)
+            latest = gn_time_max(latest, r->sources[i].promised_at);
+    return gn_time_min(latest, gn_time_add(w->first_asked_at, PROMISED_MAX));
+}
+
 /* Returns the time at which the frame is requested from the next source, or is given up if no source remains. */
 static gn_time_us next_attempt(const struct gn_gossip_repair *r, const struct missing *w)
 {
@@ -257,7 +274,9 @@ static gn_time_us next_attempt(const struct gn_gossip_repair *r, const struct mi
     const gn_time_us retry =
         gn_time_max(srtt > 0 ? 2U * srtt + GN_MS(100) : r->core->second - GN_SECONDS(1), GRAFT_RETRY_MIN);
     const gn_time_us timeout = gn_time_max(retry, gn_time_min(2U * r->response_us, GIVE_UP));
-    return gn_time_add(w->asked_at, timeout + (w->asked == w->announced ? GIVE_UP : 0));
+    if (w->asked != w->announced)
+        return gn_time_add(w->asked_at, timeout);
+    return gn_time_add(gn_time_max(w->asked_at, last_promise(r, w)), timeout + GIVE_UP);
 }
 
 /* Requests the overdue frames for which this neighbour is the best source. Returns true if there are any. */

@@ -26,7 +26,8 @@ void gn_gossip_repair_free(struct gn_gossip_repair *r); /* `r` may be NULL. */
 /* Assigns a neighbour to a link, or removes the neighbour if `peer` is NULL. */
 void gn_gossip_repair_set_link(struct gn_gossip_repair *r, unsigned link, const struct gn_gossip_peer *peer);
 
-/* Queues the ids. Beyond a quarter of the engine's budget, ids are left to the next comparison of windows. */
+/* Queues the ids. Beyond a quarter of the engine's budget, ids are left to the next comparison of windows.
+ * A frame without ids prolongs the wait for the frames that were requested from that neighbour. */
 void gn_gossip_repair_on_ihave(struct gn_gossip_repair *r, unsigned link, const struct gn_gossip_frame *f);
 /* Ends the wait for a frame of `len` bytes. `link` is GN_GOSSIP_LINKS if the sender is not a neighbour. */
 struct gn_gossip_arrival gn_gossip_repair_on_frame(struct gn_gossip_repair *r, unsigned link, uint64_t id, size_t len);

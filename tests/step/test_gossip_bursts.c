@@ -66,6 +66,15 @@ static void ten_bursts_take_turns_on_a_slow_line(void **state)
     (void)expect_no_loss(&w);
 }
 
+/* The publisher's uplink serves each of its 40 queues less often than every 20 s. */
+static void requests_outlast_the_queues_of_a_slow_publisher(void **state)
+{
+    struct gossip_workload w = equal_lines(5, 3000, 50);
+    (void)state;
+    w.topics = 10;
+    assert_int_equal(expect_no_loss(&w).skipped, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -73,6 +82,7 @@ int main(void)
         cmocka_unit_test(twenty_bursts_share_the_budget),
         cmocka_unit_test(the_first_burst_continues_when_later_bursts_reduce_its_share),
         cmocka_unit_test(ten_bursts_take_turns_on_a_slow_line),
+        cmocka_unit_test(requests_outlast_the_queues_of_a_slow_publisher),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -422,7 +422,8 @@ struct gossip_outcome gossip_workload_run(const struct gossip_workload *w)
         const struct node *n = &net->nodes[i];
         GN_CHECK(n->delivered <= net->published);
         outcome.lost += net->published - n->delivered;
-        outcome.unreported += gn_time_sub(net->published - n->delivered + n->late, n->missed);
+        outcome.skipped += n->missed;
+        outcome.unreported += gn_time_sub(net->published - n->delivered, gn_time_sub(n->missed, n->late));
     }
     for (unsigned i = 0; i < w->nodes; i++)
         free_node(net, &net->nodes[i]);

@@ -41,6 +41,7 @@ struct gossip_workload {
 
 struct gossip_outcome {
     uint64_t lost;           /* The deliveries that have not happened. */
+    uint64_t skipped;        /* The sum of `missed`, which includes the messages that have arrived late. */
     uint64_t unreported;     /* The lost deliveries that no `missed` has reported. */
     gn_time_us longest_wait; /* The longest time for which a publisher has waited with one message. */
     gn_time_us duration;     /* The time from the start of the bursts to the last delivery. */
