@@ -99,6 +99,8 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
 /* Works like gn_gossip_set_interest for a topic without a name. The service sets the interest of a named topic. */
 void gn_topics_set_interest(struct gn_topics_subscription *s, uint64_t interest);
+/* Works like gn_gossip_trust for the subscribed topic. */
+void gn_topics_trust(struct gn_topics_subscription *s, const struct gn_id *peer, bool is_trusted);
 /* Sets the pace of the subscribed topic. Only some members of a slow topic are listed in the DHT. */
 void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace);
 /* All announcements of a topic are sent to the same few nodes, so most members of a large topic skip theirs. */

@@ -154,6 +154,17 @@ static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn
     return p;
 }
 
+/* On a busy machine, the timer delivers its portions more slowly than frames are added. Frames that wait here are not
+ * forwarded and slow no publisher, so they would fill the budget. Each new frame therefore releases two frames. */
+static void keep_pace(struct gn_gossip_order *o, struct publisher *p)
+{
+    for (unsigned i = 0; i < 2U && !gn_gossip_outbox_is_busy(o->core->out); i++) {
+        const struct gn_gossip_kept *m = first_waiting_frame(p);
+        if (m && m->number <= p->next)
+            deliver_first_frame(o, p);
+    }
+}
+
 void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m, bool has_overtaken)
 {
     struct publisher *p = publisher_of(o, m);
@@ -168,6 +179,8 @@ void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m
         p->advanced = o->core->now;
     if (first_waiting_frame(p) == m)
         deliver_waiting_frames(o, p, 0);
+    else
+        keep_pace(o, p);
 }
 
 void gn_gossip_order_timer(struct gn_gossip_order *o, gn_time_us awaited_since)

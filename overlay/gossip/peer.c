@@ -26,6 +26,10 @@
 #define SENT_BURST 4000U
 /* The driver can report a full stream only between steps, so one step sends about this much to a peer. */
 #define STEP_BYTES (128U * 1024U)
+/* A count of bytes that loses one of this many parts this many times a second approaches the bytes per second. */
+#define SPEED_STEPS 8U
+#define SPEED_STEP (GN_SECONDS(1) / SPEED_STEPS)
+#define SPEED_KEPT GN_SECONDS(10)
 
 /* Rate limit for the messages of one publisher across all peers. It is half of the limit per peer, so that other
  * publishers still get through. */
@@ -51,6 +55,8 @@ struct gn_gossip_peer {
     size_t received;         /* Bytes received since the last PONG was sent. */
     uint64_t step;           /* The last step that sent a frame to this peer. */
     size_t step_bytes;
+    uint64_t speed; /* The admitted bytes, which decay from `speed_at` on. */
+    gn_time_us speed_at;
     bool full; /* The stream to this peer accepts no more data. */
     struct gn_ratelimit messages, sent;
 };
@@ -87,6 +93,22 @@ gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p)
     return p->srtt_us;
 }
 
+gn_time_us gn_gossip_peer_heard(const struct gn_gossip_peer *p)
+{
+    return p->heard;
+}
+
+uint64_t gn_gossip_peer_speed(struct gn_gossip_peer *p, gn_time_us now)
+{
+    if (gn_time_sub(now, p->speed_at) > SPEED_KEPT) {
+        p->speed = 0;
+        p->speed_at = now;
+    }
+    for (; p->speed_at + SPEED_STEP <= now; p->speed_at += SPEED_STEP)
+        p->speed -= p->speed / SPEED_STEPS;
+    return p->speed;
+}
+
 void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)
 {
     p->full = full;
@@ -104,6 +126,7 @@ gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_goss
     if (p->step_bytes >= STEP_BYTES || !gn_ratelimit_take(&p->sent, gn_gossip_frame_weight(len), c->now))
         return gn_time_add(c->now, gn_rng_jitter(c->env->rng, GN_MS(4), 50));
     p->step_bytes += len;
+    p->speed = gn_gossip_peer_speed(p, c->now) + len;
     return c->now;
 }
 

@@ -183,6 +183,8 @@ static enum gn_err give_input(struct network *net, struct node *n, struct gn_gos
             net->delivered_at = net->now;
         } else if (fx.type == GN_GOSSIP_FX_SEARCH) {
             searches |= 1U << (fx.topic.b[0] - 1U);
+        } else if (fx.type == GN_GOSSIP_FX_UP && net->w->is_space) {
+            gn_gossip_trust(n->engine, &fx.topic, &fx.peer.id, true);
         }
     }
     gn_gossip_outbox_clear(net->out);
@@ -462,7 +464,9 @@ struct gossip_workload gossip_workload_draw(uint64_t seed, unsigned scale)
     w.rtt = rtts[gn_rng_below(&rng, GN_ARRAY_LEN(rtts))];
     /* Most nodes have the same line of at least 20 Mbit/s, and each fourth node has any line. */
     const uint64_t common = draw_line_rate(&rng, 3, 7);
-    for (unsigned i = 0; i < w.nodes; i++)
-        w.line_rates[i] = (gn_rng_below(&rng, 4) == 0 ? draw_line_rate(&rng, 0, 7) : common) / scale;
+    for (unsigned i = 0; i < w.nodes; i++) {
+        const uint64_t rate = gn_rng_below(&rng, 4) == 0 ? draw_line_rate(&rng, 0, 7) : common;
+        w.line_rates[i] = gn_max(rate / scale, 2U * MBIT); /* Frames and timeouts do not shrink with the scale. */
+    }
     return w;
 }

@@ -25,6 +25,7 @@ struct gossip_workload {
     /* The budget and the node's rate limit are divided by this number. With volumes and lines that are divided too, a
      * workload takes the same virtual time and less CPU time. */
     unsigned scale;
+    bool is_space; /* The nodes trust each other, as the members of a space do. */
     unsigned nodes;
     unsigned publishers;  /* The first nodes publish, each in all topics that have a burst. */
     unsigned topics;      /* The topics that have a burst. */

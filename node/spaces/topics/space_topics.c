@@ -129,6 +129,19 @@ static void link_members(struct gn_space_topics *t)
     }
 }
 
+/* Anybody who knows the target can join the gossip topic, but only members may slow the publishers. */
+static void trust_members(struct gn_space_topics *t)
+{
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const struct gn_gossip *gossip = gn_topics_gossip(t->env->topics);
+    const size_t len = gn_gossip_neighbours(gossip, &t->target, neighbours, GN_ARRAY_LEN(neighbours));
+    for (size_t i = 0; i < len && i < GN_ARRAY_LEN(neighbours); i++) {
+        const struct gn_id *peer = &neighbours[i].contact.id;
+        const struct gn_member *m = gn_members_find(t->members, peer);
+        gn_topics_trust(t->gossip, peer, m && !m->candidate && !gn_replica_refuses(t->replica, peer));
+    }
+}
+
 static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
     struct gn_space_topics *t = data;
@@ -141,6 +154,7 @@ static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool 
     (void)up;
     t->outages = outages;
     t->link_at = 0;
+    trust_members(t);
     gn_subscribers_notify(&t->subscribers, &report);
 }
 
@@ -325,11 +339,19 @@ static struct gn_gossip_reach reach_of_topic(struct gn_space_topics *t, struct g
     return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, gn_load_u64(interest.b));
 }
 
+static bool is_congested(const struct gn_space_topics *t)
+{
+    return gn_gossip_is_congested(gn_topics_gossip(t->env->topics), &t->target);
+}
+
 /* A prompt message must not fail because of another member, so it is sent where other messages would be refused. */
 static bool skips_wait(const struct waiting_message *m)
 {
-    return m->req.is_prompt && (gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(m->topics, 0) ||
-                                !gn_topics_has_busy_neighbour(m->topics->gossip));
+    const struct gn_space_topics *t = m->topics;
+    if (!m->req.is_prompt)
+        return false;
+    const bool has_busy_member = gn_topics_has_busy_neighbour(t->gossip) || is_congested(t);
+    return !has_busy_member || gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(t, 0);
 }
 
 /* Gossip encrypts the record, either alone or together with the following records. */
@@ -416,8 +438,12 @@ static bool is_unwanted(const struct gn_space_topics *t, struct gn_gossip_reach 
 static bool stays_local(const struct waiting_message *m, struct gn_gossip_reach reach)
 {
     const struct gn_space_topics *t = m->topics;
-    return m->req.is_prompt && gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip) &&
-           !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) && is_unwanted(t, reach);
+    if (!m->req.is_prompt)
+        return false;
+    const bool has_slow_member =
+        is_congested(t) || (gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip));
+    return has_slow_member && !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) &&
+           is_unwanted(t, reach);
 }
 
 /* The message uses no number, because the other members would count that number as a lost message. */
@@ -528,6 +554,8 @@ void gn_space_topics_audience(struct gn_space_topics *t, struct gn_api_call *cal
 void gn_space_topics_tick(struct gn_space_topics *t)
 {
     expire_assemblies(t, gn_os_clock_now());
+    if (t->gossip) /* A new neighbour proves its membership only in its first sync. */
+        trust_members(t);
     if (why_excluded(t))
         gn_subscribers_fail(&t->subscribers, GN_E_REFUSED, why_excluded(t));
     else if (t->subscribers.len > 0)
