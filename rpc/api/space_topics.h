@@ -23,6 +23,7 @@ struct gn_api_space_subscribe {
     struct gn_slice topic; /* A name, or a pattern of rpc/redis/pattern.h. A pattern also matches its own text. */
     bool is_literal;       /* `topic` is not a pattern, even if it has special characters. */
     bool is_bulk;          /* The client has many subscriptions, so it must not use the reserve of the space. */
+    bool wants_losses;     /* Each loss in the space is reported immediately, as an event with `missed`. */
 };
 struct gn_api_audience {
     size_t subscribers; /* The matching subscriptions on this node. */

@@ -26,6 +26,7 @@ struct gn_api_topic_event {
     const struct gn_api_message *message;
     size_t neighbours;
     const char *trouble; /* If this is not NULL, the topic has no neighbours, and the text gives the reason. */
+    uint64_t missed;     /* The number of lost messages. It is 0 unless the subscription has set `wants_losses`. */
 };
 struct gn_api_message {
     struct gn_id id;

@@ -140,24 +140,30 @@ static void end_connection(struct gn_redis_subscriber *s, enum gn_err err, const
 
 /* ---- The topics ---- */
 
-/* The connection stays open, because many clients stop listening when it closes. */
-static void warn_of_loss(struct gn_redis_backend *b, const struct gn_api_message *message)
+/* The client receives the earlier messages first, and learns from the closed connection that it must reload. */
+static void end_after_loss(struct gn_redis_subscriber *s, uint64_t missed)
 {
-    if (message->missed == 0 || gn_os_clock_now() < b->warn_after)
+    struct gn_redis_backend *b = s->context->backend;
+    s->has_ended = true;
+    s->wake(s->owner);
+    if (gn_os_clock_now() < b->warn_after)
         return;
     b->warn_after = gn_os_clock_now() + GN_MINUTES(1);
-    GN_LOG(b->api->config.log, GN_LOG_WARN, "redis.messages.lost", GN_F_U64("messages", message->missed),
-           GN_F_STR("why", "messages of the space did not reach this node, and a Redis subscriber was not notified"));
+    GN_LOG(
+        b->api->config.log, GN_LOG_WARN, "redis.messages.lost", GN_F_U64("messages", missed),
+        GN_F_STR("why", "messages of the space did not reach this node, so its Redis subscribers were disconnected"));
 }
 
 static void on_topic_event(struct gn_api_call *call, const void *part)
 {
     struct gn_redis_subscriber *s = call->asker;
-    const struct gn_api_message *message = ((const struct gn_api_topic_event *)part)->message;
+    const struct gn_api_topic_event *event = part;
+    const struct gn_api_message *message = event->message;
+    if (event->missed > 0)
+        end_after_loss(s, event->missed);
     if (!message || s->has_ended || gn_redis_publisher_is_reserved(message->topic) ||
         !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
-    warn_of_loss(s->context->backend, message);
     start_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), message->topic);
     if (s->output->bytes.len + message->data.len <= GN_RPC_BUDGET_SMALL &&
         (!s->unread.first || message->data.len < SHARED_MIN))
@@ -284,6 +290,13 @@ static bool can_notify(struct gn_slice name, bool is_pattern)
     return name.len > len && (memcmp(name.data, KEYSPACE, len) == 0 || memcmp(name.data, KEYEVENT, len) == 0);
 }
 
+/* The common pattern `__key*__:*` could match a topic too, but its subscriber wants notifications, which are not lost.
+ */
+static bool is_for_notifications(struct gn_slice name, bool is_pattern)
+{
+    return can_notify(name, is_pattern) && gn_redis_pattern_matches(gn_slice_str("__key*"), name);
+}
+
 static bool can_be_topic(struct gn_slice name)
 {
     return gn_api_space_topic_is_valid(name) && !gn_redis_publisher_is_reserved(name);
@@ -292,8 +305,11 @@ static bool can_be_topic(struct gn_slice name)
 static void add_channel(struct gn_redis_subscriber *s, struct gn_slice name)
 {
     const struct gn_redis_context *c = s->context;
-    const struct gn_api_space_subscribe req = {
-        .space = c->login.space, .topic = name, .is_literal = !uses_patterns(s), .is_bulk = s->len >= BULK_FROM};
+    const struct gn_api_space_subscribe req = {.space = c->login.space,
+                                               .topic = name,
+                                               .is_literal = !uses_patterns(s),
+                                               .is_bulk = s->len >= BULK_FROM,
+                                               .wants_losses = !is_for_notifications(name, uses_patterns(s))};
     const struct gn_id hash = hash_channel(name, uses_patterns(s));
     struct gn_redis_channel *channel = gn_alloc_zeroed(NULL, 1, sizeof *channel + name.len);
     if (!channel || gn_map_set(&s->by_hash, &hash, &channel)) {

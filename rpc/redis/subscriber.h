@@ -25,7 +25,7 @@ struct gn_redis_subscriber {
     struct gn_unread unread;
     struct gn_api_call watch;
     bool is_watching;
-    bool has_ended; /* The node has ended a subscription, or the client is too slow. The connection must be closed. */
+    bool has_ended; /* The node has ended a subscription, or has missed messages. The connection must be closed. */
 };
 
 void gn_redis_subscriber_init(struct gn_redis_subscriber *s);

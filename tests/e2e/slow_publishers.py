@@ -74,10 +74,17 @@ def the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscribe
     def log_of(node: Any) -> str:
         return pathlib.Path(node.dir + ".log").read_text()
 
+    def read_until_closed(client: Client) -> bytes:
+        return bytes(client.input.read())
+
     with Swarm(["--redis", "127.0.0.1:0"]) as swarm:
         (a, b), space = make_team(swarm, ["write"])
         publisher, subscriber = (Client(node.redis, space, token_of(node)) for node in (a, b))
         subscriber.call("SUBSCRIBE news")
+        quiet, watcher = (Client(b.redis, space, token_of(b)) for _ in range(2))
+        quiet.call("SUBSCRIBE weather")
+        for command in "SUBSCRIBE __keyevent@0__:set", "PSUBSCRIBE __key*__:del":
+            watcher.call(command)
         wait_for("the subscriber", lambda: publisher.call("PUBLISH news first") == 1, 60)
         limit(a, "memory=16MiB", "up=100kB")
         wait_for("the warning", lambda: publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 20) and "topics.neighbour.slow" in log_of(a), 60)
@@ -90,8 +97,10 @@ def the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscribe
             publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 50)
         b.process.send_signal(signal.SIGCONT)
         wait_for("the loss", lambda: publisher.call("PUBLISH news last") >= 0 and "redis.messages.lost" in log_of(b), 150)
-        while subscriber.read()[2] != b"last":
-            continue
+        check(b"first" in read_until_closed(subscriber), "the messages before the loss were not delivered")
+        check(read_until_closed(quiet) == b"", "a subscriber has received a message of another channel")
+        publisher.call("SET key value")
+        check(watcher.read()[2] == b"key", "a subscriber of keyspace notifications was disconnected")
 
 
 def a_websocket_waits_instead_of_refusing() -> None:

@@ -26,6 +26,7 @@ struct subscriber {
     struct name *name;        /* NULL for a pattern. */
     struct gn_api_call *call; /* NULL once the subscription has ended. */
     uint64_t missed;          /* The value of all->missed at this subscriber's last message. */
+    bool wants_losses;
     struct gn_slice topic;
     uint8_t bytes[];
 };
@@ -126,7 +127,8 @@ bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, co
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return false;
     }
-    *s = (struct subscriber){.all = all, .name = name, .call = call, .missed = all->missed};
+    *s = (struct subscriber){
+        .all = all, .name = name, .call = call, .missed = all->missed, .wants_losses = req->wants_losses};
     s->topic = gn_slice_of(memcpy(s->bytes, req->topic.data, req->topic.len), req->topic.len);
     gn_list_push_back(&all->list, &s->node);
     gn_list_push_back(name ? &name->subscribers : &all->patterns, &s->match);
@@ -180,6 +182,15 @@ static void deliver_to_matches(const struct gn_list *matches, const struct gn_ap
     }
 }
 
+/* The next message of a quiet topic, whose `missed` would report the loss, may never arrive. */
+static void report_loss(const struct gn_subscribers *all, uint64_t missed, uint64_t at_ms)
+{
+    const struct gn_api_topic_event event = {.at_ms = at_ms, .missed = missed};
+    GN_LIST_FOR (n, &all->list)
+        if (subscriber_at(n)->call && subscriber_at(n)->wants_losses)
+            gn_api_part(subscriber_at(n)->call, &event);
+}
+
 void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message, uint64_t at_ms)
 {
     struct gn_id hash;
@@ -188,6 +199,8 @@ void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_mess
     if (name)
         deliver_to_matches(&name->subscribers, message, at_ms);
     deliver_to_matches(&all->patterns, message, at_ms);
+    if (message->missed > 0)
+        report_loss(all, message->missed, at_ms);
 }
 
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event)
