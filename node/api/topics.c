@@ -22,39 +22,76 @@ static void fail_publish(struct gn_api_call *call, enum gn_err err)
 
 /* ---- Publishing ---- */
 
+/* The state of a call whose message waits. */
+struct publication {
+    struct gn_api_call *call;
+    struct gn_topics *topics;
+    struct gn_topics_post *post;
+    struct gn_id target;
+};
+
+/* Frees `p`, and returns its call, which the caller must finish. */
+static struct gn_api_call *end_publication(struct publication *p)
+{
+    struct gn_api_call *call = p->call;
+    call->cancel = NULL;
+    free(p);
+    return call;
+}
+
 static void on_posted(void *user, enum gn_err err, size_t neighbours)
 {
-    struct gn_api_call *call = user;
-    call->cancel = NULL;
+    struct publication *p = user;
+    const struct gn_api_published result = {.neighbours = neighbours,
+                                            .evicted = gn_gossip_evicted(gn_topics_gossip(p->topics), &p->target)};
     if (err)
-        fail_publish(call, err);
+        fail_publish(end_publication(p), err);
     else
-        gn_api_done(call, &(struct gn_api_published){.neighbours = neighbours});
+        gn_api_done(end_publication(p), &result);
 }
 
 static void on_publish_cancel(struct gn_api_call *call)
 {
-    gn_topics_post_cancel(call->work);
-    call->cancel = NULL;
-    gn_api_fail(call, GN_E_CANCELLED, NULL);
+    struct publication *p = call->work;
+    gn_topics_post_cancel(p->post);
+    gn_api_fail(end_publication(p), GN_E_CANCELLED, NULL);
+}
+
+static void start_publication(struct gn_topics *topics, struct gn_api_call *call, const struct gn_api_publish *req)
+{
+    struct publication *p = calloc(1, sizeof *p);
+    const enum gn_err err = p ? gn_topics_post(topics, &p->post, req->topic, req->data, on_posted, p) : GN_E_NO_MEMORY;
+    if (err) {
+        free(p);
+        fail_publish(call, err);
+        return;
+    }
+    p->call = call;
+    p->topics = topics;
+    gn_topics_target(topics, &p->target, req->topic);
+    call->work = p;
+    call->cancel = on_publish_cancel;
+}
+
+static uint64_t count_evicted(const struct gn_topics *topics, struct gn_slice name)
+{
+    const struct gn_gossip *gossip = gn_topics_gossip(topics);
+    struct gn_id target;
+    if (gn_gossip_counters(gossip)->evicted == 0) /* The hash of the name would slow every burst. */
+        return 0;
+    gn_topics_target(topics, &target, name);
+    return gn_gossip_evicted(gossip, &target);
 }
 
 void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_api_publish *req)
 {
     struct gn_node *n = node;
-    struct gn_topics_post *post = NULL;
-    struct gn_api_published result;
-    if (gn_topics_try_post(n->topics, &result.neighbours, req->topic, req->data)) {
-        gn_api_done(call, &result);
-        return;
-    }
-    enum gn_err err = gn_topics_post(n->topics, &post, req->topic, req->data, on_posted, call);
-    if (err) {
-        fail_publish(call, err);
-        return;
-    }
-    call->work = post;
-    call->cancel = on_publish_cancel;
+    size_t neighbours = 0;
+    if (gn_topics_try_post(n->topics, &neighbours, req->topic, req->data))
+        gn_api_done(call, &(struct gn_api_published){.neighbours = neighbours,
+                                                     .evicted = count_evicted(n->topics, req->topic)});
+    else
+        start_publication(n->topics, call, req);
 }
 
 /* ---- Subscribing ---- */

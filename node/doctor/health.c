@@ -36,6 +36,8 @@ static void emit_topics(const struct gn_topics *topics, gn_api_metric_fn emit, v
         {"ghostnet_topic_published_total", "Messages that this node has published.", (double)c->published},
         {"ghostnet_topic_unheard_total", "Messages that were published while the topic had no neighbour.",
          (double)c->unheard},
+        {"ghostnet_topic_evicted_total", "Messages of this node that were evicted before a neighbour received them.",
+         (double)gn_gossip_counters(gn_topics_gossip(topics))->evicted},
         {"ghostnet_topic_delivered_total", "Messages that were delivered to subscribers on this node.",
          (double)c->delivered},
         {"ghostnet_topic_missed_total", "Messages that were skipped because they did not arrive in time.",

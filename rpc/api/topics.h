@@ -18,6 +18,7 @@ struct gn_api_publish {
 #define GN_API_TOPIC_MAX 255U
 struct gn_api_published {
     size_t neighbours; /* The neighbours through which a subscriber may be reached. */
+    uint64_t evicted;  /* This node's messages that were evicted unsent, since it has joined the topic or the space. */
 };
 /* Reports a message, or a change in the number of neighbours. */
 struct gn_api_topic_event {

@@ -30,7 +30,7 @@ static GN_JSON_TABLE(topics_json, struct gn_api_topics, NULL, GN_FIELD_LIST("top
 static GN_JSON_TABLE(publish_json, struct gn_api_publish, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
                      GN_FIELD(data, GN_AS_BYTES));
 
-static GN_JSON_TABLE(published_json, struct gn_api_published, NULL, GN_FIELD(neighbours));
+static GN_JSON_TABLE(published_json, struct gn_api_published, NULL, GN_FIELD(neighbours), GN_FIELD(evicted));
 
 static GN_JSON_TABLE(space_publish_json, struct gn_api_space_publish, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD(topic, GN_AS_PATH), GN_FIELD(data, GN_AS_BYTES));

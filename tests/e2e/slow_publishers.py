@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import statistics
+import subprocess
 import threading
 from typing import Any
 
@@ -103,6 +104,32 @@ def the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscribe
         check(watcher.read()[2] == b"key", "a subscriber of keyspace notifications was disconnected")
 
 
+@extended
+def a_publisher_reports_the_unsent_messages_that_it_has_evicted() -> None:
+    with Swarm(["--redis", "127.0.0.1:0"]) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        publisher, subscriber = (Client(node.redis, space, token_of(node)) for node in (a, b))
+        subscriber.call("SUBSCRIBE news")
+        wait_for("the subscriber", lambda: publisher.call("PUBLISH news first") == 1, 60)
+        limit(a, "memory=16MiB")
+        command = [os.environ["GN_PROGRAM"], "--data-dir", a.dir, "publish", "--space", space, "--lines", "news"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE) as lines:
+            assert lines.stdin
+            os.write(lines.stdin.fileno(), b"before\n")
+            while subscriber.read()[2] != b"before":
+                continue
+            b.process.send_signal(signal.SIGSTOP)
+            for _ in range(20):
+                publisher.pipeline(*[["PUBLISH", "news", bytes(15000)]] * 50)
+            b.process.send_signal(signal.SIGCONT)
+            errors = lines.communicate(b"after\n", 60)[1]
+        check(lines.returncode == 1 and b"unsent messages" in errors, errors)
+        evicted = json.loads(request(a, "POST", f"/v1/spaces/{space}/topics/news", b"last")[1])["evicted"]
+        check(evicted > 0 and f"ghostnet_topic_evicted_total {evicted}\n".encode() in request(a, "GET", "/metrics")[1], evicted)
+        check("topics.evicted" in pathlib.Path(a.dir + ".log").read_text(), "the log does not report the loss")
+        check(a.cli("publish", "--space", space, "--lines", "news", stdin=b"a\nb\n").returncode == 0, "an earlier loss fails a later command")
+
+
 def a_websocket_waits_instead_of_refusing() -> None:
     with Swarm() as swarm:
         subscriber, publisher = swarm.start(2)
@@ -194,4 +221,5 @@ if __name__ == "__main__":
     main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
          an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,
-         the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber, a_stop_during_an_outage_counts_the_undelivered_messages)
+         the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber, a_stop_during_an_outage_counts_the_undelivered_messages,
+         a_publisher_reports_the_unsent_messages_that_it_has_evicted)

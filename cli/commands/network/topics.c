@@ -59,6 +59,8 @@ struct publisher {
     size_t messages, message_max;
     bool sends_singly; /* The node is an earlier release, which accepts one message in a request. */
     double neighbours; /* The result of the previous message. */
+    double evicted;    /* The topic's count of evicted messages in that result. */
+    double lost;       /* The growth of that count since the first message. */
 };
 
 /* Reports the outcome of the first message, and of each message whose outcome differs from the previous one. */
@@ -84,6 +86,16 @@ static void count_published(struct publisher *p, double neighbours, size_t messa
     p->neighbours = neighbours;
 }
 
+/* The count starts again if the node has left the topic during a pause. */
+static void count_result(struct publisher *p, const json_t *result, size_t messages)
+{
+    const double evicted = gn_cli_number(result, "evicted");
+    if (p->messages > 0 && evicted > p->evicted)
+        p->lost += evicted - p->evicted;
+    p->evicted = evicted;
+    count_published(p, gn_cli_number(result, "neighbours"), messages);
+}
+
 static int publish_message(struct publisher *p, struct gn_slice message)
 {
     json_auto_t *response = NULL;
@@ -92,7 +104,7 @@ static int publish_message(struct publisher *p, struct gn_slice message)
     const int code = gn_cli_request(p->cli, &request, PUBLISH_TIMEOUT, NULL, &response);
     if (code)
         return code;
-    count_published(p, gn_cli_number(response, "neighbours"), 1);
+    count_result(p, response, 1);
     return GN_EXIT_DONE;
 }
 
@@ -118,7 +130,7 @@ static int publish_together(struct publisher *p, struct gn_slice lines, size_t c
     const int code = gn_cli_request(p->cli, &request, 3U * PUBLISH_TIMEOUT, &response, &result);
     p->cli->is_optional = false;
     if (!code) {
-        count_published(p, gn_cli_number(result, "neighbours"), count);
+        count_result(p, result, count);
         return GN_EXIT_DONE;
     }
     if (gn_rpc_client_interrupted(p->cli->client))
@@ -181,6 +193,11 @@ static int publish_lines(struct publisher *p)
         gn_buffer_consume(&input, len);
     }
     gn_buffer_fini(&input, NULL);
+    if (p->lost > 0)
+        return gn_cli_fail(
+            code ? code : GN_EXIT_FAILED,
+            "publish: the node had to discard %.0f unsent message%s, because its neighbours were too slow", p->lost,
+            gn_cli_plural(p->lost));
     return code;
 }
 

@@ -339,6 +339,11 @@ static struct gn_gossip_reach reach_of_topic(struct gn_space_topics *t, struct g
     return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, gn_load_u64(interest.b));
 }
 
+static uint64_t count_evicted(const struct gn_space_topics *t)
+{
+    return gn_gossip_evicted(gn_topics_gossip(t->env->topics), &t->target);
+}
+
 static bool is_congested(const struct gn_space_topics *t)
 {
     return gn_gossip_is_congested(gn_topics_gossip(t->env->topics), &t->target);
@@ -485,7 +490,8 @@ static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
     m->call->cancel = on_message_cancel;
     *sent = err ? *sent : hash;
     if (!err)
-        gn_api_done(dequeue_message(m), &(struct gn_api_published){.neighbours = reach.neighbours});
+        gn_api_done(dequeue_message(m),
+                    &(struct gn_api_published){.neighbours = reach.neighbours, .evicted = count_evicted(t)});
     else if (err != GN_E_AGAIN)
         gn_api_fail(dequeue_message(m), err, NULL);
     else if (gn_os_clock_now() - m->since >= SEND_WAIT)

@@ -70,6 +70,35 @@ static void a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher
     gossip_bus_fini(&bus);
 }
 
+static void a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent(void **state)
+{
+    (void)state;
+    join_three_members();
+    const struct gn_gossip *publisher = bus.members[0].engine;
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 1500), 1500);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+    assert_int_equal(gn_gossip_evicted(publisher, &bus.topic), 0);
+    for (size_t i = 1; i < 3; i++)
+        set_stream(0, i, GN_GOSSIP_IN_FULL);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 1500), 1500);
+    for (size_t i = 1; i < 3; i++)
+        set_stream(0, i, GN_GOSSIP_IN_ROOM);
+    gossip_bus_run(&bus, GN_SECONDS(60));
+    assert_int_equal(gn_gossip_evicted(publisher, &bus.topic), 1500 - 1024);
+    assert_int_equal(gn_gossip_counters(publisher)->evicted, gn_gossip_counters(bus.members[1].engine)->missed);
+    gossip_bus_fini(&bus);
+}
+
+static void a_publisher_without_neighbours_counts_no_evicted_posts(void **state)
+{
+    (void)state;
+    gossip_bus_init(&bus, 1, gn_alloc_default());
+    assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1500), 1500);
+    assert_int_equal(gn_gossip_evicted(bus.members[0].engine, &bus.topic), 0);
+    gossip_bus_fini(&bus);
+}
+
 static void the_topic_that_holds_the_most_loses_first(void **state)
 {
     struct gn_gossip_topic_info small, large;
@@ -348,6 +377,8 @@ int main(void)
         cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
+        cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
+        cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
         cmocka_unit_test(only_own_posts_count_as_unsent),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
         cmocka_unit_test(a_floor_admits_a_later_frame_that_reuses_a_number),
