@@ -8,13 +8,9 @@
 #define IDLE_CHECK_EVERY GN_SECONDS(1) /* A small backlog must only be noticed to have ended. */
 /* A limit that is no longer requested doubles this often. At full speed, a publisher would fill the budget before a
  * new request could reach it. */
-#define RECOVERY_STEP GN_MS(250)
+#define RECOVERY_STEP GN_MS(125)
 #define NEW_BURST_AFTER GN_SECONDS(1) /* A post after this pause starts a new burst. */
 #define CAUTION_FOR GN_SECONDS(10)
-/* Anybody can request a rate in an open topic. All requests together therefore delay the posts of such a topic by at
- * most OPEN_DELAY_MAX in each OPEN_PERIOD. */
-#define OPEN_DELAY_MAX GN_SECONDS(10)
-#define OPEN_PERIOD GN_MINUTES(10)
 
 /* ---- Backlogs ---- */
 
@@ -39,23 +35,9 @@ static bool exceeds_share(const struct gn_gossip_flow *f, const struct gn_gossip
     return all->cost > threshold_of(f) && backlog * all->topics > threshold_of(f) / 4U;
 }
 
-/* Strangers must not influence the rates of closed groups, so the two kinds of topics count separately. */
-static struct gn_gossip_backlogs *awaited_of(const struct gn_gossip_flow *f)
+static uint64_t awaited_by(const struct gn_gossip_sender *s)
 {
-    return f->is_closed ? &f->core->closed_awaited : &f->core->open_awaited;
-}
-
-/* An open topic is never slowed below this rate, and not at all for a neighbour that receives less. */
-static uint32_t least_open_rate(const struct gn_gossip_flow *f)
-{
-    return (uint32_t)gn_min(gn_max(f->core->budget / 128U, GN_GOSSIP_RATE_MIN), UINT32_MAX / 2U);
-}
-
-static uint64_t awaited_by(const struct gn_gossip_flow *f, const struct gn_gossip_sender *s)
-{
-    const uint64_t awaited = s->peer ? gn_gossip_sender_awaited(s) : 0;
-    const bool crawls = awaited > 0 && gn_gossip_peer_speed(s->peer, f->core->now) < least_open_rate(f);
-    return crawls && !f->is_closed ? 0 : awaited;
+    return s->peer ? gn_gossip_sender_awaited(s) : 0;
 }
 
 static uint64_t backlog_from(const struct gn_gossip_flow *f, const struct gn_gossip_kept *m)
@@ -74,16 +56,16 @@ gn_time_us gn_gossip_flow_update(struct gn_gossip_flow *f)
             continue;
         is_blocked = is_blocked || s->is_blocked;
         own_end = gn_max(own_end, s->own_end);
-        awaited = gn_max(awaited, awaited_by(f, s));
+        awaited = gn_max(awaited, awaited_by(s));
     }
     struct gn_gossip_kept *m = f->first_unsent.next;
     while (m && (m->offset < own_end || !gn_gossip_kept_is_own(m)))
         m = gn_gossip_history_next(f->history, m);
     f->first_unsent.next = m;
     set_backlog(&c->unsent, &f->unsent, m && is_blocked ? backlog_from(f, m) : 0);
-    set_backlog(awaited_of(f), &f->awaited, awaited);
+    set_backlog(&c->awaited, &f->awaited, awaited);
 
-    if (exceeds_share(f, awaited_of(f), awaited) || f->requested_rate != GN_GOSSIP_RATE_ANY)
+    if (exceeds_share(f, &c->awaited, awaited) || f->requested_rate != GN_GOSSIP_RATE_ANY)
         f->check_at = gn_time_min(f->check_at, gn_time_add(c->now, CHECK_EVERY));
     else if (awaited > 0)
         f->check_at = gn_time_min(f->check_at, gn_time_add(c->now, IDLE_CHECK_EVERY));
@@ -94,11 +76,10 @@ gn_time_us gn_gossip_flow_update(struct gn_gossip_flow *f)
 bool gn_gossip_flow_spares(const struct gn_gossip_flow *f, const struct gn_gossip_kept *m)
 {
     const struct gn_gossip_core *c = f->core;
-    const uint64_t margin = c->budget / 64U; /* A neighbour may still request a frame before its latest request. */
     const bool is_unsent = backlog_from(f, m) <= f->unsent;
-    const bool is_awaited = f->awaited > 0 && backlog_from(f, m) <= f->awaited + margin;
-    const uint64_t awaited_max = c->budget / 8U * (f->is_closed ? 7U : 5U);
-    return (is_unsent && c->unsent.cost <= c->budget / 8U * 5U) || (is_awaited && awaited_of(f)->cost <= awaited_max);
+    const bool is_awaited = backlog_from(f, m) <= f->awaited;
+    return (is_unsent && c->unsent.cost <= c->budget / 8U * 5U) ||
+           (is_awaited && c->awaited.cost <= c->budget / 8U * 7U);
 }
 
 /* ---- Requesting a rate ---- */
@@ -109,7 +90,7 @@ static uint64_t speed_of_last_neighbour(const struct gn_gossip_flow *f)
     uint64_t most = 0, speed = 0;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         const struct gn_gossip_sender *s = f->senders[i];
-        const uint64_t awaited = awaited_by(f, s);
+        const uint64_t awaited = awaited_by(s);
         if (awaited > most) {
             most = awaited;
             speed = gn_gossip_peer_speed(s->peer, f->core->now);
@@ -122,7 +103,7 @@ static uint64_t speed_of_last_neighbour(const struct gn_gossip_flow *f)
  * and halves whenever the backlogs have grown by half the threshold, until they stop growing. */
 static uint32_t choose_rate(const struct gn_gossip_flow *f)
 {
-    const struct gn_gossip_backlogs *all = awaited_of(f);
+    const struct gn_gossip_backlogs *all = &f->core->awaited;
     if (!exceeds_share(f, all, f->awaited))
         return GN_GOSSIP_RATE_ANY;
     GN_CHECK(all->topics > 0);
@@ -138,6 +119,7 @@ void gn_gossip_flow_timer(struct gn_gossip_flow *f)
 {
     if (f->core->now < f->check_at)
         return;
+    (void)gn_gossip_flow_update(f); /* A neighbour may have stopped making progress since the last change. */
     f->check_at = GN_TIME_NEVER;
     f->requested_rate = choose_rate(f);
 }
@@ -186,11 +168,7 @@ static uint32_t recovered_limit(const struct gn_gossip_flow *f)
 
 uint32_t gn_gossip_flow_limit(const struct gn_gossip_flow *f, uint32_t reported)
 {
-    const uint32_t limit = (uint32_t)gn_min(reported, recovered_limit(f));
-    if (f->is_closed)
-        return limit;
-    const bool is_exhausted = f->delay >= OPEN_DELAY_MAX && f->core->now < f->period_end;
-    return is_exhausted ? GN_GOSSIP_RATE_ANY : (uint32_t)gn_max(limit, least_open_rate(f));
+    return (uint32_t)gn_min(reported, recovered_limit(f));
 }
 
 static void set_limit(struct gn_gossip_flow *f, uint32_t limit)
@@ -199,40 +177,25 @@ static void set_limit(struct gn_gossip_flow *f, uint32_t limit)
     f->limit_at = f->core->now;
 }
 
-/* A congested member may belong to several closed groups. Each burst that started at full speed would add to its
+/* A congested member may belong to several topics. Each burst that started at full speed would add to its
  * backlog before that burst could be slowed. */
 static void start_bursts_cautiously(struct gn_gossip_flow *f, uint32_t reported)
 {
     struct gn_gossip_core *c = f->core;
     const bool is_new_burst = gn_time_sub(c->now, f->posts.paid_at) > NEW_BURST_AFTER;
     if (is_new_burst && c->now < c->cautious_until)
-        set_limit(f, (uint32_t)gn_min(recovered_limit(f), least_open_rate(f)));
+        set_limit(f, (uint32_t)gn_min(recovered_limit(f), gn_max(c->budget / 128U, GN_GOSSIP_RATE_MIN)));
     if (reported != GN_GOSSIP_RATE_ANY)
         c->cautious_until = gn_time_add(c->now, CAUTION_FOR);
 }
 
-/* Adds the time since the previous attempt, which was refused. A publisher that gave up has not waited that long. */
-static void count_delay(struct gn_gossip_flow *f)
-{
-    const gn_time_us now = f->core->now;
-    if (now >= f->period_end) {
-        f->period_end = gn_time_add(now, OPEN_PERIOD);
-        f->delay = 0;
-    }
-    f->delay += gn_time_min(gn_time_sub(now, f->posts.paid_at), RECOVERY_STEP);
-}
-
 bool gn_gossip_flow_exceeds_limit(struct gn_gossip_flow *f, uint32_t reported)
 {
-    if (f->is_closed)
-        start_bursts_cautiously(f, reported);
-    else if (f->was_refused)
-        count_delay(f);
+    start_bursts_cautiously(f, reported);
     const uint32_t limit = gn_gossip_flow_limit(f, reported);
     if (reported <= limit)
         set_limit(f, limit);
-    f->was_refused = !gn_gossip_throttle_is_open(&f->posts, limit, f->core->now);
-    return f->was_refused;
+    return !gn_gossip_throttle_is_open(&f->posts, limit, f->core->now);
 }
 
 void gn_gossip_flow_on_published(struct gn_gossip_flow *f, size_t len, bool is_post)
@@ -249,13 +212,6 @@ void gn_gossip_flow_rewind(struct gn_gossip_flow *f, struct gn_gossip_kept *firs
     f->first_unsent.next = first;
 }
 
-void gn_gossip_flow_set_closed(struct gn_gossip_flow *f)
-{
-    if (!f->is_closed)
-        set_backlog(awaited_of(f), &f->awaited, 0);
-    f->is_closed = true;
-}
-
 void gn_gossip_flow_init(struct gn_gossip_flow *f)
 {
     f->check_at = GN_TIME_NEVER;
@@ -266,6 +222,6 @@ void gn_gossip_flow_init(struct gn_gossip_flow *f)
 void gn_gossip_flow_fini(struct gn_gossip_flow *f)
 {
     set_backlog(&f->core->unsent, &f->unsent, 0);
-    set_backlog(awaited_of(f), &f->awaited, 0);
+    set_backlog(&f->core->awaited, &f->awaited, 0);
     gn_list_remove(&f->first_unsent.node);
 }

@@ -1,4 +1,5 @@
-/* overlay/gossip/flow.h - decides when this node may publish in a topic, and which rate it requests of other publishers.
+/* overlay/gossip/flow.h - decides when this node may publish in a topic, and which rate it requests of other
+ * publishers.
  *
  * A backlog is the cost of the log from a frame that must be kept. The topics share one budget, so they also share the
  * thresholds for their backlogs. See docs/protocol/topics.md, "Congestion". This header is internal to overlay/gossip.
@@ -28,16 +29,10 @@ struct gn_gossip_flow {
     uint32_t limit;          /* The rate of this node's posts, which recovers from the time `limit_at` on. */
     gn_time_us limit_at;
     struct gn_gossip_throttle posts;
-
-    bool is_closed;   /* Only the members of a closed group can request a rate. Otherwise the topic is open. */
-    bool was_refused; /* The last post has exceeded the limit. */
-    gn_time_us delay; /* The time for which posts have waited in the period that ends at `period_end`. */
-    gn_time_us period_end;
 };
 
 void gn_gossip_flow_init(struct gn_gossip_flow *f);
 void gn_gossip_flow_fini(struct gn_gossip_flow *f);
-void gn_gossip_flow_set_closed(struct gn_gossip_flow *f);
 /* Records that the first neighbour is sent the log from the frame `first`, which may be NULL. */
 void gn_gossip_flow_rewind(struct gn_gossip_flow *f, struct gn_gossip_kept *first);
 /* Measures the backlogs. Must be called after the log or a sender has changed. Returns the time at which

@@ -42,8 +42,8 @@ struct gn_gossip_peer {
     struct gn_contact contact;
     uint32_t uses; /* Reference count: the number of topics that have a link to this peer. */
     gn_time_us heard;
-    gn_time_us pinged; /* Time at which the pending PING was sent, or 0 if none is pending. */
-    uint8_t missed;    /* Number of consecutive PINGs without a reply. */
+    gn_time_us pinged;   /* Time at which the pending PING was sent, or 0 if none is pending. */
+    uint8_t missed;      /* Number of consecutive PINGs without a reply. */
     uint64_t difference; /* XOR of `topics` and the value in the peer's last keep-alive. */
     gn_time_us differs_since;
     uint32_t nonce;

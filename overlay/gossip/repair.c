@@ -14,7 +14,7 @@
 #define GRAFT_DELAY_MAX GN_MS(400)
 #define GRAFT_RETRY_MIN GN_MS(300)
 #define GIVE_UP GN_SECONDS(20)      /* A request and its response may each wait in a full stream. */
-#define PROMISED_MAX GN_MINUTES(2) /* A source cannot prolong the wait for a frame beyond this time. */
+#define PROMISED_MAX GN_MINUTES(2)  /* A source cannot prolong the wait for a frame beyond this time. */
 #define RELINK_WAIT GN_SECONDS(10)  /* The time in which a new neighbour may announce the frames of a lost one. */
 #define WINDOW_BYTES (256U * 1024U) /* A window has about this many bytes, and at most WINDOW_MAX frames. */
 #define WINDOW_MAX 256U

@@ -130,6 +130,26 @@ def a_publisher_reports_the_unsent_messages_that_it_has_evicted() -> None:
         check(a.cli("publish", "--space", space, "--lines", "news", stdin=b"a\nb\n").returncode == 0, "an earlier loss fails a later command")
 
 
+@extended
+def a_slow_subscriber_of_a_space_loses_nothing_beside_a_fast_one() -> None:
+    """The burst outlasts the 10 s for which a publisher waits for one neighbour, and then exceeds the budget."""
+    with Swarm() as swarm:
+        nodes, space = make_team(swarm, ["write", "write"])
+        with ghostnet.Client(nodes[2].dir).space(space).subscribe("news") as messages:
+            wait_for("the subscriber", lambda: ghostnet.Client(nodes[0].dir).space(space).publish("news", "first"), 60)
+            for node in nodes:
+                limit(node, "memory=16MiB")
+            limit(nodes[2], "down=400kB")
+            lines = (b"x" * 15000 + b"\n") * 1000
+            command = [os.environ["GN_PROGRAM"], "--data-dir", nodes[0].dir, "publish", "--space", space, "--lines", "news"]
+            check(subprocess.run(command, input=lines, timeout=150, check=False).returncode == 0, "publish has failed")
+            received = 0
+            while received < 1000:
+                message = messages.next(WAIT)
+                check(message.missed == 0, f"{message.missed} messages are lost")
+                received += len(message.data) == 15000
+
+
 def a_websocket_waits_instead_of_refusing() -> None:
     with Swarm() as swarm:
         subscriber, publisher = swarm.start(2)
@@ -222,4 +242,4 @@ if __name__ == "__main__":
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
          an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,
          the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber, a_stop_during_an_outage_counts_the_undelivered_messages,
-         a_publisher_reports_the_unsent_messages_that_it_has_evicted)
+         a_publisher_reports_the_unsent_messages_that_it_has_evicted, a_slow_subscriber_of_a_space_loses_nothing_beside_a_fast_one)

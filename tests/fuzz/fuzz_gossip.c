@@ -94,7 +94,7 @@ static void give_frame(struct world *w, uint8_t from, struct gn_slice bytes)
 /* Of a known type, about a topic that may exist, with ids that may be known. */
 static void odd_frame(struct world *w, uint8_t from)
 {
-    uint8_t ids[104] = {0}, bytes[512];
+    uint8_t ids[112] = {0}, bytes[512];
     struct gn_gossip_frame f = {.type = (enum gn_gossip_frame_type)(1U + gn_reader_u8(&w->in) % 14U)};
     f.target = topic(gn_reader_u8(&w->in));
     f.topic = gn_load_u64(f.target.b);
@@ -111,9 +111,10 @@ static void odd_frame(struct world *w, uint8_t from)
         gn_store_u64(ids + 8 * i, i < 3 ? w->ids[gn_reader_u8(&w->in) % GN_ARRAY_LEN(w->ids)] : gn_reader_u64(&w->in));
     if (f.type == GN_GOSSIP_GRAFT && f.steps == 0)
         gn_store_u64(ids, GN_GOSSIP_INTEREST_ID);
-    ids[sizeof ids - 9U] = from; /* In a long report, these two bytes are the distances to earlier releases. */
-    ids[sizeof ids - 1U] = from / 2U;
-    f.data = gn_slice_of(ids, f.flags ? sizeof ids : 32U);
+    ids[95] = from; /* In a long report, these two bytes are the distances to earlier releases. */
+    ids[103] = from / 2U;
+    memcpy(ids + 104, ids + 24, 8); /* The rate and its distance. */
+    f.data = gn_slice_of(ids, !f.flags ? 32U : from & 128U ? sizeof ids : sizeof ids - 8U);
     if (f.type == GN_GOSSIP_MESSAGE) {
         uint8_t sig[64];
         const uint8_t batch[] = {0, 1, from, 0, 0, 0, f.steps % 3U, 0, 0};
@@ -152,6 +153,10 @@ static void act(struct world *w)
         break;
     case 3:
         gn_gossip_set_interest(w->g, &in.topic, what / 8U);
+        for (uint8_t i = 1; i < PEERS; i++) {
+            const struct gn_contact neighbour = peer(i);
+            gn_gossip_trust(w->g, &in.topic, &neighbour.id, !(n & 16U));
+        }
         in.type = n & 64U ? GN_GOSSIP_IN_PUBLISH : n & 32U ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST;
         in.data = gn_slice_of(&what, 1);
         break;

@@ -1,11 +1,11 @@
 /* tests/step/test_gossip_bursts.c - subscribers that keep reading receive whole bursts, on lines of any speed. */
 #include "tests/support/gn_cmocka.h"
 
+#include "base/check.h"
 #include "tests/support/gossip_lines.h"
 
 #define SCALE 4U
 #define MB (UINT64_C(1000000) / SCALE)
-
 
 /* One node publishes in one topic, and all lines are equal. */
 static struct gossip_workload equal_lines(unsigned nodes, uint64_t kbits, uint64_t megabytes)
@@ -75,6 +75,53 @@ static void requests_outlast_the_queues_of_a_slow_publisher(void **state)
     assert_int_equal(expect_no_loss(&w).skipped, 0);
 }
 
+static void a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing(void **state)
+{
+    struct gossip_workload w = equal_lines(3, 100000, 80);
+    (void)state;
+    w.line_rates[2] /= 100U;
+    assert_true(gossip_workload_run(&w).lost > 0);
+    w.is_space = true;
+    (void)expect_no_loss(&w);
+}
+
+/* The bounds are the times that the engine of release 0.8.0 needs, rounded up to half a second. */
+static void a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8(void **state)
+{
+    static const struct {
+        unsigned nodes;
+        bool is_space;
+        enum gossip_lines_fault fault;
+        uint64_t slowdown;
+        gn_time_us duration;
+    } cases[] = {
+        {3, false, GOSSIP_LINES_STALLED, 1, GN_MS(15500)},
+        {6, true, GOSSIP_LINES_STALLED, 1, GN_MS(32500)},
+        {3, false, GOSSIP_LINES_SLOW, 250, GN_MS(16500)},
+        {12, false, GOSSIP_LINES_SLOW, 100, GN_MS(40500)},
+    };
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
+        struct gossip_workload w = equal_lines(cases[i].nodes, 100000, 80);
+        w.is_space = cases[i].is_space;
+        w.fault = cases[i].fault;
+        w.stalls_after = GN_SECONDS(2);
+        w.line_rates[w.nodes - 1U] /= cases[i].slowdown;
+        assert_in_range(expect_no_loss(&w).duration, 0, cases[i].duration);
+    }
+}
+
+/* test_gossip_workloads.c runs a hundred workloads. */
+static void random_workloads_lose_nothing_in_a_space(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 5U; seed++) {
+        struct gossip_workload w = gossip_workload_draw(seed, SCALE);
+        w.is_space = true;
+        (void)expect_no_loss(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -83,6 +130,9 @@ int main(void)
         cmocka_unit_test(the_first_burst_continues_when_later_bursts_reduce_its_share),
         cmocka_unit_test(ten_bursts_take_turns_on_a_slow_line),
         cmocka_unit_test(requests_outlast_the_queues_of_a_slow_publisher),
+        cmocka_unit_test(a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing),
+        cmocka_unit_test(a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8),
+        cmocka_unit_test(random_workloads_lose_nothing_in_a_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@
 #include "base/timer.h"
 
 #define MBIT UINT64_C(125000)
-#define FULL_AT 65536U    /* These four values are those of node/topics. */
+#define FULL_AT 65536U /* These four values are those of node/topics. */
 #define FRAMES_PER_S 900U
 #define FRAMES_BURST 2000U
 #define RETRY GN_MS(20)
