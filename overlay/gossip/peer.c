@@ -29,6 +29,7 @@
 /* A count of bytes that loses one of this many parts this many times a second approaches the bytes per second. */
 #define SPEED_STEPS 8U
 #define SPEED_STEP (GN_SECONDS(1) / SPEED_STEPS)
+#define PROGRESS_SECONDS 3U
 #define SPEED_KEPT GN_SECONDS(10)
 
 /* Rate limit for the messages of one publisher across all peers. It is half of the limit per peer, so that other
@@ -57,7 +58,8 @@ struct gn_gossip_peer {
     size_t step_bytes;
     uint64_t speed; /* The admitted bytes, which decay from `speed_at` on. */
     gn_time_us speed_at;
-    bool full; /* The stream to this peer accepts no more data. */
+    gn_time_us drained_at; /* The last time at which the full stream has accepted data again. */
+    bool full;             /* The stream to this peer accepts no more data. */
     struct gn_ratelimit messages, sent;
 };
 
@@ -93,9 +95,14 @@ gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p)
     return p->srtt_us;
 }
 
-gn_time_us gn_gossip_peer_heard(const struct gn_gossip_peer *p)
+/* A neighbour that receives frames sends a PONG only every 2 s, in which a fast publisher fills the budget. A stream
+ * that drains shows the progress earlier, but a stream to a stalled peer can also drain once. */
+bool gn_gossip_peer_is_advancing(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p, gn_time_us since)
 {
-    return p->heard;
+    const struct gn_gossip_core *c = ps->core;
+    const bool is_heard = p->heard > since && gn_time_sub(c->now, p->heard) < PROGRESS_SECONDS * c->second;
+    const bool is_draining = p->drained_at > since && gn_time_sub(c->now, p->drained_at) < c->second / 2U;
+    return is_heard || is_draining;
 }
 
 uint64_t gn_gossip_peer_speed(struct gn_gossip_peer *p, gn_time_us now)
@@ -109,8 +116,10 @@ uint64_t gn_gossip_peer_speed(struct gn_gossip_peer *p, gn_time_us now)
     return p->speed;
 }
 
-void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)
+void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full, gn_time_us now)
 {
+    if (p->full && !full)
+        p->drained_at = now;
     p->full = full;
 }
 

@@ -140,6 +140,7 @@ def a_slow_subscriber_of_a_space_loses_nothing_beside_a_fast_one() -> None:
             for node in nodes:
                 limit(node, "memory=16MiB")
             limit(nodes[2], "down=400kB")
+            limit(nodes[0], "up=8MB")  # The budget is a sixth of the default, and must last until a request arrives.
             lines = (b"x" * 15000 + b"\n") * 1000
             command = [os.environ["GN_PROGRAM"], "--data-dir", nodes[0].dir, "publish", "--space", space, "--lines", "news"]
             check(subprocess.run(command, input=lines, timeout=150, check=False).returncode == 0, "publish has failed")

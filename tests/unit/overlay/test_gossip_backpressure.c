@@ -99,6 +99,29 @@ static void a_publisher_without_neighbours_counts_no_evicted_posts(void **state)
     gossip_bus_fini(&bus);
 }
 
+static void a_draining_stream_counts_as_progress_before_the_next_pong(void **state)
+{
+    (void)state;
+    join_three_members();
+    struct gn_gossip *publisher = bus.members[0].engine;
+    for (size_t i = 0; i < 3; i++)
+        gn_gossip_set_interest(bus.members[i].engine, &bus.topic, GN_GOSSIP_INTEREST_ALL);
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    gn_gossip_trust(publisher, &bus.topic, &bus.members[2].contact.id, true);
+    bus.members[2].silent = true;
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 900), 900);
+    gossip_bus_run(&bus, GN_MS(200));
+    assert_false(gn_gossip_is_congested(publisher, &bus.topic));
+    set_stream(0, 2, GN_GOSSIP_IN_ROOM);
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    gossip_bus_run(&bus, GN_MS(100));
+    assert_true(gn_gossip_is_congested(publisher, &bus.topic));
+    gossip_bus_run(&bus, GN_MS(500));
+    assert_false(gn_gossip_is_congested(publisher, &bus.topic));
+    gossip_bus_fini(&bus);
+}
+
 static void the_topic_that_holds_the_most_loses_first(void **state)
 {
     struct gn_gossip_topic_info small, large;
@@ -379,6 +402,7 @@ int main(void)
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
+        cmocka_unit_test(a_draining_stream_counts_as_progress_before_the_next_pong),
         cmocka_unit_test(only_own_posts_count_as_unsent),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
         cmocka_unit_test(a_floor_admits_a_later_frame_that_reuses_a_number),
