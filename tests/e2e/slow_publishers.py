@@ -141,14 +141,16 @@ def a_slow_subscriber_of_a_space_loses_nothing_beside_a_fast_one() -> None:
                 limit(node, "memory=16MiB")
             limit(nodes[2], "down=400kB")
             limit(nodes[0], "up=8MB")  # The budget is a sixth of the default, and must last until a request arrives.
-            lines = (b"x" * 15000 + b"\n") * 1000
+            lines = pathlib.Path(swarm.dir, "lines")
+            lines.write_bytes((b"x" * 15000 + b"\n") * 1000)
             command = [os.environ["GN_PROGRAM"], "--data-dir", nodes[0].dir, "publish", "--space", space, "--lines", "news"]
-            check(subprocess.run(command, input=lines, timeout=150, check=False).returncode == 0, "publish has failed")
-            received = 0
-            while received < 1000:
-                message = messages.next(WAIT)
-                check(message.missed == 0, f"{message.missed} messages are lost")
-                received += len(message.data) == 15000
+            with lines.open() as stdin, subprocess.Popen(command, stdin=stdin) as publisher:
+                received = 0
+                while received < 1000:
+                    message = messages.next(WAIT)
+                    check(message.missed == 0, f"{message.missed} messages are lost")
+                    received += len(message.data) == 15000
+                check(publisher.wait() == 0, "publish has failed")
 
 
 def a_websocket_waits_instead_of_refusing() -> None:
