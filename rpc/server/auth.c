@@ -136,6 +136,17 @@ enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, 
                                                                                      : GN_AUTH_LOGIN_ONLY;
 }
 
+const char *gn_auth_why_refused(const struct gn_exchange_request *req, gn_wall_s now)
+{
+    const struct gn_slice text = presented_token(req);
+    const char *of_pass = gn_session_why_invalid(text, now);
+    if (of_pass)
+        return of_pass;
+    return text.len > 0
+               ? "the token is unknown or revoked. The node's token is in the file api.token in the data folder"
+               : "a valid bearer token is required. The token is in the file api.token in the data folder";
+}
+
 gn_wall_s gn_auth_last(const struct gn_exchange_request *req, const struct gn_auth_secret *secret, gn_wall_s now)
 {
     const struct gn_slice nothing = gn_slice_of(NULL, 0);

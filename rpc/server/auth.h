@@ -43,6 +43,8 @@ enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, c
  * parameter `pass` are also accepted. */
 enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, const struct gn_auth_secret *secret,
                                          gn_wall_s now);
+/* Returns the message for a request whose verdict is GN_AUTH_NO_TOKEN. */
+const char *gn_auth_why_refused(const struct gn_exchange_request *req, gn_wall_s now);
 /* Fills `hash` with the hash of the request's credential, which is not verified. Returns true if the credential has
  * the form of a pass. */
 bool gn_auth_hash_credential(struct gn_id *hash, const struct gn_exchange_request *req);

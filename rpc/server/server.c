@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "rpc/server/access.h"
 #include "rpc/server/auth.h"
 #include "rpc/server/lasting.h"
@@ -140,8 +141,7 @@ static bool check_guard(struct gn_rpc_task *t)
     else if (origin)
         gn_rpc_task_fail_as(t, 401, GN_E_AUTH, "the token is missing, unknown or revoked");
     else
-        gn_rpc_task_fail_as(t, 401, GN_E_AUTH,
-                            "a valid bearer token is required. The token is in the file api.token in the data folder");
+        gn_rpc_task_fail_as(t, 401, GN_E_AUTH, gn_auth_why_refused(&t->x->request, gn_os_clock_wall()));
     return false;
 }
 

@@ -75,6 +75,19 @@ gn_wall_s gn_session_last(struct gn_slice pass)
     return read_times(&expires, &last, pass) ? last : 0;
 }
 
+const char *gn_session_why_invalid(struct gn_slice pass, gn_wall_s now)
+{
+    gn_wall_s expires = 0, last = 0;
+    if (!read_times(&expires, &last, pass))
+        return NULL;
+    if (pass.data[0] == GN_SESSION_LOGIN)
+        return now >= expires ? "the login link has expired. Run 'ghostnet dashboard' to get a new link"
+                              : "the login link belongs to another node, or its token has been revoked or replaced";
+    if (pass.data[0] == GN_SESSION_SESSION)
+        return now >= expires ? "the session has expired" : "the token of this session has been revoked or replaced";
+    return NULL;
+}
+
 enum gn_err gn_session_check(const struct gn_id *key, enum gn_session_kind kind, struct gn_slice path,
                              struct gn_slice pass, gn_wall_s now)
 {

@@ -38,6 +38,9 @@ void gn_session_make_first(char out[GN_SESSION_MAX], const struct gn_id *key, en
 /* Returns the time by which all credentials obtained with this verified credential expire, or 0 if it sets no such
  * deadline. */
 gn_wall_s gn_session_last(struct gn_slice pass);
+/* Returns the reason why a credential that has failed verification is invalid, or NULL if it does not have the form of
+ * a pass. The reason depends only on the credential's own text, so it reveals nothing. */
+const char *gn_session_why_invalid(struct gn_slice pass, gn_wall_s now);
 /* Verifies a browser credential (pass) in constant time. Returns GN_E_AUTH if it was made for a different key, kind
  * or path, and GN_E_EXPIRED if it has expired. */
 GN_MUST_CHECK enum gn_err gn_session_check(const struct gn_id *key, enum gn_session_kind kind, struct gn_slice path,

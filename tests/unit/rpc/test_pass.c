@@ -72,11 +72,24 @@ static void passes_that_come_from_a_login_end_together(void **state)
     assert_int_equal(gn_session_last(gn_slice_str(pass)), 0);
 }
 
+static void the_reason_for_a_refusal_follows_from_the_kind_and_the_expiry(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(gn_session_why_invalid(gn_slice_str("l100-200.x"), 100), "link has expired"));
+    assert_non_null(strstr(gn_session_why_invalid(gn_slice_str("l100-200.x"), 99), "another node"));
+    assert_non_null(strstr(gn_session_why_invalid(gn_slice_str("s100-200.x"), 100), "session has expired"));
+    assert_non_null(strstr(gn_session_why_invalid(gn_slice_str("s100-200.x"), 99), "revoked"));
+    assert_null(gn_session_why_invalid(gn_slice_str("p100.x"), 99));
+    assert_null(gn_session_why_invalid(gn_slice_str("some.token"), 99));
+    assert_null(gn_session_why_invalid(gn_slice_of(NULL, 0), 99));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pass_is_good_until_it_expires),
         cmocka_unit_test(passes_that_come_from_a_login_end_together),
+        cmocka_unit_test(the_reason_for_a_refusal_follows_from_the_kind_and_the_expiry),
         cmocka_unit_test(nothing_but_the_one_text_is_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
