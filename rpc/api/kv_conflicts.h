@@ -23,6 +23,7 @@ struct gn_api_kv_conflict {
     struct gn_id writer;
     uint64_t current_version; /* The key's version now, or 0 if the key does not exist. */
     gn_wall_s kept_until;
+    gn_wall_s expires; /* The expiry time of the losing value, or 0 if it has none. */
 };
 struct gn_api_kv_conflicts { /* The items are sorted bytewise by key. */
     const struct gn_api_kv_conflict *items;

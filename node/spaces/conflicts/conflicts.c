@@ -54,7 +54,8 @@ static bool collect_conflict(void *data, const struct gn_conflict_store_item *it
                                        .local = gn_kv_conflict_is_same_node(item->author, p->losers->author),
                                        .version = e->version,
                                        .writer = e->writer,
-                                       .kept_until = item->ends};
+                                       .kept_until = item->ends,
+                                       .expires = deleted ? 0 : e->expires};
     out->key = copy_to_page(p, item->name);
     out->value = copy_to_page(p, value);
     return true;
