@@ -48,6 +48,7 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
     struct gn_files_share share = {.path = req->path,
                                    .restricted = req->to != NULL,
                                    .omits_sensitive = !req->all && !req->to,
+                                   .dry_run = req->dry_run,
                                    .symlinks = req->symlinks,
                                    .since = req->since,
                                    .to = peers,

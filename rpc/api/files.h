@@ -34,6 +34,7 @@ struct gn_api_share_request {
     size_t exclude_len;
     struct gn_slice exclude_text; /* The unvalidated lines of an ignore file, which precede `exclude`. */
     struct gn_slice exclude_base; /* The path as the user has typed it, under which the patterns also match. */
+    bool dry_run;                 /* Nothing is shared, and the result has only the patterns that match nothing. */
 };
 struct gn_api_upload {
     const char *name;          /* The display name. */

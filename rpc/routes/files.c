@@ -65,6 +65,13 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
+static GN_JSON_TABLE(patterns_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
+                     GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
+                     GN_FIELD_VALUES("exclude", exclude, exclude_len, .max = GN_API_EXCLUDE_MAX));
+
+static GN_JSON_TABLE(unmatched_json, struct gn_api_shared, NULL,
+                     GN_FIELD_VALUES("unmatched", unmatched, unmatched_len));
+
 static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
                      GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
@@ -322,6 +329,16 @@ static void begin_share(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, share, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
 }
 
+static void begin_patterns(struct gn_rpc_task *t, void *request)
+{
+    char buffer[GN_RPC_PATH_MAX];
+    const struct share_request *share = request;
+    struct gn_api_share_request req = {
+        .all = true, .exclude = share->exclude, .exclude_len = share->exclude_len, .dry_run = true};
+    if (gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
+        GN_RPC_CALL(t, share, &req, gn_rpc_respond, NULL);
+}
+
 /* Chooses between sharing a local path and receiving an upload, according to the Content-Type. */
 static void on_post_head(struct gn_rpc_task *t)
 {
@@ -346,6 +363,9 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
      "the content, unless \"to\" names the peers",
      .op = GN_RPC_OP(upload_open), .request = bundle_json, .response = gn_rpc_file_json, .status = 201,
      .on_head = on_bundle_head, .begin = begin_bundle},
+    {GN_HTTP_POST, "/v1/exclusions/check", "checkExclusions",
+     "List the patterns that would exclude nothing from a local path, without sharing the path", .op = GN_RPC_OP(share),
+     .request = patterns_json, .response = unmatched_json, .begin = begin_patterns},
     {GN_HTTP_GET, "/v1/files", "listFiles", "List the shared and downloaded files", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(files, gn_json_none, files_json)},
     {GN_HTTP_GET, "/v1/files/{root}/peers", "listFilePeers",

@@ -248,6 +248,7 @@ def ask_about_roots_and_codes(api):
     os.mkdir(root)
     api.ask("POST", "/v1/roots", {"path": root})
     api.ask("POST", "/v1/directories", {"path": root + "/new"})
+    check(api.ask("POST", "/v1/exclusions/check", {"path": root, "exclude": ["new", "old"]})["unmatched"] == ["old"], "wrong patterns")
     check(api.ask("GET", "/v1/directories", query="?path=" + root)["entries"], "the new directory is not listed")
     check(api.ask("GET", "/v1/roots")["roots"], "the root is not listed")
     api.ask("DELETE", "/v1/roots", query="?path=" + root)

@@ -48,7 +48,8 @@ def content_requests(path):
     path = str(path)
     return [("POST", "/v1/files", {"path": path}), ("POST", "/v1/transfers", {"link": "ghost:" + "a" * 52, "path": path}),
             ("POST", "/v1/codes", {"action": "send", "paths": [path]}),
-            ("POST", "/v1/codes", {"action": "receive", "paths": [path], "code": "1"})]
+            ("POST", "/v1/codes", {"action": "receive", "paths": [path], "code": "1"}),
+            ("POST", "/v1/exclusions/check", {"path": path, "exclude": ["*.log"]})]
 
 
 def all_requests(path):
@@ -120,11 +121,11 @@ def a_root_protects_the_nodes_files_and_synced_folders():
         for path in (top / "n0", top / "n0/blobs", top / "n0/roots.json"):
             all_refused(node, "secret keys", all_requests(path))
         for path in (top, top / "etc", top / "etc/node.ini"):
-            all_refused(node, "settings or keys", all_requests(path)[:5])
+            all_refused(node, "settings or keys", all_requests(path)[:6])
         check(node.cli("dashboard", "--allow", node.dir).returncode != 0, "the data folder was allowed")
 
         accepted(node, "POST", "/v1/folders", {"path": f"{top}/sync/notes"})
-        all_refused(node, "inside a synced folder", all_requests(top / "sync/notes/sub")[:5])
+        all_refused(node, "inside a synced folder", all_requests(top / "sync/notes/sub")[:6])
         all_refused(node, "contains a synced folder. Choose or create a subdirectory", content_requests(top / "sync") + content_requests(top / "sync/notes"))
         # A member of a new folder could redirect a download or a send that began earlier.
         for request, route in zip(content_requests(top / "busy/a")[1:3], ("transfers", "codes")):

@@ -89,6 +89,7 @@ struct share {
     struct access access;
     struct gn_id since;   /* The version from which a patch is shared, or zeros. */
     bool is_since_folder; /* The catalog has that version, and it is a folder. */
+    bool dry_run;         /* The share ends after the walk. */
     struct gn_files_exclude *exclude;
     struct gn_walk walk;
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
@@ -878,6 +879,16 @@ static void run_walk(struct gn_job *w)
     s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : walk_path(s);
 }
 
+static void end_dry_run(struct share *s)
+{
+    struct gn_slice unmatched[GN_FILES_EXCLUDE_PATTERNS];
+    const size_t len = gn_files_exclude_unmatched(s->exclude, unmatched);
+    s->call->work = NULL;
+    s->call->cancel = NULL;
+    gn_api_done(s->call, &(struct gn_api_shared){.unmatched = unmatched, .unmatched_len = len});
+    free_share(s);
+}
+
 static void on_walked(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
@@ -895,6 +906,10 @@ static void on_walked(struct gn_job *w)
     }
     if (s->err) {
         end_share_if_idle(s);
+        return;
+    }
+    if (s->dry_run) {
+        end_dry_run(s);
         return;
     }
     for (size_t i = 0; i < s->walk.len; i++)
@@ -931,6 +946,7 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->unpack = unpack;
     s->access = *access;
     s->since = *since;
+    s->dry_run = req->dry_run;
     const struct gn_files_item *older = gn_files_item_get(import->catalog, since);
     s->is_since_folder = older && (older->flags & GN_BLOB_MANIFEST);
     s->walk.is_older_unknown = !older && !gn_id_is_zero(since);

@@ -16,6 +16,7 @@ struct gn_files_share {
     bool limited;         /* The client has a limited token, which may neither see nor rename other shares. */
     bool omits_sensitive; /* A folder's sensitive entries (node/files/sensitive.h) are omitted, unless `since` has them.
                            */
+    bool dry_run;         /* See struct gn_api_share_request. */
     enum gn_api_symlinks symlinks;
     const struct gn_id *to;
     size_t to_len; /* At most GN_API_SHARE_PEERS_MAX. */
