@@ -17,6 +17,12 @@
 #include "rpc/api/roots.h"
 #include "storage/blob/os_blob_folder.h"
 
+struct found_entry {
+    char name[NAME_MAX + 1U];
+    bool is_directory;
+    uint64_t size;
+};
+
 struct directory_job {
     struct gn_job job;
     struct gn_api_call *call;
@@ -24,7 +30,9 @@ struct directory_job {
     int error; /* An errno value, or 0. */
     struct gn_api_directory result;
     struct gn_api_directory_entry items[GN_API_DIRECTORY_MAX];
-    char names[GN_API_DIRECTORY_MAX][NAME_MAX + 1U];
+    /* Whenever this array is full, it is sorted, and its second half is dropped. */
+    struct found_entry found[2U * GN_API_DIRECTORY_MAX];
+    size_t found_len;
 };
 
 /* Returns a descriptor that only serves as the base of other paths, or -1. */
@@ -39,20 +47,33 @@ static int open_without_links(const char *path)
     return at;
 }
 
+static int compare_found_entries(const void *a, const void *b)
+{
+    const struct found_entry *x = a, *y = b;
+    return x->is_directory != y->is_directory ? y->is_directory - x->is_directory : strverscmp(x->name, y->name);
+}
+
+static void keep_first_entries(struct directory_job *j)
+{
+    qsort(j->found, j->found_len, sizeof *j->found, compare_found_entries);
+    if (j->found_len > GN_API_DIRECTORY_MAX) {
+        j->found_len = GN_API_DIRECTORY_MAX;
+        j->result.more = true;
+    }
+}
+
 static void add_directory_entry(struct directory_job *j, int folder, const char *name)
 {
     struct stat st;
     if (name[0] == '.' || !gn_utf8_is_printable(name) || fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
         !(S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)))
         return;
-    j->result.more = j->result.len == GN_API_DIRECTORY_MAX;
-    if (j->result.more)
-        return;
-    const size_t i = j->result.len++;
-    (void)snprintf(j->names[i], sizeof j->names[i], "%s", name);
-    j->items[i] = (struct gn_api_directory_entry){.name = j->names[i],
-                                                  .kind = S_ISDIR(st.st_mode) ? "directory" : "file",
-                                                  .size = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size};
+    if (j->found_len == GN_ARRAY_LEN(j->found))
+        keep_first_entries(j);
+    struct found_entry *e = &j->found[j->found_len++];
+    (void)snprintf(e->name, sizeof e->name, "%s", name);
+    e->is_directory = S_ISDIR(st.st_mode);
+    e->size = e->is_directory ? 0 : (uint64_t)st.st_size;
 }
 
 static void run_listing(struct gn_job *job)
@@ -62,7 +83,7 @@ static void run_listing(struct gn_job *job)
     const int fd = base < 0 ? -1 : openat(base, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
     j->error = dir ? 0 : errno;
-    while (dir && !j->result.more) {
+    while (dir) {
         errno = 0;
         const struct dirent *entry = readdir(dir);
         j->error = errno;
@@ -76,6 +97,10 @@ static void run_listing(struct gn_job *job)
         (void)close(fd);
     if (base >= 0)
         (void)close(base);
+    keep_first_entries(j);
+    for (const struct found_entry *e = j->found; e < j->found + j->found_len; e++)
+        j->items[j->result.len++] = (struct gn_api_directory_entry){
+            .name = e->name, .kind = e->is_directory ? "directory" : "file", .size = e->size};
     j->result.items = j->items;
 }
 
