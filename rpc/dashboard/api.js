@@ -2,12 +2,13 @@
 
 const KEY = "ghostnet.pass";
 const KEPT = "ghostnet.pass.until";
+const ENDED = "ghostnet.ended";
 
 export class Refused extends Error {} // The pass is missing, invalid or expired.
 
 const pass = () => sessionStorage.getItem(KEY);
 export const isLoggedIn = () => pass() !== null;
-export const logout = () => sessionStorage.removeItem(KEY);
+export const forgetSession = () => sessionStorage.removeItem(KEY);
 
 const left = () => sessionStorage.getItem(KEPT) - Date.now() / 1000; // Seconds until the session expires.
 let isLast = false; // The session cannot be renewed, because it ends one week after the login.
@@ -79,22 +80,49 @@ export const pathQuery = ({ path, escaped }) => `?path=${escaped ? encodeURIComp
 
 /* ---- Sessions ---- */
 
+const LOGOUT = "logout", LOGGED_OUT = "you have logged out";
+const tabs = new BroadcastChannel("ghostnet"); // A message is a session, null to request a session, or LOGOUT.
+
+const requestSession = async (secret) => answer(await send("/v1/passes", {
+  method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${secret}` }, body: '{"for":"session"}',
+}));
+
 // Starts a session. `secret` is a login pass, a session pass or the API token.
 export async function login(secret) {
-  if (/[^!-~]/.test(secret)) throw new Refused("not a token"); // A header cannot carry these characters.
-  keep(await answer(await send("/v1/passes", {
-    method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${secret}` }, body: '{"for":"session"}',
-  })));
+  if (/[^!-~]/.test(secret)) throw new Refused("a token has only ASCII characters, and no spaces"); // A header cannot carry others.
+  keep(await requestSession(secret));
 }
 
-// Renews the session. If the session has expired, reloads the page to show the login form.
+// Reloads the page, which then shows `reason` in the login form.
+function endSession(reason) {
+  if (!isLoggedIn()) return;
+  forgetSession();
+  sessionStorage.setItem(ENDED, reason);
+  location.reload();
+}
+
+// Returns the reason why this tab's session has ended, or "". The reason is returned only once.
+export function takeEndReason() {
+  const reason = sessionStorage.getItem(ENDED) ?? "";
+  sessionStorage.removeItem(ENDED);
+  return reason;
+}
+
+// Ends the sessions of all tabs, because any other tab would log this one in again.
+export function logout() {
+  tabs.postMessage(LOGOUT);
+  endSession(LOGGED_OUT);
+}
+
+// Renews the session, or ends it if the node refuses it.
 async function renew() {
+  const renewed = pass(), isCurrent = () => pass() === renewed; // The user can log out or in during the request.
+  if (renewed === null) return;
   try {
-    if (isLoggedIn()) await login(pass());
+    const session = await requestSession(renewed);
+    if (isCurrent()) keep(session);
   } catch (error) {
-    if (!(error instanceof Refused) || !isLoggedIn()) return;
-    logout();
-    location.reload();
+    if (error instanceof Refused && isCurrent()) endSession(error.message);
   }
 }
 
@@ -105,9 +133,9 @@ setInterval(() => {
 
 // Each tab has its own sessionStorage. A tab without a session broadcasts a request, and a logged-in tab sends it a new pass.
 export function shareSession(onSession) {
-  const tabs = new BroadcastChannel("ghostnet");
   tabs.onmessage = ({ data }) => {
-    if (isLoggedIn() && !data) ask("POST", "/v1/passes", { for: "session" }).then((session) => tabs.postMessage(session), () => {});
+    if (data === LOGOUT) return endSession(LOGGED_OUT);
+    if (isLoggedIn() && !data) ask("POST", "/v1/passes", { for: "session" }).then((session) => isLoggedIn() && tabs.postMessage(session), () => {});
     if (isLoggedIn() || !data) return;
     keep(data);
     onSession();
@@ -124,11 +152,18 @@ export async function contentUrl(root, entry) {
   return `${path}?pass=${ticket.pass}${entry ? `&path=${encodeURIComponent(entry)}` : ""}`;
 }
 
+// Throws the node's error if it cannot serve `url`. A download or a media element would hide that error.
+export async function checkContent(url) {
+  const response = await send(url, { cache: "no-store" });
+  await (response.ok ? response.body.cancel() : answer(response));
+}
+
 // Lets the browser download a file directly, so that the content never enters this page's memory.
 export async function download(root, name, entry) {
   const link = document.createElement("a");
   link.href = await contentUrl(root, entry);
   link.download = name;
+  await checkContent(link.href);
   link.click();
 }
 

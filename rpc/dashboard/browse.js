@@ -10,6 +10,7 @@ import { state } from "./state.js";
 
 const MEDIA = { img: /\.(avif|bmp|gif|jpe?g|png|webp)$/i, video: /\.(m4v|mkv|mov|mp4|ogv|webm)$/i, audio: /\.(flac|m4a|mp3|oga|ogg|opus|wav)$/i };
 const ENTRIES_MAX = 200000; // A larger folder is shown only in part.
+const ID_SHOWN = 8; // A complete content id is a link, which must not stay in the browser's history.
 const ROWS_MAX = 1000, SELECTED_MAX = 256;
 
 export const mediaOf = (name) => Object.keys(MEDIA).find((tag) => MEDIA[tag].test(name));
@@ -27,7 +28,7 @@ export async function view(root, name, path) {
     if (!dialog.open) return;
     // A pass expires, and the node ends a response that has waited too long. Playback then continues with a new request.
     if (tag === "img" || Date.now() - loadedAt < 10000)
-      return text(problem, "Cannot show this file. Its data has not arrived, or the browser does not support its format.");
+      return text(problem, `Cannot show this file: ${await api.checkContent(media.src).then(() => "the browser cannot decode it", (error) => error.message)}.`);
     const position = media.currentTime;
     loadedAt = Date.now();
     media.src = await api.contentUrl(root, path).catch(() => "");
@@ -53,9 +54,9 @@ export async function list(link) {
   return last.result;
 }
 
-async function loadEntries(root) {
+export async function loadEntries(root, most = ENTRIES_MAX) {
   let entries = [], page = { next: 0 };
-  while (page.next !== null && entries.length < ENTRIES_MAX) {
+  while (page.next !== null && entries.length < most) {
     page = await api.get(`/v1/files/${root}/entries?offset=${page.next}`);
     entries = entries.concat(page.entries);
   }
@@ -86,7 +87,9 @@ function presence({ folder, files, local, symlinks }) {
 }
 
 export class Browser {
-  constructor() {
+  // `selection` keeps the open folder and directory.
+  constructor(selection) {
+    this.selection = selection;
     this.selected = new Set();
     this.table = new Table("Entries", [
       { name: "Name", kind: "most", sort: (c) => `${+!c.folder}${c.name.toLowerCase()}`, stamp: (c) => c.local === c.files, cell: (c) => this.nameCell(c) },
@@ -94,6 +97,7 @@ export class Browser {
       { name: "State", cell: presence },
       { name: "", stamp: (c) => c.local, cell: (c) => this.actions(c) },
     ], (c) => c.path, "cards");
+    this.table.most = ROWS_MAX;
     this.trail = h("h2", { class: "trail" });
     this.note = h("p", { class: "note" });
     this.button = h("button", { type: "button", class: "main", onclick: act(null, () => this.fetchSelected()) }, "Fetch selected");
@@ -102,16 +106,23 @@ export class Browser {
   }
 
   // Shows a folder whose list of entries the node has. `folder` is {root, name, link}.
-  async open(folder) {
+  async open(folder, prefix = "") {
     const loaded = await loadEntries(folder.root);
     this.close();
     Object.assign(this, loaded, { folder });
     this.element.hidden = false;
-    this.enter("");
+    this.enter(prefix);
     this.element.scrollIntoView({ block: "nearest" });
   }
 
+  // Opens the folder that the URL names, if it is among `files`.
+  async reopen(files) {
+    const id = this.selection.get("folder"), folder = id && files.find((file) => file.root.startsWith(id));
+    if (folder) await this.open(folder, this.selection.get("path"));
+  }
+
   close() {
+    this.selection.set({ folder: "", path: "" });
     this.folder = null;
     this.element.hidden = true;
     this.selected.clear();
@@ -132,6 +143,7 @@ export class Browser {
 
   enter(prefix) {
     this.prefix = prefix;
+    this.selection.set({ folder: this.folder.root.slice(0, ID_SHOWN), path: prefix });
     const names = [this.folder.name, ...prefix.split("/").slice(0, -1)];
     this.trail.replaceChildren(...names.map((name, i) => i === names.length - 1 ? h("span", {}, `${name}/`)
       : quiet(`${name}/`, () => this.enter(names.slice(1, i + 1).map((n) => `${n}/`).join("")))));
@@ -140,7 +152,7 @@ export class Browser {
 
   show() {
     const children = childrenOf(this.entries, this.prefix), cut = children.length > ROWS_MAX || this.entries.length < this.total;
-    this.table.show(children.slice(0, ROWS_MAX));
+    this.table.show(children);
     this.button.disabled = this.selected.size === 0;
     text(this.note, `The folder has ${this.total} ${this.total === 1 ? "entry" : "entries"} (${bytes(this.size)}), and ${this.selected.size} ${this.selected.size === 1 ? "is" : "are"} selected.${
       cut ? " Not all entries are shown here. Use ghostnet ls to list them." : ""}`);

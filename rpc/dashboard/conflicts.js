@@ -1,72 +1,85 @@
 // conflicts.js - the writes to a space that lost against a concurrent write.
 
 import * as api from "./api.js";
-import { h, act, attribute, confirm, text, toast } from "./dom.js";
-import { bytes, count, short } from "./format.js";
+import { h, act, attribute, confirm, sentence, text, toast } from "./dom.js";
+import { bytes, count, short, until, versionTime } from "./format.js";
+import { textOf, valueOf } from "./keys.js";
+import { findKey } from "./listing.js";
+import { spaceLabel, spaceUrl } from "./names.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
 const KEYS_SHOWN = 100, TEXT_SHOWN = 2000;
 
-const valueOf = (conflict) => Uint8Array.from(atob(conflict.value_base64), (c) => c.charCodeAt(0));
-const time = (version) => new Date(Math.floor(version / 2048)).toLocaleString("en-GB", { dateStyle: "short", timeStyle: "medium" });
-
-function describe(conflict) {
-  if (conflict.deleted) return h("i", {}, "deletion");
-  const value = valueOf(conflict);
-  try {
-    const words = new TextDecoder("utf-8", { fatal: true }).decode(value);
-    return h("code", {}, words.length > TEXT_SHOWN ? `${words.slice(0, TEXT_SHOWN)}… (${bytes(value.length)})` : words);
-  } catch {
-    return h("i", {}, `binary data, ${bytes(value.length)}`);
-  }
+function describeValue(entry) {
+  const value = valueOf(entry), words = textOf(value);
+  if (words === null) return h("i", {}, `binary data, ${bytes(value.length)}`);
+  return h("code", {}, words.length > TEXT_SHOWN ? `${words.slice(0, TEXT_SHOWN)}… (${bytes(value.length)})` : words);
 }
+
+function describe(title, write, writer) {
+  const facts = [writer, versionTime(write.version), write.expires > 0 && `expires ${until(write.expires)}`];
+  return h("div", {}, h("b", { class: "phone-title" }, title), write.deleted ? h("i", {}, "deletion") : describeValue(write), h("span", { class: "label" }, facts.filter(Boolean).join(", ")));
+}
+
+// Returns the operation that repeats a losing write, unless the key has changed since its winner was shown.
+function restorationOf({ key, deleted, value_base64, expires, winner }) {
+  const lifetime = expires > 0 && { ttl: Math.max(1, Math.round(expires - Date.now() / 1000)) };
+  return { key, if_version: winner?.version ?? 0, ...(deleted ? { delete: true } : { value_base64, ...lifetime }) };
+}
+
+const explainRefusal = (error) => Promise.reject(error.code === "CONFLICT" ? new Error(`${error.message}. Compare the values again`) : error);
 
 // Creates the table of a space's conflicts, which is hidden while there are none.
 export function conflicts(space) {
   const path = `/v1/spaces/${space.id}/conflicts`, names = new Map([[space.id, "owner"]]);
+  let winners = new Map(), turns = 0; // `winners` maps each key to its current entry, unless the key is deleted.
   function button(words, conflict, question, action) {
     const element = h("button", { type: "button", class: "quiet", "aria-label": `${words}: ${conflict.key}` }, words);
     element.addEventListener("click", act(element, async () => {
       if (!confirm(question)) return;
-      await action(conflict);
-      await loadCount();
+      await action(conflict).finally(loadCount);
     }));
     return element;
   }
   const dismiss = (c) => api.ask("DELETE", `${path}/${api.part(c.key)}?version=${c.version}`);
   async function restore(c) {
-    const write = c.deleted ? { delete: true } : { value_base64: c.value_base64 };
-    if (!c.deleted || c.current_version !== 0) await api.ask("POST", `/v1/kv/${space.id}`, { operations: [{ key: c.key, if_version: c.current_version, ...write }] });
+    const isAlreadyDeleted = c.deleted && !c.winner;
+    if (!isAlreadyDeleted) await api.ask("POST", `/v1/kv/${space.id}`, { operations: [restorationOf(c)] }).catch(explainRefusal);
     await dismiss(c);
     toast(`Restored the losing write of “${c.key}”.`);
   }
+  const writerOf = (write) => (write.local ? "this node" : names.get(write.writer) || short(write.writer)), winnerStamp = (c) => c.winner?.version;
   const table = new Table("Conflicts", [
-    { name: "Key", sort: (c) => c.key, stamp: (c) => c.current_version, cell: (c) => h("span", {}, c.key, c.current_version === 0 && h("i", {}, " (now deleted)")) },
-    { name: "Losing write", kind: "most wrap", stamp: (c) => c.version, cell: describe },
-    { name: "Writer", kind: "extra", cell: (c) => (c.local ? "this node" : names.get(c.writer) || short(c.writer)) },
-    { name: "Written", kind: "extra", sort: (c) => -c.version, cell: (c) => time(c.version) },
-    { name: "", stamp: (c) => c.current_version, cell: (c) => h("span", { class: "actions" },
+    { name: "Key", kind: "wrap", sort: (c) => c.key, cell: (c) => c.key },
+    { name: "Current value", kind: "half wrap", stamp: winnerStamp,
+      cell: (c) => (c.winner ? describe("Current value", c.winner, writerOf(c.winner)) : h("i", {}, "The key is deleted.")) },
+    { name: "Losing write", kind: "half wrap", sort: (c) => -c.version, cell: (c) => describe("Losing write", c, writerOf(c)) },
+    { name: "", stamp: winnerStamp, cell: (c) => h("span", { class: "actions" },
       space.role !== "reader" && button("Restore", c, `Replace the current value of “${c.key}” with this write?`, restore),
       button("Dismiss", c, `Discard this losing write of “${c.key}”?`, dismiss)) },
   ], (c) => `${c.version} ${c.writer} ${c.key}`, "cards");
   const more = h("p", { class: "empty", hidden: true }, "More conflicts will appear when these have been resolved.");
   const summary = h("summary", {});
-  const element = h("details", { hidden: true, ontoggle: () => element.open && load().catch((error) => toast(error.message, true)) }, summary,
+  const element = h("details", { hidden: true, ontoggle: () => element.open && load().catch((error) => toast(sentence(error.message), true)) }, summary,
     h("p", {}, "These writes lost against a concurrent write, or were dropped after a removal or a long absence. Each is kept for up to 30 days, unless you restore or dismiss it."), table.element, more);
-  let counted = 0;
+  const winnerOf = (c) => (winners.get(c.key)?.version === c.current_version ? winners.get(c.key) : findKey(`/v1/spaces/${space.id}/entries`, c.key));
   async function load() {
+    const turn = ++turns;
     const [page, { writers }] = await Promise.all([api.get(`${path}?limit=${KEYS_SHOWN}`), api.get(`/v1/spaces/${space.id}/writers`)]);
     for (const { id, name } of writers) names.set(id, name);
-    table.show(page.conflicts);
+    for (const c of page.conflicts) winners.set(c.key, c.current_version === 0 ? undefined : await winnerOf(c));
+    if (turn !== turns) return; // A newer request has replaced this one.
+    winners = new Map(page.conflicts.map((c) => [c.key, winners.get(c.key)]));
+    table.fixOrder(page.more);
+    table.show(page.conflicts.map((c) => ({ ...c, winner: winners.get(c.key) })));
     attribute(more, "hidden", !page.more);
   }
   async function loadCount() {
-    const before = counted;
-    counted = (await api.get("/v1/replicas")).replicas.find((r) => r.id === space.id)?.conflicts ?? 0;
+    const counted = (await api.get("/v1/replicas")).replicas.find((r) => r.id === space.id)?.conflicts ?? 0;
     text(summary, `Conflicts (${counted.toLocaleString("en")})`);
     attribute(element, "hidden", counted === 0);
-    if (counted !== before && element.open) await load();
+    if (element.open) await load();
   }
   loadCount().catch(() => {});
   return { element, stop: repeat(loadCount, 5000) };
@@ -75,6 +88,6 @@ export function conflicts(space) {
 // Returns the problems for the first page.
 export async function ofSpaceConflicts() {
   return (await api.get("/v1/replicas")).replicas.map((space) => space.conflicts > 0 && {
-    status: "warn", subject: space.name ?? short(space.id), href: "#/spaces",
+    status: "warn", subject: spaceLabel(space), href: spaceUrl(space),
     words: `${count(space.conflicts, "write")} lost against a concurrent write. Choose the value to keep.` });
 }

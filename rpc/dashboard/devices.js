@@ -2,7 +2,7 @@
 
 import { otherAccess } from "./access.js";
 import * as api from "./api.js";
-import { h, act, actionButton, attribute, confirm, field, sentence, toast } from "./dom.js";
+import { h, act, actionButton, attribute, confirm, field, sentence, text, toast } from "./dom.js";
 import { codeInput, exchangeList, reachOptions, startExchange } from "./exchanges.js";
 import { ago, short } from "./format.js";
 import { isReplaced, namedPeers, renameButton, swarmLabel } from "./names.js";
@@ -111,17 +111,20 @@ export default {
     ], (d) => d.id, "cards devices");
     table.onRow = (tr, device) => tr.classList.toggle("removed", device.removed === true);
     const none = h("p", { class: "empty" }, "No devices yet. A device appears here after you pair it, name it or sync a folder with it.");
+    const refusal = h("p", { class: "empty" });
     const rotation = rotationSection(), access = otherAccess(), offers = offerList();
     access.element.append(rotation.element);
     const pairings = exchangeList("Pairings", (exchange) => exchange.action === "pair");
-    main.append(h("h1", {}, "Devices"), pairings.element, offers.element, h("section", { "aria-label": "Known devices" }, table.element, none),
+    main.append(h("h1", {}, "Devices"), pairings.element, offers.element, h("section", { "aria-label": "Known devices" }, table.element, none, refusal),
       h("div", { class: "halves" }, pairForm(true), pairForm(false)), access.element);
-    const stops = [pollDevices(), poll(loadReplicas, 5000), pairings.stop, offers.stop, watch("peers folders node access replicas", () => {
+    const stops = [pollDevices(), poll(loadReplicas, 5000), pairings.stop, offers.stop, watch("peers folders node names access accessRefusal replicas", () => {
       const devices = listDevices();
       table.show(devices);
       rotation.show(devices);
       access.show(state.access);
-      none.hidden = devices.length > 0;
+      none.hidden = devices.length > 0 || !state.access;
+      refusal.hidden = Boolean(state.access) || !state.accessRefusal;
+      text(refusal, `This page lists only the devices that have a name. It cannot list the others, or any permissions: ${state.accessRefusal}.`);
       attribute(table.element, "hidden", devices.length === 0);
     })];
     stops.push(poll(async () => { stored = await loadStoredContacts(); }, 60000));

@@ -33,16 +33,39 @@ export function attribute(element, name, value) {
   else if (element.getAttribute(name) !== visible(value)) element.setAttribute(name, value === true ? "" : visible(value));
 }
 
+let usesMouse = false;
+addEventListener("pointermove", ({ pointerType }) => { usesMouse = pointerType === "mouse"; });
+addEventListener("keydown", () => { usesMouse = false; });
+const isAimedAt = (list) => usesMouse && list.matches(":hover") && list.querySelector("a, button") !== null;
+
+// The first click of a double click can put another row's button under the pointer, so buttons ignore the second click.
+addEventListener("click", (event) => {
+  const isRepeated = event.detail > 1 && event.target.closest(":not(th) > button");
+  if (!isRepeated) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, { capture: true });
+
+// Returns `items` in the order of the existing children of `parent`, followed by the new items.
+function inShownOrder(parent, items, key) {
+  const positions = new Map([...parent.children].map((child, i) => [child, i]));
+  const positionOf = (item) => positions.get(parent.known.get(key(item))) ?? positions.size;
+  return [...items].sort((a, b) => positionOf(a) - positionOf(b));
+}
+
 // Gives `parent` one child for each of `items`, in order. Existing children are reused, so they keep their focus and selection.
+// While the mouse is over a list with controls, the children keep their order, so that a click reaches the intended one.
 export function keyed(parent, items, key, create, update) {
   const known = (parent.known ??= new Map()), wanted = new Set(items.map(key)), focused = document.activeElement;
+  const isHeld = isAimedAt(parent);
+  parent.onpointerleave = isHeld ? () => keyed(parent, items, key, create, update) : null;
   for (const [name, element] of known)
     if (!wanted.has(name)) {
       element.remove();
       known.delete(name);
     }
   let at = parent.firstElementChild;
-  for (const item of items) {
+  for (const item of isHeld ? inShownOrder(parent, items, key) : items) {
     let element = known.get(key(item));
     if (!element) known.set(key(item), (element = create(item)));
     update?.(element, item);

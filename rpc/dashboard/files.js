@@ -3,10 +3,12 @@
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, copyButton, field, toast, sentence, confirm } from "./dom.js";
 import { Browser, list, mediaOf, view } from "./browse.js";
+import { confirmPatterns, endEarlierLinks } from "./exclusions.js";
 import { bytes, count, short } from "./format.js";
 import { nameOf } from "./names.js";
 import { baseName, pick } from "./picker.js";
 import { qrButton } from "./qr.js";
+import { Selection } from "./selection.js";
 import { Table } from "./table.js";
 import { state, watch, poll, repeat, loadFiles, loadUploads } from "./state.js";
 
@@ -53,7 +55,7 @@ function drop(event, to) {
 
 function peersField(names = []) {
   const input = h("input", { type: "text", spellcheck: "false", autocomplete: "off", placeholder: "everyone who has the link", value: names.join(", ") });
-  return { element: field("Share only with these peers (names or ids)", input), values: () => input.value.split(/[\s,]+/).filter(Boolean) };
+  return { input, element: field("Share only with these peers (names or ids)", input), values: () => input.value.split(/[\s,]+/).filter(Boolean) };
 }
 
 function dropZone(peers) {
@@ -75,16 +77,19 @@ function dropZone(peers) {
 }
 
 async function sharePaths(paths, to, { symlinks, all }, since, exclude) {
+  if (!await confirmPatterns(paths, exclude)) return false;
   for (const path of paths) {
     const skipped = [];
     const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, all, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
     const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read.` : "")
       + (shared.warning ? ` ${sentence(shared.warning)}` : "")
-      + (shared.unmatched ? ` These patterns matched nothing: ${shared.unmatched.join(", ")}.` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
     await loadFiles();
+    const omitsFiles = shared.kind === "folder" && (exclude.length > 0 || shared.omitted > 0);
+    if (omitsFiles) await endEarlierLinks(shared);
   }
+  return true;
 }
 
 function shareButton(typed) {
@@ -191,9 +196,18 @@ export function transferList(endedMax) {
 
 const isWhole = (file) => ["shared", "complete"].includes(file.state);
 
+// Adds the field `distinction` to each file. That text tells the file from others with the same name, and is otherwise empty.
+function withDistinctions(files) {
+  const uses = new Map();
+  for (const { name } of files) uses.set(name, (uses.get(name) ?? 0) + 1);
+  return files.map((file) => ({ ...file, distinction: uses.get(file.name) > 1 ? `${short(file.root)}, ${file.path ?? "in the data folder"}` : "" }));
+}
+
 // Stops sharing a file. A file without a path is stored in the node's data folder, so removing its entry deletes the file.
 async function remove(file) {
-  if (!file.path && !confirm(`Delete ${file.name}? This node's copy will be deleted from disk.`)) return;
+  const name = file.distinction ? `${file.name} (${file.distinction})` : file.name;
+  if (!file.path && !confirm(`Delete ${name}? This node's copy will be deleted from disk.`)) return;
+  if (file.path && isWhole(file) && !confirm(`Stop sharing ${name}? This node will no longer serve its link.`)) return;
   await api.ask("DELETE", `/v1/files/${file.root}`);
   toast(file.state === "failed" ? `Deleted the incomplete download of ${file.name}.` : !file.path ? `Deleted ${file.name}.` : `${file.name} is no longer shared.${isWhole(file) ? ` The file remains at ${file.path}.` : ""}`);
   await loadFiles();
@@ -259,8 +273,12 @@ async function checkFiles() {
   const { files, damaged_files: bad, repairing, unrepaired } = await api.ask("POST", "/v1/storage/check", { repair: true });
   const mended = repairing ? " The repairs are listed under Transfers. Each replaced file is kept as NAME.before-repair." : " No repair could be started.";
   const left = unrepaired ? " Files that belong into an empty directory, which may be a mount point, or into the path of another version are not repaired." : "";
-  toast(bad ? `${count(bad, "file")} of ${Math.max(files, bad)} damaged on this disk.${mended}${left}` : `All ${files} files are intact.`, bad > 0);
   await loadFiles();
+  // The node does not count a file that the user has changed or deleted as damaged.
+  const stale = state.files.filter((file) => ["changed", "missing"].includes(file.state)).length;
+  const changes = stale > 0 ? ` ${count(stale, "item has", "items have")} changed or vanished on the disk, and cannot be shared.` : "";
+  const verdict = bad ? `${count(bad, "file")} of ${Math.max(files, bad)} damaged on this disk.${mended}${left}` : stale > 0 ? "No file is damaged." : `All ${files} files are intact.`;
+  toast(verdict + changes, bad + stale > 0);
 }
 
 function care() {
@@ -275,21 +293,24 @@ export default {
   title: "Files",
   show(main) {
     const table = new Table("Files", [
-      { name: "Name", kind: "most", sort: (f) => f.name.toLowerCase(), cell: (f) => f.name + (f.kind === "folder" ? "/" : "") },
+      { name: "Name", kind: "most", sort: (f) => f.name.toLowerCase(), stamp: (f) => f.name + f.distinction,
+        cell: (f) => h("span", {}, f.name + (f.kind === "folder" ? "/" : ""), h("span", { class: "label preview" }, f.distinction)) },
       { name: "Size", kind: "number", sort: (f) => f.size, cell: (f) => (f.size === 0 && f.state === "fetching" ? "" : bytes(f.size)) },
       { name: "State", sort: (f) => f.state, stamp: stateOf, cell: (f) => h("span", { "data-status": TROUBLE.includes(f.state) && "warn" }, stateOf(f)) },
       { name: "Sent to peers", kind: "number extra", sort: (f) => f.served, cell: (f) => bytes(f.served) },
-      { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned + f.exposed, cell: actions },
+      { name: "", stamp: (f) => [f.name, f.distinction, f.state, f.link, f.path, f.pinned, f.public, f.restricted, f.exposed].join(), cell: actions },
     ], (f) => f.root, "cards");
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
-    const transfers = transferList(ENDED_SHOWN), peers = peersField();
-    browser = new Browser();
+    const transfers = transferList(ENDED_SHOWN), peers = peersField(), selection = new Selection();
+    selection.bind("to", peers.input); // Otherwise a reload would make the next upload available to everyone.
+    browser = new Browser(selection);
+    loadFiles().then(() => browser.reopen(state.files)).catch((error) => toast(sentence(error.message), true));
     redraw = () => {
       transfers.update();
       const files = state.files ?? [];
       none.hidden = state.files === null || files.length > 0;
       attribute(table.element, "hidden", files.length === 0);
-      table.show(files);
+      table.show(withDistinctions(files));
       browser.refresh();
     };
     main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton(peers)), h("div", { class: "halves" }, dropZone(peers), fetchForm()), browser.element, transfers.element,

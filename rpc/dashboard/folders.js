@@ -9,6 +9,7 @@ import { peerName, withNames } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
 import { rekeySection } from "./rekey.js";
+import { Selection } from "./selection.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 import { takeoverButton, takeoverNotice } from "./takeover.js";
@@ -78,7 +79,7 @@ async function unsentWarning(id) {
 }
 
 // Creates the buttons that control a folder. Each button is shown only in the states in which it applies.
-function controls(id, current, refresh) {
+function controls(id, current, refresh, onReplaced) {
   const control = (label, applies, method, path, question) => {
     const button = h("button", { type: "button", onclick: act(null, async () => {
       if (question && !confirm(await question(current()))) return;
@@ -101,14 +102,14 @@ function controls(id, current, refresh) {
       (f) => `Permanently delete ${count(f.trash_files, "version")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
-    { applies: (f) => f.role !== "owner" && !takeoverNotice(f), button: takeoverButton(current(), refresh) },
+    { applies: (f) => f.role !== "owner" && !takeoverNotice(f), button: takeoverButton(current(), onReplaced) },
     control("Stop syncing", () => true, "DELETE", "", async (f) => `Stop syncing ${f.path}? The files stay on the disk.${await unsentWarning(id)}`
       + (f.role === "owner" ? " This node owns the folder, so another device will have to take it over." : "")),
   ];
 }
 
-// Creates the details of one folder. The result's `update` function shows a newer status.
-function details(folder, refresh) {
+// Creates the details of one folder. The result's `update` function shows a newer status. `onReplaced` receives the new folder after a takeover.
+function details(folder, refresh, onReplaced) {
   const facts = [
     ["Directory", (f) => f.path],
     ["Permission", (f) => ROLES[f.role]],
@@ -131,9 +132,9 @@ function details(folder, refresh) {
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);
   const alone = h("p", { class: "empty" }, "No other members yet.");
-  const buttons = controls(folder.id, () => folder, refresh), conflicts = conflictList(refresh), settings = settingsForm(folder.id, refresh);
+  const buttons = controls(folder.id, () => folder, refresh, onReplaced), conflicts = conflictList(refresh), settings = settingsForm(folder.id, refresh);
   const element = h("section", { class: "space", "aria-label": "The folder" }, h("div", { class: "title" }, h("div", {}, h("h2", { class: "long" }, folderName(folder)), detail),
-    h("p", { class: "buttons" }, actionButton("Share with a device", () => showShareDialog({ folder: folder.id })), ticketButton("folder", folder, folderName(folder)))),
+    h("p", { class: "buttons" }, actionButton("Share with a device", () => showShareDialog({ folder: folder.id })), ticketButton("folder", folder, () => folderName(folder)))),
     conflicts.element, problemList, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element))),
     h("div", { class: "buttons" }, buttons.map((b) => b.button)),
     h("div", {}, h("h2", {}, "Members"), members.element, alone), rekeySection(`/v1/folders/${folder.id}`),
@@ -144,6 +145,7 @@ function details(folder, refresh) {
     text(detail, takeoverNotice(folder) ?? sentence(folder.detail ?? folderState(folder)[1]));
     for (const fact of facts) text(fact.element, fact.value(folder));
     for (const { button, applies } of buttons) button.hidden = !applies(folder);
+    problems.fixOrder(folder.problems_total > folder.problems.length);
     problems.show(folder.problems);
     conflicts.update(folder);
     settings.update(folder.settings);
@@ -161,44 +163,52 @@ export default {
   needs: "/v1/folders",
   title: "Folders",
   show(main) {
-    let folders = [], chosen = new URLSearchParams(location.hash.split("?")[1]).get("id"), view = null;
+    let folders = [], view = null;
+    const selection = new Selection();
     const table = new Table("Synced folders", [
       { name: "Folder", sort: folderName, stamp: (f) => f.path, cell: (f) => h("button", { type: "button", class: "quiet long", title: f.path, onclick: () => choose(f.id) }, folderName(f)) },
-      { name: "State", kind: "most", sort: (f) => f.state, stamp: (f) => f.state,
+      { name: "State", kind: "most", sort: (f) => f.state, stamp: (f) => folderState(f)[1],
         cell: (f) => h("span", { "data-status": folderState(f)[0] }, folderState(f)[1]) },
       { name: "Conflicts", kind: "number extra", sort: (f) => -f.conflicts, cell: (f) => f.conflicts.toLocaleString("en") },
       { name: "Files", kind: "number extra", sort: (f) => -f.files, cell: (f) => f.files.toLocaleString("en") },
       { name: "Size", kind: "number", sort: (f) => -f.bytes, cell: (f) => bytes(f.bytes) },
       { name: "Members reached", kind: "number extra", cell: (f) => `${f.members.filter((m) => m.reached).length} of ${f.members.length}` },
     ], (f) => f.id, "cards");
-    table.onRow = (tr, folder) => tr.classList.toggle("pointed", folder.id === chosen);
+    table.onRow = (tr, folder) => tr.classList.toggle("pointed", folder.id === selection.get("id"));
     const none = h("p", { class: "empty", hidden: true },
       "No synced folders yet. Add a directory of this machine and share it with your other devices. A folder that another device offers appears here.");
-    const slot = h("div");
+    const slot = h("div"), absent = h("p", { class: "empty", hidden: true }, "This node does not sync the selected folder. Choose a folder in the list.");
+    // A missing folder is never replaced by another one, whose buttons would then be under the pointer.
     function choose(id) {
-      const folder = folders.find((f) => f.id === id) ?? folders[0];
-      chosen = folder?.id;
+      const folder = folders.find((f) => f.id === id);
+      selection.set({ id });
+      absent.hidden = folders.length === 0 || folder !== undefined;
       table.show(folders);
       if (view?.key !== (folder && folder.id + folder.role)) {
-        view = folder && details(folder, refresh);
+        view = folder && details(folder, refresh, onAdded);
         slot.replaceChildren(view?.element ?? "");
       }
       view?.update(folder);
     }
     async function refresh() {
       ({ folders } = await api.get("/v1/folders"));
+      refusal.hidden = true;
       none.hidden = folders.length > 0;
       attribute(table.element, "hidden", folders.length === 0);
-      choose(chosen);
+      choose(selection.get("id") || folders[0]?.id);
     }
     function onAdded(folder) {
-      chosen = folder.id;
+      selection.set({ id: folder.id });
       return refresh();
     }
-    const offers = offerList();
+    const offers = offerList(), refusal = h("p", { class: "empty", hidden: true });
+    table.element.hidden = true;
     main.append(h("div", { class: "title" }, h("h1", {}, "Folders"), h("p", { class: "buttons" }, addFolderButton(onAdded, { class: "main" }), joinFolderButton(onAdded))),
-      offers.element, h("section", { "aria-label": "Folders" }, table.element, none), slot);
-    refresh().catch((error) => toast(sentence(error.message), true));
+      offers.element, h("section", { "aria-label": "Folders" }, table.element, none, absent, refusal), slot);
+    refresh().catch((error) => {
+      text(refusal, `Cannot list the folders: ${error.message}.`);
+      refusal.hidden = false;
+    });
     const stops = [repeat(refresh, 1000), offers.stop];
     return () => stops.forEach((stop) => stop());
   },

@@ -29,6 +29,8 @@ export const ago = (n) => (n === null ? "never" : n < 1500 ? "just now" : `${spa
 export const until = (second) => (second * 1000 > Date.now() ? `in ${span(second * 1000 - Date.now())}` : "expired");
 export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
 export const date = (second) => new Date(second * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+// A version in a space is a time in milliseconds, followed by an 11-bit counter.
+export const versionTime = (version) => new Date(Math.floor(version / 2048)).toLocaleString("en-GB", { dateStyle: "short", timeStyle: "medium" });
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString("en")} ${n === 1 ? one : many}`;
 export const short = (id) => `${id.slice(0, 8)}…`;
 // Pads the numbers in a text, so that "pod-9" is sorted before "pod-10".

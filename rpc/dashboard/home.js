@@ -7,11 +7,12 @@ import { exchangeList, isOpen } from "./exchanges.js";
 import { transferList } from "./files.js";
 import { folderName, folderState, folderUrl } from "./folders.js";
 import { bytes, clock, count, ms, padded, short } from "./format.js";
-import { nameOf } from "./names.js";
+import { describeKeyCount, updateCounts } from "./listing.js";
+import { nameOf, spaceLabel, spaceUrl } from "./names.js";
 import { offerList } from "./offers.js";
 import { addressToShare, trafficChart } from "./overview.js";
 import { PeerRing, countPeers, isResponsive, wordOf } from "./peers.js";
-import { ROLES, spaceLabel } from "./spaces.js";
+import { ROLES } from "./spaces.js";
 import { state, watch, poll, repeat, loadSpaces, loadUploads } from "./state.js";
 
 const ITEMS_SHOWN = 10; // This limit applies to the peers, the spaces and the devices.
@@ -88,8 +89,8 @@ function transferPanel() {
   return { element, show };
 }
 
-const spaceItem = (space) => ({ id: space.id, status: space.trouble ? "warn" : "ok", title: spaceLabel(space), href: `#/spaces?id=${space.id}`,
-  words: count(space.entries, "entry", "entries"),
+const spaceItem = (space) => ({ id: space.id, status: space.trouble ? "warn" : "ok", title: spaceLabel(space), href: spaceUrl(space),
+  words: describeKeyCount(space),
   note: space.trouble ?? `${ROLES[space.role]}${space.members ? `, ${count(space.members, "other member")}, ${space.reached} reached` : ""}` });
 
 function folderItem(folder) {
@@ -161,7 +162,8 @@ export default {
     main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element, exchanges.element, activity,
       h("ul", { class: "errands", "aria-label": "Tasks" }, ERRANDS.map(([href, name, words]) => h("li", {}, h("a", { href }, h("b", {}, name), h("span", {}, words))))),
       h("section", { "aria-label": "This device" }, h("h2", {}, "This device"), ...addressToShare(stops)));
-    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers uploads access offers spaces", show), watch("folders files nat codes", check), repeat(check, 5000));
+    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers uploads access offers spaces counts", show),
+      watch("spaces", () => updateCounts(state.spaces.slice(0, ITEMS_SHOWN))), watch("folders files nat codes", check), repeat(check, 5000));
     return () => stops.forEach((stop) => stop());
   },
 };

@@ -2,11 +2,15 @@
 
 import * as api from "./api.js";
 import { batch } from "./batch.js";
-import { h, text, attribute, act, field, toast, confirm } from "./dom.js";
+import { h, text, attribute, act, field, sentence, toast, confirm } from "./dom.js";
 import { bytes, count, date, short, until } from "./format.js";
+import { findKey } from "./listing.js";
 import { Table } from "./table.js";
 
+const VALUE_MAX = 1024 * 1024; // No space accepts a larger value.
+
 export const encode = (words) => new TextEncoder().encode(words);
+export const valueOf = (entry) => Uint8Array.from(atob(entry.value_base64), (c) => c.charCodeAt(0));
 
 // Decodes `value` as UTF-8 text. Returns null for binary data.
 export function textOf(value) {
@@ -30,29 +34,42 @@ class Editor {
     Object.assign(this, { path, onSaved });
     this.key = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off" });
     this.value = h("textarea", { rows: 4, spellcheck: "false" });
+    this.file = h("input", { type: "file", onchange: () => {
+      this.value.disabled = this.file.files.length > 0;
+      this.cancel.hidden = false; // Only Cancel can remove the chosen file.
+    } });
+    this.fileField = field("Or upload a file", this.file);
     this.expires = h("input", { type: "datetime-local", step: 1 });
     this.heading = h("h3", {}, "Set a key");
     this.button = h("button", { class: "main" }, "Save");
     this.cancel = h("button", { type: "button", hidden: true, onclick: () => this.clear() }, "Cancel");
     this.element = h("form", { class: "editor", onsubmit: act(this.button, () => this.save()) }, this.heading, field("Key", this.key), field("Value", this.value),
-      field("Expires", this.expires, usual), h("p", { class: "buttons" }, this.button, this.cancel));
+      this.fileField, field("Expires", this.expires, usual), h("p", { class: "buttons" }, this.button, this.cancel));
+  }
+
+  async content() {
+    const [file] = this.file.files;
+    if (file?.size > VALUE_MAX) throw new Error(`${file.name} is larger than 1 MiB, the limit of a value. Share it on the page Files instead`);
+    if (file) return api.bytesOf(file);
+    return this.value.value === this.old?.shown ? this.old.value : encode(this.value.value.replaceAll("\n", this.old?.lineEnd ?? "\n"));
   }
 
   async save() {
     const ttl = this.expires.value ? Math.round((new Date(this.expires.value) - Date.now()) / 1000) : null;
     if (ttl !== null && ttl < 1) throw new Error("the expiry time is in the past. Choose a later time");
-    const value = this.value.value === this.old?.shown ? this.old.value : encode(this.value.value.replaceAll("\n", this.old?.lineEnd ?? "\n"));
-    const written = await this.change("PUT", this.key.value, this.old?.version, value, ttl ? `?ttl=${ttl}` : "");
-    toast(`Saved ${this.key.value}.${written.readable_by === "network" ? " Any node of the network can read it." : ""}`);
+    const key = this.key.value, value = await this.content(), unseen = this.old ? undefined : await findKey(this.path, key);
+    if (unseen && !confirm(`${key} already exists, with a value of ${bytes(unseen.size)}. Replace that value?`)) return;
+    const written = await this.change("PUT", key, this.old?.version, value, ttl ? `?ttl=${ttl}` : "");
+    toast(`Saved ${key}.${written.readable_by === "network" ? " Any node of the network can read it." : ""}`);
     this.clear();
   }
 
   // Writes or deletes a key. If `version` is set, the request fails unless the key still has that version.
   async change(method, key, version, value, query = "") {
     try {
-      return await api.ask(method, this.path + api.part(key) + query, value, version && { "If-Match": version });
+      return await api.ask(method, `${this.path}/${api.part(key)}${query}`, value, version && { "If-Match": version });
     } catch (error) {
-      throw error.code === "CONFLICT" ? new Error("this key has changed since you opened it. Open the key again") : error;
+      throw error.code === "CONFLICT" ? new Error(`${error.message}. Open the key again to see its current value`) : error;
     } finally {
       this.onSaved().catch(() => {});
     }
@@ -60,8 +77,8 @@ class Editor {
 
   clear() {
     this.old = null;
-    this.key.value = this.value.value = this.expires.value = "";
-    this.key.readOnly = false;
+    this.key.value = this.value.value = this.file.value = this.expires.value = "";
+    this.key.readOnly = this.value.disabled = false;
     this.cancel.hidden = true;
     text(this.heading, "Set a key");
   }
@@ -69,16 +86,18 @@ class Editor {
   readOnly() {
     text(this.heading, "Value");
     this.key.readOnly = this.value.readOnly = this.expires.readOnly = true;
-    this.button.hidden = true;
+    this.button.hidden = this.fileField.hidden = true;
   }
 
   async open(key) {
-    const response = await api.get(this.path + api.part(key)), value = await api.bytesOf(response), words = textOf(value);
+    const response = await api.get(`${this.path}/${api.part(key)}`), value = await api.bytesOf(response), words = textOf(value);
     if (words === null) {
       save(value, key);
       return toast("This value is not text, so it was downloaded as a file.");
     }
     const expires = response.headers.get("X-Ghost-Expires") * 1000;
+    this.file.value = "";
+    this.value.disabled = false;
     this.key.value = key;
     this.key.readOnly = true;
     this.value.value = words;
@@ -102,8 +121,8 @@ const WRITER_COLUMNS = [
 ];
 
 // Creates the key browser for `space`, which is "own" or a space id, and returns {element, end}.
-// `empty` is the text for a space without keys. The optional `changes` list receives every change.
-export function keys(space, empty, writable = true, changes = null) {
+// `empty` is the text for a space without keys. `selection` keeps the prefix. The optional `changes` list receives every change.
+export function keys(space, empty, selection, writable = true, changes = null) {
   let most = 100, asked = 0, timer = null, previews = new Map();
   const undoCopies = space === "own" ? "" : " If another machine wrote a value, the members keep an undo copy for 30 days.";
   const previewOf = (entry) => previews.get(`${entry.version} ${entry.key}`);
@@ -126,10 +145,11 @@ export function keys(space, empty, writable = true, changes = null) {
     } },
   ], (e) => e.key);
   const none = h("p", { class: "empty", hidden: true });
-  const begin = h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: () => load().catch(() => {}) }), filter = field("Key prefix", begin);
+  const reload = () => load().catch((error) => toast(sentence(error.message), true));
+  const begin = selection.bind("prefix", h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: reload })), filter = field("Key prefix", begin);
   const all = h("button", { type: "button", class: "quiet", onclick: () => {
     most = 1000;
-    load().catch(() => {});
+    reload();
   } }, "Show more");
   const note = h("span"), more = h("p", { class: "note", hidden: true }, note, all);
   const clear = h("button", { type: "button", class: "quiet", hidden: true }, "Delete all keys with this prefix");
@@ -144,6 +164,7 @@ export function keys(space, empty, writable = true, changes = null) {
     const turn = ++asked, query = `?limit=${most}&prefix=${encodeURIComponent(begin.value)}`, answer = await api.get(`/v1/kv/${space}${query}&writers=1`);
     if (turn !== asked) return; // A newer request has replaced this one.
     const shown = answer.entries.length;
+    table.fixOrder(answer.more);
     table.show(answer.entries);
     text(none, begin.value ? `No key starts with “${begin.value}”.` : empty);
     attribute(none, "hidden", shown > 0);
@@ -152,17 +173,17 @@ export function keys(space, empty, writable = true, changes = null) {
     attribute(more, "hidden", !answer.more);
     attribute(clear, "hidden", !writable || !begin.value || shown === 0);
     attribute(incomplete, "hidden", !answer.incomplete);
-    text(note, `Showing the first ${count(shown, "key")}. `);
+    text(note, `Showing the first ${count(shown, "key")}, in the order of their names. `);
     attribute(all, "hidden", most === 1000);
     if (space === "own") return; // Own keys have no listing with values.
     const { entries } = await api.get(`/v1/spaces/${space}/entries${query}`);
     if (turn !== asked) return;
-    previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(Uint8Array.from(atob(e.value_base64), (c) => c.charCodeAt(0)))?.slice(0, 200) ?? "binary data"]));
+    previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(valueOf(e))?.slice(0, 200) ?? "binary data"]));
     table.show(answer.entries);
   }
-  const editor = new Editor(`/v1/kv/${space}/`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
+  const editor = new Editor(`/v1/kv/${space}`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
   if (!writable) editor.readOnly();
-  load().catch((error) => toast(error.message, true));
+  reload();
   // Reload the table when a key changes. A burst of changes causes only one reload.
   const feed = api.listen(() => `/v1/kv/${space}/watch`, ({ type, data }) => {
     if (type === "kv.changed") changes?.add(data);

@@ -38,10 +38,8 @@ function editor(limit, keep, onChanged) {
   const [name] = WORDS[limit.name] ?? [limit.name];
   const value = h("input", { type: "text", autocomplete: "off", spellcheck: "false", size: 8, value: exact(limit), placeholder: "no limit", "aria-label": `New limit: ${name}` });
   const save = h("button", { class: "quiet", "aria-label": `Set ${name}` }, "Set");
-  const isSize = limit.unit.startsWith("bytes"), right = isSize ? /^\d+([kKMGT]?B|[KMGT]iB)?$/ : /^\d+$/;
   return h("form", { class: "actions limit", onsubmit: act(save, async () => {
     const wanted = value.value.replaceAll(" ", "") || "0";
-    if (!right.test(wanted)) throw new Error(`“${value.value}” is not ${isSize ? "a valid size. Use a value such as 200kB, 2MB or 50GB" : "a whole number"}`);
     const result = await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted, save: keep.checked }).catch((error) => {
       if (!error.message.startsWith("cannot save")) throw error;
       throw new Error(`${error.message}. To change the limit until the node stops, turn off “Save changes”`);

@@ -3,6 +3,7 @@
 import { h, text, attribute, keyed, field } from "./dom.js";
 import { clock, count } from "./format.js";
 import { nameOfPrefix } from "./names.js";
+import { Selection } from "./selection.js";
 import { state, watch } from "./state.js";
 
 const LEVELS = ["error", "warn", "info"];
@@ -24,6 +25,7 @@ export default {
   show(main) {
     const level = h("select", { onchange: () => show() }, h("option", { value: "info" }, "Everything"), h("option", { value: "warn" }, "Warnings and errors"), h("option", { value: "error" }, "Errors"));
     const search = h("input", { type: "search", spellcheck: "false", oninput: () => show() });
+    const selection = new Selection();
     const list = h("ol", { class: "log", tabindex: "0", "aria-label": "Log" });
     const none = h("p", { class: "empty" }), total = h("p", { class: "note" });
     function show() {
@@ -37,7 +39,7 @@ export default {
       text(none, state.lines.length ? "No matching lines." : "Nothing has been logged yet.");
       text(total, found.length ? `${count(found.length, "line")}. For debug messages on stderr, start the node with ghostnet run -v.` : "");
     }
-    main.append(h("h1", {}, "Logs"), h("div", { class: "tools" }, field("Show", level), field("Search", search)), list, none, total);
+    main.append(h("h1", {}, "Logs"), h("div", { class: "tools" }, field("Show", selection.bind("level", level)), field("Search", selection.bind("search", search))), list, none, total);
     const end = watch("lines", show);
     list.scrollTop = list.scrollHeight;
     return end;

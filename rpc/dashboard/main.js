@@ -8,6 +8,7 @@ import { buildNavigation, selectPage } from "./nav.js";
 import { state, watch, follow, repeat } from "./state.js";
 
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
+const logout = document.getElementById("logout");
 let leave = null, title = null;
 
 function showHost() {
@@ -31,10 +32,10 @@ function show() {
 function showLogin(message) {
   leave?.();
   leave = null;
-  nav.hidden = true;
+  nav.hidden = logout.hidden = true;
   text(live, "");
   const token = h("input", { type: "password", autocomplete: "off", spellcheck: "false", required: true });
-  const problem = h("p", { class: "problem", role: "alert" }, message);
+  const problem = h("p", { class: "problem", role: "alert" }, message && sentence(message));
   const button = h("button", { class: "main" }, "Open the dashboard");
   main.replaceChildren(h("section", { class: "login" },
     h("h1", {}, "Log in to this node"),
@@ -42,13 +43,7 @@ function showLogin(message) {
     h("pre", {}, "ghostnet dashboard"),
     h("form", { onsubmit: act(button, async () => {
       text(problem, "");
-      try {
-        await api.login(token.value.trim());
-      } catch (error) {
-        text(problem, error instanceof api.Refused ? "That is not the token of this node." : sentence(error.message));
-        return;
-      }
-      await start().catch((error) => text(problem, sentence(error.message)));
+      await api.login(token.value.trim()).then(start).catch((error) => text(problem, sentence(error.message)));
     }) }, field("Or paste the token", token, "The token is in the file api.token in the node's data folder. A read-only token also works."), problem, button)));
 }
 
@@ -63,12 +58,12 @@ let started = false;
 async function start() {
   await api.get("/v1/node").catch((error) => {
     if (error.code !== "PERMISSION") return;
-    api.logout();
+    api.forgetSession();
     throw new Error("the dashboard needs a token that can read the entire node, but this token is restricted to certain spaces and topics");
   });
   if (nav.childElementCount === 0) buildNavigation((await api.get("/openapi.json")).paths);
   await loadNames().catch(() => {}); // Without the names, the pages show ids.
-  nav.hidden = false;
+  nav.hidden = logout.hidden = false;
   show();
   if (started) return;
   started = true;
@@ -80,11 +75,11 @@ async function start() {
 
 async function begin() {
   const secret = /^#(l[\d-]+\.[a-z2-7]+)$/.exec(location.hash)?.[1];
-  let problem = "";
+  let problem = api.takeEndReason();
   if (secret) {
     history.replaceState(null, "", "/"); // Remove the pass from the address bar and the browser history.
     await api.login(secret).catch((error) => {
-      problem = error instanceof api.Refused ? "This link is more than ten minutes old or belongs to a different node. Run ghostnet dashboard to get a new link." : error.message;
+      problem = error.message;
     });
   }
   if (!api.isLoggedIn()) return showLogin(problem);
@@ -102,5 +97,6 @@ addEventListener("hashchange", () => {
     main.focus({ preventScroll: true });
   }
 });
+logout.addEventListener("click", api.logout);
 keepFocusIn(main);
 begin().then(() => api.shareSession(begin));

@@ -21,6 +21,9 @@ export const isReplaced = (id) => replacedIds.has(id);
 // Returns the local name of a peer or space, its label in the swarm, or the start of its id.
 export const nameOf = (id) => names.get(id) ?? swarmLabel(id) ?? short(id);
 
+export const spaceLabel = (space) => space.name ?? (space.default ? "_default" : short(space.id));
+export const spaceUrl = (space) => `#/spaces?id=${space.id}`;
+
 // Returns the local name of the id that starts with `prefix`, or undefined.
 export const nameOfPrefix = (prefix) => (/^[a-z2-7]{8,52}$/.test(prefix) ? [...names, ...numbers ?? []].find(([id]) => id.startsWith(prefix))?.[1] : undefined);
 

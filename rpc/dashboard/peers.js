@@ -6,6 +6,7 @@ import { forecastSection } from "./forecast.js";
 import { ago, count, ms, padded } from "./format.js";
 import { isReplaced, nameOf, peerName, renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
+import { Selection } from "./selection.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, since, loadPeers } from "./state.js";
 
@@ -80,7 +81,7 @@ export default {
       { name: "", cell: actions, stamp: (p) => p.id + p.address + p.in_table + p.name },
     ], (p) => p.id, "cards");
     table.by = 2;
-    const filter = h("input", { type: "search", oninput: () => show(), spellcheck: "false" });
+    const filter = new Selection().bind("filter", h("input", { type: "search", oninput: () => show(), spellcheck: "false" }));
     const none = h("p", { class: "empty" });
     table.onRow = (tr, peer) => {
       tr.onpointerenter = () => point(peer.id);

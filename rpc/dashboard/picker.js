@@ -66,10 +66,10 @@ class Picker {
     const crumb = (label, i) => (i === names.length ? h("b", {}, label) : quiet(label, () => this.run(() => this.enter(root, names.slice(0, i)))));
     Object.assign(this, { root, names, entries });
     this.selected.clear();
-    entries.sort((a, b) => a.kind.localeCompare(b.kind) || a.name.localeCompare(b.name, "en", { numeric: true }));
+    if (!more) entries.sort((a, b) => a.kind.localeCompare(b.kind) || a.name.localeCompare(b.name, "en", { numeric: true })); // A partial list keeps the order in which the node has cut it.
     this.trail.replaceChildren(quiet("All", () => this.showRoots()), ...[baseName(root), ...names].flatMap((label, i) => [" › ", crumb(label, i)]));
     this.list.replaceChildren(...entries.map((entry) => this.row(entry)));
-    this.note.replaceChildren(entries.length === 0 ? "This directory has no visible entries." : more ? `Only ${entries.length.toLocaleString("en")} of the entries are shown.` : "");
+    this.note.replaceChildren(entries.length === 0 ? "This directory has no visible entries." : more ? `Only the first ${entries.length.toLocaleString("en")} entries are shown.` : "");
     this.choice.hidden = this.buttons.hidden = false;
     this.label();
   }

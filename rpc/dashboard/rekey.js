@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { h, act, confirm, field, keyed, sentence, text } from "./dom.js";
 import { ago, short } from "./format.js";
-import { nameOf } from "./names.js";
+import { nameOf, spaceLabel, spaceUrl } from "./names.js";
 
 const PLAN = { member: "gets the new key", unconfirmed: "gets no key, because it may be the thief", removed: "is locked out" };
 const OUTCOME = { member: "has the current key", pending: "has not learned of the rekey yet", unconfirmed: "got no key", removed: "is locked out" };
@@ -25,7 +25,7 @@ const CHECK_INTERVAL = 5000;
 let lastCheck = { at: -Infinity };
 
 async function listPending(folders) {
-  const spaces = (await api.get("/v1/replicas")).replicas.map((s) => ({ path: `/v1/spaces/${s.id}`, subject: s.name ?? short(s.id), href: "#/spaces" }));
+  const spaces = (await api.get("/v1/replicas")).replicas.map((s) => ({ path: `/v1/spaces/${s.id}`, subject: spaceLabel(s), href: spaceUrl(s) }));
   const results = await Promise.allSettled([...folders, ...spaces].map(async ({ path, subject, href }) => {
     const report = await api.get(`${path}/rekey`);
     // A node that is not an owner may never meet some members, so it lists only those that cannot follow.

@@ -3,18 +3,18 @@
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { conflicts } from "./conflicts.js";
-import { h, text, attribute, act, field, toast, confirm, showDialog } from "./dom.js";
+import { h, text, attribute, act, field, keyed, sentence, toast, confirm, showDialog } from "./dom.js";
 import { ago, bytes, padded, short, span } from "./format.js";
 import { keys } from "./keys.js";
-import { renameButton, swarmLabel } from "./names.js";
+import { describeKeyCount, keyCount, updateCounts } from "./listing.js";
+import { renameButton, spaceLabel, spaceUrl, swarmLabel } from "./names.js";
 import { rekeySection } from "./rekey.js";
-import { repeat } from "./state.js";
+import { Selection } from "./selection.js";
+import { poll, repeat, watch } from "./state.js";
 import { Table } from "./table.js";
 import { ticketButton } from "./ticket.js";
 
 export const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
-
-export const spaceLabel = (space) => space.name ?? (space.default ? "_default" : short(space.id));
 
 const textInput = (attributes) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...attributes });
 
@@ -50,13 +50,14 @@ function joinForm(onNew) {
   }, field("Ticket", ticket), field("Local name (optional)", name));
 }
 
-// Creates the list of a space's writers. The owner also gets buttons that revoke a writer.
-function writers(space) {
+// Creates the list of a space's writers. The owner also gets buttons that revoke a writer. `onLoaded` receives the writers.
+function writers(space, isLeaving, onLoaded) {
   const list = h("ul", { class: "writers" }), none = h("p", { class: "empty" }, "No write tickets have been created.");
   async function load() {
     const found = (await api.get(`/v1/spaces/${space.id}/writers`)).writers;
     none.hidden = found.length > 0;
-    list.replaceChildren(...found.map((writer) => {
+    onLoaded(found);
+    keyed(list, found, (writer) => `${writer.id} ${writer.name} ${writer.revoked}`, (writer) => {
       const name = writer.name || short(writer.id);
       const end = (words, query, question) => {
         const button = h("button", { type: "button", class: "quiet", "aria-label": `${words}: ${name}` }, words);
@@ -75,10 +76,9 @@ function writers(space) {
       return h("li", {}, h("b", {}, name), " ", h("code", { title: writer.id }, short(writer.id)), writer.revoked ? " (revoked)" : space.role === "owner" && h("span", { class: "actions" },
         end("Revoke", "?report=1", `Revoke ${name}'s write permission? The entries that ${name} wrote will be kept.`),
         end("Revoke and delete entries", "?report=1&erase=1", `Revoke ${name}'s write permission and delete all entries that ${name} wrote?`)));
-    }));
+    });
   }
-  load().catch((error) => toast(error.message, true));
-  return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}) };
+  return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}), stop: poll(async () => isLeaving() || load(), 5000) };
 }
 
 const isDown = (member) => ["unreachable", "refusing"].includes(member.state);
@@ -88,7 +88,7 @@ const memberLabel = (member) => swarmLabel(member.id) ?? member.host ?? member.n
 export async function ofDownMembers() {
   return (await api.get("/v1/replicas")).replicas.map((replica) => {
     const names = replica.members.filter(isDown).map(memberLabel);
-    return names.length > 0 && { status: "warn", subject: spaceLabel(replica), href: "#/spaces",
+    return names.length > 0 && { status: "warn", subject: spaceLabel(replica), href: spaceUrl(replica),
       words: `This node cannot sync with ${names.join(", ")}.` };
   });
 }
@@ -127,17 +127,24 @@ function members(space, isLeaving) {
 }
 
 class View {
-  constructor(onLeft) {
-    Object.assign(this, { onLeft, element: h("section", { class: "space", "aria-label": "The space", hidden: true }) });
+  constructor(selection, onLeft) {
+    Object.assign(this, { selection, onLeft, title: h("code"), element: h("section", { class: "space", "aria-label": "The space", hidden: true }) });
   }
 
-  select(space) {
-    this.close();
+  // Shows the current description of a space, or nothing. The user's input stays while the space and the role are the same.
+  show(space) {
+    const isSame = space?.id === this.space?.id && space?.role === this.space?.role;
     this.space = space;
     attribute(this.element, "hidden", !space);
-    if (!space) return;
+    text(this.title, space && spaceLabel(space));
+    if (isSame) return;
+    this.close();
+    if (space) this.open(space);
+  }
+
+  open(space) {
     const changes = new Changes(space.id), closed = space.role === "keeper";
-    this.table = closed ? null : keys(space.id, "No keys yet.", space.role !== "reader", changes);
+    this.table = closed ? null : keys(space.id, "No keys yet.", this.selection, space.role !== "reader", changes);
     const leave = h("button", { type: "button", class: "quiet" }, "Leave this space");
     let isLeaving = false;
     leave.addEventListener("click", act(leave, async () => {
@@ -151,20 +158,21 @@ class View {
       if (file) showDialog("Unsent writes", "", h("p", {}, "The writes and conflicts that may exist on no other member were saved in ", h("code", {}, file), " on the node's machine.", closed ? "" : " That file is not encrypted."));
       this.onLeft();
     }));
-    const who = writers(space);
+    this.writers = writers(space, () => isLeaving, (found) => changes.setWriters(found));
     this.members = members(space, () => isLeaving);
     this.conflicts = closed ? null : conflicts(space);
-    this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, spaceLabel(space))),
+    this.element.replaceChildren(h("h2", {}, "Keys of ", this.title),
       ...(space.default ? [h("p", { class: "note" }, "This is the node's default space. It holds the keys that commands and programs write without a space.")] : []),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, this.conflicts.element, changes.element]),
-      this.members.element, h("p", {}, ticketButton("space", space, spaceLabel(space), who.load)), who.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
+      this.members.element, h("p", {}, ticketButton("space", space, () => spaceLabel(this.space), this.writers.load)), this.writers.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
   }
 
   close() {
     this.table?.end();
     this.members?.stop();
     this.conflicts?.stop();
-    this.table = this.members = this.conflicts = null;
+    this.writers?.stop();
+    this.table = this.members = this.conflicts = this.writers = null;
   }
 }
 
@@ -173,42 +181,52 @@ export default {
   needs: "/v1/spaces",
   title: "Spaces",
   show(main) {
-    let spaces = [], chosen = new URLSearchParams(location.hash.split("?")[1]).get("id");
-    const view = new View(() => load(null)), onNew = (space) => load(space.id).catch(() => {});
+    let spaces = [], turns = 0;
+    const selection = new Selection(), view = new View(selection, () => loadAndChoose("")), onNew = (space) => loadAndChoose(space.id);
     const table = new Table("Spaces", [
       { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, spaceLabel(s))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
-      { name: "Entries", kind: "number extra", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
+      { name: "Size", kind: "number extra", sort: (s) => -keyCount(s), cell: describeKeyCount },
       { name: "Members in contact", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
       { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
       { name: "", label: "Problem", kind: "most wrap", cell: (s) => s.trouble ?? "" },
       { name: "", cell: (s) => renameButton("space", s, load), stamp: (s) => s.id + s.name },
     ], (s) => s.id, "cards");
-    table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === chosen);
+    table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === selection.get("id"));
     const none = h("p", { class: "empty", hidden: true }, "No spaces yet. A space is a set of keys that is replicated on several nodes. Writers can change keys even while offline, and the replicas sync when they reconnect.");
     const use = h("p", { class: "note", hidden: true });
+    const absent = h("p", { class: "empty", hidden: true }, "This node is not in the selected space. Choose a space in the list.");
+    const showError = (error) => toast(sentence(error.message), true);
+    // A missing space is never replaced by another one, which would then get the user's next write.
     function choose(id) {
-      chosen = id;
-      view.select(spaces.find((s) => s.id === id));
+      selection.set({ id, ...(id !== selection.get("id") && { prefix: "" }) });
+      view.show(spaces.find((s) => s.id === id));
+      absent.hidden = spaces.length === 0 || view.space !== undefined;
       table.show(spaces);
     }
-    async function load(id = chosen) {
-      const { spaces: listed, store_used: used, store_room: room } = await api.get("/v1/spaces");
+    function loadAndChoose(id) {
+      selection.set({ id, prefix: "" });
+      view.show(undefined);
+      load().catch(showError);
+    }
+    async function load() {
+      const turn = ++turns, { spaces: listed, store_used: used, store_room: room } = await api.get("/v1/spaces");
+      if (turn !== turns) return; // A newer request has replaced this one, or the user has left the page.
       spaces = listed;
       text(use, used && room ? `The store of all spaces uses ${bytes(used)} of ${bytes(room)} (${Math.round(100 * used / room)}%).` : "");
       attribute(use, "hidden", !used || !room);
       none.hidden = spaces.length > 0;
       attribute(table.element, "hidden", spaces.length === 0);
-      table.show(spaces);
-      const wanted = spaces.some((s) => s.id === id) ? id : spaces[0]?.id ?? null;
-      if (wanted !== chosen || (wanted && !view.space)) choose(wanted);
+      choose(selection.get("id") || spaces[0]?.id);
+      updateCounts(spaces);
     }
     main.append(h("div", { class: "title" }, h("h1", {}, "Spaces"), h("a", { href: "#/values" }, "Public values in the DHT")),
-      h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none, use), view.element);
-    load().catch((error) => toast(error.message, true));
-    const stop = repeat(load, 5000);
+      h("div", { class: "halves" }, createForm(onNew), joinForm(onNew)), h("div", {}, table.element, none, use, absent), view.element);
+    load().catch(showError);
+    const stops = [repeat(load, 5000), watch("counts", () => table.show(spaces))];
     return () => {
-      stop();
+      turns++;
+      stops.forEach((stop) => stop());
       view.close();
     };
   },

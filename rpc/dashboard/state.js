@@ -16,6 +16,7 @@ export const state = {
   files: null,
   folders: null, // No event reports the synced folders, so the pages that show them call loadFolders.
   access: null, // The devices, permissions and tickets, which loadAccess updates.
+  accessRefusal: null, // The reason why the token may not list `access`.
   offers: [], // The folders that other devices have offered, which loadOffers updates.
   replicas: [],
   spaces: [],
@@ -74,7 +75,10 @@ export const loadNat = async () => set("nat", await api.get("/v1/nat"));
 export const loadFiles = async () => set("files", (await api.get("/v1/files")).files);
 export const loadUploads = async () => set("uploads", (await api.get("/v1/transfers")).uploads);
 export const loadFolders = async () => set("folders", (await api.get("/v1/folders")).folders);
-export const loadAccess = async () => set("access", await api.get("/v1/access"));
+export const loadAccess = async () => set("access", await api.get("/v1/access").catch((error) => {
+  if (error.code === "PERMISSION") set("accessRefusal", error.message);
+  throw error;
+}));
 export const loadOffers = async () => set("offers", (await api.get("/v1/offers")).offers);
 export const loadReplicas = async () => set("replicas", (await api.get("/v1/replicas")).replicas);
 export const loadSpaces = async () => set("spaces", (await api.get("/v1/spaces")).spaces);

@@ -9,7 +9,7 @@ import { h, text, attribute, keyed } from "./dom.js";
 export class Table {
   // If `cards` is "cards", phones show each row as a block, so that no column is cut off.
   constructor(caption, columns, key, cards = "") {
-    Object.assign(this, { columns, key, by: 0, down: false, most: Infinity });
+    Object.assign(this, { columns, key, by: 0, down: false, most: Infinity, rows: [] });
     this.body = h("tbody");
     this.heads = columns.map((column, i) => h("th", { scope: "col", class: column.kind },
       column.sort ? h("button", { type: "button", onclick: () => this.sort(i) }, column.name) : column.name || h("span", { class: "unseen" }, column.label ?? "Actions")));
@@ -21,6 +21,15 @@ export class Table {
     this.down = this.by === i && !this.down;
     this.by = i;
     this.show(this.rows);
+  }
+
+  // If the node has sent only the first rows in the order of the column `by`, any other order would hide the rows that belong first.
+  fixOrder(isCut, by = 0) {
+    if (isCut) Object.assign(this, { by, down: false });
+    for (const button of this.element.querySelectorAll("th > button")) {
+      button.disabled = isCut;
+      attribute(button, "title", isCut && "Only a complete list can be sorted");
+    }
   }
 
   show(rows) {

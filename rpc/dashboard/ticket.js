@@ -43,5 +43,5 @@ function showTicketDialog(kind, item, title, onCreated) {
     field("Permission", right), nameField, field("Expires", lifetime), devicesField, button, result));
 }
 
-// `kind` is "folder" or "space", and `item` is the API's description of that folder or space.
-export const ticketButton = (kind, item, title, onCreated) => actionButton("Create a ticket", () => showTicketDialog(kind, item, title, onCreated));
+// `kind` is "folder" or "space", and `item` is the API's description of that folder or space. `titleOf` returns its current name.
+export const ticketButton = (kind, item, titleOf, onCreated) => actionButton("Create a ticket", () => showTicketDialog(kind, item, titleOf(), onCreated));

@@ -4,6 +4,7 @@ import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, sentence, toast, confirm } from "./dom.js";
 import { until } from "./format.js";
 import { nameOf } from "./names.js";
+import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
 const listOf = (input) => input.value.split(",").map((word) => word.trim()).filter(Boolean);
@@ -71,6 +72,6 @@ export default {
     main.append(h("h1", {}, "Tokens"), h("div", {}, table.element, none),
       h("section", { class: "narrow", "aria-label": "New token" }, h("h2", {}, "New token"), createForm(load)));
     load().catch((error) => text(none, sentence(error.message)));
-    return () => {};
+    return repeat(load, 3000);
   },
 };

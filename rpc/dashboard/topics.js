@@ -1,10 +1,11 @@
 // topics.js - the Topics page, which subscribes to topics and publishes messages.
 
 import * as api from "./api.js";
-import { h, text, attribute, keyed, act, field, options, toast } from "./dom.js";
+import { h, text, attribute, keyed, act, field, toast } from "./dom.js";
 import { clock, count, ms } from "./format.js";
-import { nameOf, peerName } from "./names.js";
-import { state, repeat } from "./state.js";
+import { nameOf, peerName, spaceLabel } from "./names.js";
+import { Selection } from "./selection.js";
+import { state, watch, poll, repeat, loadSpaces } from "./state.js";
 import { Table } from "./table.js";
 
 const MESSAGES = 300, NAME_MAX = 255, MESSAGE_MAX = 16384; // NAME_MAX and MESSAGE_MAX are in bytes.
@@ -14,11 +15,18 @@ let redraw = () => {};
 const sizeOf = (words) => new TextEncoder().encode(words).length;
 const pathOf = (topic, space) => `/v1${space ? `/spaces/${space}` : ""}/topics/${api.part(topic)}`;
 
-// Creates the choice between a public topic and a topic of one of the node's spaces.
-function spaceChoice() {
-  const select = h("select", {}, ...options([["", "The whole network"]]));
-  api.get("/v1/spaces").then(({ spaces }) => select.append(...options(spaces.map((s) => [s.id, `Members of ${s.name ?? nameOf(s.id)}`]))), () => {});
-  return select;
+// Creates the choice between a public topic and a topic of one of the node's spaces, and returns {select, stop}.
+// The chosen space stays listed if the node has left it, because the choice would otherwise fall back to the whole network.
+function spaceChoice(first = "") {
+  const select = h("select");
+  function list(chosen) {
+    const absent = chosen && !state.spaces.some((space) => space.id === chosen) ? [{ id: chosen }] : [];
+    keyed(select, [{ id: "" }, ...state.spaces, ...absent], (space) => space.id, (space) => h("option", { value: space.id }),
+      (option, space) => text(option, space.id ? `Members of ${spaceLabel(space)}` : "The whole network"));
+    select.value = chosen;
+  }
+  list(first);
+  return { select, stop: watch("spaces", () => list(select.value)) };
 }
 
 function leave(room) {
@@ -58,10 +66,10 @@ async function publish(room, words) {
   else room.feed.send(words);
 }
 
-// Creates the form that publishes a message without subscribing to the topic.
-function onceForm() {
+// Creates the form that publishes a message without subscribing to the topic. `space` is the choice of the recipients.
+function onceForm(space) {
   const topic = h("input", { type: "text", required: true, autocomplete: "off" }), words = h("input", { type: "text", required: true, autocomplete: "off" });
-  const send = h("button", {}, "Send once"), space = spaceChoice();
+  const send = h("button", {}, "Send once");
   return h("details", {}, h("summary", {}, "Send a message without subscribing"), h("form", { class: "line", onsubmit: act(send, async () => {
     if (sizeOf(words.value) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
     const { neighbours } = await api.ask("POST", pathOf(topic.value, space.value), new TextEncoder().encode(words.value));
@@ -78,8 +86,11 @@ export default {
   needs: "/v1/topics",
   title: "Topics",
   show(main) {
-    let chosen = rooms.keys().next().value ?? null;
-    const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe"), space = spaceChoice();
+    // The URL only fills in the forms. If it subscribed, a link on any web site could make this node join a public topic.
+    const selection = new Selection(), readers = spaceChoice(selection.get("space")), recipients = spaceChoice(selection.get("recipients"));
+    let chosen = [...rooms.values()].find((r) => r.name === selection.get("topic") && r.space === selection.get("space"))?.path;
+    const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe"), space = readers.select;
+    if (!chosen) name.value = selection.get("topic");
     const list = h("ul", { class: "tabs", "aria-label": "Subscribed topics" });
     const none = h("p", { class: "empty" }, "No subscriptions yet. A message that is published to a topic reaches every subscribed node. Subscribe here, then run ghostnet publish on another node.");
     const messages = h("ol", { class: "messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No messages since this page subscribed.");
@@ -96,12 +107,16 @@ export default {
     redraw = () => {
       if (!rooms.has(chosen)) chosen = rooms.keys().next().value ?? null;
       const at = rooms.get(chosen);
+      if (at) selection.set({ topic: at.name, space: at.space });
       none.hidden = rooms.size > 0;
       room.hidden = !at;
       keyed(list, [...rooms.values()], (r) => r.path, (r) => h("li", {}, h("button", { type: "button", onclick: () => {
         chosen = r.path;
         redraw();
-      } }, r.space ? `${r.name} in ${nameOf(r.space)}` : r.name)), (li, r) => attribute(li.firstChild, "aria-pressed", r.path === chosen));
+      } })), (li, r) => {
+        text(li.firstChild, r.space ? `${r.name} in ${nameOf(r.space)}` : r.name);
+        attribute(li.firstChild, "aria-pressed", r.path === chosen);
+      });
       if (!at) return;
       const atEnd = messages.scrollHeight - messages.scrollTop - messages.clientHeight < 40;
       keyed(messages, at.messages, (m) => `${chosen} ${m.number}`, line);
@@ -131,12 +146,11 @@ export default {
       name.value = "";
       redraw();
       say.focus();
-    }) }, field("Topic", name), field("Readers", space), button), list, none, room, others, onceForm());
-    redraw();
+    }) }, field("Topic", name), field("Readers", space), button), list, none, room, others, onceForm(selection.bind("recipients", recipients.select)));
     look().catch(() => {});
-    const stop = repeat(look, 2000);
+    const stops = [repeat(look, 2000), poll(loadSpaces, 5000), watch("names", redraw), readers.stop, recipients.stop];
     return () => {
-      stop();
+      stops.forEach((stop) => stop());
       redraw = () => {};
     };
   },

@@ -3,7 +3,10 @@
 import * as api from "./api.js";
 import { h, act, actionButton, text, field, showDialog } from "./dom.js";
 import { bytes, count, date } from "./format.js";
+import { nameOf as deviceName } from "./names.js";
 import { Table } from "./table.js";
+
+const AGE_COLUMN = 2;
 
 // Returns a row for each directory that contains some of `files`. The path of such a row ends with a slash.
 // `files` is sorted by age, and only the newest version of each file counts.
@@ -17,7 +20,13 @@ function directoriesOf(files) {
   return [...rows.values()];
 }
 
-// `folder` is {id}, and `onRestored` is called after a file has been restored.
+function describeOtherTrashes({ members }) {
+  const rule = "This trash has the files that other members have deleted or replaced. A file that you delete or replace on this machine";
+  return members.length === 0 ? `${rule} is kept only by other members, and this folder has none.`
+    : `${rule} is in the trash of the other members (${members.map((member) => deviceName(member.id)).join(", ")}).`;
+}
+
+// `folder` is {id, members}, and `onRestored` is called after a file has been restored.
 export async function browseTrash(folder, onRestored) {
   let rows = [], isPartial = false;
   const status = h("p", { role: "status" }), note = h("p", { class: "note" }), older = h("button", {}, "Search older files");
@@ -25,9 +34,7 @@ export async function browseTrash(folder, onRestored) {
   const list = (path) => api.get(`/v1/folders/${folder.id}/trash${api.pathQuery({ path })}`);
   async function restore({ path, escaped, version }) {
     text(status, "");
-    const { files } = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path, escaped, version }).catch((error) => {
-      throw error.code === "NOT_FOUND" && !version ? new Error(`no file is missing from ${path}. Open the directory to restore an earlier version`) : error;
-    });
+    const { files } = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path, escaped, version });
     text(status, version ? `Restored ${path}.` : `Restored ${count(files, "file")} in ${path}`);
     await Promise.all([load(), onRestored()]);
   }
@@ -41,14 +48,15 @@ export async function browseTrash(folder, onRestored) {
     { name: "Deleted or replaced", sort: (r) => -r.trashed_at, cell: (r) => date(r.trashed_at) },
     { name: "", cell: (r) => h("span", { class: "actions" }, actionButton("Restore", () => restore(r), { class: "quiet", "aria-label": `Restore ${r.path}` })) },
   ], (r) => r.version ?? r.path, "cards");
-  table.by = 2;
+  table.by = AGE_COLUMN;
   function show() {
     const words = filter.value.trim().toLowerCase();
+    table.fixOrder(isPartial, AGE_COLUMN);
     table.show(rows.filter((row) => (words ? row.path.toLowerCase().includes(words) : !/\/./.test(row.path))));
     table.element.hidden = table.rows.length === 0;
     older.hidden = !isPartial;
-    text(note, (table.element.hidden ? "No files were found. A file that you delete on this machine is in the trash of the other members."
-      : "A directory gets back its deleted files. If a file still exists, the version is restored beside it, with “restored” in its name.")
+    text(note, (table.element.hidden ? "No files were found."
+      : "A directory gets back its deleted files. Open the directory to restore an earlier version. If a file still exists, the version is restored beside it, with “restored” in its name.")
       + (isPartial ? " Only the newest files are listed. To find older files, enter the full path of a directory or file." : ""));
   }
   async function load() {
@@ -59,5 +67,5 @@ export async function browseTrash(folder, onRestored) {
     show();
   }
   await load();
-  showDialog("Trash", "trash", h("form", { class: "line", onsubmit: act(older, load) }, field("Search", filter), older), status, table.element, note);
+  showDialog("Trash", "trash", h("p", { class: "intro" }, describeOtherTrashes(folder)), h("form", { class: "line", onsubmit: act(older, load) }, field("Search", filter), older), status, table.element, note);
 }

@@ -4,6 +4,7 @@ import * as api from "./api.js";
 import { h, text, act, copyButton, field } from "./dom.js";
 import { bytes, count, isId, until } from "./format.js";
 import { encode, keys, save, textOf } from "./keys.js";
+import { Selection } from "./selection.js";
 
 /* ---- Records ---- */
 
@@ -38,7 +39,7 @@ export default {
   path: "/values",
   title: "Values",
   show(main) {
-    const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT.");
+    const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT.", new Selection());
     main.append(h("h1", {}, "Values"), h("section", { "aria-labelledby": "own" }, h("h2", { id: "own" }, "This node's keys"),
       h("p", { class: "note" }, "Any node of the network can read these keys and their values. Keys that were written without a space are private, and are on the page Spaces."), own.element), h("section", { "aria-labelledby": "records" },
       h("h2", { id: "records" }, "DHT records"), h("div", { class: "halves" }, putForm(), getForm())));

@@ -250,7 +250,7 @@ async function filesGoInAndOut() {
   await row("album/").waitFor({ state: "detached" });
   await row("theirs.txt").waitFor();
   await button("Check all files").click();
-  await sees(/^All \d+ files are intact\.$/);
+  await sees("No file is damaged. 1 item has changed or vanished");
   await button("Delete", row("holiday photos.bin")).click(); // the only copy
   await row("holiday photos.bin").waitFor({ state: "detached" });
   await sees("Deleted holiday photos.bin.");
@@ -356,7 +356,8 @@ async function aLimitIsSetAndLifted() {
   await page.getByLabel("Save changes").uncheck();
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
   await button("Set Upload rate").click();
-  await sees("“fast” is not a valid size. Use a value such as 200kB, 2MB or 50GB.");
+  await sees(/^Invalid value 'fast': expected a /);
+  assert.deepEqual(problems.splice(0).filter((problem) => !problem.includes("status of 400")), []);
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("");
   await button("Set Upload rate").click();
   await row("total for all peers").getByText("none").waitFor();
@@ -430,6 +431,7 @@ async function everyPageFitsAndIsAccessible() {
     for (const [size, colorScheme, rules] of [[DESKTOP, "light"], [PHONE, "dark", ["color-contrast"]]]) {
       await page.setViewportSize(size);
       await page.emulateMedia({ colorScheme });
+      if (process.env.GN_SHOTS) await page.screenshot({ path: `${process.env.GN_SHOTS}/${name}-${size.width}.png` });
       found.push(...[...await layoutProblems(page), ...await axeProblems(page, rules)].map((problem) => `${name}, ${size.width} px: ${problem}`));
     }
   }
@@ -441,10 +443,10 @@ async function strangersMeetALogin() {
   const stranger = await (await browser.newContext()).newPage();
   await stranger.goto(`${origin}/#/values`);
   await stranger.getByText("ghostnet dashboard").waitFor();
-  for (const guess of ["a-guess-of-somebody-else", "пароль"]) {
+  for (const [guess, reason] of [["a-guess-of-somebody-else", "The token is unknown or revoked."], ["пароль", "A token has only ASCII characters"]]) {
     await stranger.getByLabel("Or paste the token").fill(guess);
     await stranger.getByRole("button", { name: "Open the dashboard" }).click();
-    await stranger.getByText("That is not the token of this node.").waitFor();
+    await stranger.getByText(reason).waitFor();
   }
   await stranger.getByLabel("Or paste the token").fill(token);
   await stranger.getByRole("button", { name: "Open the dashboard" }).click();
@@ -460,6 +462,7 @@ async function aStoppedNodeIsToldAsGone() {
   await fetch(`${origin}/v1/node/stop`, { method: "POST", headers: { Authorization: `Bearer ${token}` } });
   await page.getByRole("heading", { name: "The node does not respond" }).waitFor();
   assert.equal(await page.locator(".headline .mark").getAttribute("data-status"), "gone");
+  assert.deepEqual(await layoutProblems(page), []); // The header has its longest text now.
 }
 
 let failed = 0;
