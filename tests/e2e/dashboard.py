@@ -3,11 +3,14 @@
 ./dev test --all installs; set GN_SHOTS to a folder to get a picture of a failure."""
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 
 import swarm_commands
+from libdays import movable_clock
 from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main
+from roots import allow, private_env
 
 SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 TOOLS = os.path.abspath(os.path.join(SOURCE, "build/tools"))
@@ -30,6 +33,17 @@ def missing():
         if not os.path.isdir(os.path.join(TOOLS, "node_modules", package)):
             return f"{package} is missing in build/tools"
     return None if shutil.which("chromium") else "chromium is missing"
+
+
+def describe(node, **more):
+    """Returns the argument that tells a script about a node (see dashboard_checks.mjs)."""
+    return json.dumps({"data": node.dir, "api": node.api, "id": node.id, **more})
+
+
+def run_checks(script, *nodes):
+    env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"), GN_PROGRAM=os.path.abspath(PROGRAM))
+    run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e", script), *nodes], env=env, stderr=subprocess.PIPE, timeout=400 * PATIENCE)
+    check(run.returncode == 0, run.stderr.decode()[-20000:])
 
 
 @extended
@@ -89,6 +103,29 @@ def home_shows_a_swarm_by_its_numbers():
         swarm_commands.swarm(folder, "down")
 
 
+@extended
+def pages_show_the_true_state_and_change_only_what_the_user_means():
+    if missing():
+        return f"SKIPPED: {missing()} (./dev test --all installs it)"
+    with Swarm() as swarm:
+        nodes, top = swarm.start(2, env=private_env(swarm)), pathlib.Path(swarm.dir).resolve()
+        run_checks("dashboard_data.mjs", *(describe(node, root=str(allow(node, top / f"root{node.index}"))) for node in nodes))
+        swarm.drain()
+
+
+@extended
+def sessions_work_over_https_and_say_why_they_end():
+    if missing():
+        return f"SKIPPED: {missing()} (./dev test --all installs it)"
+    with Swarm() as swarm:
+        env, why = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {why}"
+        node = swarm.start(1, ["--api-tls", "127.0.0.1:0"], env)[0]
+        run_checks("dashboard_sessions.mjs", describe(node, tls=node.api_tls, clock=env["GN_CLOCK_MOVED"]))
+        swarm.drain()
+
+
 def files_come_compressed_and_are_not_sent_twice():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -103,4 +140,5 @@ def files_come_compressed_and_are_not_sent_twice():
 
 
 if __name__ == "__main__":
-    main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, files_come_compressed_and_are_not_sent_twice)
+    main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, pages_show_the_true_state_and_change_only_what_the_user_means,
+         sessions_work_over_https_and_say_why_they_end, files_come_compressed_and_are_not_sent_twice)

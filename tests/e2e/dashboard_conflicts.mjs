@@ -1,28 +1,45 @@
-// dashboard_conflicts.mjs LINK - restores one losing write and dismisses another in the dashboard. kv_conflicts.py starts it.
+// dashboard_conflicts.mjs NODE - restores one losing write and dismisses another in the dashboard. kv_conflicts.py starts this script.
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
-import { axeProblems, layoutProblems } from "./dashboard_layout.mjs";
+import { nodeOf, openTab, runChecks } from "./dashboard_checks.mjs";
 
-const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
-const browser = await chromium.launch({
-  executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-    "--disable-software-rasterizer", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess,RenderDocument"],
-});
-try {
-  const page = await browser.newPage();
-  page.on("dialog", (dialog) => dialog.accept());
-  await page.goto(process.argv[2]);
-  await page.getByText("2 writes lost against a concurrent write.").waitFor();
-  await page.evaluate(() => { location.hash = "#/spaces"; });
-  await page.getByText("Conflicts (2)").click();
-  await page.getByText("<b>lost</b>", { exact: true }).first().waitFor();
-  if (process.env.GN_SHOTS) await page.screenshot({ path: `${process.env.GN_SHOTS}/conflicts.png`, fullPage: true });
-  await page.setViewportSize({ width: 375, height: 812 });
-  assert.deepEqual([...await layoutProblems(page), ...await axeProblems(page)], []);
-  await page.getByRole("button", { name: "Restore: a/restored" }).click();
-  await page.getByRole("button", { name: "Dismiss: a/dismissed" }).click();
-  await page.getByText(/^Conflicts \(/).waitFor({ state: "hidden" });
-} finally {
-  await browser.close();
+const node = nodeOf(JSON.parse(process.argv[2]));
+const conflictOf = (tab, key) => tab.page.getByRole("group", { name: "Conflicts" }).getByRole("row").filter({ hasText: key });
+
+async function openConflicts() {
+  const tab = await openTab(node, `/spaces?id=${node.space}`);
+  await tab.page.getByText(/^Conflicts \(/).click();
+  await conflictOf(tab, "a/restored").getByText("<b>lost</b>", { exact: true }).waitFor();
+  return tab;
 }
+
+async function homeLinksToTheSpaceWithTheConflicts() {
+  const tab = await openTab(node, "/");
+  await tab.page.getByRole("listitem").filter({ hasText: "2 writes lost against a concurrent write." }).getByRole("link").click();
+  await tab.sees("Conflicts (2)");
+  assert.ok(tab.page.url().endsWith(`id=${node.space}`));
+}
+
+async function aConflictShowsTheWinner() {
+  const tab = await openConflicts();
+  await conflictOf(tab, "a/restored").getByText("won", { exact: true }).waitFor();
+  await tab.inspect("conflicts");
+}
+
+async function restoreWorksAfterAnotherWrite() {
+  const tab = await openConflicts();
+  // The key changes while the question is open, so the user has not seen the value that the restoration would replace.
+  tab.page.removeAllListeners("dialog").once("dialog", async (dialog) => {
+    node.run("kv", "put", "--space", node.space, "a/restored", "newer");
+    tab.page.on("dialog", (next) => next.accept());
+    await dialog.accept();
+  });
+  await tab.click("Restore: a/restored");
+  await tab.page.locator(".toast.bad").waitFor();
+  assert.equal(String(await node.ask("GET", `/v1/kv/${node.space}/a/restored`)), "newer");
+  await tab.click("Restore: a/restored");
+  await tab.sees("Restored the losing write");
+  await tab.click("Dismiss: a/dismissed");
+  await tab.page.getByText(/^Conflicts \(/).waitFor({ state: "hidden" });
+}
+
+await runChecks(homeLinksToTheSpaceWithTheConflicts, aConflictShowsTheWinner, restoreWorksAfterAnotherWrite);

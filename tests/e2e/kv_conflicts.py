@@ -225,12 +225,14 @@ def the_dashboard_restores_and_dismisses_losing_writes():
     with Swarm() as swarm:
         (a, b), space = make_team(swarm, ["write"])
         keys = ["a/restored", "a/dismissed"]
-        write_apart([a, b], (a, lambda n: batch(n, space, dict.fromkeys(keys, "<b>lost</b>"))),
+        write_apart([a, b], (a, lambda n: batch(n, space, dict.fromkeys(keys, {"value": "<b>lost</b>", "ttl": 7200}))),
                     (b, lambda n: batch(n, space, dict.fromkeys(keys, "won"))))
         restart([a, b], space)
-        done = subprocess.run(["node", pathlib.Path(__file__).with_name("dashboard_conflicts.mjs"), a.cli("dashboard").stdout.decode().strip()],
-                              env=dict(os.environ, GN_TOOLS=dashboard.TOOLS, GN_CHROMIUM=shutil.which("chromium")), capture_output=True, timeout=200)
-        check(done.returncode == 0, done.stderr.decode()[-2000:])
+        a.json("POST", "/v1/spaces", {})
+        expires = a.json("GET", f"/v1/spaces/{space}/conflicts?key=a/restored")["conflicts"][0]["expires"]
+        dashboard.run_checks("dashboard_conflicts.mjs", dashboard.describe(a, space=space))
+        restored = a.json("GET", f"/v1/kv/{space}?prefix=a/restored")["entries"][0]
+        check(expires > time.time() and abs(restored["expires"] - expires) < 60, f"the expiry was {expires}, and the key is now {restored}")
         check([get(a, space, key) for key in keys] == ["<b>lost</b>", "won"] and losers(a, space) == [], "the buttons had no effect")
 
 

@@ -1,0 +1,80 @@
+// dashboard_sessions.mjs NODE - checks logins over HTTPS, on a node whose clock can be moved. dashboard.py starts this script.
+import assert from "node:assert/strict";
+import { renameSync, writeFileSync } from "node:fs";
+import { newProfile, newTab, nodeOf, runChecks } from "./dashboard_checks.mjs";
+
+const node = nodeOf(JSON.parse(process.argv[2])), HOUR = 3600;
+const passOf = (tab) => tab.page.evaluate(() => sessionStorage.getItem("ghostnet.pass"));
+const showsReason = (tab, reason) => tab.page.getByRole("alert").getByText(reason).waitFor();
+
+let ahead = 0;
+function advanceNode(seconds) {
+  ahead += seconds;
+  writeFileSync(`${node.clock}.new`, `${ahead} 0`);
+  renameSync(`${node.clock}.new`, node.clock);
+}
+
+async function openSecurely(token, profile) {
+  const tab = await newTab(profile);
+  await tab.logIn(`${node.tls}/#/logs`, token);
+  await tab.sees("Live");
+  return tab;
+}
+
+async function aLoginLinkWorksOverHttps() {
+  const tab = await newTab();
+  await tab.page.goto(`${node.tls}/${new URL(node.run("dashboard")).hash}`);
+  await tab.page.getByText("Live", { exact: true }).waitFor(); // The feed needs a secure WebSocket.
+  await tab.page.goto(`${node.tls}/#/files`);
+  await tab.page.locator("#pick").setInputFiles({ name: "note.txt", mimeType: "text/plain", buffer: Buffer.from("over TLS") });
+  const [download] = await Promise.all([tab.page.waitForEvent("download"), tab.click("Download", tab.row("note.txt"))]);
+  assert.equal(String(Buffer.concat(await (await download.createReadStream()).toArray())), "over TLS");
+}
+
+async function logoutEndsTheSessionsOfAllTabs() {
+  const profile = await newProfile(), first = await openSecurely(node.token, profile), second = await newTab(profile);
+  await second.page.goto(`${node.tls}/#/logs`);
+  await second.sees("Live");
+  await first.click("Log out");
+  for (const tab of [first, second]) await showsReason(tab, "You have logged out.");
+  await first.inspect("logout");
+  await first.page.reload();
+  await first.page.getByLabel("Or paste the token").waitFor();
+  assert.deepEqual([await passOf(first), await passOf(second)], [null, null]);
+}
+
+async function aRevokedTokenIsNamedAsTheReason() {
+  const tab = await openSecurely(node.run("token", "new", "guest", "--read-only"));
+  await node.ask("DELETE", "/v1/tokens/guest");
+  await showsReason(tab, "The token of this session has been revoked or replaced.");
+}
+
+async function anExpiredTokenOrLinkIsCalledExpired() {
+  const { token } = await node.ask("POST", "/v1/tokens", { name: "brief", read_only: true, ttl: 60 }), link = node.run("dashboard"), tab = await newTab();
+  advanceNode(HOUR);
+  await tab.logIn(node.tls, token);
+  await showsReason(tab, "The token has expired.");
+  await tab.page.goto(link);
+  await showsReason(tab, /^The login link has expired\./);
+}
+
+async function aSessionIsRenewedUntilItsWeekEnds() {
+  const profile = await newProfile();
+  await profile.clock.install({ time: Date.now() + ahead * 1000 });
+  const tab = await openSecurely(node.token, profile);
+  async function advanceBoth(seconds) {
+    advanceNode(seconds);
+    await profile.clock.fastForward(seconds * 1000);
+  }
+  for (let hours = 20; hours < 7 * 24; hours += 20) {
+    const before = await passOf(tab);
+    await advanceBoth(20 * HOUR);
+    await tab.page.waitForFunction((old) => sessionStorage.getItem("ghostnet.pass") !== old, before);
+    assert.ok(await passOf(tab), `the session has ended after ${hours} hours`);
+  }
+  await advanceBoth(9 * HOUR);
+  await showsReason(tab, "The session has expired.");
+  assert.match(tab.page.url(), /#\/logs$/);
+}
+
+await runChecks(aLoginLinkWorksOverHttps, logoutEndsTheSessionsOfAllTabs, aRevokedTokenIsNamedAsTheReason, anExpiredTokenOrLinkIsCalledExpired, aSessionIsRenewedUntilItsWeekEnds);
