@@ -1,10 +1,14 @@
 // selection.js - keeps the choices of a page in the query of its URL, so that a reload or a link restores them.
 
-// A page creates one selection when it is shown.
+const latest = new Map(); // Maps the path of each page to its latest values.
+
+// A page creates one selection when it is shown. A link without a query returns to the page's latest selection.
 export class Selection {
   constructor() {
-    this.hash = location.hash;
-    this.values = new URLSearchParams(this.hash.split("?")[1]);
+    const [path, query] = location.hash.split("?");
+    Object.assign(this, { path, hash: location.hash, values: new URLSearchParams(query ?? latest.get(path)) });
+    latest.set(path, this.values);
+    this.set({});
   }
 
   get(name) {
@@ -17,7 +21,7 @@ export class Selection {
       if (value) this.values.set(name, value);
       else this.values.delete(name);
     }
-    const query = String(this.values), hash = this.hash.split("?")[0] + (query && `?${query}`);
+    const query = String(this.values), hash = this.path + (query && `?${query}`);
     const isPageLeft = location.hash !== this.hash; // A response can arrive after the user has opened another page.
     if (isPageLeft || hash === this.hash) return;
     history.replaceState(null, "", hash);

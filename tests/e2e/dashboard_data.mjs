@@ -26,11 +26,14 @@ async function fillEditor(tab, key, value) {
 
 /* ---- Spaces ---- */
 
-async function aReloadKeepsTheSpace() {
+async function aReloadOrAnotherPageKeepsTheSpace() {
   const ids = [await newSpace("live"), await newSpace("test")], tab = await openTab(node, "/spaces");
   for (const [i, name] of ["live", "test"].entries()) {
     await tab.click(name);
     await tab.page.reload();
+    await showsSpace(tab, name);
+    await openPage(tab.page, "Files");
+    await openPage(tab.page, "Spaces");
     await showsSpace(tab, name);
     await fillEditor(tab, "where", name);
     await tab.click("Save");
@@ -337,7 +340,7 @@ async function aDeviceIsPairedWithACode() {
   assert.equal((await node.ask("GET", "/v1/names")).names.find((entry) => entry.name === "laptop").id, other.id);
 }
 
-await runChecks(aReloadKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
+await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
   aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic,
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
