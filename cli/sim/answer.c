@@ -1,10 +1,11 @@
 /* cli/sim/answer.c - counts the seeds that meet each criterion of a study, and formats those counts. */
 #include "cli/sim/answer.h"
 
-#include <math.h>
 #include <string.h>
 
 #include "base/minmax.h"
+
+#define NAMED_MAX 8U /* The sentence names at most this many combinations. */
 
 const struct gn_answer_row gn_answer_head = {
     .cells = {"seeds passed", "criterion", "required", "worst seed", "seeds that meet it"}};
@@ -65,11 +66,8 @@ static size_t describe_criterion(struct gn_answer_row *out, const struct gn_stud
             met += r->criteria[index].is_met;
         }
     }
-    /* A figure that narrowly misses its limit must not be rounded to that limit. */
     const double worst = minimum ? values.least : values.most;
-    const int decimals = met < values.len && fabs(worst - limit) < 1 ? (fabs(worst - limit) < 0.01 ? 6 : 2)
-                         : space[0]                                  ? 0
-                                                                     : 2;
+    const int decimals = gn_cli_sim_decimals(worst, limit, minimum != NULL, space[0] ? 0 : 2);
     set_cell(out, GN_ANSWER_CRITERION, gn_cli_sim_text_at(criterion, "figure"));
     (void)snprintf(out->cells[GN_ANSWER_REQUIRED], GN_ANSWER_CELL_MAX, "at %s %.10g%s%.8s%s",
                    minimum ? "least" : "most", limit, space, unit,
@@ -185,6 +183,20 @@ static json_t *append_passing_values(json_t *text, const struct gn_study *s, siz
     return text;
 }
 
+/* Names the `len` combinations that pass in all seeds, as in ": a = 1, b = 2; a = 2, b = 2". */
+static json_t *append_passing_points(json_t *text, const struct gn_study *s, size_t seeds, size_t len)
+{
+    char label[GN_STUDY_LABEL_MAX];
+
+    for (size_t i = 0, listed = 0; i < s->len && listed < NAMED_MAX; i++) {
+        if (count_passed(&s->points[i]) == seeds) {
+            gn_study_label(s, label, &s->points[i], 0);
+            text = append_text(text, listed++ == 0 ? ": " : "; ", label);
+        }
+    }
+    return append_text(text, len > NAMED_MAX ? "; and the others that the table shows" : "", "");
+}
+
 json_t *gn_answer_sentence(const struct gn_study *s)
 {
     const size_t seeds = count_seeds(s), points = (size_t)gn_max(s->len, s->planned_len);
@@ -204,6 +216,7 @@ json_t *gn_answer_sentence(const struct gn_study *s)
     } else if (s->varied_len != 1U) {
         text =
             json_sprintf("%zu of %zu combinations %s in %s", passing, points, passing == 1U ? "passes" : "pass", all);
+        text = passing < points && s->varied_len > 0 ? append_passing_points(text, s, seeds, passing) : text;
     } else {
         gn_study_name(s, name, 0);
         text = passing == 0 ? json_sprintf("No value of %s passes in %s", name, all)

@@ -13,6 +13,7 @@
  *   raw_data.c      --operations and --copies
  *   report.c        --report and --baseline, with report_json.c
  *   pass.c          the pass criteria of a scenario
+ *   verdict.c       decides whether a run has passed
  *   groups.c        prints the metrics of each group of nodes
  *   figures.c       prints the metrics of one run
  *   threads.c       the thread pool for the shards
@@ -158,6 +159,7 @@ struct gn_cli_sim_outcome {
     bool has_one_way_churn;             /* The scenario has sessions, but no node returns or is replaced. */
     bool is_debugged;                   /* A program has reached a breakpoint, so the terminal is in use. */
     bool aborted;                       /* An exception or a crash has ended a run of whole nodes. */
+    bool has_diverged;                  /* A replay that must repeat its recorded run has another trace hash. */
     const struct gn_scenario *scenario; /* The borrowed scenario with the pass criteria, or NULL for a replay. */
     const json_t *scenario_warnings; /* The borrowed array of the warnings that were printed before the run, or NULL. */
     /* The distinct warnings of a run of whole nodes. gn_cli_sim_figures_json adds those that follow from `report`. */
@@ -218,6 +220,17 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
 const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d);
 json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d);
 void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d);
+/* Returns the number of decimals, at least `least`, with which `value` stays on its side of the limit. */
+int gn_cli_sim_decimals(double value, double limit, bool is_minimum, int least);
+#define GN_CLI_SIM_VALUE_MAX 48U
+/* Writes the value of a criterion with its unit, or "not measured", and returns `out`. */
+const char *gn_cli_sim_show_value(char out[GN_CLI_SIM_VALUE_MAX], const struct gn_cli_sim_demand *d);
+
+/* ---- verdict.c ---- */
+
+/* Returns a new JSON object for the field "verdict" of a result, or NULL if allocation fails. */
+json_t *gn_cli_sim_verdict_json(const struct gn_cli_sim_outcome *o);
+void gn_cli_sim_print_verdict(const json_t *verdict);
 
 /* ---- groups.c ---- */
 

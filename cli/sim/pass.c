@@ -1,11 +1,13 @@
 /* cli/sim/pass.c - checks a run against the criteria in its scenario's [pass] section. */
 #include <inttypes.h>
 #include <jansson.h>
-#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/sim/cli_sim.h"
+
+#define DECIMALS_MAX 9
 
 static double share_of(uint64_t part, uint64_t whole)
 {
@@ -149,16 +151,45 @@ const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_d
     return NULL;
 }
 
+static bool is_within(double value, double limit, bool is_minimum)
+{
+    return is_minimum ? value >= limit : value <= limit;
+}
+
+int gn_cli_sim_decimals(double value, double limit, bool is_minimum, int least)
+{
+    char text[GN_CLI_SIM_VALUE_MAX];
+
+    for (int decimals = least; decimals < DECIMALS_MAX; decimals++) {
+        (void)snprintf(text, sizeof text, "%.*f", decimals, value);
+        if (is_within(strtod(text, NULL), limit, is_minimum) == is_within(value, limit, is_minimum)) {
+            return decimals;
+        }
+    }
+    return DECIMALS_MAX;
+}
+
+const char *gn_cli_sim_show_value(char out[GN_CLI_SIM_VALUE_MAX], const struct gn_cli_sim_demand *d)
+{
+    const int decimals = gn_cli_sim_decimals(d->value, d->limit, d->at_least, 2);
+
+    (void)(d->measured ? snprintf(out, GN_CLI_SIM_VALUE_MAX, "%.*f %s", decimals, d->value, d->unit)
+                       : snprintf(out, GN_CLI_SIM_VALUE_MAX, "not measured"));
+    return out;
+}
+
 json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d)
 {
+    char value[GN_CLI_SIM_VALUE_MAX];
     json_t *list = json_array();
 
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b,s:s*,s:o*}", "figure", one->name,
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b,s:b,s:s,s:s*,s:o*}", "figure", one->name,
                                                     one->at_least ? "at_least" : "at_most", one->limit, "value",
-                                                    one->value, "unit", one->unit, "met", (int)one->met, "counts",
-                                                    one->counts[0] ? one->counts : NULL, "implied",
+                                                    one->value, "unit", one->unit, "met", (int)one->met, "measured",
+                                                    (int)one->measured, "text", gn_cli_sim_show_value(value, one),
+                                                    "counts", one->counts[0] ? one->counts : NULL, "implied",
                                                     one->is_implied ? json_true() : NULL));
     }
     return list;
@@ -166,16 +197,12 @@ json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d)
 
 void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
 {
+    char value[GN_CLI_SIM_VALUE_MAX];
+
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        char value[40] = "not measured";
-        if (one->measured) {
-            /* A figure that narrowly misses its limit must not be rounded to that limit. */
-            const bool is_narrow = !one->met && fabs(one->value - one->limit) < 0.01;
-            (void)snprintf(value, sizeof value, "%.*f %s", is_narrow ? 6 : 2, one->value, one->unit);
-        }
-        (void)printf("  %-11s %s: %s (required: %s %g%s)%s%s\n", one->met ? "pass" : "FAIL", one->name, value,
-                     one->at_least ? "at least" : "at most", one->limit, one->is_implied ? GN_CLI_SIM_IMPLIED : "",
-                     one->counts[0] ? ", " : "", one->counts);
+        (void)printf("  %-11s %s: %s (required: %s %.10g%s)%s%s\n", one->met ? "pass" : "FAIL", one->name,
+                     gn_cli_sim_show_value(value, one), one->at_least ? "at least" : "at most", one->limit,
+                     one->is_implied ? GN_CLI_SIM_IMPLIED : "", one->counts[0] ? ", " : "", one->counts);
     }
 }

@@ -168,12 +168,10 @@ int gn_cli_sim_replay(struct gn_cli *cli)
         code = gn_cli_sim_report_end(&outcome, cli->args[0]);
     }
     uint64_t hash = outcome.report.trace_hash, recorded = plan.result.hash;
-    /* A run of whole nodes also depends on the user's program and on the system's libraries. */
-    bool same_build = strcmp(plan.build, gn_cli_sim_build()) == 0 && plan.head.net.fidelity != GN_TESTBED_WHOLE;
     bool whole = outcome.err == GN_OK && !outcome.interrupted && outcome.took > 0;
     gn_plan_fini(&plan);
     if ((code == GN_EXIT_DONE || code == GN_EXIT_FAILED) && whole && recorded != 0 && recorded != hash) {
-        if (!same_build) {
+        if (!outcome.has_diverged) {
             gn_cli_say(cli, "this run differs from the recorded run, whose trace hash was %016" PRIx64, recorded);
             return code;
         }

@@ -132,6 +132,15 @@ static int run_testbed(const struct gn_cli *cli, struct gn_sim_options recorded,
     return -1;
 }
 
+/* A run of whole nodes also depends on the user's program and on the system's libraries, so it may differ. */
+static bool has_diverged(const struct gn_plan *plan, const struct gn_cli_sim_outcome *out)
+{
+    const bool must_repeat = plan && plan->result.hash != 0 && strcmp(plan->build, gn_cli_sim_build()) == 0 &&
+                             plan->head.net.fidelity != GN_TESTBED_WHOLE;
+
+    return must_repeat && !gn_cli_sim_ended_early(out) && plan->result.hash != out->report.trace_hash;
+}
+
 static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
                           struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
 {
@@ -153,7 +162,9 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     if (code >= 0) {
         return code;
     }
+    out->has_diverged = has_diverged(options->plan, out);
     json_t *document = gn_cli_sim_figures_json(out);
+    (void)json_object_set_new(document, "verdict", gn_cli_sim_verdict_json(out));
     (void)json_object_set(document, "program_hashes", out->program_hashes);
     gn_cli_sim_merge_warnings(document, out->scenario_warnings);
     gn_cli_sim_label_result(document, cli, settings_hash, gn_cli_sim_ended_early(out));
@@ -161,6 +172,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
         code = gn_cli_sim_put_json(document);
     } else {
         gn_cli_sim_print_figures(out);
+        gn_cli_sim_print_verdict(json_object_get(document, "verdict"));
     }
     gn_cli_sim_print_violations(&out->report.claims);
     int written = gn_cli_sim_report_write(report, cli, options, out, document);
@@ -211,6 +223,27 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     return code < 0 ? other : code;
 }
 
+/* Explains the criterion `first`, and names the later criteria that were not met either. */
+static int fail_criteria(const struct gn_cli_sim_demands *all, const struct gn_cli_sim_demand *first)
+{
+    char value[GN_CLI_SIM_VALUE_MAX], others[GN_CLI_SIM_DEMANDS * (sizeof first->name + 2U)] = "";
+
+    for (const struct gn_cli_sim_demand *d = first + 1; d < all->list + all->len; d++) {
+        const size_t len = strlen(others);
+        if (!d->met) {
+            (void)snprintf(others + len, sizeof others - len, "%s%s", len == 0 ? ". Also not met: " : ", ", d->name);
+        }
+    }
+    if (!first->measured) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "the [pass] criterion %s was not met, because the run had nothing to measure%s", first->name,
+                           others);
+    }
+    return gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %s, required %s %.10g%s%s",
+                       first->name, gn_cli_sim_show_value(value, first), first->at_least ? "at least" : "at most",
+                       first->limit, first->is_implied ? GN_CLI_SIM_IMPLIED : "", others);
+}
+
 int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan)
 {
     const struct gn_sim_report *r = &outcome->report;
@@ -241,12 +274,5 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
     }
     gn_cli_sim_demands(&demands, outcome);
     const struct gn_cli_sim_demand *d = gn_cli_sim_first_unmet(&demands);
-    if (d && !d->measured) {
-        return gn_cli_fail(GN_EXIT_FAILED,
-                           "the [pass] criterion %s was not met, because the run had nothing to measure", d->name);
-    }
-    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %g %s, required %s %g%s", d->name,
-                           d->value, d->unit, d->at_least ? "at least" : "at most", d->limit,
-                           d->is_implied ? GN_CLI_SIM_IMPLIED : "")
-             : GN_EXIT_DONE;
+    return d ? fail_criteria(&demands, d) : GN_EXIT_DONE;
 }

@@ -139,8 +139,9 @@ static void put_card(FILE *file, const struct gn_study *s, struct gn_plot plot, 
     if (plot.x != GN_PLOT_SETTING) {
         (void)fprintf(file, " against %s", gn_plot_title(title, s, plot.x));
     }
-    (void)fputs("</h3></figcaption>\n", file);
+    (void)fputs("</h3></figcaption>\n<div class=\"picture\" tabindex=\"0\" role=\"group\" aria-label=\"Plot\">", file);
     gn_plot_write_svg(file, s, plot);
+    (void)fputs("</div>", file);
     put_values(file, s, metrics, len);
     (void)fputs("</figure>\n", file);
 }

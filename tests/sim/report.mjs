@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
+import { basename } from "node:path";
 import { createInterface } from "node:readline";
 
 const source = await readFile(`${process.env.GN_SOURCE_DIR}/sim/report/page/report.js`, "utf8");
@@ -42,8 +43,33 @@ function look() {
     return { role: svg.getAttribute("role"), name: svg.getAttribute("aria-label"),
       outside: [...points, ...boxes].filter((n) => !(n >= -1 && n <= Math.max(width, height) + 1)).map(String) };
   });
-  return { text: all("body > :not(script, noscript)").map(text).join(" "), title: document.title, sections: all("section").map((s) => s.id), figures, charts,
+  const coloured = (style) => all(`.${style}`).map(text);
+  return { verdicts: all(".verdict").map(text), red: coloured("no"), green: coloured("yes"), text: all("body > :not(script, noscript)").map(text).join(" "), title: document.title, sections: all("section").map((s) => s.id), figures, charts,
     ids: all("[id]").map((e) => e.id), scripts: all("script").length, unread: all(".scroll").filter((s) => !s.getAttribute("aria-label")).length };
+}
+
+async function shoot(page, name) {
+  const file = `${process.env.GN_SHOTS}/${basename(new URL(page.url()).pathname, ".html")}-${name}.png`;
+  if (process.env.GN_SHOTS) await page.screenshot({ path: file, fullPage: true, clip: { x: 0, y: 0, width: 1280, height: 2600 } });
+}
+
+async function seeOnPhone(page, seen) {
+  await shoot(page, "desktop");
+  await page.setViewportSize({ width: 360, height: 740 });
+  seen.tooWide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+  seen.smallestLabel = await page.evaluate(() => Math.min(...[...document.querySelectorAll("svg text")].map((label) =>
+    parseFloat(getComputedStyle(label).fontSize) * label.ownerSVGElement.getScreenCTM().a)));
+  for (const colorScheme of ["light", "dark"]) {
+    await page.emulateMedia({ colorScheme });
+    seen.colours.push(await page.evaluate(() => getComputedStyle(document.body).backgroundColor));
+    await shoot(page, colorScheme);
+  }
+}
+
+async function seeSweep(page, seen) {
+  await seeOnPhone(page, seen);
+  await page.close();
+  return seen;
 }
 
 async function see(path) {
@@ -59,11 +85,14 @@ async function see(path) {
     setTimeout(done, 100, 0);
   }));
   Object.assign(seen, await page.evaluate(look));
+  if (seen.title.endsWith("sweep")) return seeSweep(page, seen);
+  const height = () => page.evaluate(() => document.documentElement.scrollHeight), atRest = await height();
   await page.locator("#c-nodes svg").focus();
   await page.keyboard.press("End");
   seen.read = await page.locator(".read").allTextContents();
   await page.locator("#c-nodes svg").hover({ position: { x: 260, y: 90 } });
   seen.pointed = await page.locator("#c-nodes .read").textContent();
+  seen.grown = await height() - atRest;
   if (seen.sections.includes("timeline")) {
     const labels = () => page.locator(".lane").evaluateAll((lanes) => lanes.map((lane) => [...lane.querySelectorAll("text")].map((text) => text.textContent)));
     await page.getByText("The minute before the failure").click();
@@ -71,14 +100,10 @@ async function see(path) {
     const lanes = page.locator("#c-timeline svg").first();
     await lanes.dragTo(lanes, { sourcePosition: { x: 1000, y: 20 }, targetPosition: { x: 1090, y: 20 } });
     seen.dragged = await labels();
+    await page.reload();
+    seen.reloaded = await labels();
   }
-  await page.setViewportSize({ width: 360, height: 740 });
-  seen.tooWide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  for (const colorScheme of ["light", "dark"]) {
-    await page.emulateMedia({ colorScheme });
-    seen.colours.push(await page.evaluate(() => getComputedStyle(document.body).backgroundColor));
-    if (process.env.GN_SHOTS) await page.screenshot({ path: `${process.env.GN_SHOTS}/report-${colorScheme}.png`, fullPage: true });
-  }
+  await seeOnPhone(page, seen);
   await page.emulateMedia({ media: "print" });
   await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
   seen.printed = await page.locator("#c-nodes table").isVisible();

@@ -116,11 +116,29 @@ def check_page(path, name, sections):
           f"{name}: light and dark, 360 pixels wide, and nothing moves {seen['colours']} {seen['tooWide']} {seen['shift']}")
     check(all(line.startswith("from ") for line in seen["read"]) and seen["pointed"].startswith("from ") and seen["printed"],
           f"{name}: the keyboard and the pointer show a moment in all charts, paper has the tables")
+    check(seen["grown"] == 0, f"{name}: the charts do not move under the pointer {seen['grown']}")
     return seen
 
 
 def table_of(seen, figure):
     return next(f["tables"][0][1:] for f in seen["figures"] if f["id"] == figure)
+
+
+def check_verdict(path, run, name, result):
+    """Compares the page's verdict with the result, the terminal and the exit code. Returns what is seen, and the criteria by name."""
+    verdict = document_of(path).get("verdict", {})
+    line = ": ".join(filter(None, (result, "; ".join(verdict.get("reasons", [])))))
+    check(verdict.get("result") == result and f"  verdict     {line}\n" in run.stdout and (run.returncode == 0) == (result == "passed"),
+          f"{name}: the result, the terminal and the exit code agree {verdict}")
+    seen = browser.see(path)
+    if not seen:
+        return None, {}
+    check(not seen["problems"] and seen["tooWide"] <= 0 and len(seen["verdicts"]) == 1 and line in seen["verdicts"][0][2:].lower(),
+          f"{name}: the page has one verdict, which is that of the result {seen['verdicts']} {seen['problems']}")
+    check(bool(seen["red"]) == (result == "failed") and not (result == "incomplete" and seen["green"]),
+          f"{name}: only a failed run has red text, and an incomplete run has no green text {seen['red']} {seen['green'][:2]}")
+    tables = [figure["tables"][0][1:] for figure in seen["figures"] if figure["id"] == "c-criteria"]
+    return seen, {row[0]: row[1:] for table in tables for row in table}
 
 
 def check_windows(seen, document, name):
@@ -221,21 +239,56 @@ run = sim("run", "strict.ini", *small, "--warm", "--fidelity", "quic", "--memory
 check(run.returncode == 1 and document_of("w.html")["report"]["command"].endswith(
     "--nodes 60 --seed 7 --duration 3m --warm --fidelity quic --memory 1GiB"), "the command that repeats a run has all that changes it")
 seen = check_page("w.html", "quic", EVERY | {"lookups", "streams"})
-check(not seen or all(words in seen["text"] for words in ("1 of 2 pass criteria not met", "but at most 1 ms is required", "based on the scenario lookup, with modified settings")),
+check(not seen or all(words in seen["text"] for words in ("Failed: lookup_p50 was not met", "at most 1 ms", "based on the scenario lookup, with modified settings")),
       "demands that are not met stand at the top, and the scenario does not speak for the one it is like")
+
+# With this loss, more than 5% of the lookups fail, which matters only to a criterion.
+with open("lossy.ini", "w", encoding="utf-8") as file:
+    file.write("[scenario]\nlike = churn\nname = lossy\n[network]\nloss = 55%\n[users]\nlookup_every = 1m\nput_every = 100h\n")
+lossy = ("run", "lossy.ini", *small)
+run = sim(*lossy, "--report", "lossy.html")
+lookups = document_of("lossy.html")["lookups"]
+check(0.1 < lookups["succeeded"] / lookups["judged"] < 0.95, "lossy: many lookups fail")
+seen, rows = check_verdict("lossy.html", run, "lossy", "passed")
+check(not seen or list(rows) == ["invariants"] and "only the invariants were checked" in seen["text"], "lossy: the page says that there are no criteria")
+run = sim(*lossy, "--set", "pass.lookups_right=10%", "--set", "pass.lookup_p95=1ms", "--report", "slow.html")
+seen, rows = check_verdict("slow.html", run, "slow", "failed")
+check(not seen or [(name, row[1:]) for name, row in rows.items()] == [
+    ("lookups_right", ["at least 10 %", "\u2713 met"]), ("lookup_p95", ["at most 1 ms", "\u2717 not met"]), ("invariants", ["at most 0", "\u2713 met"])]
+    and rows["lookup_p95"][0] == f"{lookups['p95_ms']:.2f} ms" and seen["verdicts"][0].endswith(": lookup_p95 was not met"),
+    f"slow: only the failed criterion is blamed, and each has its value and limit {rows}")
+barely = (lookups["succeeded"] * 10**6 // lookups["judged"] + 1) / 10**4
+run = sim(*lossy, "--set", f"pass.lookups_right={barely}%", "--set", "pass.puts_ok=99%", "--set", "pass.traffic=1", "--report", "three.html")
+seen, rows = check_verdict("three.html", run, "three", "failed")
+check(all(name in run.stderr and (not seen or name in seen["verdicts"][0]) for name in ("lookups_right", "puts_ok", "traffic")),
+      f"three: every failed criterion is named {run.stderr}")
+check(not seen or rows.get("puts_ok", [""])[0] == "not measured", "three: a criterion without samples has no value")
+check(not seen or rows and float(rows["lookups_right"][0].split()[0]) < barely and rows["lookups_right"][1] == f"at least {barely} %",
+      f"three: a value that barely misses its limit is not rounded to that limit {rows.get('lookups_right')}")
+run = sim("run", "kv", "--nodes", "60", "--duration", "2h", "--memory", "3MiB", "--set", "pass.puts_ok=1%", "--report", "memory.html")
+seen, rows = check_verdict("memory.html", run, "memory", "incomplete")
+check("out of memory" in run.stderr and (not seen or rows and "out of memory" in seen["verdicts"][0] and all(row[2].endswith("so far") for row in rows.values())),
+      f"memory: no criterion of an incomplete run is decided {run.stderr}")
+
+run = sim("sweep", "lookup", "--nodes", "20", "--duration", "1m", "--seeds", "1", "--set", "overlay.alpha=2,3", "--set", "pass.lookup_p95=1ms,9s",
+          "--report", "sweep.html")
+answer = "2 of 4 combinations pass in the only seed: overlay.alpha = 2, pass.lookup_p95 = 9s; overlay.alpha = 3, pass.lookup_p95 = 9s."
+seen = browser.see("sweep.html")
+check(run.stdout.startswith(answer) and (not seen or answer in seen["text"]), f"sweep: the passing combinations are named {run.stdout[:200]!r}")
+check(not seen or not seen["problems"] and seen["tooWide"] <= 0 and seen["smallestLabel"] >= 12,
+      f"sweep: the labels are legible on a phone {seen and seen['smallestLabel']}")
 
 # A baseline: one line for each figure, and a name that is no markup.
 os.rename("a.json", "<b>&'.json")
 run = sim("run", "partition", *small, "--report", "c.html", "--baseline", "<b>&'.json")
 check(run.returncode == 0, "a run with a baseline")
 seen = check_page("c.html", "baseline", EVERY | {"lookups", "baseline"})
-check(not seen or "<b>&'.json" in seen["text"] and "compare with care" not in seen["text"], "baseline: its name is text")
-check(not seen or {row[-1] for row in table_of(seen, "c-baseline")} == {"the same"}, "baseline: the same run is neither better nor worse")
+check(not seen or "<b>&'.json" in seen["text"] and "durations differ" not in seen["text"], "baseline: its name is text")
+check(not seen or {row[3] for row in table_of(seen, "c-baseline")} == {"0"}, "baseline: the same run has no differences")
 worse = json.loads(read("<b>&'.json"))
 worse["lookups"]["p50_ms"] *= 2
-worse["lookups"]["p95_ms"] *= 1.15
-worse["invariants"]["violated"] = 1
-worse["traffic_bytes_per_node_s"] = worse["traffic_bytes_per_node_s"] // 2
+worse["seed"] += 1
+worse["ended_early"] = "interrupted"
 worse["scenario"] = "</script><script>alert(1)</script><!--"
 with open("worse.json", "w", encoding="utf-8") as file:
     json.dump(worse, file)
@@ -244,14 +297,18 @@ check(run.returncode == 0, "a run with another baseline")
 seen = check_page("c.html", "worse", EVERY | {"lookups", "baseline"})
 if seen:
     rows = {row[0]: row for row in table_of(seen, "c-baseline")}
-    check("better" in rows["lookup latency, median"][-1] and "worse" in rows["traffic per node"][-1]
-          and "compare with care" in seen["text"] and worse["scenario"] in seen["text"], "baseline: better, worse, and another scenario are told")
-    check(rows["lookup latency, p95"][-1] == "within the noise" and "better" in rows["invariants violated"][-1],
-          "baseline: another seed changes times by a seventh, and violates no invariant")
+    check(rows["lookup latency, median"][4] == "\u221250%" and not re.search("better|worse(?!.json)", seen["text"]) and not seen["red"],
+          "baseline: the difference between two seeds is shown, but not judged")
+    check("durations differ" in seen["text"] and "baseline has ended early (interrupted)" in seen["text"] and worse["scenario"] in seen["text"],
+          "baseline: another scenario and an incomplete run get warnings")
 
 # A run that fails: where every lookup must be right at all times, the network loses nearly all; later many nodes crash.
 sim("run", "lookup", *small, "--record", "good.plan")
 lines = read("good.plan").splitlines()
+with open("edited.plan", "w", encoding="utf-8") as file:
+    file.write(re.sub(r"(?m)^(hash\s+)\w+", r"\g<1>0123456789abcdef", read("good.plan")))
+check_verdict("edited.html", sim("replay", "edited.plan", "--report", "edited.html"), "a replay that differs", "failed")
+check(json.loads(sim("replay", "good.plan", "--json").stdout).get("verdict") == {"result": "passed", "reasons": []}, "a faithful replay passes")
 first = lines.index("entries") + 1
 entries = lines[first:-1] + ["200.000000 * net loss to=950000"] + [f"300.000000 {place} crash" for place in range(30)]
 entries.sort(key=lambda line: float(line.split()[0]))
@@ -293,6 +350,7 @@ def emptied(value):
 document, times = document_of("f.html"), "_m?s$|^windows$"
 for name, other in (("nothing happened", emptied(changed(document, 0, "x"))), ("all is zero", changed(document, 0, "x", times)),
                     ("all is large", changed(document, 10**15, "x" * 99, times))):
+    other["verdict"]["result"] = "failed"
     with open("other.html", "w", encoding="utf-8") as file:
         file.write(DATA.sub(lambda found: found[1] + json.dumps(other) + found[3], read("f.html")))
     seen = browser.see("other.html")
@@ -336,9 +394,12 @@ with open("p.py", "w", encoding="utf-8") as file:
                "    await asyncio.sleep(20); machine.check('first', machine.number == 0, 'no')\n")
 with open("p.ini", "w", encoding="utf-8") as file:
     file.write("[scenario]\nnodes = 2\nduration = 1m\n[network]\nfidelity = whole\n[partition]\nfor = 10s\n[workload]\nprogram = p.py\n")
-sim("run", "p.ini", "--report", "p.html")
+run = sim("run", "p.ini", "--report", "p.html")
 check_file("p.html", "timeline")
-if seen := browser.see("p.html"):
+seen, rows = check_verdict("p.html", run, "timeline", "failed")
+if seen:
+    check("the first was first at" in rows["invariants"][0], f"timeline: the criteria name the program's failed check {rows}")
+    check(seen["reloaded"] == seen["dragged"], f"timeline: a reload keeps the chosen times {seen['reloaded']}")
     first, second = map(set, seen["lastMinute"])
     check(not seen["problems"] and seen["tooWide"] <= 0 and not any(c["outside"] for c in seen["charts"])
           and "Gauge queue" in seen["text"] and "Counter starts" in seen["text"], f"timeline: the page has the program's charts {seen['problems']}")
@@ -366,6 +427,6 @@ with subprocess.Popen([PROGRAM, "sim", "run", "churn", "--nodes", "100", "--dura
     check(process.returncode == 130, "Ctrl-C ends the run")
 seen = browser.see("i.html")
 check(document_of("i.html")["report"]["ended_early"] == "interrupted"
-      and (not seen or not seen["problems"] and "ended early: interrupted" in seen["text"]), "and writes the report so far, which says so")
+      and (not seen or not seen["problems"] and "Incomplete: the run has ended early (interrupted)" in seen["text"]), "and writes the report so far, which says so")
 browser.close()
 sys.exit(1 if failures else 0)

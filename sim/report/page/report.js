@@ -57,6 +57,7 @@ function section(id, title, ...cards) {
 const legend = (names) => h("ul", { class: "legend" }, names.map(([style, name]) => h("li", {}, h("i", { class: style }), name)));
 
 const prose = (...text) => h("td", { class: "prose" }, text);
+const warning = (message) => h("p", { class: "warning" }, h("b", {}, "Warning: "), message);
 const mark = (good, text) => h("b", { class: good ? "yes" : "no" }, text);
 
 // Builds a table. The first cell of a row becomes its header. Each column header gets the CSS class of the column's cells.
@@ -174,7 +175,9 @@ function showMoment(i) {
 }
 
 function readable(drawing, title, tell) {
-  const cursor = svg("path", { class: "cursor" }), read = h("p", { class: "read" }, "\u00a0");
+  // The style sheet reserves space for the longest text, so that the charts do not move under the pointer.
+  const longest = windows.map((_, i) => tell(i)).reduce((a, b) => (b.length > a.length ? b : a), "");
+  const cursor = svg("path", { class: "cursor" }), read = h("span", {}, "\u00a0");
   const choose = (i) => {
     const at = Math.min(Math.max(i, 0), windows.length - 1);
     build(drawing, { "aria-valuenow": at, "aria-valuetext": windows.length > 0 ? tell(at) : "no data" }, []);
@@ -198,7 +201,7 @@ function readable(drawing, title, tell) {
     showMoment(choose(next));
   });
   charts.push({ cursor, read, tell });
-  return read;
+  return h("p", { class: "read", "data-longest": `${longest} 000` }, read);
 }
 
 // Draws background bands for the faults, and for the time before the measurement.
@@ -246,35 +249,46 @@ function overTime({ id, title, note, say, traces, shape = "lines", measured = fa
 
 /* ---- Header and summary tiles ---- */
 
+const VERDICTS = { passed: ["yes", "\u2713 Passed"], failed: ["no", "\u2717 Failed"], incomplete: ["early", "! Incomplete"] };
+
+// Only the verdict and the results of the criteria and checks are red or green, and the run's result decides all of them.
+function verdict() {
+  const { result, reasons } = doc.verdict, [style, title] = VERDICTS[result];
+  const scope = doc.pass.length > 0 ? "every criterion was met" : "only the invariants were checked, because no [pass] criteria apply";
+  return h("p", { class: `verdict ${style}` }, h("strong", {}, title), `: ${reasons.join("; ") || scope}`);
+}
+
 function head() {
-  const unmet = (doc.pass ?? []).filter((one) => !one.met).length;
-  const { checked, violated } = doc.invariants, facts = { nodes: count(doc.nodes), seed: doc.seed, "virtual time": time(doc.virtual_s),
+  const facts = { nodes: count(doc.nodes), seed: doc.seed, "virtual time": time(doc.virtual_s),
     events: count(doc.events), "memory per node": words.bytes(doc.bytes_per_node), "trace hash": h("code", {}, doc.trace_hash) };
   return h("header", {}, h("p", { class: "kicker" }, "ghostnet sim"), h("h1", {}, doc.scenario),
-    report.about && h("p", { class: "about" }, report.about),
-    violated > 0 ? h("p", { class: "verdict no" }, `\u2717 ${count(violated)} of ${count(checked)} checks failed`)
-      : h("p", { class: "verdict yes" }, `\u2713 all ${count(checked)} checks passed`),
-    unmet > 0 && h("p", { class: "verdict no" }, `\u2717 ${unmet} of ${doc.pass.length} pass criteria not met`),
-    report.ended_early && h("p", { class: "verdict early" }, `! ended early: ${report.ended_early}`),
-    (doc.warnings ?? []).map((warning) => h("p", { class: "warning" }, h("b", {}, "Warning: "), warning)),
+    report.about && h("p", { class: "about" }, report.about), verdict(),
+    (doc.warnings ?? []).map(warning),
     h("dl", { class: "facts" }, Object.entries(facts).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)))),
     h("p", { class: "repeat" }, h("span", {}, "Repeat this run"), h("code", {}, report.command)));
 }
 
-function whatBroke() {
-  const { checked, violated, failures: [first] } = doc.invariants, { judged, succeeded } = doc.lookups, all = `all ${count(checked)} checks passed`;
-  const gone = doc.values.lost + (doc.values.orphaned ?? 0), unmet = (doc.pass ?? []).find((one) => !one.met);
-  if (violated > 0)
-    return ["no", "What broke?", first.invariant, `first violated at ${time(first.at_s)}; ${count(violated)} of ${count(checked)} checks failed`];
-  if (succeeded < judged * 0.95) // No invariant limits how many lookups may fail during faults.
-    return ["no", "What broke?", "lookups", `${count(judged - succeeded)} of ${count(judged)} did not find the closest node; ${all}`];
-  if (unmet)
-    return ["no", "What broke?", unmet.figure, `${three(unmet.value)} ${unmet.unit}, but ${
-      unmet.at_least === undefined ? `at most ${three(unmet.at_most)}` : `at least ${three(unmet.at_least)}`} ${unmet.unit} is required; ${all}`];
-  if (gone > 0) // If all holders of a value crash, no invariant is violated, but the value is still lost.
-    return ["no", "What broke?", "values", `${count(gone)} of ${count(doc.values.acknowledged)} acknowledged values were lost; ${all}`];
-  return ["yes", "What broke?", "nothing", `${all}; ${count(doc.churn.crashes)} crashes, ${count(doc.churn.up)} nodes up at the end`];
+// A run that has ended early has neither passed nor missed anything that its remainder could have changed.
+function resultOf(isMet) {
+  if (doc.ended_early) return isMet ? "met so far" : "not met so far";
+  return isMet ? mark(true, "\u2713\u00a0met") : mark(false, "\u2717\u00a0not met");
 }
+
+function criterionRow({ figure: name, text: value, counts, at_least: least, at_most: most, unit, implied, measured, met }) {
+  const limit = `${least === undefined ? `at most ${most}` : `at least ${least}`}\u00a0${unit}`;
+  return [h("code", {}, breakable(name)), prose(value, measured && counts && h("small", {}, counts)),
+    prose(limit, implied && h("small", {}, "implied by the latency limit")), prose(resultOf(met))];
+}
+
+function invariantsRow() {
+  const { checked, violated, failures: [first] } = doc.invariants;
+  const details = first ? `of ${count(checked)} checks; the first was ${first.invariant} at ${time(first.at_s)}` : `of ${count(checked)} checks`;
+  return ["invariants", prose(`${count(violated)} violated`, h("small", {}, details)), prose("at most 0"),
+    prose(violated > 0 ? mark(false, "\u2717\u00a0not met") : resultOf(true))];
+}
+
+const criteria = () => h("div", { id: "criteria" }, wide("c-criteria", "Criteria", null, null,
+  scroll("Criteria", table(["criterion", "value", "limit", "result"], [...doc.pass.map(criterionRow), invariantsRow()]))));
 
 // Describes the lookups that are not included in the success rate.
 function others({ node_died: died, alone, not_joined: unjoined }) {
@@ -289,42 +303,41 @@ const breakable = (name) => name.split(/(?<=[a-z][._])(?=[a-z])/).flatMap((part,
 function glance() {
   const { lookups, values: kept } = doc, gone = kept.lost + (kept.orphaned ?? 0), tiles = [];
   if (lookups.judged > 0)
-    tiles.push(["", "Did lookups work?", percent(lookups.succeeded / lookups.judged), `of ${count(lookups.judged)} lookups found the closest node${others(lookups)}`],
-      ["", "How fast?", latency(lookups.p50_ms), `median; p95 is ${latency(lookups.p95_ms)}, ${three(lookups.mean_hops)} hops on average`]);
+    tiles.push(["Did lookups work?", percent(lookups.succeeded / lookups.judged), `of ${count(lookups.judged)} lookups found the closest node${others(lookups)}`],
+      ["How fast?", latency(lookups.p50_ms), `median; p95 is ${latency(lookups.p95_ms)}, ${three(lookups.mean_hops)} hops on average`]);
   if (kept.puts > 0)
-    tiles.push([gone > 0 ? "no" : "yes", "Were values lost?", gone > 0 ? count(gone) : "none",
+    tiles.push(["Were values lost?", gone > 0 ? count(gone) : "none",
       `of ${count(kept.acknowledged)} acknowledged values; ${count(kept.reads_found)} of ${count(kept.reads)} reads succeeded`]);
   if (doc.keys?.reads > 0)
-    tiles.push([doc.keys.fresh < doc.keys.reads ? "no" : "yes", "Were keys current?", percent(doc.keys.fresh / doc.keys.reads),
+    tiles.push(["Were keys current?", percent(doc.keys.fresh / doc.keys.reads),
       `of ${count(doc.keys.reads)} reads returned the current version; ${count(doc.keys.stale)} returned an older version`]);
   if (doc.workload?.count > 0)
-    tiles.push(["", "Did operations work?", percent(doc.workload.ok / doc.workload.count), `of ${count(doc.workload.count)} operations succeeded`]);
-  tiles.push(["", "How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"], whatBroke());
-  return h("dl", { class: "tiles", id: "glance" }, tiles.map(([style, question, answer, more]) =>
-    h("div", { class: `tile ${style}` }, h("dt", {}, question), h("dd", {}, h("strong", {}, breakable(answer)), h("span", {}, more)))));
+    tiles.push(["Did operations work?", percent(doc.workload.ok / doc.workload.count), `of ${count(doc.workload.count)} operations succeeded`]);
+  tiles.push(["How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"]);
+  return h("dl", { class: "tiles", id: "glance" }, tiles.map(([question, answer, more]) =>
+    h("div", { class: "tile" }, h("dt", {}, question), h("dd", {}, h("strong", {}, answer), h("span", {}, more)))));
 }
 
 /* ---- Comparison with the baseline ---- */
 
-const LESS = -1, MORE = 1, NEITHER = 0; // The direction in which a metric improves.
-const FIGURES = [ // Each row has a label, a JSON path, the path of the denominator, a unit and the better direction.
-  ["correct lookups", "lookups.succeeded", "lookups.judged", "", MORE],
-  ["lookup latency, median", "lookups.p50_ms", null, " ms", LESS],
-  ["lookup latency, p95", "lookups.p95_ms", null, " ms", LESS],
-  ["hops per lookup", "lookups.mean_hops", null, "", LESS],
-  ["lookups", "lookups.judged", null, "", NEITHER],
-  ["traffic per node", "traffic_bytes_per_node_s", null, " B/s", LESS],
-  ["reads that found the value", "values.reads_found", "values.reads", "", MORE],
-  ["puts acknowledged", "values.acknowledged", "values.puts", "", MORE],
-  ["values lost", "values.lost", null, "", LESS],
-  ["queries answered on streams", "streams.answered", "streams.queries", "", MORE],
-  ["QUIC packets retransmitted", "streams.packets_repeated", "streams.packets", "", LESS],
-  ["invariants violated", "invariants.violated", null, "", LESS],
-  ["invariants checked", "invariants.checked", null, "", NEITHER],
-  ["crashes", "churn.crashes", null, "", NEITHER],
-  ["packets lost by the network", "packets.lost", null, "", NEITHER],
-  ["events", "events", null, "", NEITHER],
-  ["memory per node", "bytes_per_node", null, " B", LESS],
+const FIGURES = [ // Each row has a label, a JSON path, the path of the denominator and a unit.
+  ["correct lookups", "lookups.succeeded", "lookups.judged", ""],
+  ["lookup latency, median", "lookups.p50_ms", null, " ms"],
+  ["lookup latency, p95", "lookups.p95_ms", null, " ms"],
+  ["hops per lookup", "lookups.mean_hops", null, ""],
+  ["lookups", "lookups.judged", null, ""],
+  ["traffic per node", "traffic_bytes_per_node_s", null, " B/s"],
+  ["reads that found the value", "values.reads_found", "values.reads", ""],
+  ["puts acknowledged", "values.acknowledged", "values.puts", ""],
+  ["values lost", "values.lost", null, ""],
+  ["queries answered on streams", "streams.answered", "streams.queries", ""],
+  ["QUIC packets retransmitted", "streams.packets_repeated", "streams.packets", ""],
+  ["invariants violated", "invariants.violated", null, ""],
+  ["invariants checked", "invariants.checked", null, ""],
+  ["crashes", "churn.crashes", null, ""],
+  ["packets lost by the network", "packets.lost", null, ""],
+  ["events", "events", null, ""],
+  ["memory per node", "bytes_per_node", null, " B"],
 ];
 
 // Returns a metric from a report, or null if the metric is missing, was not measured, or has a denominator of zero.
@@ -334,34 +347,25 @@ function figure(of, path, whole) {
   return typeof value === "number" && value >= 0 && all > 0 ? value / all : null;
 }
 
-// Returns the largest difference that a different seed could explain. For rates and counts this is the 99% confidence bound.
-// For other metrics it is 40%, because ten seeds of a short run vary by nearly that much (`ghostnet sim compare` detects
-// smaller differences). A change in the number of invariant violations is never treated as noise.
-function noise(was, is, [, path, whole, unit]) {
-  if (path === "invariants.violated") return 0;
-  const sizes = whole && [report.baseline, doc].map((d) => figure(d, whole)), p = sizes && (was * sizes[0] + is * sizes[1]) / (sizes[0] + sizes[1]);
-  if (sizes) return 2.58 * Math.sqrt(p * (1 - p) * (1 / sizes[0] + 1 / sizes[1]));
-  return unit === "" && path !== "lookups.mean_hops" ? 2.58 * Math.sqrt(was + is) : Math.max(was, is) * 0.4;
-}
-
-function compare([name, path, whole, unit, better]) {
+function compare([name, path, whole, unit]) {
   const [was, is] = [report.baseline, doc].map((d) => figure(d, path, whole));
   if (was === null || is === null || (was === 0 && is === 0)) return [];
   const say = (v) => (whole ? percent(v) : three(v) + unit), delta = is - was;
-  const verdict = delta === 0 ? "the same" : better === NEITHER ? "differs"
-    : Math.abs(delta) <= noise(was, is, [name, path, whole, unit]) ? "within the noise"
-    : delta * better > 0 ? mark(true, "\u25b2\u00a0better") : mark(false, "\u25bc\u00a0worse");
   return [[name, say(was), say(is), delta === 0 ? "0" : words.signed(whole ? delta * 100 : delta, whole ? " points" : unit),
-    was > 0 && delta !== 0 ? words.signed(delta / was * 100, "%") : "", prose(verdict)]];
+    was > 0 && delta !== 0 ? words.signed(delta / was * 100, "%") : ""]];
 }
 
+// Two runs do not show how much a metric varies by chance, so no difference is called better or worse.
 function baseline() {
   const b = report.baseline, title = "This run and the baseline";
-  const other = ["scenario", "nodes", "seed"].some((name) => b[name] !== doc[name]);
-  return section("baseline", "Comparison with the baseline", wide("c-baseline", title, null,
+  const hasOtherSetup = ["scenario", "nodes", "duration_s"].some((name) => b[name] !== doc[name]);
+  return section("baseline", "Comparison with the baseline", wide("c-baseline", title,
+    ["A difference between two runs can be chance. ", h("code", {}, "ghostnet sim compare"), " judges sweeps of many seeds."],
     h("p", {}, "Baseline: ", h("code", {}, b.file), ", scenario ", h("b", {}, b.scenario),
-      `, ${count(Number(b.nodes) || 0)} nodes, seed ${b.seed}, trace hash `, h("code", {}, b.trace_hash), ". ", other && mark(false, "Scenario, nodes or seed differ: compare with care.")),
-    scroll(title, table(["metric", "baseline", "this run", "difference", "relative change", ""], FIGURES.flatMap(compare)))));
+      `, ${count(Number(b.nodes) || 0)} nodes, seed ${b.seed}, trace hash `, h("code", {}, b.trace_hash), "."),
+    hasOtherSetup && warning("The scenarios, the numbers of nodes or the durations differ."),
+    b.ended_early && warning(`The baseline has ended early (${b.ended_early}).`),
+    scroll(title, table(["metric", "baseline", "this run", "difference", "relative change"], FIGURES.flatMap(compare)))));
 }
 
 /* ---- Sequence chart before a violation: one row per event, one column for each of the most involved nodes ---- */
@@ -696,7 +700,7 @@ function checks() {
     wide("c-claims", "Invariant checks",
       "Each event or routing table that is checked counts once. The invariants are described in docs/reference/simulator.md, \"Invariants\".", null,
       scroll("Invariant checks", table(["invariant", "checked", "violated", ""], report.invariants.map((c) => [name(c), count(c.checked),
-        count(c.violated), prose(c.violated > 0 ? mark(false, "\u2717\u00a0violated") : mark(true, "\u2713\u00a0holds"))])))));
+        count(c.violated), prose(c.violated > 0 ? mark(false, "\u2717\u00a0violated") : doc.ended_early ? "holds so far" : mark(true, "\u2713\u00a0holds"))])))));
 }
 
 /* ---- The page ---- */
@@ -713,7 +717,7 @@ function draw(json) {
   doc.virtual_s = Math.max(doc.virtual_s, 1e-6); // The time axes divide by this value.
   windows = windowsOf();
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
-  document.body.prepend(head(), h("main", {}, glance(), report.timeline && timeline(), report.baseline && baseline(),
+  document.body.prepend(head(), h("main", {}, criteria(), glance(), report.timeline && timeline(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
     happened(), doc.groups && groups(), doc.workload ? workload() : [doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
     doc.sealing.fidelity === "quic" && streams(), tables()], report.settings && settings(), checks()), foot());

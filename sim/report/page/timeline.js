@@ -142,6 +142,9 @@ function zoomButtons(view) {
     button("Earlier", move(-0.5, 0.5)), button("Later", move(0.5, 1.5)));
 }
 
+// The URL holds the chosen times, so that a reload or a copied address shows the same events.
+const rangeInUrl = () => /^#from=(\d{1,9}(?:\.\d+)?)&to=(\d{1,9}(?:\.\d+)?)$/.exec(location.hash)?.slice(1).map(Number);
+
 function timeline() {
   const { states, output, omitted, counters, gauges } = report.timeline, events = [...states, ...output].sort((a, b) => a.at_s - b.at_s || a.order - b.order);
   const machines = [...Array(doc.nodes).keys(), ...(output.some((e) => e.machine === null) ? [null] : [])];
@@ -156,6 +159,10 @@ function timeline() {
     shows: (e) => e.at_s >= view.from && e.at_s <= view.to,
     x: (t) => round(LANES.left + (LANES.right - LANES.left) * within((t - view.from) / (view.to - view.from))),
     show(from, to) {
+      view.draw(from, to);
+      history.replaceState(null, "", `#from=${view.from.toFixed(3)}&to=${view.to.toFixed(3)}`);
+    },
+    draw(from, to) {
       const span = Math.max(to - from, 0.01);
       view.to = Math.min(Math.max(to, span), Math.max(doc.virtual_s, 1));
       view.from = Math.max(view.to - span, 0);
@@ -163,7 +170,9 @@ function timeline() {
       list.replaceChildren(...eventTable(view, events).filter(Boolean));
     },
   };
-  view.show(0, view.failure ? view.failure.at_s * 1.1 + 3 : doc.virtual_s);
+  const showFromUrl = () => view.draw(...(rangeInUrl() ?? [0, view.failure ? view.failure.at_s * 1.1 + 3 : doc.virtual_s]));
+  addEventListener("hashchange", showFromUrl);
+  showFromUrl();
   const has = (event) => events.some((e) => e.event === event), sides = new Set(states.filter((e) => e.event === "partition").map((e) => e.text[0]));
   const keys = [["a2 thin", "running"], ["s7 dotted", "stopped"], has("suspend") && ["s7", "suspended"], has("print") && ["dot", "output"],
     ...[...sides].sort().map((side) => [`side ${sideColour(side)}`, `side ${side} of a partition`]), has("isolate") && ["side s5", "cut off"]];
