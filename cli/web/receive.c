@@ -37,7 +37,7 @@ static void show_upload_page(const struct gn_web_request *r)
 {
     struct gn_web_page page;
     gn_web_page_init(&page, "Send files");
-    gn_web_page_markup(&page, GN_WEB_LINK_WATCHER "%s\n", r->notice);
+    gn_web_page_markup(&page, "%s\n", r->notice);
     gn_web_page_markup(
         &page,
         "<noscript><p class=\"notice\">Uploading requires JavaScript.</p></noscript>\n"
@@ -45,10 +45,16 @@ static void show_upload_page(const struct gn_web_request *r)
         "<label class=\"button\">Choose files<input id=\"files\" type=\"file\" multiple></label>\n"
         "<label class=\"button second\">Choose a folder<input id=\"folder\" type=\"file\" webkitdirectory></label>\n"
         "<p class=\"size\">After an upload, the link may close if you choose nothing for ten minutes.</p>\n"
-        "</div>\n<p id=\"status\" role=\"status\"></p>\n"
-        "<progress id=\"progress\" aria-label=\"Upload\" hidden></progress>\n<p id=\"detail\" class=\"size\"></p>\n"
-        "<button id=\"retry\" hidden>Try again</button>\n<ul id=\"sent\" class=\"files\"></ul>\n");
-    gn_web_page_respond(&page, r->x, 200, "<script src=\"upload.js\"></script>");
+        "</div>\n");
+    /* The button precedes the texts that change during an upload, so that it does not move. */
+    gn_web_page_markup(
+        &page,
+        "<progress id=\"progress\" aria-label=\"Upload\" hidden></progress>\n"
+        "<button id=\"cancel\" class=\"second\" hidden>Cancel</button>\n"
+        "<p id=\"status\" role=\"status\"></p>\n<p id=\"detail\" class=\"size\"></p>\n"
+        "<button id=\"retry\" hidden>Try again</button>\n"
+        "<h2 id=\"arrived\" hidden>Stored on the other computer as</h2>\n<ul id=\"sent\" class=\"files\"></ul>\n");
+    gn_web_page_respond(&page, r->x, 200, GN_WEB_LINK_WATCHER "<script src=\"upload.js\"></script>");
 }
 
 static void on_receive_request(void *data, const struct gn_web_request *r)
@@ -120,6 +126,17 @@ static void on_root_stored(void *data, const char *path, const struct gn_web_roo
         (void)printf("%s\n", shown);
     }
     (void)fflush(stdout);
+}
+
+static void on_batch_cancelled(void *data, bool was_waiting)
+{
+    struct web_receiving *s = data;
+    gn_progress_end(&s->site.bar);
+    if (s->site.status.is_asking && !s->site.is_question_hidden)
+        (void)fputc('\n', stderr);
+    s->site.is_question_hidden = true;
+    gn_cli_warn("the visitor has cancelled %s",
+                was_waiting ? "the upload, so the question needs no answer" : "an upload");
 }
 
 static void on_upload_failed(void *data, const char *name, const char *reason)
@@ -286,8 +303,10 @@ int gn_web_receive(struct gn_cli *cli)
                                           .has_chooser = true,
                                           .on_request = on_receive_request,
                                           .poll = poll_receiving};
-    static const struct gn_web_inbox_events events = {
-        .announced = on_batch_announced, .root_stored = on_root_stored, .failed = on_upload_failed};
+    static const struct gn_web_inbox_events events = {.announced = on_batch_announced,
+                                                      .root_stored = on_root_stored,
+                                                      .cancelled = on_batch_cancelled,
+                                                      .failed = on_upload_failed};
     struct web_receiving s = {.site = {.cli = cli, .app = &app, .data = &s},
                               .inbox = {.group = &s.site.group, .events = &events, .data = &s}};
     int code = gn_web_options_check(cli);

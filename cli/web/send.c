@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "base/utf8.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/web/listing.h"
 #include "cli/web/options.h"
@@ -13,6 +14,7 @@
 
 #define LISTED_MAX 1000U /* Maximum number of files inside folders that the page lists. */
 #define SHOWN_MAX 512U
+#define NOTICE_NAME_MAX 300U
 #define FAILURES_SHOWN_MAX 100U
 #define REPORT_TIMEOUT (3U * GN_GATEWAY_HEARTBEAT) /* An idle gateway will not confirm a response of this age. */
 
@@ -62,9 +64,11 @@ static const char *download_advice(const struct gn_web_site *site)
     /* Chromium applies the visitor's exception for the certificate only to the page's own connections, so a download
      * can resume only over a connection that page/link.js has opened. */
     if (site->listener.fingerprint[0])
-        return "<p>Keep this page open, so that your browser can resume an interrupted download.</p>\n";
+        return "<p class=\"advice\">Keep this page open, so that your browser can resume an interrupted "
+               "download.</p>\n";
     if (!site->via && !site->listener.is_encrypted)
-        return "<p>If your browser blocks a download as insecure, choose Keep in its list of downloads.</p>\n";
+        return "<p class=\"advice\">If your browser blocks a download as insecure, choose Keep in its list of "
+               "downloads.</p>\n";
     return "";
 }
 
@@ -75,8 +79,8 @@ static void show_files(const struct gn_web_outbox *o, const struct gn_web_reques
     size_t budget = LISTED_MAX;
     gn_units_show_size(size, o->items[0].size);
     gn_web_page_init(&page, "Files for you");
-    gn_web_page_markup(&page, GN_WEB_LINK_WATCHER "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n",
-                       r->notice, o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
+    gn_web_page_markup(&page, "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n", r->notice,
+                       o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
     gn_web_page_markup(&page, "%s", advice);
     if (o->items[0].is_folder)
         gn_web_page_markup(&page, "<p><a class=\"button\" href=\"zip/0\">Download all</a></p>\n");
@@ -90,7 +94,7 @@ static void show_files(const struct gn_web_outbox *o, const struct gn_web_reques
             list_folder(&page, &budget, o, item);
         gn_web_page_markup(&page, "</li>\n");
     }
-    gn_web_page_respond(&page, r->x, 200, "</ul>");
+    gn_web_page_respond(&page, r->x, 200, "</ul>\n" GN_WEB_LINK_WATCHER);
 }
 
 static void on_send_request(void *data, const struct gn_web_request *r)
@@ -114,13 +118,13 @@ static void on_send_request(void *data, const struct gn_web_request *r)
     if (s->site.has_expired || s->site.interrupted_at)
         gn_web_respond_ended(r->x, 410);
     else if ((resource.file && resource.file->has_failed) || (resource.archive && resource.archive->has_failed))
-        gn_web_respond_text(r->x, 410, "A file was changed or cannot be read. Ask for a new link.\n");
+        gn_web_respond_error(r->x, 410, s->site.notice);
     else if (match.status == 200 && match.route->id == PAGE)
         show_files(o, r, download_advice(&s->site));
     else if (!resource.file && !resource.archive)
         gn_web_respond_ended(r->x, 404);
     else if (s->downloads.len == GN_WEB_DOWNLOADS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)
-        gn_web_respond_text(r->x, 503, "Too many downloads are running. Try again when one has finished.\n");
+        gn_web_respond_error(r->x, 503, "Too many downloads are running. Try again when one has finished.\n");
     else
         gn_web_download_start(&s->downloads, r->x, resource);
 }
@@ -134,17 +138,32 @@ static void on_resource_sent(void *data, struct gn_web_resource r)
     gn_cli_sanitize(shown, sizeof shown, r.file ? r.file->member.name : r.archive->name);
     gn_progress_end(&s->site.bar);
     gn_cli_say(s->site.cli, "sent %s%s", shown, r.file ? "" : ".zip");
-    if (!s->was_complete && s->outbox.sent_len == s->outbox.len)
+    if (!s->was_complete && gn_web_outbox_is_sent(&s->outbox))
         gn_cli_say(s->site.cli, "every file has been sent. The link stays open %s, or until you press Ctrl-C",
                    gn_cli_value(s->site.cli, "many") ? "until the timeout" : "for one more minute");
-    s->was_complete = s->outbox.sent_len == s->outbox.len;
+    s->was_complete = gn_web_outbox_is_sent(&s->outbox);
+}
+
+/* A browser gives no reason for a download that fails after its start, so the page does. */
+static void tell_visitor(struct web_sending *s, const struct gn_web_entry *e, enum gn_err err)
+{
+    const char *name = e->member.name;
+    (void)snprintf(s->site.notice, sizeof s->site.notice,
+                   "The file %.*s %s on the other computer%s. Such a file needs a new link, and so does a ZIP archive "
+                   "that contains it.",
+                   (int)gn_utf8_cut((const uint8_t *)name, strlen(name), NOTICE_NAME_MAX), name,
+                   err == GN_E_CHANGED ? "was changed or deleted" : "cannot be read",
+                   s->outbox.failed_len > 1U ? ", and other files have failed too" : "");
 }
 
 static void on_entry_failed(void *data, struct gn_web_entry *e, enum gn_err err)
 {
     char path[2U * PATH_MAX], shown[SHOWN_MAX];
     struct web_sending *s = data;
-    if (!gn_web_outbox_fail(&s->outbox, e) || s->outbox.failed_len > FAILURES_SHOWN_MAX)
+    if (!gn_web_outbox_fail(&s->outbox, e))
+        return;
+    tell_visitor(s, e, err);
+    if (s->outbox.failed_len > FAILURES_SHOWN_MAX)
         return;
     (void)snprintf(path, sizeof path, "%s%s%s", s->outbox.items[e->item].root, *e->path ? "/" : "", e->path);
     gn_cli_sanitize(shown, sizeof shown, path);
@@ -165,8 +184,8 @@ static void poll_sending(void *data, struct gn_web_status *out)
     out->is_busy = s->downloads.len > 0;
     out->is_confirming = s->downloads.receipts.len > 0;
     /* After a failure, the other files stay available until the visitor has been idle for a minute. */
-    out->is_complete = o->sent_len == o->len || o->failed_len > 0;
-    out->code = o->failed_len > 0 && o->failed_len + o->sent_len >= o->len ? GN_EXIT_FAILED : GN_EXIT_DONE;
+    out->is_complete = gn_web_outbox_is_sent(o) || o->failed_len > 0;
+    out->code = o->failed_len > 0 && o->failed_len + o->files_sent >= o->items[0].files ? GN_EXIT_FAILED : GN_EXIT_DONE;
 }
 
 static const char *find_download_path(void *data)
@@ -189,14 +208,26 @@ static void print_offer(void *data)
     gn_cli_say(s->site.cli, "offering %zu file%s (%s)", all->files, gn_cli_plural((double)all->files), size);
 }
 
+static void name_unsent_folders(const struct gn_web_outbox *o)
+{
+    char shown[SHOWN_MAX];
+    for (size_t i = 0, named = 0; i < o->len && named < FAILURES_SHOWN_MAX; i++) {
+        if (o->entries[i].is_sent)
+            continue;
+        named++;
+        gn_cli_sanitize(shown, sizeof shown, o->entries[i].member.name);
+        gn_cli_warn("the empty folder %s was not sent, because the visitor did not download its archive", shown);
+    }
+}
+
 static void print_sending_result(const struct web_sending *s, int code)
 {
     char size[GN_UNITS_TEXT_MAX];
     const struct gn_web_item *all = &s->outbox.items[0];
-    size_t sent = 0;
-    for (size_t i = 0; i < s->outbox.len; i++)
-        sent += s->outbox.entries[i].is_sent && !s->outbox.entries[i].member.is_folder;
+    const size_t sent = s->outbox.files_sent;
     gn_units_show_size(size, all->size);
+    if (code == GN_EXIT_DONE)
+        name_unsent_folders(&s->outbox);
     if (code == GN_EXIT_DONE)
         gn_cli_say(s->site.cli, "%s sent", size);
     else if (code == GN_EXIT_TIMEOUT)

@@ -12,19 +12,45 @@
 #include "node/web/page.h"
 #include "transport/http/receipt.h"
 #include "transport/http/server/admission.h"
+#include "transport/http/uri.h"
 
 #define TICK GN_MS(100)
 #define LINK_LIFETIME GN_MINUTES(60)
 /* A browser may ask its user where to save a file, and then request the file again. */
 #define LINGER GN_MINUTES(1)
 #define LINGER_CHOOSING GN_MINUTES(10) /* A phone suspends the page while its user picks photos. */
-#define LINGER_FAILED GN_SECONDS(2)    /* The page needs this long to learn of a failure. */
+#define LINGER_FAILED GN_SECONDS(2)    /* An uploading page needs this long to learn of a failure. */
+#define LINGER_NOTICE GN_SECONDS(5)    /* An open page asks for the notice every 3 s. */
 #define CONFIRMATION_WAIT GN_MS(GN_HTTP_RECEIPT_GRACE_MS + 1000U) /* The longest delay of Ctrl-C. */
 #define HINT_DELAY GN_SECONDS(30)
 #define IDLE_TIMEOUT GN_SECONDS(20)
 #define QUEUE_MAX (128U * 1024U)
 #define VISITORS_SHOWN_MAX 100U
 #define PASS_WARNING "to select 'Advanced' or 'Show Details', and then to proceed to the site"
+
+/* Returns the sentences that explain the end of the link, or an empty string while the link is open. */
+static const char *explain_end(const struct gn_web_site *s)
+{
+    if (s->has_expired)
+        return "This link has expired. Ask for a new link.";
+    return s->interrupted_at || s->status.code ? "This link has ended. Ask for a new link." : "";
+}
+
+/* The page asks with HEAD, so the text is in a header field. */
+static void respond_to_watcher(const struct gn_web_site *s, struct gn_exchange *x)
+{
+    char text[GN_WEB_NOTICE_MAX + 64U], coded[3U * sizeof text] = "";
+    const char *end = explain_end(s);
+    struct gn_web_fields fields;
+    struct gn_writer w;
+    (void)snprintf(text, sizeof text, "%s%s%s", s->notice, s->notice[0] && end[0] ? " " : "", end);
+    gn_writer_init(&w, (uint8_t *)coded, sizeof coded - 1U);
+    gn_uri_encode(&w, gn_slice_str(text));
+    gn_web_fields_init(&fields, "text/plain; charset=utf-8");
+    if (text[0])
+        gn_web_fields_add(&fields, "X-Notice", coded);
+    gn_web_respond(x, end[0] ? 410 : 204, &fields, gn_slice_str(""));
+}
 
 static void on_site_request(struct gn_exchange *x)
 {
@@ -37,7 +63,7 @@ static void on_site_request(struct gn_exchange *x)
         s->active_at = gn_os_clock_boot();
     if (is_watcher) {
         s->is_page_open = x->request.method != GN_HTTP_DELETE;
-        gn_web_respond_text(x, s->has_expired || s->interrupted_at || s->status.code ? 410 : 204, "");
+        respond_to_watcher(s, x);
     } else {
         s->app->on_request(s->data, &request);
     }
@@ -111,6 +137,7 @@ static void on_site_tick(void *data)
     s->has_expired = now - s->began >= (s->cli->timeout_us ? s->cli->timeout_us : LINK_LIFETIME);
     show_progress(s, now);
     const gn_time_us linger = s->is_page_open && s->app->has_chooser ? LINGER_CHOOSING : LINGER;
+    const gn_time_us linger_failed = s->is_page_open && s->notice[0] ? LINGER_NOTICE : LINGER_FAILED;
     const bool awaits_result = s->status.is_confirming && !s->status.is_complete && !s->status.code;
     if (s->interrupted_at && (!awaits_result || now - s->interrupted_at >= CONFIRMATION_WAIT))
         end_site(s, GN_EXIT_INTERRUPTED);
@@ -118,7 +145,7 @@ static void on_site_tick(void *data)
         end_site(s, GN_EXIT_REFUSED);
     else if (s->has_expired && !is_busy)
         end_site(s, GN_EXIT_TIMEOUT);
-    else if (s->status.code && !is_busy && now - s->active_at >= LINGER_FAILED)
+    else if (s->status.code && !is_busy && now - s->active_at >= linger_failed)
         end_site(s, s->status.code);
     else if (s->status.is_complete && !s->gate.admits_many && !is_busy && now - s->active_at >= linger)
         end_site(s, GN_EXIT_DONE);

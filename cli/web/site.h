@@ -9,6 +9,7 @@
 
 #define GN_WEB_CONNECTIONS_MAX 256U
 #define GN_WEB_SITE_SIGNALS 3U
+#define GN_WEB_NOTICE_MAX 512U
 
 struct gn_web_via;
 
@@ -37,7 +38,7 @@ struct gn_web_app {
 };
 
 /* The caller zeroes the struct, and sets `cli`, `app` and `data`. The application may use the fields from `group` to
- * `is_gateway_busy`, and may set `status.is_asking` before the next poll. */
+ * `is_gateway_busy`, and may set `notice`, and `status.is_asking` before the next poll. */
 struct gn_web_site {
     struct gn_cli *cli;
     const struct gn_web_app *app;
@@ -48,6 +49,7 @@ struct gn_web_site {
     gn_time_us interrupted_at; /* The time at which the user pressed Ctrl-C, or 0. */
     bool is_question_hidden;   /* A message has followed the question, which the application must repeat. */
     bool is_gateway_busy;      /* The gateway has reported that it is responding to a browser. */
+    char notice[GN_WEB_NOTICE_MAX]; /* Sentences in UTF-8 that every open page shows, or an empty string. */
     uv_loop_t own_loop, *loop;
     uv_signal_t signals[GN_WEB_SITE_SIGNALS];
     struct gn_uv_http_server *server;

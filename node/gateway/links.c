@@ -42,15 +42,22 @@ static void respond_as(struct gn_exchange *x, unsigned status, const char *type,
     gn_exchange_respond(x, status, (struct gn_http_headers){fields, GN_ARRAY_LEN(fields)}, gn_slice_str(text));
 }
 
-static void respond_plain(struct gn_exchange *x, unsigned status, const char *text)
+/* `text` must be a short sentence without markup. */
+static void respond_error(struct gn_exchange *x, unsigned status, const char *text)
 {
-    respond_as(x, status, "text/plain; charset=utf-8", text);
+    char page[sizeof GN_GATEWAY_PAGE_START + 256U];
+    (void)snprintf(page, sizeof page, GN_GATEWAY_PAGE_START "<h1>This page is not available</h1>\n<p>%s</p>\n</main>\n",
+                   text);
+    if (gn_gateway_wants_page(x->request.headers))
+        respond_as(x, status, "text/html; charset=utf-8", page);
+    else
+        respond_as(x, status, "text/plain; charset=utf-8", text);
 }
 
 static void respond_without_sender(struct gn_exchange *x, unsigned status)
 {
     ((struct visit *)x->server_app)->has_failed = true;
-    respond_plain(x, status, "The other computer is busy or is not responding. Try again, or ask for a new link.\n");
+    respond_error(x, status, "The other computer is busy or is not responding. Try again, or ask for a new link.\n");
 }
 
 static void send_message(const struct gn_gateway_link *l, const struct gn_gateway_reply *reply)
@@ -360,9 +367,9 @@ void gn_gateway_links_respond(struct gn_gateway_links *all, struct gn_exchange *
         respond_as(x, 404, "text/html; charset=utf-8", GN_GATEWAY_ENDED_PAGE);
     else if (gn_http_headers_find(x->request.headers, "service-worker"))
         /* All links share one origin, so one sender's service worker could intercept the links of other senders. */
-        respond_plain(x, 403, "A link cannot install a service worker.\n");
+        respond_error(x, 403, "A link cannot install a service worker.\n");
     else if (l->active == ACTIVE_PER_LINK || !begin_visit(l, x))
-        respond_plain(x, 503, "This server is busy. Try again later.\n");
+        respond_error(x, 503, "This server is busy. Try again later.\n");
     else
         gn_uv_proxy_answer(l->proxy, x);
 }

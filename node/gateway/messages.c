@@ -118,3 +118,9 @@ enum gn_err gn_gateway_reply_decode(struct gn_gateway_reply *out, size_t *len, s
         memcpy(out->origin, body.data, body.len);
     return GN_OK;
 }
+
+bool gn_gateway_wants_page(struct gn_http_headers request)
+{
+    const struct gn_http_header *accept = gn_http_headers_find(request, "accept");
+    return accept && gn_http_list_has(accept->value, "text/html");
+}

@@ -5,17 +5,21 @@
 #ifndef GN_NODE_GATEWAY_MESSAGES_H
 #define GN_NODE_GATEWAY_MESSAGES_H
 
+#include <ghostnet/http.h>
+
 #include "base/err.h"
 #include "base/id.h"
 #include "base/slice.h"
 #include "overlay/sodium_crypto.h"
 
+#define GN_GATEWAY_PAGE_START \
+    "<!doctype html>\n<html lang=\"en\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n" \
+    "<meta name=\"color-scheme\" content=\"light dark\">\n<title>This link does not work</title>\n<main>\n"
 /* The page that the gateway and the sender show for a link that does not exist. */
 #define GN_GATEWAY_ENDED_PAGE \
-    "<!doctype html>\n<html lang=\"en\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n" \
-    "<meta name=\"color-scheme\" content=\"light dark\">\n<title>This link does not work</title>\n" \
-    "<main>\n<h1>This link is wrong, or has expired</h1>\n" \
-    "<p>A link works only while the other person's computer offers it. Ask that person for a new link.</p>\n</main>\n"
+    GN_GATEWAY_PAGE_START "<h1>This link is wrong, or has expired</h1>\n" \
+                          "<p>A link works only while the other person's computer offers it. Ask that person for a " \
+                          "new link.</p>\n</main>\n"
 
 #define GN_GATEWAY_SERVICE "web-gateway"     /* The gateway's service, on which a sender registers. */
 #define GN_GATEWAY_SITE_SERVICE "web"        /* The sender's service, which speaks HTTP/1.1. */
@@ -51,6 +55,9 @@ struct gn_gateway_reply {
 
 /* Returns true if `text` is "https://" and an authority, and is short enough for a reply. */
 bool gn_gateway_is_origin(struct gn_slice text);
+
+/* Returns true if a browser will show the response as a page. A phone shows plain text too small to read. */
+bool gn_gateway_wants_page(struct gn_http_headers request);
 
 /* Sets the owner and the signature. The signature is valid only from the node `sender` to the node `gateway`. */
 void gn_gateway_registration_sign(struct gn_gateway_registration *r, const struct gn_sodium_identity *owner,

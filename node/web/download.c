@@ -296,7 +296,7 @@ void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, 
     struct head head;
     struct download *d = calloc(1, sizeof *d);
     if (!d) {
-        gn_web_respond_text(x, 503, "The other computer is out of memory.\n");
+        gn_web_respond_error(x, 503, "The other computer is out of memory.\n");
         return;
     }
     d->all = all;
@@ -307,10 +307,12 @@ void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, 
     const unsigned status = prepare_head(&head, d);
     const enum gn_err err = r.file ? open_entry(d, r.file) : GN_OK;
     if (err == GN_E_DESCRIPTORS) {
-        gn_web_respond_text(x, 503, "The other computer has too many open files. Try again later.\n");
+        gn_web_respond_error(x, 503, "The other computer has too many open files. Try again later.\n");
     } else if (err) {
         all->on_failed(all->data, r.file, err);
-        gn_web_respond_text(x, 410, "The file was changed or cannot be read. Ask for a new link.\n");
+        gn_web_respond_error(x, 410,
+                             err == GN_E_CHANGED ? "The file was changed or deleted. Ask for a new link.\n"
+                                                 : "The other computer cannot read the file. Ask for a new link.\n");
     } else if (status >= 300) {
         gn_web_respond(x, status, &head.fields, gn_slice_str(""));
     } else if (gn_exchange_start(x, status, (struct gn_http_headers){head.fields.items, head.fields.len},

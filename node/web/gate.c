@@ -136,7 +136,7 @@ static void redirect_to_https(const struct gn_web_gate *g, const struct gn_web_r
     const struct gn_exchange_request *request = &r->x->request;
     const bool opens_page = r->path.len <= 1 && (request->method == GN_HTTP_GET || request->method == GN_HTTP_HEAD);
     if (!opens_page) {
-        gn_web_respond_text(r->x, 400, "This link is encrypted. Write https:// at the start of the address.\n");
+        gn_web_respond_error(r->x, 400, "This link is encrypted. Write https:// at the start of the address.\n");
         return;
     }
     (void)snprintf(url, sizeof url, "https://%.*s/%s/", (int)request->host.len, (const char *)request->host.data,
@@ -162,7 +162,7 @@ static void show_first_page(const struct gn_web_gate *g, struct gn_exchange *x)
     char token[GN_WEB_TOKEN_LEN + 1U];
     struct gn_web_page page;
     if (gn_web_gate_token(token)) {
-        gn_web_respond_text(x, 503, "The other computer has no random numbers.\n");
+        gn_web_respond_error(x, 503, "The other computer has no random numbers.\n");
         return;
     }
     gn_web_page_init(&page, g->title);
@@ -181,7 +181,7 @@ static void bind_visitor(struct gn_web_gate *g, struct gn_web_request *r)
         is_known || (gn_router_query(text, &len, sizeof text, r->x->request.query, "visitor") == GN_OK &&
                      copy_token(r->visitor, gn_slice_of(text, len)));
     if (!has_token && gn_web_gate_token(r->visitor)) {
-        gn_web_respond_text(r->x, 503, "The other computer has no random numbers.\n");
+        gn_web_respond_error(r->x, 503, "The other computer has no random numbers.\n");
         return;
     }
     const bool is_repeated = is_known || is_bound_to(g, r->visitor);
@@ -209,11 +209,11 @@ static bool admit_visitor(struct gn_web_gate *g, struct gn_web_request *r)
     } else if (g->admits_many ? !is_page || r->visitor[0] : is_bound_to(g, r->visitor)) {
         return true;
     } else if (!is_page && !g->visitor[0]) {
-        gn_web_respond_text(r->x, 403,
-                            "Open the link in a browser first, and press Continue. For curl, 'ghostnet send --web' "
-                            "prints the commands.\n");
+        gn_web_respond_error(r->x, 403,
+                             "Open the link in a browser first, and press Continue. For curl, 'ghostnet send --web' "
+                             "prints the commands.\n");
     } else if (!is_page) {
-        gn_web_respond_text(r->x, 403, "Only the browser that opened the link first can use it.\n");
+        gn_web_respond_error(r->x, 403, "Only the browser that opened the link first can use it.\n");
     } else if (g->admits_many || !g->visitor[0]) {
         show_first_page(g, r->x);
     } else {
@@ -244,7 +244,7 @@ bool gn_web_gate_admit(struct gn_web_gate *g, struct gn_web_request *out, struct
     const bool lacks_tls = is_https(g) && !g->is_behind_gateway && !x->request.secure;
     g->was_reached |= !lacks_tls;
     if (!is_same_site(g, out))
-        gn_web_respond_text(x, 403, "The request names another host, or comes from another site.\n");
+        gn_web_respond_error(x, 403, "The request names another host, or comes from another site.\n");
     else if (lacks_tls)
         redirect_to_https(g, out);
     else if (out->path.len == 0)

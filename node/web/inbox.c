@@ -32,6 +32,7 @@ struct gn_web_upload {
     struct gn_web_commit commit;
     enum gn_err err; /* The result of the commit. */
     bool is_committing;
+    char root_name[GN_WEB_NAME_MAX]; /* The final name of the root, if this file has completed it. */
 };
 
 /* A request that announces a batch. */
@@ -46,6 +47,18 @@ static void respond_json(struct gn_exchange *x, unsigned status, struct gn_slice
     struct gn_web_fields fields;
     gn_web_fields_init(&fields, "application/json");
     gn_web_respond(x, status, &fields, json);
+}
+
+/* Takes `object`, which is NULL if memory has run out. */
+static void respond_object(struct gn_exchange *x, json_t *object)
+{
+    char *text = json_dumps(object, JSON_COMPACT);
+    if (text)
+        respond_json(x, 200, gn_slice_str(text));
+    else
+        gn_web_respond_text(x, 503, "The other computer is out of memory.");
+    free(text);
+    json_decref(object);
 }
 
 /* ---- Batches ---- */
@@ -76,12 +89,12 @@ static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, 
 
 static void release_if_ended(const struct gn_web_inbox *in, struct gn_web_batch *b)
 {
-    if (b->state < GN_WEB_BATCH_DONE)
+    if (b->state < GN_WEB_BATCH_CANCELLED)
         return;
     for (size_t i = 0; i < b->selection.len; i++)
         if (b->selection.files[i].has_part)
             discard_part(in, b, &b->selection.files[i]);
-    if (b->uploads == 0)
+    if (b->uploads == 0 && b->state != GN_WEB_BATCH_CANCELLED)
         gn_web_selection_fini(&b->selection);
 }
 
@@ -93,10 +106,11 @@ static void expect_files(struct gn_web_inbox *in, const struct gn_web_batch *b, 
             gn_web_shortfall_remove_file(&in->shortfall, b->visitor, b->selection.files[i].path);
 }
 
-/* Returns GN_E_FULL or GN_E_NO_MEMORY, and leaves the batch accepted, if its missing files cannot be remembered. */
-static enum gn_err abandon_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
+/* Cancels or abandons a batch. Returns GN_E_FULL or GN_E_NO_MEMORY, and leaves the batch accepted, if its missing files
+ * cannot be remembered. */
+static enum gn_err stop_batch(struct gn_web_inbox *in, struct gn_web_batch *b, enum gn_web_batch_state state)
 {
-    for (size_t i = 0; i < b->selection.len; i++) {
+    for (size_t i = 0; b->state == GN_WEB_BATCH_ACCEPTED && i < b->selection.len; i++) {
         const struct gn_web_file *file = &b->selection.files[i];
         const enum gn_err err =
             file->is_done ? GN_OK : gn_web_shortfall_add_file(&in->shortfall, b->visitor, file->path);
@@ -105,7 +119,7 @@ static enum gn_err abandon_batch(struct gn_web_inbox *in, struct gn_web_batch *b
             return err;
         }
     }
-    b->state = GN_WEB_BATCH_ABANDONED;
+    b->state = state;
     release_if_ended(in, b);
     return GN_OK;
 }
@@ -150,10 +164,21 @@ static void restart_folder(struct gn_web_inbox *in, struct gn_web_batch *b, stru
     root->folder = NULL;
 }
 
-/* Gives a complete folder its final name. After an error, the folder stays in the shortfall. */
-static void finish_folder(struct gn_web_inbox *in, const struct gn_web_batch *b, struct gn_web_root *root)
+static void report_root(struct gn_web_inbox *in, struct gn_web_batch *b, const struct gn_web_root *root,
+                        const char *name)
 {
-    char name[GN_WEB_NAME_MAX], final[GN_WEB_NAME_MAX], path[GN_WEB_TARGET_MAX];
+    char path[GN_WEB_TARGET_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", in->destination.path, name);
+    b->arrivals++;
+    gn_web_arrivals_add(&in->arrivals, b->visitor, name, root);
+    in->events->root_stored(in->data, path, root);
+}
+
+/* Gives a complete folder its final name, and writes that name. After an error, the folder stays in the shortfall. */
+static void finish_folder(struct gn_web_inbox *in, char final[GN_WEB_NAME_MAX], struct gn_web_batch *b,
+                          struct gn_web_root *root)
+{
+    char name[GN_WEB_NAME_MAX];
     name_root(name, b, root);
     const enum gn_err err = gn_web_destination_finish_folder(&in->destination, final, root->folder->name, name);
     if (err) {
@@ -163,13 +188,13 @@ static void finish_folder(struct gn_web_inbox *in, const struct gn_web_batch *b,
     }
     gn_web_shortfall_remove_folder(root->folder);
     root->folder = NULL;
-    (void)snprintf(path, sizeof path, "%s/%s", in->destination.path, final);
-    in->events->root_stored(in->data, path, root);
+    report_root(in, b, root, final);
 }
 
 /* The batch may continue an earlier one, so some or all of its files may be stored already. */
 static void accept_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
 {
+    char final[GN_WEB_NAME_MAX];
     expect_files(in, b, b->selection.len);
     for (struct gn_web_root *root = b->selection.roots; root < b->selection.roots + b->selection.roots_len; root++) {
         b->files_done += root->files_done;
@@ -178,7 +203,7 @@ static void accept_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
         if (verify_folder(in, b, root))
             restart_folder(in, b, root);
         else
-            finish_folder(in, b, root);
+            finish_folder(in, final, b, root);
     }
     b->state = b->files_done == b->selection.len ? GN_WEB_BATCH_DONE : GN_WEB_BATCH_ACCEPTED;
 }
@@ -210,11 +235,10 @@ struct gn_web_inbox_pending gn_web_inbox_pending(const struct gn_web_inbox *in)
 
 static void respond_batch(struct gn_exchange *x, const struct gn_web_batch *b)
 {
-    static const char *const states[] = {[GN_WEB_BATCH_WAITING] = "waiting",
-                                         [GN_WEB_BATCH_ACCEPTED] = "accepted",
-                                         [GN_WEB_BATCH_DONE] = "done",
-                                         [GN_WEB_BATCH_DECLINED] = "declined",
-                                         [GN_WEB_BATCH_ABANDONED] = "abandoned"};
+    static const char *const states[] = {
+        [GN_WEB_BATCH_WAITING] = "waiting",     [GN_WEB_BATCH_ACCEPTED] = "accepted",
+        [GN_WEB_BATCH_CANCELLED] = "cancelled", [GN_WEB_BATCH_DONE] = "done",
+        [GN_WEB_BATCH_DECLINED] = "declined",   [GN_WEB_BATCH_ABANDONED] = "abandoned"};
     char json[MESSAGE_MAX];
     (void)snprintf(json, sizeof json, "{\"batch\":%zu,\"state\":\"%s\"}\n", b->number, states[b->state]);
     respond_json(x, 200, gn_slice_str(json));
@@ -308,7 +332,7 @@ static void add_batch(struct gn_web_inbox *in, const struct gn_web_request *r, s
     enum gn_err err = b ? gn_web_selection_decode(&b->selection, &problem, list) : GN_E_NO_MEMORY;
     if (!err && earlier)
         b->stored = gn_web_selection_continue(&b->selection, &earlier->selection);
-    if (!err && earlier && (err = abandon_batch(in, earlier)) != GN_OK)
+    if (!err && earlier && (err = stop_batch(in, earlier, GN_WEB_BATCH_ABANDONED)) != GN_OK)
         problem = "Too many files of earlier uploads are missing.";
     (void)snprintf(why, sizeof why, "%s", problem);
     const unsigned status = err == GN_E_MALFORMED ? 400 : err ? 413 : check_limits(in, why, b);
@@ -403,6 +427,41 @@ static void outdate_file(struct gn_exchange *x, struct gn_web_batch *b, uint64_t
     respond_batch(x, b);
 }
 
+/* ---- What has arrived ---- */
+
+static void respond_arrivals(const struct gn_web_inbox *in, const struct gn_web_request *r)
+{
+    const struct gn_web_batch *b = find_unfinished(in, r->visitor);
+    size_t total = 0, listed = 0;
+    for (size_t i = 0; i < in->len; i++)
+        total += strcmp(in->batches[i]->visitor, r->visitor) == 0 ? in->batches[i]->arrivals : 0U;
+    const bool is_awaited = b && b->state != GN_WEB_BATCH_CANCELLED;
+    json_t *awaited =
+        is_awaited ? json_pack("{s:I,s:I}", "files", (json_int_t)b->selection.len, "done", (json_int_t)b->files_done)
+                   : NULL;
+    json_t *roots = gn_web_arrivals_json(&in->arrivals, r->visitor, b ? &b->selection : NULL, &listed);
+    respond_object(
+        r->x, json_pack("{s:o,s:I,s:o?}", "roots", roots, "omitted", (json_int_t)(total - listed), "awaited", awaited));
+}
+
+static void cancel_batch(struct gn_web_inbox *in, const struct gn_web_request *r)
+{
+    struct gn_web_batch *b = find_unfinished(in, r->visitor);
+    if (!b || b->state == GN_WEB_BATCH_CANCELLED) {
+        respond_arrivals(in, r);
+    } else if (is_committing(b)) {
+        gn_web_respond_text(r->x, 503, "The other computer is busy.");
+    } else if (stop_batch(in, b, GN_WEB_BATCH_CANCELLED)) {
+        gn_web_respond_text(r->x, 413, "Too many files of earlier uploads are missing.");
+    } else {
+        const bool was_waiting = in->waiting == b;
+        in->waiting = was_waiting ? NULL : in->waiting;
+        memset(&b->digest, 0, sizeof b->digest); /* The same list must be accepted again. */
+        in->events->cancelled(in->data, was_waiting);
+        respond_arrivals(in, r);
+    }
+}
+
 /* ---- Slices ---- */
 
 static void respond_position(struct gn_exchange *x, unsigned status, const struct gn_web_file *file)
@@ -411,6 +470,17 @@ static void respond_position(struct gn_exchange *x, unsigned status, const struc
     (void)snprintf(json, sizeof json, "{\"stored\":%" PRIu64 ",\"done\":%s,\"checksum\":\"%016" PRIx64 "\"}\n",
                    file->stored, file->is_done ? "true" : "false", file->checksum);
     respond_json(x, status, gn_slice_str(json));
+}
+
+/* The response describes the file's root, because the command may end before the page can ask for the arrivals. */
+static void respond_done(const struct gn_web_upload *u)
+{
+    char checksum[17];
+    const struct gn_web_root *root = &u->batch->selection.roots[u->file->root];
+    (void)snprintf(checksum, sizeof checksum, "%016" PRIx64, u->file->checksum);
+    respond_object(u->x, json_pack("{s:I,s:b,s:s,s:I,s:o*}", "stored", (json_int_t)u->file->stored, "done", 1,
+                                   "checksum", checksum, "root", (json_int_t)u->file->root, "arrival",
+                                   gn_web_arrivals_describe(root->folder ? root->folder->name : u->root_name, root)));
 }
 
 static void fail_file(struct gn_web_inbox *in, struct gn_exchange *x, const struct gn_web_file *file, enum gn_err err)
@@ -449,10 +519,12 @@ static void finish_file(struct gn_web_upload *u)
         b->state = GN_WEB_BATCH_DONE;
     if (++root->files_done < root->files)
         return;
-    if (root->is_folder)
-        finish_folder(in, b, root);
-    else
-        in->events->root_stored(in->data, u->commit.target, root);
+    if (root->is_folder) {
+        finish_folder(in, u->root_name, b, root);
+        return;
+    }
+    (void)snprintf(u->root_name, sizeof u->root_name, "%.255s", strrchr(u->commit.target, '/') + 1);
+    report_root(in, b, root, u->root_name);
 }
 
 static void run_commit(struct gn_job *job)
@@ -474,8 +546,10 @@ static void end_commit(struct gn_web_upload *u)
         u->file->was_damaged = true;
     if (u->err && !restarts) /* Responding may close the exchange, which must not free `u` yet. */
         fail_file(u->inbox, x, u->file, u->err);
+    else if (x && restarts)
+        respond_position(x, 409, u->file);
     else if (x)
-        respond_position(x, restarts ? 409 : 200, u->file);
+        respond_done(u);
     u->is_committing = false;
     if (!u->x)
         free_upload(u);
@@ -652,7 +726,10 @@ static void respond_file(struct gn_web_inbox *in, struct gn_exchange *x, struct 
     if (b->state == GN_WEB_BATCH_DONE && number < b->files_done)
         respond_position(x, 200, &(struct gn_web_file){.is_done = true});
     else if (b->state != GN_WEB_BATCH_ACCEPTED)
-        gn_web_respond_text(x, 403, "This upload was not accepted, or a newer one has replaced it.");
+        gn_web_respond_text(x, 403,
+                            b->state == GN_WEB_BATCH_CANCELLED
+                                ? "This upload was cancelled."
+                                : "This upload was not accepted, or a newer one has replaced it.");
     else if (!file)
         gn_web_respond_text(x, 404, "The upload has no file with this number.");
     else if (file->is_done || x->request.method != GN_HTTP_PUT)
@@ -670,6 +747,8 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
 {
     static const struct gn_route routes[] = {{GN_HTTP_POST, "/batches", 0},
                                              {GN_HTTP_GET, "/batches", 0},
+                                             {GN_HTTP_DELETE, "/batches", 0},
+                                             {GN_HTTP_GET, "/arrivals", 0},
                                              {GN_HTTP_GET, "/batches/{batch}", 0},
                                              {GN_HTTP_DELETE, "/batches/{batch}/{file}", 0},
                                              {GN_HTTP_GET, "/batches/{batch}/{file}", 0},
@@ -683,6 +762,10 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
     struct gn_web_batch *b = is_valid && numbers[0] < in->len ? in->batches[numbers[0]] : NULL;
     if (is_valid && r->x->request.method == GN_HTTP_POST)
         collect_list(in, r, accepts_batches);
+    else if (is_valid && gn_http_slice_is(r->path, "/arrivals"))
+        respond_arrivals(in, r);
+    else if (is_valid && match.params_len == 0 && r->x->request.method == GN_HTTP_DELETE)
+        cancel_batch(in, r);
     else if (is_valid && match.params_len == 0)
         respond_stored_files(r->x, find_unfinished(in, r->visitor));
     else if (!b || !gn_hash_equal(b->visitor, r->visitor, sizeof b->visitor))
@@ -698,6 +781,7 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
 void gn_web_inbox_init(struct gn_web_inbox *in)
 {
     gn_web_shortfall_init(&in->shortfall, 2U * GN_WEB_SELECTION_FILES_MAX);
+    gn_web_arrivals_init(&in->arrivals);
 }
 
 size_t gn_web_inbox_close(struct gn_web_inbox *in)
@@ -705,12 +789,14 @@ size_t gn_web_inbox_close(struct gn_web_inbox *in)
     const size_t missing = gn_web_inbox_pending(in).files_left + in->shortfall.files_len;
     enum gn_err err = GN_OK;
     for (size_t i = 0; !err && i < in->len; i++)
-        err = in->batches[i]->state == GN_WEB_BATCH_ACCEPTED ? abandon_batch(in, in->batches[i]) : GN_OK;
+        err = in->batches[i]->state == GN_WEB_BATCH_ACCEPTED ? stop_batch(in, in->batches[i], GN_WEB_BATCH_ABANDONED)
+                                                             : GN_OK;
     return missing;
 }
 
 void gn_web_inbox_fini(struct gn_web_inbox *in)
 {
+    gn_web_arrivals_fini(&in->arrivals);
     for (size_t i = 0; i < in->len; i++) {
         in->batches[i]->state = GN_WEB_BATCH_ABANDONED;
         release_if_ended(in, in->batches[i]);

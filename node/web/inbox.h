@@ -9,6 +9,7 @@
 
 #include "base/id.h"
 #include "node/loop/loop.h"
+#include "node/web/arrivals.h"
 #include "node/web/destination.h"
 #include "node/web/selection.h"
 #include "node/web/shortfall.h"
@@ -18,6 +19,7 @@
 enum gn_web_batch_state {
     GN_WEB_BATCH_WAITING, /* The user has not answered the question yet. At most one batch is waiting. */
     GN_WEB_BATCH_ACCEPTED,
+    GN_WEB_BATCH_CANCELLED, /* No file is expected any more, but the visitor's next list keeps the finished files. */
     GN_WEB_BATCH_DONE,
     GN_WEB_BATCH_DECLINED,
     GN_WEB_BATCH_ABANDONED,
@@ -31,6 +33,7 @@ struct gn_web_batch {
     char address[GN_ADDR_TEXT_MAX];
     struct gn_web_selection selection; /* Is emptied when the batch has ended and no request uses it. */
     size_t files_done, uploads;
+    size_t arrivals; /* The number of roots that this batch has completed. */
     uint64_t stored; /* The bytes in finished files and in part files. */
 };
 
@@ -38,6 +41,7 @@ struct gn_web_batch {
 struct gn_web_inbox_events {
     void (*announced)(void *data, struct gn_web_batch *b); /* The owner must call gn_web_inbox_decide, now or later. */
     void (*root_stored)(void *data, const char *path, const struct gn_web_root *root);
+    void (*cancelled)(void *data, bool was_waiting);
     void (*failed)(void *data, const char *name, const char *reason); /* `name` is NULL for a refused list. */
 };
 
@@ -53,7 +57,8 @@ struct gn_web_inbox {
     size_t len;
     struct gn_web_batch *waiting;
     struct gn_web_shortfall shortfall; /* Has the files of abandoned batches that no accepted batch repeats. */
-    size_t uploads, lists;             /* Numbers of running requests. */
+    struct gn_web_arrivals arrivals;
+    size_t uploads, lists; /* Numbers of running requests. */
     size_t files_done;
     bool has_unnamed_folder; /* A complete folder could not be given its final name. */
     uint64_t bytes_done;
@@ -73,7 +78,8 @@ void gn_web_inbox_init(struct gn_web_inbox *in);
 size_t gn_web_inbox_close(struct gn_web_inbox *in);
 /* Deletes the part files. No request or job may be running. */
 void gn_web_inbox_fini(struct gn_web_inbox *in);
-/* Responds to a request below /batches. If `accepts_batches` is false, only existing batches can continue. */
+/* Responds to a request for /arrivals or below /batches. If `accepts_batches` is false, only existing batches can
+ * continue. */
 void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *r, bool accepts_batches);
 /* Accepts or declines the waiting batch. */
 void gn_web_inbox_decide(struct gn_web_inbox *in, bool is_accepted);

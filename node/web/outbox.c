@@ -125,6 +125,11 @@ bool gn_web_outbox_fail(struct gn_web_outbox *o, struct gn_web_entry *e)
     return true;
 }
 
+bool gn_web_outbox_is_sent(const struct gn_web_outbox *o)
+{
+    return o->items[0].files > 0 ? o->files_sent == o->items[0].files : o->sent_len == o->len;
+}
+
 void gn_web_outbox_forget(struct gn_web_resource r, uint64_t first, uint64_t end)
 {
     struct gn_web_ranges *sent = r.file ? r.file->sent : &r.archive->sent;
@@ -143,6 +148,7 @@ bool gn_web_outbox_record(struct gn_web_outbox *o, struct gn_web_resource r, uin
     struct gn_web_entry *entries = r.file ? r.file : &o->entries[r.archive->first];
     for (size_t i = 0; i < (r.file ? 1U : r.archive->len); i++) {
         o->sent_len += !entries[i].is_sent;
+        o->files_sent += !entries[i].is_sent && !entries[i].member.is_folder;
         entries[i].is_sent = true;
         free(entries[i].sent);
         entries[i].sent = NULL;

@@ -56,6 +56,7 @@ struct gn_web_item {
 struct gn_web_outbox {
     struct gn_web_entry *entries;
     size_t len, sent_len, failed_len;
+    size_t files_sent;         /* The part of `sent_len` that is not folders. */
     struct gn_web_item *items; /* items[0] represents all paths, and the paths follow. */
     size_t items_len;
 };
@@ -80,6 +81,9 @@ GN_MUST_CHECK enum gn_err gn_web_outbox_open(const struct gn_web_outbox *o, int 
 GN_MUST_CHECK enum gn_err gn_web_outbox_check(const struct gn_web_entry *e, int fd);
 /* Marks `e`, and the archives that contain it, as failed. Returns false if `e` had failed before. */
 bool gn_web_outbox_fail(struct gn_web_outbox *o, struct gn_web_entry *e);
+/* Returns true if every file has been sent. Only an archive can carry an empty folder, so such folders are awaited only
+ * if there is nothing else to send. */
+bool gn_web_outbox_is_sent(const struct gn_web_outbox *o);
 /* Forgets the recorded ranges between `first` and `end`, because the visitor is requesting them again. */
 void gn_web_outbox_forget(struct gn_web_resource r, uint64_t first, uint64_t end);
 /* Records that the bytes from `first` to `end` have been sent. Returns true if the download is now complete. */

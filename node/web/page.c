@@ -61,15 +61,21 @@ static void append_html(struct gn_web_page *p, const char *html, size_t len)
         p->is_incomplete = true;
 }
 
-void gn_web_page_init(struct gn_web_page *p, const char *title)
+/* `root` is the relative path from the page to the link. */
+static void begin_page(struct gn_web_page *p, const char *title, const char *root)
 {
     *p = (struct gn_web_page){.is_incomplete = false};
     gn_web_page_markup(p,
                        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
                        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>%s</title>\n"
-                       "<link rel=\"icon\" href=\"data:,\">\n<link rel=\"stylesheet\" href=\"style.css\">\n</head>\n"
+                       "<link rel=\"icon\" href=\"data:,\">\n<link rel=\"stylesheet\" href=\"%sstyle.css\">\n</head>\n"
                        "<body>\n<main>\n<h1>%s</h1>\n",
-                       title, title);
+                       title, root, title);
+}
+
+void gn_web_page_init(struct gn_web_page *p, const char *title)
+{
+    begin_page(p, title, "");
 }
 
 void gn_web_page_markup(struct gn_web_page *p, const char *format, ...)
@@ -104,4 +110,21 @@ void gn_web_page_respond(struct gn_web_page *p, struct gn_exchange *x, unsigned 
     else
         gn_web_respond(x, status, &fields, gn_buffer_slice(&p->html));
     gn_buffer_fini(&p->html, gn_alloc_default());
+}
+
+void gn_web_respond_error(struct gn_exchange *x, unsigned status, const char *text)
+{
+    struct gn_web_page page;
+    size_t slashes = 0;
+    if (!gn_gateway_wants_page(x->request.headers)) {
+        gn_web_respond_text(x, status, text);
+        return;
+    }
+    for (size_t i = 0; i < x->request.path.len; i++)
+        slashes += x->request.path.data[i] == '/';
+    const bool is_download = slashes > 2U; /* The path has the form /SECRET/KIND/NUMBER. */
+    begin_page(&page, is_download ? "The download has failed" : "This page is not available", is_download ? "../" : "");
+    gn_web_page_markup(&page, "<p>");
+    gn_web_page_text(&page, text);
+    gn_web_page_respond(&page, x, status, is_download ? "</p>\n<p><a href=\"../\">Back to the files</a></p>" : "</p>");
 }

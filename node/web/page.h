@@ -8,7 +8,7 @@
 #include "rpc/routes/asset.h"
 
 #define GN_WEB_FIELDS_MAX 12U
-/* Markup that shows a notice when the link has ended. */
+/* Markup for the end of a page, which shows a notice when the link has ended or has a problem. */
 #define GN_WEB_LINK_WATCHER \
     "<p id=\"ended\" class=\"notice\" role=\"alert\"></p>\n<script src=\"link.js\" defer></script>\n"
 
@@ -27,6 +27,8 @@ void gn_web_fields_add(struct gn_web_fields *f, const char *name, const char *va
 /* Sends a complete response. `x` must not be used afterwards. */
 void gn_web_respond(struct gn_exchange *x, unsigned status, const struct gn_web_fields *f, struct gn_slice body);
 void gn_web_respond_text(struct gn_exchange *x, unsigned status, const char *text);
+/* Responds with the sentences `text`: as a page if a browser is going to show the response, and otherwise as text. */
+void gn_web_respond_error(struct gn_exchange *x, unsigned status, const char *text);
 /* Responds with a page that says that the link is wrong or has expired. */
 void gn_web_respond_ended(struct gn_exchange *x, unsigned status);
 /* Returns the file `name` of cli/web/page, or NULL. */

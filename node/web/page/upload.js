@@ -7,6 +7,8 @@ const STALL_MS = 30000;
 const POLL_MS = 400;
 const RETRY_MAX_MS = 5000;
 const LISTED_MAX = 200;
+const CANCEL_TRIES_MAX = 150;
+const MISSING_NAMED_MAX = 5;
 const EMPTY_CHECKSUM = "0".repeat(16);
 // A busy receiver, or a gateway without its receiver, returns these statuses. 0 is a network error, and 409 a wrong offset.
 const TEMPORARY = [0, 404, 408, 409, 502, 503, 504];
@@ -17,6 +19,8 @@ const countFiles = (n) => (n === 1 ? "1 file" : `${n} files`);
 
 // The running or failed upload, or null.
 let upload = null;
+const requests = new Set(); // The running requests, which Cancel aborts.
+let obstacle = ""; // The receiver's reason for refusing the last request, or "" if it gave none.
 
 function formatSize(bytes) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -25,9 +29,11 @@ function formatSize(bytes) {
   return `${unit > 0 ? bytes.toFixed(1) : bytes} ${units[unit]}`;
 }
 
-function showStatus(text, isFailure) {
+// `kind` is "failed", "sending" or absent. A transfer can finish after the link has expired, so "sending" hides that notice.
+function showStatus(text, kind) {
   if (element("status").textContent !== text) element("status").textContent = text;
-  element("status").className = isFailure ? "failed" : "";
+  element("status").classList.toggle("failed", kind === "failed");
+  document.body.classList.toggle("sending", kind === "sending");
 }
 
 function showProgress(item, position) {
@@ -38,16 +44,44 @@ function showProgress(item, position) {
   element("detail").textContent = `${formatSize(upload.position)} of ${formatSize(upload.total)}`;
 }
 
-function listSent(item) {
+// Says which files the other computer has confirmed, for the times at which that computer cannot be asked.
+function describeProgress() {
+  const missing = upload.items.filter((item) => !item.isDone).map((item) => item.path);
+  const arrived = `${upload.items.length - missing.length} of ${countFiles(upload.items.length)} arrived.`;
+  const more = missing.length > MISSING_NAMED_MAX ? ` and ${missing.length - MISSING_NAMED_MAX} more` : "";
+  return missing.length > 0 ? `${arrived} Missing: ${missing.slice(0, MISSING_NAMED_MAX).join(", ")}${more}.` : arrived;
+}
+
+function createRow(name, size) {
   const row = document.createElement("li");
-  for (const [kind, text] of [["name", item.path], ["size", formatSize(item.file.size)]]) {
-    const cell = row.appendChild(document.createElement("span"));
-    cell.className = kind;
-    cell.textContent = text;
-  }
-  const list = element("sent");
-  list.insertBefore(row, list.firstChild);
-  if (list.children.length > LISTED_MAX) list.removeChild(list.lastChild);
+  for (const [className, textContent] of [["name", name], ["size", size]])
+    row.append(Object.assign(document.createElement("span"), { className, textContent }));
+  return row;
+}
+
+function createArrivalRow({ name, folder, size, files, done }) {
+  if (!folder) return createRow(name, formatSize(size));
+  const row = createRow(`${name}/`, done < files ? `${done} of ${countFiles(files)}` : `${countFiles(files)}, ${formatSize(size)}`);
+  row.classList.toggle("incomplete", done < files);
+  return row;
+}
+
+function showArrivals({ roots, omitted }) {
+  element("sent").textContent = "";
+  element("sent").append(...roots.map(createArrivalRow), ...(omitted > 0 ? [createRow(`and ${omitted} more`, "")] : []));
+  element("arrived").hidden = roots.length === 0;
+}
+
+// Adds or updates the row of a file or folder during an upload. The responses for one folder can arrive in any order.
+function showArrival({ root, arrival }) {
+  const list = element("sent"), earlier = upload.rows.get(root), row = createArrivalRow(arrival);
+  if (earlier && earlier.done > arrival.done) return;
+  if (arrival.folder && upload.rows.size === 0) for (const stale of list.querySelectorAll(".incomplete")) stale.remove();
+  if (earlier) earlier.row.replaceWith(row);
+  else list.prepend(row);
+  if (arrival.folder) upload.rows.set(root, { row, done: arrival.done });
+  if (list.children.length > LISTED_MAX) list.lastChild.remove();
+  element("arrived").hidden = false;
 }
 
 // Resolves to the response, or to null if the request should be repeated. Rejects if the receiver has refused it.
@@ -65,7 +99,9 @@ function request(method, url, body, onProgress) {
     };
     xhr.onloadend = () => {
       clearTimeout(timer);
+      requests.delete(xhr);
       const type = xhr.getResponseHeader("Content-Type") || "";
+      obstacle = type.startsWith("text/plain") ? xhr.responseText.trim() : "";
       if (TEMPORARY.includes(xhr.status)) resolve(null);
       else if (type === "application/json") resolve(xhr.responseText);
       else if (type.startsWith("text/plain")) reject(new Error(xhr.responseText));
@@ -73,17 +109,26 @@ function request(method, url, body, onProgress) {
       else reject(new Error(`The server responded with status ${xhr.status}.`));
     };
     xhr.open(method, url);
+    requests.add(xhr);
     restartTimer();
     xhr.send(body);
   }).then((text) => text && JSON.parse(text));
 }
 
+function throwIfCancelled() {
+  if (upload.isCancelled) throw new Error("The upload was cancelled.");
+}
+
 // Repeats a request until it gets a response.
 async function persist(method, url, body) {
   for (let delay = 250; ; delay = Math.min(2 * delay, RETRY_MAX_MS)) {
+    throwIfCancelled();
     const response = await request(method, url, body);
+    throwIfCancelled();
     if (response) return response;
-    showStatus("The other computer is unreachable or busy, or the link has expired. This page keeps trying.");
+    const hasEnded = document.body.classList.contains("ended");
+    if (hasEnded && delay === RETRY_MAX_MS) throw new Error(describeProgress());
+    showStatus(`${obstacle || "The other computer is not responding."} ${describeProgress()}${hasEnded ? "" : " This page keeps trying."}`);
     await sleep(delay);
   }
 }
@@ -121,6 +166,7 @@ async function startsWithStored(item, { stored, checksum }) {
   if (item.checksum === checksum) return true;
   item.checksum = EMPTY_CHECKSUM;
   for (let at = 0; at < stored; at += SLICE_BYTES) {
+    throwIfCancelled();
     showStatus("Checking the data that was sent before the interruption.");
     item.checksum = extendChecksum(item.checksum, await readBytes(item, at, Math.min(at + SLICE_BYTES, stored)));
   }
@@ -133,13 +179,20 @@ async function requestPosition(item, url) {
   return state;
 }
 
+// Shows the receiver's list of arrivals, and resolves to that list or to null.
+async function refreshArrivals(method = "GET", url = "arrivals") {
+  const arrivals = await request(method, url).catch(() => null);
+  if (arrivals) showArrivals(arrivals);
+  return arrivals;
+}
+
 async function sendFile(item, url) {
   // A small file starts at 0 without asking. If the receiver has more, the request fails with 409.
   let state = item.file.size > SLICE_BYTES / 8 ? await requestPosition(item, url) : { stored: 0, done: false };
-  while (!state.done && !upload.error) {
+  while (!state.done && !upload.error && !upload.isCancelled) {
     const offset = state.stored;
     const slice = item.file.slice(offset, offset + SLICE_BYTES);
-    showStatus(`Sending ${countFiles(upload.items.length)}. Keep this page open.`);
+    showStatus(`Sending ${countFiles(upload.items.length)}. Keep this page open.`, "sending");
     state = await request("PUT", `${url}?offset=${offset}`, slice, (sent) => showProgress(item, offset + sent));
     if (!state) {
       upload.wasInterrupted = true;
@@ -152,8 +205,8 @@ async function sendFile(item, url) {
   }
   if (!state.done) return;
   showProgress(item, item.file.size);
-  if (!item.isListed) listSent(item);
-  item.isListed = true;
+  item.isDone = true;
+  if (state.arrival) showArrival(state);
 }
 
 // encodeURIComponent rejects an unpaired surrogate, which a name on Windows can contain.
@@ -186,10 +239,9 @@ async function announce() {
 
 async function sendAll() {
   upload.url = upload.url || (await announce());
-  element("progress").hidden = false;
   let next = 0;
   const work = async () => {
-    for (let i = next++; i < upload.items.length && !upload.error; i = next++) {
+    for (let i = next++; i < upload.items.length && !upload.error && !upload.isCancelled; i = next++) {
       await sendFile(upload.items[i], `${upload.url}/${i}`).catch(recordError);
     }
   };
@@ -205,25 +257,62 @@ function recordError(error) {
 
 function setRunning(isRunning) {
   element("drop").hidden = isRunning;
-  element("retry").hidden = isRunning || !upload.error || !upload.url;
-  element("progress").hidden = true;
+  element("retry").hidden = true;
+  element("cancel").hidden = element("progress").hidden = !isRunning;
+  element("progress").removeAttribute("value");
   element("detail").textContent = "";
-  window.onbeforeunload = isRunning ? () => true : null;
+  window.onbeforeunload = isRunning ? () => (document.body.classList.contains("unusable") ? undefined : true) : null;
+}
+
+// Tells the receiver to expect no more files. The receiver is busy while it stores a file that has arrived completely.
+async function withdraw() {
+  setRunning(true);
+  showStatus("Cancelling the upload.");
+  element("cancel").disabled = true;
+  let isConfirmed = await refreshArrivals("DELETE", "batches");
+  for (let tries = 1; !isConfirmed && obstacle && tries < CANCEL_TRIES_MAX; tries++) {
+    await sleep(POLL_MS);
+    isConfirmed = await refreshArrivals("DELETE", "batches");
+  }
+  element("cancel").disabled = false;
+  setRunning(false);
+  const listed = element("arrived").hidden ? "No file has arrived." : "The files below have arrived.";
+  showStatus(isConfirmed ? `The upload was cancelled. ${listed}`
+    : `The upload has stopped, but the other computer has not confirmed that. ${upload ? describeProgress() : listed}`);
+}
+
+function cancel() {
+  if (element("progress").hidden) return withdraw(); // The upload is from before a reload, or has failed.
+  upload.isCancelled = true;
+  for (const xhr of requests) xhr.abort();
 }
 
 async function run() {
   upload.error = null;
+  upload.rows = new Map();
+  for (const item of upload.items) item.isDone = false;
   setRunning(true);
   showStatus("Preparing the upload.");
   await sendAll().catch(recordError);
+  if (!upload.isCancelled) await refreshArrivals();
+  if (upload.isCancelled) return withdraw();
   setRunning(false);
-  if (upload.error) showStatus(`The upload is not complete. ${upload.error.message}`, true);
+  element("retry").hidden = element("cancel").hidden = !upload.error || !upload.url;
+  if (upload.error) showStatus(`The upload is not complete. ${upload.error.message}`, "failed");
   else showStatus(`Sent ${countFiles(upload.items.length)} (${formatSize(upload.total)}). You can close this page.`);
+}
+
+// A reload forgets the chosen files, but the receiver still knows the upload.
+async function showEarlierUpload() {
+  const { awaited } = (await refreshArrivals()) || {};
+  if (!awaited || upload) return;
+  element("cancel").hidden = false;
+  showStatus(`An upload was interrupted after ${awaited.done} of ${countFiles(awaited.files)}. Choose the same files to continue it.`);
 }
 
 function start(items) {
   if (items.length === 0) {
-    showStatus("There are no files to send. A browser cannot send an empty folder.", true);
+    showStatus("There are no files to send. A browser cannot send an empty folder.", "failed");
     return;
   }
   // The same choice must give the same list, so that the receiver resumes it after a reload.
@@ -232,7 +321,7 @@ function start(items) {
   run();
 }
 
-const itemOf = (file, path) => ({ file, path: path || file.name, position: 0, isListed: false });
+const itemOf = (file, path) => ({ file, path: path || file.name, position: 0, isDone: false });
 
 async function collectEntry(items, entry, path) {
   if (entry.isFile) {
@@ -265,7 +354,9 @@ for (const input of [element("files"), element("folder")]) {
     start(items);
   };
 }
-element("retry").onclick = run;
+// Each of these buttons can appear in the place of the other one, so the second click of a double click is ignored.
+element("retry").onclick = (event) => event.detail <= 1 && run();
+element("cancel").onclick = (event) => event.detail <= 1 && cancel();
 document.ondragover = (event) => {
   event.preventDefault();
   element("drop").classList.add("over");
@@ -281,6 +372,7 @@ document.ondrop = (event) => {
     start(items);
   }, (error) => {
     element("drop").hidden = false;
-    showStatus(`The dropped folder cannot be read. ${error.message}`, true);
+    showStatus(`The dropped folder cannot be read. ${error.message}`, "failed");
   });
 };
+showEarlierUpload();

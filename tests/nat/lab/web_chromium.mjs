@@ -65,6 +65,13 @@ const commands = {
     return true;
   },
   click: (selector) => page.locator(selector).first()[process.argv[3] ? "tap" : "click"](),
+  box: (selector) => page.locator(selector).first().boundingBox(),
+  evaluate: (script) => page.evaluate(script),
+  async limitUpload(uploadThroughput) {
+    await session.send("Network.enable");
+    await session.send("Network.emulateNetworkConditions", { offline: false, latency: 0, downloadThroughput: -1, uploadThroughput });
+  },
+  resize: (width) => page.setViewportSize({ width, height: 640 }),
   choose: (selector, paths) => page.setInputFiles(selector, paths),
   text: (selector) => page.locator(selector).first().textContent(),
   async drop(paths) {
