@@ -35,6 +35,7 @@ class Page(Phone):
     def __init__(self, swarm):
         self.home = pathlib.Path(swarm.dir, "phone")
         super().__init__(ThisHost, None, self.home)
+        self.visible_text()  # The start of the browser must not count towards the timeout of a link.
 
     def enter(self, url):
         self.visit(url)
