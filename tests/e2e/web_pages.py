@@ -127,6 +127,22 @@ def a_cancelled_upload_stops_and_can_be_continued(alice, page):
 
 
 @in_browser
+def a_refused_upload_shows_the_reason_and_can_be_repeated(alice, page):
+    process, _ = receive(alice, page)
+    page.upload(TRIP)
+    page.expect("2 of 3 files")
+    (alice.home / "in/Trip (incomplete)/a.jpg").write_bytes(b"changed")
+    page.call("limitUpload", -1)
+    page.expect("was changed or deleted on the disk", 90)
+    check(page.rows() == [], f"the page still lists {page.rows()}")
+    page.check_layout("refused-upload")
+    page.click("#retry")
+    page.expect("Sent 3 files", 60)
+    check(page.rows() == [["Trip/", "3 files, 30.0 MiB"]], f"the page lists {page.rows()}")
+    interrupt(alice, process, 0, "received in 3 files")
+
+
+@in_browser
 def cancelling_withdraws_the_question(alice, page):
     terminal = Terminal(alice, "receive", "--web", "--many", "-o", "in", *LOOPBACK)
     page.enter(terminal.url)
@@ -259,7 +275,8 @@ def refusals_of_the_sender_and_the_gateway_are_legible_on_a_phone(alice, page):
 
 if __name__ == "__main__":
     main(single_downloads_complete_a_folder_with_an_empty_directory, a_cancelled_upload_stops_and_can_be_continued,
-         cancelling_withdraws_the_question, a_renamed_upload_is_shown_under_its_new_name, a_reloaded_page_says_what_has_arrived,
+         a_refused_upload_shows_the_reason_and_can_be_repeated, cancelling_withdraws_the_question,
+         a_renamed_upload_is_shown_under_its_new_name, a_reloaded_page_says_what_has_arrived,
          the_page_says_what_has_arrived_after_the_receiver_has_stopped, an_upload_that_outlasts_the_timeout_is_not_called_ended,
          an_expired_list_of_files_need_not_stay_open, a_changed_file_is_named_on_a_legible_page,
          refusals_of_the_sender_and_the_gateway_are_legible_on_a_phone)

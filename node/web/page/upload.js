@@ -282,7 +282,8 @@ async function withdraw() {
 }
 
 function cancel() {
-  if (element("progress").hidden) return withdraw(); // The upload is from before a reload, or has failed.
+  const isRunning = !element("progress").hidden;
+  if (!isRunning) return withdraw(); // The upload is from before a reload, or has failed.
   upload.isCancelled = true;
   for (const xhr of requests) xhr.abort();
 }
@@ -354,9 +355,8 @@ for (const input of [element("files"), element("folder")]) {
     start(items);
   };
 }
-// Each of these buttons can appear in the place of the other one, so the second click of a double click is ignored.
-element("retry").onclick = (event) => event.detail <= 1 && run();
-element("cancel").onclick = (event) => event.detail <= 1 && cancel();
+element("retry").onclick = run;
+element("cancel").onclick = cancel;
 document.ondragover = (event) => {
   event.preventDefault();
   element("drop").classList.add("over");
