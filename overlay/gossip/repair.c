@@ -310,9 +310,11 @@ static bool send_graft(struct gn_gossip_repair *r, unsigned link, bool is_old)
     return true;
 }
 
-/* A source that has stopped responding has probably evicted its frames, so its queue is discarded without a penalty. */
-static void give_up_overdue_frames(struct gn_gossip_repair *r)
+/* A source that has stopped responding has probably evicted its frames, so its queue is discarded without a penalty.
+ * Returns a bit mask of those sources. */
+static uint16_t give_up_overdue_frames(struct gn_gossip_repair *r)
 {
+    uint16_t discarded = 0;
     const void *key = NULL;
     void *value = NULL;
     for (uint32_t cursor = 0; gn_map_next(&r->missing, &cursor, &key, &value);) {
@@ -320,30 +322,33 @@ static void give_up_overdue_frames(struct gn_gossip_repair *r)
         if (w.asked != w.announced || next_attempt(r, &w) > r->core->now)
             continue;
         (void)gn_map_remove(&r->missing, key);
-        for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
-            if ((w.asked & (1U << i)) && r->sources[i].served_at < w.asked_at)
+        for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
+            if ((w.asked & (1U << i)) && r->sources[i].served_at < w.asked_at) {
                 clear_source(r, i);
+                discarded |= (uint16_t)(1U << i);
+            }
+        }
     }
+    return discarded;
 }
 
-uint16_t gn_gossip_repair_timer(struct gn_gossip_repair *r)
+struct gn_gossip_repair_round gn_gossip_repair_timer(struct gn_gossip_repair *r)
 {
-    uint16_t grafted = 0;
+    struct gn_gossip_repair_round round = {.discarded = give_up_overdue_frames(r)};
     void *value = NULL;
-    give_up_overdue_frames(r);
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
         slide_window(r, i);
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
         (void)send_graft(r, i, true);
         if (send_graft(r, i, false))
-            grafted |= (uint16_t)(1U << i);
+            round.grafted |= (uint16_t)(1U << i);
     }
     r->due = GN_TIME_NEVER;
     for (uint32_t cursor = 0; gn_map_next(&r->missing, &cursor, NULL, &value);)
         r->due = gn_time_min(r->due, gn_time_max(next_attempt(r, value), gn_time_add(r->core->now, SLIDE_DELAY)));
     if (gn_map_len(&r->missing) == 0)
         r->response_us = 0;
-    return grafted;
+    return round;
 }
 
 gn_time_us gn_gossip_repair_due(const struct gn_gossip_repair *r)

@@ -34,8 +34,14 @@ struct gn_gossip_arrival gn_gossip_repair_on_frame(struct gn_gossip_repair *r, u
 /* Lengthens the delay before a request, because the tree has also delivered a requested frame. */
 void gn_gossip_repair_on_duplicate(struct gn_gossip_repair *r);
 
-/* Sends the requests that are due. Returns a bit mask of the links that a GRAFT has made eager. */
-uint16_t gn_gossip_repair_timer(struct gn_gossip_repair *r);
+/* Bit masks of links. */
+struct gn_gossip_repair_round {
+    uint16_t grafted;   /* A GRAFT has made the link eager. */
+    uint16_t discarded; /* The link's announcements were discarded, because its requests had remained unanswered. */
+};
+
+/* Sends the requests that are due, and gives up the overdue ones. */
+struct gn_gossip_repair_round gn_gossip_repair_timer(struct gn_gossip_repair *r);
 gn_time_us gn_gossip_repair_due(const struct gn_gossip_repair *r);
 /* Returns the time of the oldest announcement whose frame is still expected, or GN_TIME_NEVER. */
 gn_time_us gn_gossip_repair_awaited_since(struct gn_gossip_repair *r);

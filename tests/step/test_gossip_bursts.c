@@ -105,7 +105,7 @@ static void a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8(
         struct gossip_workload w = equal_lines(cases[i].nodes, 100000, 80);
         w.is_space = cases[i].is_space;
         w.fault = cases[i].fault;
-        w.stalls_after = GN_SECONDS(2);
+        w.fault_after = GN_SECONDS(2);
         w.line_rates[w.nodes - 1U] /= cases[i].slowdown;
         assert_in_range(expect_no_loss(&w).duration, 0, cases[i].duration);
     }
@@ -122,6 +122,35 @@ static void random_workloads_lose_nothing_in_a_space(void **state)
     }
 }
 
+/* In these workloads, a subscriber gives up its requests after the last message, so no later message shows the gap. */
+static void the_lost_end_of_a_burst_is_reported(void **state)
+{
+    static const uint64_t seeds[] = {1091, 1269, 1271};
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(seeds); i++) {
+        struct gossip_workload w = gossip_workload_draw(seeds[i], SCALE);
+        w.is_space = true;
+        const struct gossip_outcome outcome = gossip_workload_run(&w);
+        assert_true(outcome.lost > 0);
+        assert_int_equal(outcome.unreported, 0);
+    }
+}
+
+static void a_subscriber_that_joins_during_a_burst_reports_no_loss(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 8U; i++) {
+        struct gossip_workload w = equal_lines(i % 2U ? 6 : 3, 100000, 80);
+        w.is_space = true;
+        w.publishers = i / 2U % 2U + 1U;
+        w.fault = GOSSIP_LINES_LATE;
+        w.fault_after = i < 4U ? GN_MS(500) : GN_SECONDS(2);
+        const struct gossip_outcome outcome = expect_no_loss(&w);
+        assert_in_range(outcome.joiner_delivered, 1, w.bytes / w.message_len - 1U);
+        assert_int_equal(outcome.skipped + outcome.joiner_skipped, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,6 +162,8 @@ int main(void)
         cmocka_unit_test(a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing),
         cmocka_unit_test(a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8),
         cmocka_unit_test(random_workloads_lose_nothing_in_a_space),
+        cmocka_unit_test(the_lost_end_of_a_burst_is_reported),
+        cmocka_unit_test(a_subscriber_that_joins_during_a_burst_reports_no_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

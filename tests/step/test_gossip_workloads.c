@@ -16,10 +16,11 @@ static void at_most_five_of_a_hundred_workloads_lose_a_message(void **state)
         struct gossip_workload w = gossip_workload_draw(seed, SCALE);
         w.is_space = true;
         const struct gossip_outcome outcome = gossip_workload_run(&w);
-        if (outcome.lost > 0)
-            print_message("seed %u loses %llu deliveries\n", seed, (unsigned long long)outcome.lost);
+        if (outcome.skipped > 0)
+            print_message("seed %u reports %llu deliveries as missed, and loses %llu\n", seed,
+                          (unsigned long long)outcome.skipped, (unsigned long long)outcome.lost);
         assert_int_equal(outcome.unreported, 0);
-        lossy += outcome.lost > 0;
+        lossy += outcome.skipped > 0; /* A message that arrives after its report has disconnected Redis clients. */
     }
     assert_in_range(lossy, 0, 5);
 }

@@ -181,6 +181,9 @@ static enum gn_err give_input(struct network *net, struct node *n, struct gn_gos
             n->missed += fx.message.missed;
             n->late += fx.message.late;
             net->delivered_at = net->now;
+        } else if (fx.type == GN_GOSSIP_FX_DELIVER && net->w->fault == GOSSIP_LINES_LATE) {
+            n->delivered++;
+            n->missed += fx.message.missed;
         } else if (fx.type == GN_GOSSIP_FX_SEARCH) {
             searches |= 1U << (fx.topic.b[0] - 1U);
         } else if (fx.type == GN_GOSSIP_FX_UP && net->w->is_space) {
@@ -406,7 +409,8 @@ struct gossip_outcome gossip_workload_run(const struct gossip_workload *w)
     GN_CHECK(gn_gossip_outbox_new(&net->out, gn_alloc_default()) == GN_OK);
     for (unsigned i = 0; i < w->nodes; i++)
         create_node(net, i);
-    for (unsigned i = 0; i < w->nodes; i++)
+    struct node *last = &net->nodes[w->nodes - 1U];
+    for (unsigned i = 0; i < w->nodes - (w->fault == GOSSIP_LINES_LATE); i++)
         join_topics(net, &net->nodes[i]);
     run_for(net, GN_SECONDS(20));
     fill_budget(net);
@@ -414,12 +418,21 @@ struct gossip_outcome gossip_workload_run(const struct gossip_workload *w)
     const gn_time_us start = net->now;
     start_bursts(net);
     if (w->fault == GOSSIP_LINES_STALLED) {
-        run_for(net, w->stalls_after);
-        net->nodes[w->nodes - 1U].is_stalled = true;
+        run_for(net, w->fault_after);
+        last->is_stalled = true;
+    } else if (w->fault == GOSSIP_LINES_LATE) {
+        run_for(net, w->fault_after);
+        join_topics(net, last);
     }
     run_until_quiet(net);
+    if (w->fault == GOSSIP_LINES_LATE)
+        run_for(net, QUIET);
 
     struct gossip_outcome outcome = {.longest_wait = net->longest_wait, .duration = net->delivered_at - start};
+    if (w->fault == GOSSIP_LINES_LATE) {
+        outcome.joiner_delivered = last->delivered;
+        outcome.joiner_skipped = last->missed;
+    }
     for (unsigned i = 0; i < count_healthy_nodes(w); i++) {
         const struct node *n = &net->nodes[i];
         GN_CHECK(n->delivered <= net->published);

@@ -17,7 +17,8 @@
 enum gossip_lines_fault {
     GOSSIP_LINES_HEALTHY,
     GOSSIP_LINES_SLOW,    /* The node follows the protocol on its slow line. */
-    GOSSIP_LINES_STALLED, /* The node stops at `stalls_after`, and its connections stay open. */
+    GOSSIP_LINES_STALLED, /* The node stops at `fault_after`, and its connections stay open. */
+    GOSSIP_LINES_LATE,    /* The node joins the topics at `fault_after`. */
 };
 
 struct gossip_workload {
@@ -37,7 +38,7 @@ struct gossip_workload {
     uint64_t line_rates[GOSSIP_LINES_NODES]; /* The bytes per second in each direction. */
     gn_time_us rtt;                          /* The mean round-trip time. */
     enum gossip_lines_fault fault;
-    gn_time_us stalls_after; /* This time counts from the start of the bursts. */
+    gn_time_us fault_after; /* This time counts from the start of the bursts. */
 };
 
 struct gossip_outcome {
@@ -46,6 +47,7 @@ struct gossip_outcome {
     uint64_t unreported;     /* The lost deliveries that no `missed` has reported. */
     gn_time_us longest_wait; /* The longest time for which a publisher has waited with one message. */
     gn_time_us duration;     /* The time from the start of the bursts to the last delivery. */
+    uint64_t joiner_delivered, joiner_skipped; /* The deliveries and the sum of `missed` of a late node. */
 };
 
 /* Returns a workload of at least 1.5 times the budget, with random numbers of nodes, topics and publishers, and with

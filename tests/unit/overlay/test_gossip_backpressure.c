@@ -70,6 +70,76 @@ static void a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher
     gossip_bus_fini(&bus);
 }
 
+struct dropped_requests {
+    bool is_dropping;
+    unsigned repetitions; /* The frames of the type IHAVE old. */
+};
+
+static bool drop_requests(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    struct dropped_requests *d = data;
+    struct gn_gossip_frame f;
+    (void)from;
+    (void)to;
+    assert_int_equal(gn_gossip_frame_read(&f, gn_slice_of(bytes, len)), GN_OK);
+    d->repetitions += f.type == GN_GOSSIP_IHAVE && (f.flags & GN_GOSSIP_OLD);
+    return !d->is_dropping || f.type != GN_GOSSIP_GRAFT;
+}
+
+static void send_to_publisher(enum gn_gossip_frame_type type, uint32_t minute)
+{
+    uint8_t bytes[64];
+    const struct gn_gossip_frame f = {.type = type, .topic = gn_load_u64(bus.topic.b), .window.minute = minute};
+    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
+                                       .peer = bus.members[1].contact,
+                                       .data = gn_slice_of(bytes, gn_gossip_frame_write(bytes, sizeof bytes, &f))};
+    assert_int_equal(gossip_bus_step(&bus, 0, in), GN_OK);
+}
+
+/* The publisher only announces three messages, and the subscriber's requests for them get no answer. */
+static void ignore_three_requests(struct dropped_requests *d)
+{
+    gossip_bus_init(&bus, 2, gn_alloc_default());
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(25));
+    bus.meddle = drop_requests;
+    bus.meddle_data = d;
+    send_to_publisher(GN_GOSSIP_PRUNE, 0);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 3), 3);
+    gossip_bus_run(&bus, GN_SECONDS(11));
+}
+
+static void a_subscriber_that_has_given_up_twice_still_gets_the_cached_messages(void **state)
+{
+    struct dropped_requests d = {.is_dropping = true};
+    (void)state;
+    ignore_three_requests(&d);
+    gossip_bus_run(&bus, GN_SECONDS(40));
+    assert_int_equal(bus.members[1].heard_len, 0);
+    d.is_dropping = false;
+    gossip_bus_run(&bus, GN_SECONDS(25));
+    assert_int_equal(bus.members[1].heard_len, 3);
+    assert_int_equal(gn_gossip_counters(bus.members[1].engine)->missed, 0);
+    d.repetitions = 0;
+    gossip_bus_run(&bus, GN_SECONDS(60));
+    assert_int_equal(d.repetitions, 0);
+    gossip_bus_fini(&bus);
+}
+
+static void announcements_are_repeated_at_most_every_five_seconds(void **state)
+{
+    struct dropped_requests d = {.is_dropping = true};
+    (void)state;
+    ignore_three_requests(&d);
+    for (unsigned i = 0; i < 7; i++) {
+        send_to_publisher(GN_GOSSIP_WINDOW, 1000);
+        gossip_bus_run(&bus, GN_SECONDS(1));
+    }
+    assert_int_equal(d.repetitions, 2);
+    gossip_bus_fini(&bus);
+}
+
 static void a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent(void **state)
 {
     (void)state;
@@ -400,6 +470,8 @@ int main(void)
         cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
+        cmocka_unit_test(a_subscriber_that_has_given_up_twice_still_gets_the_cached_messages),
+        cmocka_unit_test(announcements_are_repeated_at_most_every_five_seconds),
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
         cmocka_unit_test(a_draining_stream_counts_as_progress_before_the_next_pong),
