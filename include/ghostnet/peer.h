@@ -125,6 +125,9 @@ struct gn_peer_status {
     uint64_t files;        /* Number of shared and downloaded files. */
     uint64_t bytes_in;     /* Bytes received since the peer was opened. */
     uint64_t bytes_out;    /* Bytes sent since the peer was opened. */
+    /* Number of the peer's own messages that it had to discard unsent, in all topics and spaces, since it was opened.
+     */
+    uint64_t messages_evicted;
 };
 /* Returns the peer's current state in `*status`, which the caller frees. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],

@@ -10,6 +10,7 @@
 #include "node/doctor/nat.h"
 #include "node/folders/folders.h"
 #include "node/observe/health.h"
+#include "node/topics/topics.h"
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
@@ -132,6 +133,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .network_size = gn_overlay_network_size(gn_host_overlay(n->host), NULL),
         .connections =
             gn_link_info_count(gn_host_links(n->host), false) + gn_link_info_count(gn_host_links(n->host), true),
+        .messages_evicted = n->topics ? gn_gossip_counters(gn_topics_gossip(n->topics))->evicted : 0,
         .records = stats.all.count,
         .record_bytes = stats.all.bytes,
         .files = files.files,

@@ -67,7 +67,8 @@ static void *copy_status(struct gn_peer_op *op, const void *result)
                                  .records = n->records,
                                  .files = n->files,
                                  .bytes_in = n->bytes_in,
-                                 .bytes_out = n->bytes_out};
+                                 .bytes_out = n->bytes_out,
+                                 .messages_evicted = n->messages_evicted};
     gn_id_print(s->id, &n->id);
     (void)snprintf(s->reachability, sizeof s->reachability, "%s", n->reachability);
     return s;

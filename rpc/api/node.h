@@ -51,6 +51,7 @@ struct gn_api_node {
     uint64_t files; /* Number of shared and downloaded files. */
     uint64_t bytes_in;
     uint64_t bytes_out;
+    uint64_t messages_evicted; /* This node's messages in all topics and spaces that were evicted unsent. */
     struct gn_api_clock clock;
     const char *reachability; /* This field, `tunnel` and `relays` have the same meaning as in struct gn_api_nat. */
     const char *tunnel;

@@ -24,7 +24,7 @@ static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIE
                      GN_FIELD(reachability, GN_RPC_REACHABILITY),
                      GN_FIELD_LIST("relays", relays, relays_len, gn_rpc_contact_json), GN_FIELD(tunnel, GN_NULLABLE),
                      GN_FIELD(host, GN_NULLABLE), GN_FIELD(not_ready, GN_NULLABLE),
-                     GN_FIELD(network_key_fingerprint, GN_NULL_IF_ZERO));
+                     GN_FIELD(network_key_fingerprint, GN_NULL_IF_ZERO), GN_FIELD(messages_evicted));
 
 /* The fingerprint would let the holder of a limited token test guesses of the network key offline. */
 static void on_node(struct gn_rpc_task *t, const void *result)

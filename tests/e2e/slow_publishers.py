@@ -126,6 +126,7 @@ def a_publisher_reports_the_unsent_messages_that_it_has_evicted() -> None:
         check(lines.returncode == 1 and b"unsent messages" in errors, errors)
         evicted = json.loads(request(a, "POST", f"/v1/spaces/{space}/topics/news", b"last")[1])["evicted"]
         check(evicted > 0 and f"ghostnet_topic_evicted_total {evicted}\n".encode() in request(a, "GET", "/metrics")[1], evicted)
+        check(ghostnet.Client(a.dir).status().messages_evicted == evicted, "the status does not report the loss")
         check("topics.evicted" in pathlib.Path(a.dir + ".log").read_text(), "the log does not report the loss")
         check(a.cli("publish", "--space", space, "--lines", "news", stdin=b"a\nb\n").returncode == 0, "an earlier loss fails a later command")
 

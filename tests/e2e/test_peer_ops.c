@@ -531,6 +531,7 @@ static void the_api_socket_exists_while_the_peer_is_open(void **state)
     ASSERT_OK(gn_peer_address(r->one, r->why, address));
     assert_memory_equal(status->id, address, GN_PEER_KEY_MAX - 1);
     assert_true(status->ready);
+    assert_int_equal(status->messages_evicted, 0);
     free(status);
     assert_int_equal(access("one/api.sock", F_OK), 0);
     ASSERT_OK(gn_peer_close(r->one));

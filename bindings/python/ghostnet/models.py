@@ -30,6 +30,7 @@ class Status:
     uptime_ms: int
     bytes_in: int
     bytes_out: int
+    messages_evicted: int = 0  # The node's own messages that it had to discard unsent, since it was started.
 
 
 @dataclass(frozen=True)
