@@ -50,6 +50,10 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
                                         json_sprintf("no node of the group %s ran during the measurement", g->name));
         }
     }
+    if (r->gets_skipped > r->gets_started / 4U) {
+        (void)json_array_append_new(list, json_string("more than 20% of the reads were skipped, because no value had "
+                                                      "been written yet, or all values had expired"));
+    }
     if (r->not_started > 0) {
         (void)json_array_append_new(
             list, json_sprintf("%" PRIu64 " operations of a burst or on keys never started: their node had stopped, "

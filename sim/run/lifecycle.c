@@ -42,6 +42,9 @@ static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
     struct gn_sim_place *p = &s->places[place];
     GN_CHECK(gn_testbed_is_up(s->testbed, place));
 
+    if (!p->has_tried) {
+        gn_sim_op_end_held(s, place, err != GN_OK);
+    }
     p->has_tried = true;
     if (err == GN_OK) {
         s->joined += !p->joined;
@@ -216,8 +219,20 @@ static void withdraw_node(struct gn_sim *s, uint32_t place)
     (void)set_listed(s, place, false); /* Removing a node from the oracle cannot fail. */
 }
 
+/* A short job stops before its attempt to join times out, so the attempt is judged by the replies so far. */
+static bool has_join_stalled(struct gn_sim *s, uint32_t place)
+{
+    bool has_bootstrap;
+
+    return gn_testbed_now(s->testbed) >= s->places[place].since + GN_SIM_JOIN_SILENCE &&
+           count_live_peers(s, place, &has_bootstrap) == 0;
+}
+
 static void forget_node(struct gn_sim *s, uint32_t place)
 {
+    if (!s->places[place].has_tried) {
+        gn_sim_op_end_held(s, place, has_join_stalled(s, place));
+    }
     withdraw_node(s, place);
     s->places[place].asleep = s->places[place].has_tried = false;
     gn_sim_op_forget(s, place);

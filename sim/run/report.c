@@ -73,6 +73,7 @@ static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
     out->lookups_early = s->lookups_early;
     out->is_recovery_untested = !s->head.calm && s->head.recover != GN_TIME_NEVER && !s->is_recovery_checked;
     out->gets_died = s->gets_died;
+    out->gets_skipped = s->gets_skipped;
     out->puts_died = s->puts_died;
 }
 

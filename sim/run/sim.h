@@ -38,7 +38,12 @@ struct gn_recorder;
 #define GN_SIM_PROBES 4U
 #define GN_SIM_PROBE_INTERVAL GN_SECONDS(30)
 #define GN_SIM_VERDICT_SPAN ((GN_SIM_PROBES + 1U) * GN_SIM_PROBE_INTERVAL)
-#define GN_SIM_VALUE_NONE UINT32_MAX /* Value number for a hostile node that attacks no particular value. */
+/* A node that stops after this long without a reply has failed to join. An earlier stop may just precede the reply. */
+#define GN_SIM_JOIN_SILENCE GN_SECONDS(1)
+/* The results of a user's operation that has failed without being sent. */
+#define GN_SIM_NOT_JOINED "not joined"
+#define GN_SIM_NO_VALUE "no value"
+#define GN_SIM_VALUE_NONE UINT32_MAX /* The value number of an attack or an operation that concerns no value. */
 #define GN_SIM_VALUE_MAX 5000U       /* Largest value in bytes. A value of this size is sent over a stream. */
 
 struct gn_sim_options {
@@ -101,7 +106,7 @@ struct gn_sim_report {
     uint64_t lookups_started, lookups_succeeded, lookups_judged;
     uint64_t lookups_failed; /* Checked lookups that ended with an error, such as a timeout. */
     uint64_t lookups_died, lookups_alone;
-    uint64_t lookups_unjoined; /* Lookups that were skipped during their node's first attempt to join. */
+    uint64_t lookups_unjoined; /* Lookups that were skipped during a first attempt to join that did not fail. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
     uint64_t lookups_exact;    /* Lookups that returned all 16 closest nodes. */
     bool is_recovery_untested; /* The plan sets `recover`, but no lookup was checked after the latest fault. */
@@ -115,6 +120,7 @@ struct gn_sim_report {
     uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */
     uint64_t puts_started, gets_started, gets_succeeded;
     uint64_t puts_died, gets_died; /* Operations whose node stopped before the result. */
+    uint64_t gets_skipped;         /* Gets that had no value to read, although the latest put had not failed. */
     uint64_t not_started; /* Queued operations that never started, because their node stopped or the time ran out. */
     struct gn_sim_key_counts keys;
     struct gn_sim_heals heals;

@@ -72,6 +72,7 @@ struct gn_sim_op {
     bool found;    /* True if a get has received the value. */
     bool is_probe; /* True for a get of GN_SIM_PROBE, which is not a user's operation. */
     bool queued;   /* True if the operation is from the node's queue. */
+    bool is_held;  /* True if the operation is never sent, and only awaits the result of its node's first join. */
     uint32_t place;
     uint32_t number;
     uint32_t next_free;     /* Number of the next free operation plus 1, or 0 at the end of the free list. */
@@ -241,6 +242,8 @@ struct gn_sim {
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
     uint64_t lookups_failed, lookups_died, lookups_alone, lookups_unjoined, lookups_early, gets_died, puts_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
+    uint64_t gets_skipped;
+    bool has_put_failed; /* True if the latest put that has ended was not acknowledged. */
     /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
      * that should exist. */
     uint64_t replicas_there, replicas_wanted;
@@ -319,13 +322,15 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
 enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command);
 /* Exempts a node's running operations from the invariants on their deadline and result. */
 void gn_sim_op_excuse(struct gn_sim *s, uint32_t place);
+/* Ends the operations that fell into a node's first attempt to join. They count only if that attempt has failed. */
+void gn_sim_op_end_held(struct gn_sim *s, uint32_t place, bool has_join_failed);
 /* Releases the running operations of a node that has stopped. */
 void gn_sim_op_forget(struct gn_sim *s, uint32_t place);
 /* Reports the running operations to the observer as unfinished. */
 void gn_sim_op_report_unfinished(struct gn_sim *s);
 void gn_sim_op_overdue(struct gn_sim *s);
 
-/* ---- workload.c: user requests, which are skipped if the node is not ready ---- */
+/* ---- workload.c: user requests, which are skipped unless the node is running and awake ---- */
 enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target);
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len);
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number);

@@ -51,7 +51,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
     op->strict = gn_sim_is_calm(s);
     op->counted = s->measuring;
     op->found = false;
-    op->queued = false;
+    op->queued = op->is_held = false;
     op->is_probe = false;
     op->version = op->version_found = 0;
     op->place = place;
@@ -85,7 +85,7 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
     static const char *const names[] = {
         [GN_SIM_OP_JOIN] = "join", [GN_SIM_OP_LOOKUP] = "lookup",       [GN_SIM_OP_PUT] = "put",
         [GN_SIM_OP_GET] = "get",   [GN_SIM_OP_WRITE_KEY] = "write-key", [GN_SIM_OP_READ_KEY] = "read-key"};
-    const bool on_value = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_GET;
+    const bool on_value = (op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_GET) && op->value != GN_SIM_VALUE_NONE;
     const bool on_key = op->type == GN_SIM_OP_WRITE_KEY || op->type == GN_SIM_OP_READ_KEY;
     const bool writes = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_WRITE_KEY;
 
@@ -122,9 +122,67 @@ static void count_failure(struct gn_sim *s, const struct gn_sim_op *op)
 void gn_sim_op_report_unfinished(struct gn_sim *s)
 {
     for (uint32_t i = 0; i < s->ops_len; i++) {
-        if (s->ops[i]->running) {
+        if (s->ops[i]->running && !s->ops[i]->is_held) {
             observe_op(s, s->ops[i], "unfinished", NULL);
             count_failure(s, s->ops[i]);
+        }
+    }
+}
+
+/* Counts an operation that has failed before its node could work on it. */
+static void count_refusal(struct gn_sim *s, const struct gn_sim_op *op, const char *result)
+{
+    observe_op(s, op, result, NULL);
+    count_failure(s, op);
+    s->has_put_failed |= op->type == GN_SIM_OP_PUT;
+    s->key_counts.reads += op->type == GN_SIM_OP_READ_KEY;
+    if (op->type == GN_SIM_OP_LOOKUP && op->counted) {
+        s->lookups_judged++;
+        s->lookups_failed++;
+        gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_LOOKUP, false);
+    }
+}
+
+/* Counts a user's operation as started and failed, and releases it. */
+static void fail_unsent_op(struct gn_sim *s, struct gn_sim_op *op, const char *result)
+{
+    op->value = GN_SIM_VALUE_NONE;
+    s->lookups_started += op->type == GN_SIM_OP_LOOKUP && op->counted;
+    s->puts_started += op->type == GN_SIM_OP_PUT;
+    s->gets_started += op->type == GN_SIM_OP_GET;
+    gn_sim_record_op(s, op, &(struct gn_op_event){.err = GN_E_UNREACHABLE});
+    count_refusal(s, op, result);
+    release_op(s, op);
+}
+
+/* Handles a user's operation on a node that is not ready. Only a node that is making its first attempt to join has
+ * users, and a real program would wait for that attempt. */
+static enum gn_err hold_op(struct gn_sim *s, enum gn_sim_op_type type, uint32_t place)
+{
+    if (!s->measuring || !gn_testbed_is_up(s->testbed, place) || !gn_testbed_is_awake(s->testbed, place)) {
+        return GN_OK;
+    }
+    struct gn_sim_op *op = gn_sim_op_take(s, type, place, 0);
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    op->is_held = true;
+    op->deadline = GN_TIME_NEVER - OVERDUE; /* The join has its own deadline. */
+    return GN_OK;
+}
+
+void gn_sim_op_end_held(struct gn_sim *s, uint32_t place, bool has_join_failed)
+{
+    for (uint32_t i = 0; s->measuring && i < s->ops_len; i++) {
+        struct gn_sim_op *op = s->ops[i];
+        if (!op->running || !op->is_held || op->place != place) {
+            continue;
+        }
+        if (has_join_failed) {
+            fail_unsent_op(s, op, GN_SIM_NOT_JOINED);
+        } else {
+            s->lookups_unjoined += op->type == GN_SIM_OP_LOOKUP;
+            release_op(s, op);
         }
     }
 }
@@ -149,14 +207,7 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
     if (err == GN_E_FULL && op->queued) { /* A burst may exceed the limit of concurrent operations. */
         return GN_E_AGAIN;
     }
-    observe_op(s, op, gn_err_text(err), NULL);
-    count_failure(s, op);
-    s->key_counts.reads += op->type == GN_SIM_OP_READ_KEY;
-    if (op->type == GN_SIM_OP_LOOKUP && op->counted) {
-        s->lookups_judged++;
-        s->lookups_failed++;
-        gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_LOOKUP, false);
-    }
+    count_refusal(s, op, gn_err_text(err));
     (void)gn_sim_holds(s, err == GN_E_FULL && (op->is_probe || has_bursts(s, op->place)), "op.accepted",
                        "node %u rejected a command: %s", op->place, gn_err_text(err));
     return s->err;
@@ -319,9 +370,7 @@ enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target)
     struct gn_command c = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN};
 
     if (!gn_sim_is_ready(s, place)) {
-        s->lookups_unjoined +=
-            s->measuring && gn_testbed_is_up(s->testbed, place) && gn_testbed_is_awake(s->testbed, place);
-        return GN_OK;
+        return hold_op(s, GN_SIM_OP_LOOKUP, place);
     }
     struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_LOOKUP, place, 0);
     if (!op) {
@@ -440,7 +489,7 @@ static enum gn_err put_value(struct gn_sim *s, uint32_t place, struct gn_sim_val
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
 {
     if (!gn_sim_is_ready(s, place)) {
-        return GN_OK;
+        return hold_op(s, GN_SIM_OP_PUT, place);
     }
     enum gn_err err = gn_sim_add_value(s, number);
     return err == GN_OK         ? put_value(s, place, &s->values[s->values_len - 1U], len, false)
@@ -515,6 +564,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     struct gn_sim_value *v = &s->values[op->value];
 
     gn_group_stats_add_op(&s->groups, op->place, GN_GROUP_PUT, event->err == GN_OK);
+    s->has_put_failed = event->err != GN_OK;
     if (event->err != GN_OK) {
         return;
     }
@@ -585,11 +635,23 @@ enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
     const struct gn_sim_value *v = find_value(s, number);
 
     if (!gn_sim_is_ready(s, place)) {
-        return GN_OK;
+        return hold_op(s, GN_SIM_OP_GET, place);
     }
     /* A plan cannot know which puts succeed, and omitting the read would lower the rate of the workload. */
     v = is_value_readable(s, v) ? v : choose_readable_value(s, place);
-    return v ? read_value(s, place, (uint32_t)(v - s->values), READ_PLAIN) : GN_OK;
+    if (v) {
+        return read_value(s, place, (uint32_t)(v - s->values), READ_PLAIN);
+    }
+    if (!s->has_put_failed) { /* The network is not to blame if nothing was written, or if all values have expired. */
+        s->gets_skipped++;
+        return GN_OK;
+    }
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_GET, place, 0);
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    fail_unsent_op(s, op, GN_SIM_NO_VALUE);
+    return GN_OK;
 }
 
 enum gn_err gn_sim_get_queued(struct gn_sim *s, uint32_t place, uint32_t number)

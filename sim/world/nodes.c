@@ -339,6 +339,17 @@ bool nodes_is_ready(unsigned node)
     return nodes_is_up(node) && nodes.instances[node].is_ready;
 }
 
+bool nodes_has_live_peer(unsigned node)
+{
+    static struct gn_peer_info peers[MACHINES_MAX];
+    GN_CHECK(nodes.instances[node].node);
+    const size_t len = gn_overlay_peers(gn_host_overlay(nodes.instances[node].node->host), peers, MACHINES_MAX);
+    for (size_t i = 0; i < len && i < MACHINES_MAX; i++)
+        if (peers[i].live)
+            return true;
+    return false;
+}
+
 bool nodes_have_rotated(void)
 {
     char path[DISK_PATH_MAX];

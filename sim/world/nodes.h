@@ -54,6 +54,8 @@ bool nodes_is_running(unsigned node);
 bool nodes_is_up(unsigned node);
 /* Returns true if the node is up, and its first attempt to join the network has ended. */
 bool nodes_is_ready(unsigned node);
+/* Returns true if a peer has recently replied to a running node. */
+bool nodes_has_live_peer(unsigned node);
 /* Returns the node's id as text, which is empty before its first start. */
 const char *nodes_id(unsigned node);
 /* Returns true if any node has saved a new network key. */

@@ -15,6 +15,8 @@
 #include "sim/world/scenario/links.h"
 #include "sim/world/scenario/results.h"
 
+#define JOIN_POLL GN_MS(50)
+
 struct operation {
     struct event retry;
     gn_time_us began;
@@ -24,18 +26,32 @@ struct operation {
     unsigned attempts;
 };
 
+/* An operation that falls into its node's first attempt to join. It is never sent, and counts if that attempt fails. */
+struct held_operation {
+    struct event poll;
+    struct gn_plan_entry entry;
+    bool has_join_failed; /* The verdict that applies if the node stops before the next poll. */
+};
+
 static struct {
     const struct gn_plan_head *head;
     struct gn_map keys; /* Maps the number of each acknowledged value to its key as text. */
     gn_time_us fault_at;
     uint64_t hops;
     unsigned reader;
+    bool has_put_failed; /* True if the latest put that has ended was not acknowledged. */
+    gn_time_us started_at[MACHINES_MAX];
 } dht;
 
 void dht_init(const struct gn_plan_head *head)
 {
     dht.head = head;
     gn_map_init(&dht.keys, gn_alloc_default(), sizeof(uint64_t), GN_ID_TEXT_LEN + 1, 0);
+}
+
+void dht_note_start(unsigned node)
+{
+    dht.started_at[node] = scheduler_now();
 }
 
 void dht_note_fault(void)
@@ -112,6 +128,7 @@ static void on_put(void *context, const struct response *r)
     GN_CHECK(!is_ok || gn_map_set(&dht.keys, &o->value, key) == GN_OK);
     results_report()->values_acknowledged += is_ok;
     results_report()->puts_died += has_node_stopped(r);
+    dht.has_put_failed = has_node_stopped(r) ? dht.has_put_failed : !is_ok;
     end_operation(o, r, "dht.put", is_ok);
 }
 
@@ -223,10 +240,60 @@ static void start_operation(const struct gn_plan_entry *e)
     }
 }
 
+/* Counts a user's operation as started and failed. */
+static void fail_unsent(const struct gn_plan_entry *e, const char *result)
+{
+    struct gn_sim_report *report = results_report();
+    const bool is_lookup = e->act == GN_ACTION_LOOKUP, is_put = e->act == GN_ACTION_PUT;
+    report->lookups_started += is_lookup;
+    report->lookups_judged += is_lookup;
+    report->lookups_failed += is_lookup;
+    report->puts_started += is_put;
+    report->gets_started += e->act == GN_ACTION_GET;
+    dht.has_put_failed |= is_put;
+    results_add_operation(e->place,
+                          is_lookup ? "dht.lookup"
+                          : is_put  ? "dht.put"
+                                    : "dht.get",
+                          scheduler_now() - e->at, result);
+}
+
+static void poll_join(struct event *e)
+{
+    struct held_operation *o = GN_CONTAINER_OF(e, struct held_operation, poll);
+    const unsigned node = o->entry.place;
+    const bool is_up = nodes_is_up(node) && dht.started_at[node] <= o->entry.at;
+    if (is_up)
+        o->has_join_failed =
+            scheduler_now() >= dht.started_at[node] + GN_SIM_JOIN_SILENCE && !nodes_has_live_peer(node);
+    if (is_up && !nodes_is_ready(node)) {
+        scheduler_add(e, scheduler_now() + JOIN_POLL);
+        return;
+    }
+    if (o->has_join_failed)
+        fail_unsent(&o->entry, GN_SIM_NOT_JOINED);
+    free(o);
+}
+
+static void hold_operation(const struct gn_plan_entry *e)
+{
+    struct held_operation *o = world_alloc(sizeof *o);
+    *o = (struct held_operation){.poll.run = poll_join, .entry = *e};
+    poll_join(&o->poll);
+}
+
 void dht_run(const struct gn_plan_entry *e)
 {
-    if (e->act == GN_ACTION_READ_ALL)
+    if (e->act == GN_ACTION_READ_ALL) {
         read_all();
-    else if (nodes_is_ready(e->place) && (e->act != GN_ACTION_GET || gn_map_len(&dht.keys) > 0))
+    } else if (!nodes_is_ready(e->place)) {
+        if (e->at >= dht.head->begin)
+            hold_operation(e);
+    } else if (e->act != GN_ACTION_GET || gn_map_len(&dht.keys) > 0) {
         start_operation(e);
+    } else if (dht.has_put_failed) {
+        fail_unsent(e, GN_SIM_NO_VALUE);
+    } else { /* The network is not to blame if nothing was written. */
+        results_report()->gets_skipped++;
+    }
 }

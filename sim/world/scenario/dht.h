@@ -8,6 +8,8 @@
 void dht_init(const struct gn_plan_head *head);
 /* Executes a lookup, put, get or read-all. */
 void dht_run(const struct gn_plan_entry *e);
+/* Records that a machine has just started. */
+void dht_note_start(unsigned node);
 /* Records a fault or a start, after which lookups may fail for the scenario's time to recover. */
 void dht_note_fault(void);
 

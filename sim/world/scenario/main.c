@@ -106,6 +106,7 @@ static void start_machine(unsigned node)
     run.is_on[node] = true;
     results_add_life(node, true);
     results_add_event(GN_WHOLE_STATE, node, "start", run.is_fresh[node] ? "with an empty disk" : "");
+    dht_note_start(node);
     faults_start(node);
     programs_start(node, run.is_fresh[node]);
     run.is_fresh[node] = false;
