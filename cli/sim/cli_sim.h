@@ -90,6 +90,9 @@ struct gn_cli_sim_output {
     const char *path;    /* The final path, which the caller owns. */
     FILE *file;          /* The open stream, or NULL if the file is not open. */
     char part[PATH_MAX]; /* The temporary path, or an empty string if `path` is written directly. */
+    /* The owner sets this flag after an interruption. An existing file is then kept, and the output gets that file's
+     * name with ".partial" before the extension. */
+    bool is_partial;
 };
 
 /* Checks that the command's options name different output files, none of which is the file `input`. `input` may be
@@ -116,7 +119,7 @@ struct gn_cli_sim_raw_data {
 int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out, bool has_groups);
 /* Closes the files, and discards them unless `has_run` is true. Returns -1 on success, or prints an error and returns
  * the exit code. */
-int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run);
+int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run, bool is_partial);
 
 /* ---- threads.c ---- */
 
@@ -235,6 +238,9 @@ void gn_cli_sim_print_verdict(const json_t *verdict);
 /* ---- groups.c ---- */
 
 void gn_cli_sim_print_groups(const struct gn_sim_report *r);
+/* Returns the group of the only node that other nodes can reach, if the run has neither stopped nor isolated that node.
+ * Otherwise returns NULL. */
+const char *gn_cli_sim_find_untested_server(const struct gn_cli_sim_outcome *o);
 /* Adds the field "groups" to the result of a run that has groups. Returns false if allocation fails. */
 bool gn_cli_sim_add_groups(json_t *document, const struct gn_sim_report *r);
 

@@ -50,6 +50,11 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
                                         json_sprintf("no node of the group %s ran during the measurement", g->name));
         }
     }
+    if (gn_cli_sim_find_untested_server(o) && !gn_cli_sim_ended_early(o)) {
+        (void)json_array_append_new(list, json_sprintf("the only server never stopped, so the run has not tested its "
+                                                       "failure. Set churn.crash = 1 in the group %s",
+                                                       gn_cli_sim_find_untested_server(o)));
+    }
     if (r->gets_skipped > r->gets_started / 4U) {
         (void)json_array_append_new(list, json_string("more than 20% of the reads were skipped, because no value had "
                                                       "been written yet, or all values had expired"));

@@ -3,6 +3,7 @@
 
 #include "cli/sim/cli_sim.h"
 #include "rpc/json/json.h"
+#include "sim/scenario/group.h"
 
 /* The JSON fields have the same names as those of the whole network, so a sweep reads both in the same way. */
 static const struct {
@@ -30,6 +31,35 @@ void gn_cli_sim_print_groups(const struct gn_sim_report *r)
             }
         }
     }
+}
+
+static bool is_hidden(const uint32_t nat_percent[GN_NAT_KINDS])
+{
+    uint32_t percent = 0;
+
+    for (enum gn_nat_kind kind = 0; kind < GN_NAT_KINDS; kind++) {
+        percent += gn_nat_hides(kind) ? nat_percent[kind] : 0;
+    }
+    return percent == 100;
+}
+
+const char *gn_cli_sim_find_untested_server(const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_scenario *s = o->scenario;
+    const struct gn_group_results *groups = &o->report.groups;
+    const char *untested = NULL;
+    uint32_t servers = 0;
+
+    for (const struct gn_group_result *g = groups->list; s && g < groups->list + groups->len; g++) {
+        const uint32_t i = gn_group_find(s, gn_slice_str(g->name));
+        const bool is_named = i < s->groups_len;
+        if (g->nodes > 0 && !is_hidden(is_named ? s->groups[i].nat_percent : s->nat_percent)) {
+            const bool is_public = is_named ? !gn_group_has_nats(&s->groups[i]) : !gn_scenario_has_nats(s);
+            servers += g->nodes;
+            untested = is_public && g->stops == 0 && !(is_named && s->groups[i].own.cut_for > 0) ? g->name : NULL;
+        }
+    }
+    return servers == 1 ? untested : NULL;
 }
 
 static json_t *group_json(const struct gn_group_result *g, bool is_whole)

@@ -112,6 +112,6 @@ int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model
     int code = gn_cli_sim_open_raw_data(cli, &raw, false);
     options.observer = raw.observer;
     code = code < 0 ? run_and_print(cli, model, &options, &has_run) : code;
-    const int closed = gn_cli_sim_close_raw_data(&raw, has_run);
+    const int closed = gn_cli_sim_close_raw_data(&raw, has_run, code == GN_EXIT_INTERRUPTED);
     return code == GN_EXIT_DONE && closed > 0 ? closed : code;
 }

@@ -135,6 +135,26 @@ int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path)
     return -1;
 }
 
+static enum gn_err rename_output(const struct gn_cli_sim_output *o)
+{
+    char partial[PATH_MAX];
+
+    if (!o->is_partial || access(o->path, F_OK) != 0) {
+        return rename(o->part, o->path) == 0 ? GN_OK : gn_err_from_errno(errno);
+    }
+    const char *dot = strrchr(o->path, '.'), *extension = dot && !strchr(dot, '/') ? dot : strchr(o->path, '\0');
+    if (snprintf(partial, sizeof partial, "%.*s.partial%s", (int)(extension - o->path), o->path, extension) >=
+        PATH_MAX) {
+        return GN_E_LIMIT;
+    }
+    if (rename(o->part, partial) != 0) {
+        return gn_err_from_errno(errno);
+    }
+    gn_cli_warn("%s is from an earlier run, and was kept. The results until the interruption are in %s", o->path,
+                partial);
+    return GN_OK;
+}
+
 enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err)
 {
     if (!o->file) {
@@ -144,8 +164,8 @@ enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err
         err = gn_err_from_errno(errno);
     }
     o->file = NULL;
-    if (o->part[0] != '\0' && err == GN_OK && rename(o->part, o->path) != 0) {
-        err = gn_err_from_errno(errno);
+    if (o->part[0] != '\0' && err == GN_OK) {
+        err = rename_output(o);
     }
     if (o->part[0] != '\0' && err != GN_OK) {
         (void)unlink(o->part);

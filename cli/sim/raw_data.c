@@ -95,8 +95,9 @@ static int close_csv(struct gn_cli_sim_output *to, enum gn_err err, bool has_run
                                     : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", to->path, gn_err_text(err));
 }
 
-int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run)
+int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run, bool is_partial)
 {
+    d->operations.is_partial = d->copies.is_partial = is_partial;
     int code = close_csv(&d->operations, d->operations_err, has_run);
     int other = close_csv(&d->copies, d->copies_err, has_run);
 

@@ -219,6 +219,7 @@ int gn_cli_sim_report_write(struct gn_cli_sim_report *r, const struct gn_cli *cl
 
     for (size_t i = 0; i < r->files_len; i++) {
         struct gn_cli_sim_report_file *f = &r->files[i];
+        f->to.is_partial = outcome->interrupted;
         enum gn_err err = gn_cli_sim_close_output(&f->to, write_file(f->to.file, f->is_page, whole));
         if (err != GN_OK) {
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot write the report %s: %s. %s", f->to.path, gn_err_text(err),

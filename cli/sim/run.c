@@ -213,8 +213,9 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     if (code < 0) {
         code = set_up_and_run(cli, &watched, settings_hash, out, &report);
     }
-    other = gn_cli_sim_close_raw_data(&raw, out->took > 0);
+    other = gn_cli_sim_close_raw_data(&raw, out->took > 0, out->interrupted);
     code = code < 0 ? other : code;
+    digest.to.is_partial = out->interrupted;
     other = gn_cli_sim_close_digest(&digest, out->took > 0 ? &out->report : NULL);
     gn_cli_sim_report_close(&report);
     json_decref(out->timeline);

@@ -99,7 +99,7 @@ static bool restart_is_unfinished(const struct gn_scenario *s)
     return found;
 }
 
-static void warn_of_empty_crashes(struct gn_cli_sim_input *in, const char *name)
+static void warn_of_misfit_crashes(struct gn_cli_sim_input *in, const char *name)
 {
     const struct gn_scenario *s = &in->scenario;
     struct gn_population p;
@@ -107,10 +107,16 @@ static void warn_of_empty_crashes(struct gn_cli_sim_input *in, const char *name)
     gn_group_populate(&p, s, s->nodes);
     for (uint32_t i = 0; i < p.len; i++) {
         const uint32_t group = gn_group_find(s, gn_slice_str(p.names[i]));
-        const uint32_t percent = group < s->groups_len ? s->groups[group].own.crash_percent : 0;
-        if (percent > 0 && gn_draw_share(gn_population_size(&p, i, s->nodes), percent) == 0) {
+        const struct gn_scenario_amount crash = group < s->groups_len ? s->groups[group].own.crash : s->own.crash;
+        const uint32_t size = gn_population_size(&p, i, s->nodes);
+        if (crash.percent > 0 && gn_draw_share(size, crash.percent) == 0) {
             gn_cli_sim_add_warning(in, name, "[group %s] churn.crash is less than one node", p.names[i]);
+        } else if (crash.nodes > size) {
+            gn_cli_sim_add_warning(in, name, "[group %s] churn.crash exceeds the size of the group", p.names[i]);
         }
+    }
+    if (s->crash.nodes >= s->nodes) {
+        gn_cli_sim_add_warning(in, name, "[churn] crash is reduced, so that one node keeps running");
     }
 }
 
@@ -181,7 +187,7 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
     if (s->groups_len > 0 && keeps_nodes_public(s)) {
         gn_cli_sim_add_warning(in, name, "every group has NATs, so one node in 16, and at least 4, are kept public");
     }
-    warn_of_empty_crashes(in, name);
+    warn_of_misfit_crashes(in, name);
     warn_of_unfinished_outages(in, name);
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
@@ -334,6 +340,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_cli_sim_setup 
     }
     if (path) {
         enum gn_err err = gn_cli_sim_write_plan(to->file, options, only_plan ? NULL : &outcome);
+        to->is_partial = outcome.interrupted;
         err = gn_cli_sim_close_output(to, err);
         if (err != GN_OK) {
             return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err));

@@ -433,8 +433,9 @@ int gn_summary_open(struct gn_summary_files *f, const struct gn_cli *cli, const 
     return code;
 }
 
-static int finish_file(struct gn_cli_sim_output *o)
+static int finish_file(const struct gn_summary_files *f, struct gn_cli_sim_output *o)
 {
+    o->is_partial = f->is_partial;
     enum gn_err err = gn_cli_sim_close_output(o, ferror(o->file) ? gn_err_from_errno(errno) : GN_OK);
 
     return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", o->path, gn_err_text(err));
@@ -458,7 +459,7 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     int code = gn_cli_sim_open_output(&to, path);
     if (code < 0) {
         gn_plot_write_svg(to.file, s, plot);
-        code = finish_file(&to);
+        code = finish_file(f, &to);
     }
     return code;
 }
@@ -510,7 +511,7 @@ static int write_outputs(struct gn_summary_files *f, const struct gn_study *s)
     for (size_t i = 0; i < GN_SUMMARY_SVG; i++) {
         if (f->outputs[i].file) {
             outputs[i].write(f->outputs[i].file, f, s);
-            code = finish_file(&f->outputs[i]) < 0 ? code : GN_EXIT_FAILED;
+            code = finish_file(f, &f->outputs[i]) < 0 ? code : GN_EXIT_FAILED;
         }
     }
     return code < 0 && f->paths[GN_SUMMARY_SVG][0] != '\0' ? save_plots(f, s) : code;

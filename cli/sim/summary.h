@@ -25,6 +25,7 @@ struct gn_summary_files {
     struct gn_slice plot_groups[GN_SUMMARY_PLOTS_MAX][2]; /* The groups that each --plot names for Y and X, if any. */
     size_t plots_len;
     bool in_study_folder; /* True if the outputs have their default paths in the folder of a sweep. */
+    bool is_partial;      /* True if the sweep was interrupted, so that existing files must be kept. */
 };
 
 /* Returns true if an option names an output file or folder. */

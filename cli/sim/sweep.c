@@ -158,6 +158,7 @@ static int run_and_report(struct sweep *w)
     if (code >= 0 && !interrupted) {
         return code;
     }
+    w->files.is_partial = interrupted;
     code = counts.runs > 0 ? gn_summary_write(&w->files, &w->study) : -1;
     if (w->runner.shards > 1U && gn_summary_is_requested(w->cli)) {
         gn_cli_say(w->cli, "warning: the output files cover only this shard. For all runs, use `sim %s`",

@@ -61,7 +61,7 @@ static void warn_of_absent_actions(struct gn_cli_sim_outcome *out, const struct 
         {gn_scenario_has_nats(s), has[GN_ACTION_NAT], "[nat] has put no machine behind a NAT"},
         {s->churn.session.kind != GN_DISTRIBUTION_NEVER || s->trace_file[0], has_stop,
          "[churn] has stopped no machine"},
-        {s->crash_percent > 0, has[GN_ACTION_CRASH], "[churn] crash has stopped no machine"},
+        {gn_scenario_is_any(s->crash), has[GN_ACTION_CRASH], "[churn] crash has stopped no machine"},
         {s->churn.graceful_percent > 0 && has_stop, has[GN_ACTION_LEAVE], "[churn] graceful has shut down no machine"},
         {s->gone_region > 0, has[GN_ACTION_CRASH], "[regions] gone has stopped no machine"},
         {s->jump > 0, has[GN_ACTION_JUMP], "[clock] jump has changed no clock"},
@@ -84,7 +84,7 @@ static bool is_first_spared(const struct gn_scenario *s, const struct gn_plan_he
     const struct gn_churn *c = group < s->groups_len ? &s->groups[group].churn : &s->churn;
 
     return !s->spares_none && !s->trace_file[0] &&
-           (s->groups_len == 0 || s->crash_percent > 0 || c->session.kind != GN_DISTRIBUTION_NEVER);
+           (s->groups_len == 0 || gn_scenario_is_any(s->crash) || c->session.kind != GN_DISTRIBUTION_NEVER);
 }
 
 /* Warns about the parts of a finished run that have tested nothing. */
@@ -114,7 +114,8 @@ static void warn_of_untested(const struct run *run)
         (s->severed_region > 0 || (s->cut_for > 0 && s->cut_kind != GN_GROUPS_CLOGGED && !s->cut_varies))) {
         add_warning(run->out, "the partition never affected a packet");
     }
-    if (s && head->workload.program[0] && r->stops > 0 && !run->has_first_stopped) {
+    if (s && head->workload.program[0] && r->stops > 0 && !run->has_first_stopped &&
+        !gn_cli_sim_find_untested_server(run->out)) {
         (void)snprintf(text, sizeof text, "machine 0 never stopped, so the run has not tested its failure%s",
                        is_first_spared(s, head) ? ". Set [churn] spare = none" : "");
         add_warning(run->out, text);

@@ -182,10 +182,11 @@ static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
 
 /* ---- Crashes ---- */
 
-/* The nodes from `first` to just before `end`, of which a crash hits `percent`. */
+/* The nodes from `first` to just before `end`, of which a crash hits `amount`. */
 struct crash {
     enum gn_generator_crash kind;
-    uint32_t first, end, percent;
+    uint32_t first, end;
+    struct gn_scenario_amount amount;
 };
 
 static struct crash describe_crash(const struct gn_generator_view *v, enum gn_generator_crash kind, uint32_t place)
@@ -194,9 +195,9 @@ static struct crash describe_crash(const struct gn_generator_view *v, enum gn_ge
     const uint32_t group = gn_population_find(p, place), first = p->first[group];
 
     return kind == GN_GENERATOR_MASS_CRASH
-               ? (struct crash){kind, 0, v->head.nodes, v->scenario->crash_percent}
+               ? (struct crash){kind, 0, v->head.nodes, v->scenario->crash}
                : (struct crash){kind, first, first + gn_population_size(p, group, v->head.nodes),
-                                v->groups[group]->own.crash_percent};
+                                v->groups[group]->own.crash};
 }
 
 static uint32_t count_running_below(const struct gn_expand *x, const struct crash *c, uint64_t order)
@@ -209,15 +210,24 @@ static uint32_t count_running_below(const struct gn_expand *x, const struct cras
     return count;
 }
 
+/* A number never stops the whole network, because the last node may be the spared bootstrap node. */
+static uint32_t count_victims(const struct crash *c, uint32_t running)
+{
+    const uint32_t spared = c->kind == GN_GENERATOR_MASS_CRASH && running > 0;
+
+    return c->amount.nodes > 0 ? (uint32_t)gn_min(c->amount.nodes, running - spared)
+                               : gn_draw_share(running, c->amount.percent);
+}
+
 /* Finds by bisection the order below which exactly the crash's share of the running nodes is. */
 static uint64_t choose_crash_victims(struct gn_expand *x, const struct crash *c)
 {
-    uint32_t wanted = gn_draw_share(count_running_below(x, c, UINT64_MAX), c->percent), count = 0;
+    uint32_t wanted = count_victims(c, count_running_below(x, c, UINT64_MAX)), count = 0;
     uint64_t below = 0;
 
     /* A group that is too small for its crash gets a warning before the run. */
     x->has_empty_crash |=
-        wanted == 0 && (c->kind == GN_GENERATOR_MASS_CRASH || gn_draw_share(c->end - c->first, c->percent) > 0);
+        wanted == 0 && (c->kind == GN_GENERATOR_MASS_CRASH || count_victims(c, c->end - c->first) > 0);
     for (uint64_t bit = UINT64_C(1) << 63U; bit != 0 && count != wanted; bit >>= 1U) {
         count = count_running_below(x, c, below | bit);
         below |= count <= wanted ? bit : 0;
@@ -380,7 +390,7 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
                           const struct gn_churn_trace *trace, const struct gn_alloc *alloc)
 {
     struct gn_expand *x = gn_alloc_zeroed(alloc, 1, sizeof *x);
-    bool has_crash = scenario->crash_percent > 0;
+    bool has_crash = gn_scenario_is_any(scenario->crash);
     enum gn_err err;
 
     *out = NULL;
@@ -392,7 +402,7 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
     for (uint32_t i = 0; i < GN_POPULATION_MAX; i++) {
         const uint32_t found = gn_group_find(scenario, gn_slice_str(head->population.names[i]));
         x->view.groups[i] = found < scenario->groups_len ? &scenario->groups[found] : &x->view.other;
-        has_crash |= x->view.groups[i]->own.crash_percent > 0;
+        has_crash |= gn_scenario_is_any(x->view.groups[i]->own.crash);
     }
     if (gn_group_keeps_public(scenario, &head->population)) {
         x->view.kept_public = (uint32_t)gn_max(head->nodes / 16U, GN_SIM_PUBLIC_NODES_MIN);

@@ -249,14 +249,14 @@ static bool next_region_severed(const struct gn_generator_view *v, struct gn_pla
 }
 
 /* Sets the time of the entry that ends a node's first session or first offline period, so that churn starts in its
- * steady state. Nodes that should be offline in that state leave early in the warm-up. Returns false if the entry
- * needs no special time. */
+ * steady state. Nodes that should be offline in that state leave early in the warm-up, or at the start of a
+ * measurement without a warm-up. Returns false if the entry needs no special time. */
 static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     gn_time_us from = churn_begins(v), soon = v->head.warm_up / LEAVE_WITHIN;
     struct gn_churn_turn turn;
 
-    if (v->head.warm_up == 0 || number > 2U || first_start(v, e->place) >= from) {
+    if (number > 2U || first_start(v, e->place) >= from) {
         return false;
     }
     gn_churn_steady(&turn, &settings_of(v, e->place)->churn, v->head.seed, e->place);
@@ -326,7 +326,7 @@ static bool next_mass_crash(const struct gn_generator_view *v, struct gn_plan_en
 {
     e->at = plan_time(v, &v->scenario->crash_at);
     e->act = GN_ACTION_CRASH;
-    return number == 0 && v->scenario->crash_percent > 0;
+    return number == 0 && gn_scenario_is_any(v->scenario->crash);
 }
 
 static bool next_group_crash(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
@@ -336,13 +336,14 @@ static bool next_group_crash(const struct gn_generator_view *v, struct gn_plan_e
     e->at = plan_time(v, &own->crash_at);
     e->act = GN_ACTION_CRASH;
     e->args[GN_CRASH_LASTING] = v->head.workload.program[0] != '\0';
-    return number == 0 && own->crash_percent > 0;
+    return number == 0 && gn_scenario_is_any(own->crash);
 }
 
 uint64_t gn_generator_crash_order(const struct gn_generator_view *v, enum gn_generator_crash crash, uint32_t place)
 {
+    /* A number hits a group's first nodes. The loss of one server thus includes the bootstrap node in every seed. */
     if (crash == GN_GENERATOR_GROUP_CRASH) {
-        return draw_fault(v, place, DRAW_GROUP_CRASH);
+        return settings_of(v, place)->own.crash.nodes > 0 ? place : draw_fault(v, place, DRAW_GROUP_CRASH);
     }
     /* The nodes that drive the workload crash last. */
     return place < gn_scenario_drivers(v->scenario) ? UINT64_MAX - 1U - place : draw_fault(v, place, DRAW_CRASH);

@@ -53,9 +53,9 @@ static const char *check_churn_effect(const struct gn_scenario *s, const struct 
         {"churn", " graceful ", (leave && !trace) || s->restart_over > 0 || s->own.restart_over > 0,
          "without session, rate or restart_within"},
         {"churn", " crowd_at crowd_within ", s->cluster_percent > 0, "without crowd"},
-        {"churn", " crash_at ", s->crash_percent > 0, "without crash"},
+        {"churn", " crash_at ", gn_scenario_is_any(s->crash), "without crash"},
         {"churn", " restart_at restart_down ", s->restart_over > 0, "without restart_within"},
-        {GN_PARAMS_OWN, " churn.crash_at ", s->own.crash_percent > 0, "without churn.crash"},
+        {GN_PARAMS_OWN, " churn.crash_at ", gn_scenario_is_any(s->own.crash), "without churn.crash"},
         {GN_PARAMS_OWN, " churn.restart_at churn.restart_down ", s->own.restart_over > 0,
          "without churn.restart_within"},
     };

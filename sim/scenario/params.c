@@ -81,7 +81,7 @@ const struct gn_param gn_params[] = {
     {"churn", "crowd", GN_PARAM_WHOLE, AT(cluster_percent), 0, 95, NULL},
     {"churn", "crowd_at", GN_PARAM_WHEN, AT(cluster_at), 0, DAYS(14), NULL},
     {"churn", "crowd_within", GN_PARAM_TIME, AT(cluster_over), 0, DAYS(14), NULL},
-    {"churn", "crash", GN_PARAM_WHOLE, AT(crash_percent), 0, 95, NULL},
+    {"churn", "crash", GN_PARAM_AMOUNT, AT(crash), 0, 95, NULL},
     {"churn", "crash_at", GN_PARAM_WHEN, AT(crash_at), 0, DAYS(14), NULL},
     {"churn", "restart_within", GN_PARAM_TIME, AT(restart_over), 0, DAYS(14), NULL},
     {"churn", "restart_at", GN_PARAM_WHEN, AT(restart_at), 0, DAYS(14), NULL},
@@ -207,7 +207,7 @@ const struct gn_param gn_params[] = {
     {GN_PARAMS_OWN, "regions.gone_for", GN_PARAM_TIME, AT(own.gone_for), 0, DAYS(14), NULL},
     {GN_PARAMS_OWN, "regions.cut_at", GN_PARAM_WHEN, AT(own.cut_at), 0, DAYS(14), NULL},
     {GN_PARAMS_OWN, "regions.cut_for", GN_PARAM_TIME, AT(own.cut_for), 0, DAYS(14), NULL},
-    {GN_PARAMS_OWN, "churn.crash", GN_PARAM_WHOLE, AT(own.crash_percent), 0, 100, NULL},
+    {GN_PARAMS_OWN, "churn.crash", GN_PARAM_AMOUNT, AT(own.crash), 0, 100, NULL},
     {GN_PARAMS_OWN, "churn.crash_at", GN_PARAM_WHEN, AT(own.crash_at), 0, DAYS(14), NULL},
     {GN_PARAMS_OWN, "churn.restart_within", GN_PARAM_TIME, AT(own.restart_over), 0, DAYS(14), NULL},
     {GN_PARAMS_OWN, "churn.restart_at", GN_PARAM_WHEN, AT(own.restart_at), 0, DAYS(14), NULL},
@@ -348,7 +348,9 @@ static void describe_param(struct words *w, const struct gn_param *k)
         append(w, "a number from %" PRIu64 " to %" PRIu64, k->least, k->most);
         break;
     case GN_PARAM_WHOLE:
-        append(w, "a whole percentage from 0%% to %" PRIu64 "%%", k->most);
+    case GN_PARAM_AMOUNT:
+        append(w, "a whole percentage from 0%% to %" PRIu64 "%%%s", k->most,
+               k->shape == GN_PARAM_AMOUNT ? ", or a number of nodes" : "");
         break;
     case GN_PARAM_SHARE:
         append(w, "a percentage like 0.1%%, from 0%% to 100%%");

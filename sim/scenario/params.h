@@ -14,6 +14,7 @@ enum gn_param_shape {
     GN_PARAM_TEXT,          /* The rest of the line. `most` is the buffer size, including the NUL. */
     GN_PARAM_COUNT,         /* An integer, stored as uint32_t. */
     GN_PARAM_WHOLE,         /* A whole percentage such as "30%", stored as uint32_t. */
+    GN_PARAM_AMOUNT,        /* A whole percentage or a number of nodes, stored as struct gn_scenario_amount. */
     GN_PARAM_SHARE,         /* A percentage such as "1.5%", stored as uint32_t parts per million. */
     GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. An optional keyword means 0. */
     GN_PARAM_RATE,          /* A rate such as "20Mbit", stored as uint32_t kbit/s. */

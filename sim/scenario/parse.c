@@ -185,6 +185,19 @@ static bool parse_when(struct gn_scenario_time *to, struct gn_slice v, const str
     return good;
 }
 
+static bool parse_amount(struct gn_scenario_amount *to, struct gn_slice v, const struct gn_param *k)
+{
+    uint64_t x = 0;
+
+    *to = (struct gn_scenario_amount){0};
+    if (parse_percent(&x, v, 0)) {
+        return parse_u32(&to->percent, x, k);
+    }
+    const bool is_valid = gn_text_decimal(&x, v, 0) == GN_OK && x <= GN_TESTBED_PLACES_MAX;
+    to->nodes = (uint32_t)x;
+    return is_valid;
+}
+
 /* Returns true if the path ends in .csv, .tsv or .txt, in upper or lower case. */
 static bool is_table_file(struct gn_slice path)
 {
@@ -406,6 +419,8 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
         return gn_text_decimal(&x, v, 0) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_WHOLE:
         return parse_percent(&x, v, 0) && parse_u32(to, x, k);
+    case GN_PARAM_AMOUNT:
+        return parse_amount(to, v, k);
     case GN_PARAM_SHARE:
         return parse_percent(&x, v, 4) && parse_u32(to, x, k);
     case GN_PARAM_PER_S:
@@ -729,6 +744,7 @@ static size_t size_of_value(const struct gn_param *k)
            : k->shape == GN_PARAM_TEXT || k->shape == GN_PARAM_NAME ? (size_t)k->most
            : k->shape == GN_PARAM_SPAN                              ? sizeof(struct gn_distribution)
            : k->shape == GN_PARAM_WHEN                              ? sizeof(struct gn_scenario_time)
+           : k->shape == GN_PARAM_AMOUNT                            ? sizeof(struct gn_scenario_amount)
                                                                     : sizeof(uint32_t);
 }
 
@@ -781,9 +797,10 @@ static bool is_too_often(gn_time_us every)
 static bool nodes_fail(const struct gn_scenario *s)
 {
     bool come_and_go = s->churn.session.kind != GN_DISTRIBUTION_NEVER || s->trace_file[0] != '\0' ||
-                       s->cluster_percent > 0 || s->crash_percent > 0 || s->restart_over > 0;
+                       s->cluster_percent > 0 || gn_scenario_is_any(s->crash) || s->restart_over > 0;
     bool sleep = s->freeze_every > 0 || s->suspend_every > 0;
-    bool has_events = s->own.gone_for > 0 || s->own.cut_for > 0 || s->own.crash_percent > 0 || s->own.restart_over > 0;
+    bool has_events =
+        s->own.gone_for > 0 || s->own.cut_for > 0 || gn_scenario_is_any(s->own.crash) || s->own.restart_over > 0;
 
     return come_and_go || sleep || has_events || s->cut_for > 0 || s->gone_region > 0 || s->severed_region > 0 ||
            s->hostile_percent > 0 || s->sybils > 0;

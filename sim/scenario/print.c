@@ -86,6 +86,11 @@ static void put_when(struct printer *p, const struct gn_scenario_time *t)
     }
 }
 
+static void put_amount(struct printer *p, const struct gn_scenario_amount *a)
+{
+    put(p, "%" PRIu32 "%s", a->nodes + a->percent, a->nodes > 0 ? "" : "%");
+}
+
 static void put_span(struct printer *p, const struct gn_distribution *s)
 {
     char text[GN_DISTRIBUTION_TEXT_MAX];
@@ -159,6 +164,9 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_WHOLE:
         put(p, "%" PRIu32 "%%", u32_of(at));
+        break;
+    case GN_PARAM_AMOUNT:
+        put_amount(p, at);
         break;
     case GN_PARAM_PER_S:
         put(p, "%" PRIu32 "/s", u32_of(at));

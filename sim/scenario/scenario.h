@@ -26,6 +26,12 @@ struct gn_scenario_time {
     gn_time_us at;    /* Time since the start of the measurement. */
 };
 
+/* The size of a crash. At least one of the fields is 0. */
+struct gn_scenario_amount {
+    uint32_t percent; /* The share of the running nodes. */
+    uint32_t nodes;
+};
+
 /* The share that a latency limit implies for its operations, and the value of a share of 0% that waives this rule. */
 #define GN_SCENARIO_IMPLIED_PPM 950000U
 #define GN_SCENARIO_WAIVED UINT32_MAX
@@ -73,7 +79,7 @@ struct gn_scenario_own {
     uint32_t location; /* The index of a city, or of a row of the latency table, plus 1. 0 means random locations. */
     struct gn_scenario_time gone_at, cut_at, crash_at, restart_at;
     gn_time_us gone_for, cut_for;
-    uint32_t crash_percent;
+    struct gn_scenario_amount crash;
     gn_time_us restart_over, restart_down;
     char options[GN_PLAN_PATH_MAX]; /* The settings that whole nodes get after those of [nodes]. */
 };
@@ -137,8 +143,8 @@ struct gn_scenario {
     uint32_t spares_none;                  /* 1 if churn can also stop the bootstrap node of whole nodes. */
     uint32_t cluster_percent;              /* Percentage of nodes that join late, as a flash crowd at `cluster_at`. */
     struct gn_scenario_time cluster_at;
-    gn_time_us cluster_over; /* The flash crowd joins within this time. */
-    uint32_t crash_percent;  /* Percentage of nodes that crash simultaneously at `crash_at`. */
+    gn_time_us cluster_over;         /* The flash crowd joins within this time. */
+    struct gn_scenario_amount crash; /* The nodes that crash simultaneously at `crash_at`. */
     struct gn_scenario_time crash_at;
     gn_time_us restart_over; /* Duration of a rolling restart of all nodes, or 0 for no restart. */
     struct gn_scenario_time restart_at;
@@ -224,6 +230,10 @@ static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
 {
     return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0) +
            (s->net.fidelity == GN_TESTBED_WHOLE && !s->spares_none);
+}
+static inline bool gn_scenario_is_any(struct gn_scenario_amount a)
+{
+    return a.percent > 0 || a.nodes > 0;
 }
 bool gn_scenario_has_nats(const struct gn_scenario *s);
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */

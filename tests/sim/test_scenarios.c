@@ -283,7 +283,7 @@ static void fewer_replicas_and_fewer_queries_at_once_cost_less(void **state)
     struct gn_sim_report usual, few;
 
     (void)state;
-    s.crash_percent = 0;
+    s.crash.percent = 0;
     run_options(&usual, &o);
     s.net.replicas = 4;
     s.net.k = 4;
