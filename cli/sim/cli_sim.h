@@ -170,6 +170,7 @@ struct gn_cli_sim_outcome {
     size_t warnings_len;
     struct gn_cli_sim_quantity quantities[GN_SIM_NAMES_MAX];
     size_t quantities_len;
+    uint64_t relayed[GN_SIM_WHOLE_NODES_MAX]; /* The bytes that each whole node has relayed during the measurement. */
     /* Only whole nodes set these objects, which gn_cli_sim_execute frees. */
     json_t *timeline;       /* NULL without a recorder. */
     json_t *program_hashes; /* The files that the programs have read, or NULL outside a study. */

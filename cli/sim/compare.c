@@ -231,7 +231,7 @@ static int load_side(const struct gn_cli *cli, struct gn_study *study, const cha
 {
     size_t len = strlen(name);
     bool is_scenario = gn_cli_sim_is_standalone(name) || gn_gtrial_find(name) || gn_scenario_find(name) ||
-                       (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
+                       strcmp(name, GN_SCENARIO_TEAM) == 0 || (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
     const bool is_folder = gn_study_folder_exists(name);
     const char *option = gn_grid_given_option(cli);
     int code = is_folder     ? gn_study_folder_load(study, name)

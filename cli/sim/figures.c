@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "base/minmax.h"
 #include "cli/sim/cli_sim.h"
 #include "rpc/json/json.h"
 
@@ -215,6 +216,15 @@ static void print_quantities(const struct gn_cli_sim_outcome *o)
     }
 }
 
+static void print_relays(const struct gn_cli_sim_outcome *o)
+{
+    for (unsigned i = 0; i < GN_SIM_WHOLE_NODES_MAX; i++) {
+        if (o->relayed[i] > 0) {
+            (void)printf("  relay       machine %u: %" PRIu64 " bytes\n", i, o->relayed[i]);
+        }
+    }
+}
+
 static void print_warnings(const struct gn_cli_sim_outcome *o)
 {
     json_t *list = list_warnings(o);
@@ -301,6 +311,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_streams(r);
     print_workload(r);
     print_quantities(o);
+    print_relays(o);
     gn_cli_sim_print_groups(r);
     print_warnings(o);
     if (gn_cli_sim_ended_early(o)) {
@@ -411,7 +422,23 @@ static json_t *quantities_json(const struct gn_cli_sim_outcome *o, bool are_coun
     return object;
 }
 
-/* Adds the operations and checks of whole nodes, and removes the metrics that only a testbed can observe. */
+static json_t *relays_json(const struct gn_cli_sim_outcome *o)
+{
+    json_t *bytes = json_object();
+    uint64_t most = 0;
+    char machine[16];
+
+    for (unsigned i = 0; i < GN_SIM_WHOLE_NODES_MAX; i++) {
+        if (o->relayed[i] > 0) {
+            (void)snprintf(machine, sizeof machine, "%u", i);
+            (void)json_object_set_new(bytes, machine, gn_json_u64(o->relayed[i]));
+            most = gn_max(most, o->relayed[i]);
+        }
+    }
+    return json_pack("{s:o,s:I}", "bytes", bytes, "max_bytes", (json_int_t)most);
+}
+
+/* Adds the operations, checks and relays of whole nodes, and removes the metrics that only a testbed can observe. */
 static bool add_workload(json_t *doc, const struct gn_cli_sim_outcome *o)
 {
     const struct gn_sim_report *r = &o->report;
@@ -423,6 +450,7 @@ static bool add_workload(json_t *doc, const struct gn_cli_sim_outcome *o)
     (void)json_object_del(json_object_get(doc, "lookups"), "exact");
     (void)json_object_del(json_object_get(doc, "values"), "overlap_percent");
     return json_object_set_new(doc, "workload", workload) == 0 &&
+           json_object_set_new(doc, "relays", relays_json(o)) == 0 &&
            json_object_set_new(workload, "operations", metrics_json(r->operations, true)) == 0 &&
            json_object_set_new(workload, "counters", quantities_json(o, true)) == 0 &&
            json_object_set_new(workload, "gauges", quantities_json(o, false)) == 0 &&

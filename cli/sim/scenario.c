@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/minmax.h"
 #include "base/os_file.h"
 #include "cli/sim/cli_sim.h"
@@ -96,11 +97,11 @@ static int load_program(const struct gn_cli *cli, struct gn_cli_sim_input *in, c
     char *program = in->scenario.workload.program, *path = in->program_source.path;
 
     if (!program[0] || strcmp(program, "space") == 0 || strcmp(program, "folder") == 0 ||
-        strcmp(program, "files") == 0) {
+        strcmp(program, "files") == 0 || strcmp(program, GN_SCENARIO_TEAM) == 0) {
         return -1;
     }
     if (!gn_program_is_python(program)) {
-        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid program '%s': expected space, folder, files or FILE.py",
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid program '%s': expected space, folder, files, team or FILE.py",
                            scenario, program);
     }
     int code = resolve_scenario_path(path, scenario, program)
@@ -224,6 +225,30 @@ static void add_scenario_warning(void *ctx, const struct gn_text_error *w)
     gn_cli_sim_add_warning(from->in, source, "%s", w->why);
 }
 
+static void parse_team(struct gn_scenario *out)
+{
+    const enum gn_err err = gn_scenario_parse(out, &(struct gn_text_error){0}, gn_slice_str(gn_scenario_team));
+
+    GN_CHECK(err == GN_OK);
+}
+
+/* Replaces the description of the study `team` if its settings have changed, as the parser does for other scenarios. */
+static void correct_team_description(struct gn_scenario *s)
+{
+    char text[GN_SCENARIO_TEXT_MAX], original[GN_SCENARIO_TEXT_MAX];
+    struct gn_scenario team;
+
+    parse_team(&team);
+    memcpy(team.name, s->name, sizeof team.name);
+    team.nodes = s->nodes;
+    team.duration = s->duration;
+    (void)gn_scenario_print(original, sizeof original, &team);
+    (void)gn_scenario_print(text, sizeof text, s);
+    if (strcmp(s->line, team.line) == 0 && strcmp(text, original) != 0) {
+        (void)snprintf(s->line, sizeof s->line, "based on the scenario " GN_SCENARIO_TEAM ", with modified settings");
+    }
+}
+
 static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path, struct gn_slice text)
 {
     const char *list[GN_CLI_GIVEN_MAX];
@@ -243,6 +268,7 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
         return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)
                               : fail_scenario_text(err == GN_E_UNSUPPORTED ? GN_EXIT_USAGE : GN_EXIT_FAILED, path, &e);
     }
+    correct_team_description(&in->scenario);
     int code = load_named(cli, in, path);
     code = code < 0 ? check_sites(in, path) : code;
     code = code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
@@ -276,6 +302,9 @@ int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *
     size_t len = strlen(name);
 
     *in = (struct gn_cli_sim_input){0};
+    if (strcmp(name, GN_SCENARIO_TEAM) == 0) {
+        return load_text(cli, in, name, gn_slice_str(gn_scenario_team));
+    }
     if (topic || (s && gn_cli_value(cli, "set"))) {
         char text[GN_SCENARIO_NAME_MAX + 32U];
         (void)snprintf(text, sizeof text, "[scenario]\nlike = %s\n", name);
@@ -321,6 +350,9 @@ static void list_one(const struct gn_cli *cli, const char *name, const char *wha
 
 int gn_cli_sim_list(struct gn_cli *cli)
 {
+    struct gn_scenario team;
+
+    parse_team(&team);
     for (const struct gn_scenario *s = gn_scenarios; s->name[0] != '\0'; s++) {
         list_one(cli, s->name, s->line, s->nodes, s->duration);
     }
@@ -329,6 +361,7 @@ int gn_cli_sim_list(struct gn_cli *cli)
     }
     list_one(cli, GN_KTRIAL_NAME, GN_KTRIAL_LINE, GN_KTRIAL_NODES, GN_KTRIAL_DURATION);
     list_one(cli, GN_RTRIAL_NAME, GN_RTRIAL_LINE, GN_RTRIAL_NODES, GN_RTRIAL_DURATION);
+    list_one(cli, team.name, team.line, team.nodes, team.duration);
     return GN_EXIT_DONE;
 }
 
@@ -340,7 +373,7 @@ void gn_cli_sim_print_scenario_names(void)
     for (const struct gn_gtrial_scenario *s = gn_gtrial_scenarios; s->name; s++) {
         (void)puts(s->name);
     }
-    (void)puts(GN_KTRIAL_NAME "\n" GN_RTRIAL_NAME);
+    (void)puts(GN_KTRIAL_NAME "\n" GN_RTRIAL_NAME "\n" GN_SCENARIO_TEAM);
 }
 
 int gn_cli_sim_cities(struct gn_cli *cli)

@@ -43,6 +43,7 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
                              "read_p95"},
     {"put p95", "put latency p95", "values", "put_p95_ms", NULL, "ms", GN_CLI_SIM_LESS, "put_p95"},
     {"puts ok", "acknowledged puts", "values", "acknowledged", "puts", "%", GN_CLI_SIM_MORE, "puts_ok"},
+    {"busiest relay", "busiest relay", "relays", "max_bytes", NULL, "B", GN_CLI_SIM_LESS, NULL},
 };
 
 static bool get_number(const json_t *at, const char *name, double *out)
@@ -85,6 +86,9 @@ static bool is_zero_measured(const json_t *doc, const struct gn_cli_sim_figure *
 {
     const json_t *workload = json_object_get(doc, "workload");
 
+    if (f->object && strcmp(f->object, "relays") == 0) {
+        return true;
+    }
     if (f->object) {
         const char *samples = strcmp(f->object, "workload") == 0    ? "ok"
                               : strncmp(f->name_in, "put_", 4) == 0 ? "acknowledged"

@@ -21,11 +21,12 @@ struct gn_cli_sim_figure {
     enum gn_cli_sim_better better;
     const char *criterion; /* The setting of [pass] that limits the metric, or NULL. */
 };
-#define GN_CLI_SIM_FIGURES 24U
-/* A table has the metrics below the first bound for the network and all groups, then those below the second bound, and
- * then the rest. */
+#define GN_CLI_SIM_FIGURES 25U
+/* A table has the metrics below the first bound for the network and all groups, then those below each further bound,
+ * and then the rest. */
 #define GN_CLI_SIM_FIRST_COLUMNS 21U
 #define GN_CLI_SIM_SECOND_COLUMNS 23U
+#define GN_CLI_SIM_THIRD_COLUMNS 24U
 #define GN_CLI_SIM_COMPARED 20U /* `sim compare` does not judge the remaining metrics. */
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* The indexes of the metrics that the table of seeds and the answer of a study show. */

@@ -121,10 +121,12 @@ static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_stu
 {
     size_t len = 0;
 
-    for (int pass = 0; pass < 3; pass++) {
+    for (int pass = 0; pass < 4; pass++) {
         for (size_t m = 0; m < gn_study_metrics(s); m++) {
             const size_t figure = m % GN_CLI_SIM_FIGURES;
-            if ((figure >= GN_CLI_SIM_FIRST_COLUMNS) + (figure >= GN_CLI_SIM_SECOND_COLUMNS) == pass &&
+            if ((figure >= GN_CLI_SIM_FIRST_COLUMNS) + (figure >= GN_CLI_SIM_SECOND_COLUMNS) +
+                        (figure >= GN_CLI_SIM_THIRD_COLUMNS) ==
+                    pass &&
                 (gn_study_has(s, m) || (for_runs && is_fixed_column(s, m)))) {
                 out[len++] = m;
             }

@@ -92,7 +92,7 @@ void gn_timeline_add(struct gn_timeline *t, const struct gn_whole_event *e)
         append_event(t, e, e->kind == GN_WHOLE_OUTPUT ? "print" : "warning", e->node, e->text);
     } else if (e->kind == GN_WHOLE_FAILURE || (e->kind == GN_WHOLE_END && e->name[0])) {
         append_failure(t, e);
-    } else if (e->kind == GN_WHOLE_COUNTER || e->kind == GN_WHOLE_GAUGE) {
+    } else if (e->kind == GN_WHOLE_COUNTER || e->kind == GN_WHOLE_GAUGE || e->kind == GN_WHOLE_RELAYED) {
         append_sample(t, e, e->kind == GN_WHOLE_COUNTER ? "counters" : "gauges");
     }
 }

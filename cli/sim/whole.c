@@ -316,6 +316,8 @@ static int read_events(struct run *r, FILE *events, gn_cli_sim_tick_fn tick, voi
         }
         if (e.kind == GN_WHOLE_OPERATION) {
             record_operation(r, &e);
+        } else if (e.kind == GN_WHOLE_RELAYED && e.node < GN_SIM_WHOLE_NODES_MAX) {
+            r->out->relayed[e.node] += (uint64_t)e.value;
         } else if (e.kind == GN_WHOLE_READ) {
             gn_program_add_hash(r->out->program_hashes, r->job.head.workload.program, e.text);
         } else if (e.kind == GN_WHOLE_WARNING) {

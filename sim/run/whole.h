@@ -34,6 +34,7 @@ enum gn_whole_kind {
     GN_WHOLE_FAILURE, /* The check `name` has failed. */
     GN_WHOLE_COUNTER, /* A program has added `value` to the counter `name`. */
     GN_WHOLE_GAUGE,   /* A program has set the gauge `name` to `value`. */
+    GN_WHOLE_RELAYED, /* A machine has relayed `value` bytes for other machines in one second of the measurement. */
     GN_WHOLE_READ,    /* A program has opened the file `text` of its own folder for reading. */
     GN_WHOLE_DEBUGGER, /* A debugger waits for a command. */
     GN_WHOLE_END,      /* The last event. Unless `name` is empty, that violation has ended the run early. */
@@ -47,7 +48,7 @@ struct gn_whole_event {
     /* TICK */
     uint64_t bytes; /* The bytes that all nodes have sent so far. */
     bool is_partitioned;
-    /* COUNTER and GAUGE */
+    /* COUNTER, GAUGE and RELAYED */
     double value;
     /* OPERATION */
     gn_time_us took;

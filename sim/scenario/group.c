@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define RANK_EMPTY 4U
 
@@ -82,9 +83,9 @@ void gn_group_union(struct gn_scenario *out, const struct gn_scenario *s)
     }
 }
 
-/* Returns the number of nodes in the first `len` groups. The shares are added before they are rounded, so that shares
- * of 100% in total leave no node over. */
-static uint32_t count_members(const struct gn_scenario *s, uint32_t len, uint32_t nodes)
+/* Returns the sum of the stated sizes of the first `len` groups. The shares are added before they are rounded, so that
+ * shares of 100% in total leave no node over. */
+static uint32_t count_stated(const struct gn_scenario *s, uint32_t len, uint32_t nodes)
 {
     uint64_t fixed = 0, ppm = 0;
 
@@ -93,6 +94,18 @@ static uint32_t count_members(const struct gn_scenario *s, uint32_t len, uint32_
         ppm += s->groups[i].nodes_ppm;
     }
     return (uint32_t)(fixed + (ppm * nodes + 500000U) / 1000000U);
+}
+
+/* Returns the number of nodes in the first `len` groups. */
+static uint32_t count_members(const struct gn_scenario *s, uint32_t len, uint32_t nodes)
+{
+    const uint32_t rest = nodes - (uint32_t)gn_min(count_stated(s, s->groups_len, nodes), nodes);
+    bool has_rest = false;
+
+    for (uint32_t i = 0; i < len; i++) {
+        has_rest |= s->groups[i].is_rest;
+    }
+    return count_stated(s, len, nodes) + (has_rest ? rest : 0);
 }
 
 bool gn_group_find_excess(const struct gn_scenario *s, struct gn_text_error *e, uint32_t nodes)

@@ -1006,17 +1006,18 @@ static enum gn_err check_topic(const struct reader *r)
 static enum gn_err read_group_size(struct reader *r, struct gn_slice value)
 {
     uint64_t x = 0;
-    const bool is_share = parse_percent(&x, value, 4);
+    const bool is_share = parse_percent(&x, value, 4), is_rest = gn_text_is_keyword(value, "rest");
 
     if (is_set_twice(r, r->size_given)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'nodes' is set twice");
     }
-    if (is_share ? x > 1000000U : gn_text_decimal(&x, value, 0) != GN_OK || x > GN_TESTBED_PLACES_MAX) {
+    if (is_share ? x > 1000000U : !is_rest && (gn_text_decimal(&x, value, 0) != GN_OK || x > GN_TESTBED_PLACES_MAX)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line,
-                            "invalid nodes '%.*s': expected a number up to %" PRIu32 ", or a percentage",
+                            "invalid nodes '%.*s': expected a number up to %" PRIu32 ", a percentage, or rest",
                             (int)(value.len < 40 ? value.len : 40), (const char *)value.data, GN_TESTBED_PLACES_MAX);
     }
     r->size_given = r->line;
+    r->group->is_rest = is_rest;
     r->group->nodes = is_share ? 0 : (uint32_t)x;
     r->group->nodes_ppm = is_share ? (uint32_t)x : 0;
     return GN_OK;
@@ -1212,7 +1213,7 @@ static enum gn_err fit_size_to_groups(const struct reader *r, const struct gn_sc
 
     for (uint32_t i = 0; i < s->groups_len; i++) {
         sum += s->groups[i].nodes;
-        can_shrink &= s->groups[i].nodes_ppm == 0;
+        can_shrink &= s->groups[i].nodes_ppm == 0 && !s->groups[i].is_rest;
     }
     if (sum <= GN_TESTBED_PLACES_MAX) {
         s->nodes = (uint32_t)gn_max(sum, can_shrink ? gn_sim_nodes_min(s) : s->nodes);
@@ -1229,8 +1230,12 @@ static enum gn_err read_groups(struct reader *r, struct gn_slice text, const str
     for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
         err = read_group(r, &s->groups[i], text, changes);
     }
-    for (uint32_t i = 0; err == GN_OK && i < s->groups_len; i++) {
-        if (s->groups[i].get_every > 0 && !gn_scenario_has_values(s)) {
+    for (uint32_t i = 0, rests = 0; err == GN_OK && i < s->groups_len; i++) {
+        rests += s->groups[i].is_rest;
+        if (rests > 1) {
+            err = gn_text_fail(r->e, GN_E_INVALID, s->groups[i].line,
+                               "in [group %s]: an earlier group already has nodes = rest", s->groups[i].name);
+        } else if (s->groups[i].get_every > 0 && !gn_scenario_has_values(s)) {
             err = gn_text_fail(r->e, GN_E_INVALID, s->groups[i].line,
                                "in [group %s]: users.get_every requires nodes that put values", s->groups[i].name);
         }

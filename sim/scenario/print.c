@@ -245,7 +245,9 @@ static void put_group(struct printer *p, const struct gn_scenario *s, const stru
     inherited.pass = (struct gn_scenario_pass){0};
     gn_group_as_scenario(&members, s, g);
     put(p, "\n[group %s]\nnodes = ", g->name);
-    if (g->nodes_ppm > 0) {
+    if (g->is_rest) {
+        put(p, "rest");
+    } else if (g->nodes_ppm > 0) {
         put_share(p, g->nodes_ppm);
     } else {
         put(p, "%" PRIu32, g->nodes);

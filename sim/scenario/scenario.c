@@ -268,6 +268,45 @@ const struct gn_scenario gn_scenarios[] = {
     {.name = ""},
 };
 
+const char gn_scenario_team[] = "[scenario]\n"
+                                "name = team\n"
+                                "line = whole nodes: laptops that come and go share a space and a file through a few "
+                                "servers, of which one is lost\n"
+                                "nodes = 50\n"
+                                "duration = 10m\n"
+                                "[network]\n"
+                                "fidelity = whole\n"
+                                "[regions]\n"
+                                "places = Frankfurt 100%\n"
+                                "[churn]\n"
+                                "warm_up = 1m\n"
+                                "[nodes]\n"
+                                "options = node.network-key=yes\n"
+                                "[workload]\n"
+                                "program = team\n"
+                                "settle = 1s\n"
+                                "measure = delivery\n"
+                                "[pass]\n"
+                                "operations_ok = 99%\n"
+                                "operation_p95 = 2s\n"
+                                "[group servers]\n"
+                                "nodes = 3\n"
+                                "place = Frankfurt\n"
+                                "network.up = 100Mbit\n"
+                                "nodes.options = nat.relay=on nat.relay-rate=5MB\n"
+                                "churn.crash = 1\n"
+                                "churn.crash_at = 25%\n"
+                                "[group laptops]\n"
+                                "nodes = rest\n"
+                                "nat.port_restricted = 70%\n"
+                                "nat.symmetric = 30%\n"
+                                "network.up = 10Mbit\n"
+                                "network.down = 50Mbit\n"
+                                "network.loss = 0.5%\n"
+                                "churn.session = exponential mean 30m\n"
+                                "churn.offline = exponential mean 10m\n"
+                                "churn.graceful = 50%\n";
+
 const struct gn_scenario *gn_scenario_find(const char *name)
 {
     for (const struct gn_scenario *s = gn_scenarios; s->name[0] != '\0'; s++) {

@@ -103,6 +103,7 @@ struct gn_scenario_own {
 struct gn_scenario_group {
     char name[GN_POPULATION_NAME_MAX];
     uint32_t nodes, nodes_ppm; /* The size as a number or as a share of all nodes. At least one of them is 0. */
+    bool is_rest;              /* The group has the nodes that the other groups leave over, and both sizes are 0. */
     unsigned line;             /* The line of the file to which errors about the whole group refer. */
     /* These fields replace those of the scenario, and include the inherited values. `pass` is not inherited. */
     uint32_t nat_percent[GN_NAT_KINDS];
@@ -207,6 +208,10 @@ struct gn_scenario {
 };
 
 extern const struct gn_scenario gn_scenarios[]; /* The built-in scenarios. The last row has an empty name. */
+
+/* The built-in study of whole nodes. It is the text of a scenario file, because only the parser derives groups. */
+#define GN_SCENARIO_TEAM "team"
+extern const char gn_scenario_team[];
 
 /* Returns the built-in scenario with this name, or NULL if the name is unknown. */
 const struct gn_scenario *gn_scenario_find(const char *name);

@@ -11,6 +11,7 @@
 #include "node/config/validate.h"
 #include "node/rotation/key_history.h"
 #include "node/state.h"
+#include "node/traversal/traversal.h"
 #include "rpc/server/server.h"
 #include "sim/world/system/loop.h"
 #include "sim/world/system/mainline.h"
@@ -395,6 +396,17 @@ uint64_t nodes_count_bans(unsigned node)
 {
     GN_CHECK(nodes.instances[node].node);
     return gn_gossip_counters(gn_topics_gossip(nodes.instances[node].node->topics))->banned;
+}
+
+uint64_t nodes_relayed_bytes(unsigned node)
+{
+    struct gn_traversal_status status;
+    if (!nodes_is_up(node))
+        return 0;
+    machine_enter(machine_at(node));
+    gn_traversal_status(nodes.instances[node].node->reach, &status);
+    machine_enter(NULL);
+    return status.counters.bytes;
 }
 
 bool nodes_stores_value(unsigned node, const struct gn_id *key)

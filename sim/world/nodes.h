@@ -70,6 +70,8 @@ bool nodes_routes_to(unsigned node, unsigned peer);
 bool nodes_stores_value(unsigned node, const struct gn_id *key);
 /* Returns the number of peers that a running node has banned from its topics. */
 uint64_t nodes_count_bans(unsigned node);
+/* Returns the bytes that a node has relayed since its start, or 0 if it is not up. */
+uint64_t nodes_relayed_bytes(unsigned node);
 /* Returns the API token of a running node. */
 const char *nodes_token(unsigned node);
 /* Fills `out` with the path of `name` on the node's machine. The data folder is named "data". */
