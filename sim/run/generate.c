@@ -250,7 +250,8 @@ static bool next_region_severed(const struct gn_generator_view *v, struct gn_pla
 
 /* Sets the time of the entry that ends a node's first session or first offline period, so that churn starts in its
  * steady state. Nodes that should be offline in that state leave early in the warm-up, or at the start of a
- * measurement without a warm-up. Returns false if the entry needs no special time. */
+ * measurement without a warm-up, in which the other nodes have a full first session. Returns false if the entry needs
+ * no special time. */
 static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     gn_time_us from = churn_begins(v), soon = v->head.warm_up / LEAVE_WITHIN;
@@ -263,7 +264,7 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
     bool stays = turn.up || turn.left <= soon; /* A node that would return almost immediately does not leave at all. */
     if (number == 2U && !stays) {
         e->at = gn_time_add(from, turn.left);
-    } else if (number == 1U && turn.up) {
+    } else if (number == 1U && turn.up && v->head.warm_up > 0) {
         e->at = gn_time_add(from, turn.left);
     } else if (number == 1U && !stays) {
         e->at = from + gn_draw_below(draw_fault(v, e->place, DRAW_LEAVE), (uint32_t)(soon / GN_MS(1)) + 1U) * GN_MS(1);

@@ -204,10 +204,12 @@ row("300 nodes of `churn`: memory per node", of(memory, "churn", "--nodes", "300
 row("two to eight partitions for up to six hours: time to merge", of(member("partitions.whole_s"), "long-partition"), "s", most=600)
 row("40 nodes, two days of a public network (`week`): values without a holder", of(lost, "week", "--nodes", "40", "--duration", "2d"), "")
 row("40 nodes, two days of a public network (`week`): traffic", of(traffic, "week", "--nodes", "40", "--duration", "2d"), "B/s")
-# 2% of its nodes are where UDP is blocked; the way out over TCP is not simulated
-NAT = ("nat", "--nodes", "200", "--duration", "40m")
-row("half of 200 nodes behind NAT: successful lookups", of(right_of_begun, *NAT), "%", least=99)
-row("half of 200 nodes behind NAT: successful lookups, if no node lacks UDP", of(right, like("nat", nat="blocked = 0%"), *NAT[1:]), "%")
+# The nodes of `nat` that have no UDP form a group, because they need a tunnel over TCP, which is not simulated.
+NO_UDP = "".join(f"nat.{kind} = 0%\n" for kind in ("full_cone", "address_restricted", "port_restricted", "symmetric", "carrier", "unsure"))
+NAT = (like("nat") + f"[group udp]\nnodes = 98%\nnat.blocked = 0%\n[group blocked]\nnodes = 2%\n{NO_UDP}nat.blocked = 100%\n",
+       "--nodes", "200", "--duration", "40m")
+row("half of 200 nodes behind NAT: successful lookups of the nodes with UDP", of(lambda doc: right_of_begun(doc["groups"]["udp"]), *NAT), "%", least=99)
+row("half of 200 nodes behind NAT: successful lookups, counting the 2% without UDP", of(right_of_begun, *NAT), "%")
 for nodes, figure, unit in (("1000", "p50", "ms"), ("1000", "p95", "ms"), ("1000", "holders in the end", ""), ("300", "packets a put", ""), ("300", "bytes a put", "B")):
     row(f"put, {int(nodes):,} nodes, 1% loss: {figure.replace(' a ', ' per ')}", told(figure, "put", nodes, "0"), unit)
 row("1,000 keys republished, 1,000 nodes: lookups per key", told("lookups a key", "sweep", "1000", "1000", "0"), "", most=0.05)  # kubo: -97%

@@ -30,7 +30,7 @@ text = sim("sim", "list").stdout
 check(len(text.splitlines()) == len(names) and all(name in text for name in names), "sim list explains each in a line")
 
 small = ("--nodes", "60", "--duration", "2m", "--seed", "7")
-for name in names:
+for name in (name for name in names if name != "team"):  # rehearsal.py runs the study of whole nodes.
     run = sim("sim", "run", name, "--json", *small)
     check(run.returncode == 0 and run.stderr == "", f"{name}: 60 nodes, no violation, nothing on stderr")
     doc = json.loads(run.stdout)

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -346,6 +347,97 @@ def a_crashed_site_stays_off_for_the_verdict():
     assert any("churn.crash had stopped were started again" in warning for warning in doc["warnings"])
 
 
+def short_jobs_fail_with_their_first_join():
+    """A job of 4 s stops before its attempt to join has timed out."""
+    text = ("[group jobs]\nnodes = 6\nnat.port_restricted = 100%\nchurn.session = fixed 4s\nchurn.offline = exponential mean 8s\n"
+            "churn.new_identity = 100%\nusers.get_every = 1s\npass.reads_found = 100%\n[group servers]\nnodes = 2\nusers.put_every = 2s\n")
+    for options in [()] + [WHOLE] * HAS_WHOLE_NODES:
+        run(scenario(text), *options)
+        cut = run(scenario(text + "regions.cut_at = 30s\nregions.cut_for = 1m\n"), *options, code=1)
+        assert 35 < cut["pass"][0]["value"] < 65, cut["pass"]
+
+
+def reads_without_a_value_fail_only_after_a_failed_put():
+    text = "[users]\nttl = 2m\nrenew = no\nget_every = 10s\n[burst]\nputs = 5\nat = 10s\n[pass]\nreads_found = 100%\n"
+    assert "more than 20% of the reads were skipped" in " ".join(run(scenario("nodes = 20\n" + text, "5m"))["warnings"])
+
+
+def a_crash_can_name_a_number_of_nodes():
+    for size in 2, 3, 7:
+        scenario(f"[group a]\nnodes = {size}\nchurn.crash = 2\n[group b]\nnodes = 20\n")
+        assert [node for _, node, words in plan("s.ini") if words == "crash"] == [0, 1]
+    assert "churn.crash = 2\n" in sim("show", "s.ini").stdout
+    assert "exceeds the size of the group" in run("s.ini", "--set", "group.a.churn.crash=8")["warnings"][0]
+    for crash, stopped in ("3", 3), ("10%", 2), ("0", 0), ("25", 19):
+        assert len(times(plan(scenario(f"nodes = 20\n[churn]\ncrash = {crash}\n")), "crash", range(20))) == stopped
+    assert "or a number of nodes" in sim("run", "s.ini", "--set", "churn.crash=1.5", code=2).stderr
+
+
+def a_run_warns_if_its_only_server_never_stops():
+    def warns(servers, *options):
+        return "the only server never stopped" in " ".join(run(scenario(f"{LAPTOPS}[group servers]\n{servers}"), *options)["warnings"])
+
+    assert warns("nodes = 1\n") and (not HAS_WHOLE_NODES or warns("nodes = 1\n", *WHOLE, "--set", "group.laptops.nodes=2"))
+    assert not warns("nodes = 2\n") and not warns("nodes = 1\nchurn.restart_within = 1s\nchurn.restart_down = 1s\n")
+    assert not warns("nodes = 1\n", "--set", "group.laptops.nat.port_restricted=50%")
+
+
+def churn_is_steady_without_a_warm_up():
+    text = "nodes = 200\n[churn]\nsession = exponential mean 8h\noffline = exponential mean 16h\nwarm_up = 0s\n"
+    assert 113 <= times(plan(scenario(text)), "crash", range(200)).count(0) <= 153
+    assert not times(plan("s.ini", "--set", "churn.offline=fixed 0s"), "crash", range(200)).count(0)
+
+
+def an_interruption_keeps_the_files_of_a_complete_run():
+    def interrupt(*arguments):
+        with subprocess.Popen([PROGRAM, "sim", *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            if arguments[0] == "sweep":
+                process.stdout.readline()
+            while not int(re.search(r"SigBlk:\s*(\w+)", read(f"/proc/{process.pid}/status"))[1], 16) & 1 << (signal.SIGINT - 1):
+                assert process.poll() is None
+            process.send_signal(signal.SIGINT)
+            errors = process.communicate(timeout=60)[1]
+        assert process.returncode == 130, errors
+        return errors
+
+    files = ("--report", "kept.json", "--operations", "kept.csv", "--record", "kept.plan")
+    sim("run", "churn", "--nodes", 20, "--duration", "1m", *files)
+    complete = [read(name) for name in files[1::2]]
+    assert "kept.partial.json" in interrupt("run", "churn", "--duration", "300h", *files, "--report", "new.json")
+    assert [read(name) for name in files[1::2]] == complete
+    assert json.loads(read("kept.partial.json"))["ended_early"] == json.loads(read("new.json"))["ended_early"] == "interrupted"
+    interrupt("sweep", "churn", "--nodes", "20", "--duration", "1m", "--seeds", "1..100000", "--json", "-j", "1", "--csv", "kept.csv")
+    assert read("kept.csv") == complete[1] and read("kept.partial.csv").startswith("scenario,seed")
+    sim("run", "churn", "--nodes", 21, "--duration", "1m", *files)
+    assert json.loads(read("kept.json"))["nodes"] == 21
+
+
+def one_group_can_take_the_rest():
+    scenario("nodes = 30\n[group a]\nnodes = rest\n[group b]\nnodes = 4\n")
+    for options, sizes in ((), [26, 4]), (("--nodes", 10), [6, 4]), (("--set", "group.b.nodes=50%"), [15, 15]):
+        assert [group["nodes"] for group in run("s.ini", *options)["groups"].values()] == sizes
+    assert "nodes = rest\n" in sim("show", "s.ini").stdout
+    assert "already has nodes = rest" in sim("run", "s.ini", "--set", "group.b.nodes=rest", code=1).stderr
+    assert "does not fit" in sim("run", "s.ini", "--nodes", 3, code=2).stderr
+
+
+def the_team_needs_a_second_server():
+    if not HAS_WHOLE_NODES:
+        return
+    small = ("--nodes", 8, "--duration", "3m", "--set", "group.laptops.nat.port_restricted=0%", "--set", "group.laptops.nat.symmetric=100%")
+    sim("sweep", "team", *small, "--set", "group.servers.nodes=1,2", "--seeds", "1..1", "--out", "team", "--csv", "team.csv", code=1)
+    alone, pair = (json.loads(path.read_text()) for path in sorted(pathlib.Path("team/runs").iterdir()))
+    assert [doc["groups"]["servers"]["churn"]["crashes"] for doc in (alone, pair)] == [1, 1]
+    assert alone["pass"][0]["value"] < 60 and pair["outcome"] == "ok" and pair["workload"]["count"] > 10, (alone["pass"], pair["pass"])
+    assert pair["workload"]["operations"]["fetch"]["ok"] > 0 and list(pair["relays"]["bytes"])[-1] == "1"
+    assert 0 < sum(pair["relays"]["bytes"].values()) < pair["groups"]["servers"]["traffic_bytes_per_node_s"] * pair["groups"]["servers"]["node_seconds"]
+    assert read("team.csv").splitlines()[2].endswith(f",{max(pair['relays']['bytes'].values())}")
+    pathlib.Path("copy.ini").write_text(sim("show", "team").stdout)
+    assert sim("show", "copy.ini").stdout == read("copy.ini")
+    pathlib.Path("copy.ini").write_text(read("copy.ini").replace("churn.crash = 1\n", ""))
+    assert "with modified settings" in sim("show", "copy.ini").stdout
+
+
 def warnings_are_stored_and_printed_once():
     pathlib.Path("t.csv").write_text("")
     for lines, warning in (("churn.crash = 1%", "less than one node"), ("[churn]\ncrash = 1%", "a crash has stopped no node"), ("[churn]\ntrace = t.csv", "lists no node"),
@@ -379,7 +471,10 @@ for test in (an_overload_at_the_end_loses_no_value, a_latency_limit_implies_a_sh
              values_that_no_node_can_read_fail_the_run, reads_fail_while_the_servers_are_away_and_then_recover, a_rolling_restart_spreads_each_group,
              an_own_rate_inherits_only_stated_churn, hostile_nodes_are_not_behind_nat, events_hit_only_their_group,
              a_place_determines_the_latency_and_the_region, events_are_replayed_printed_and_sharded, the_shrinker_keeps_the_cut_that_causes_a_failure,
-             whole_nodes_have_events_and_options, sizes_and_latency_limits_apply, errors_name_their_line_and_cause, a_sweep_starts_with_its_answer):
+             whole_nodes_have_events_and_options, sizes_and_latency_limits_apply, errors_name_their_line_and_cause, a_sweep_starts_with_its_answer,
+             short_jobs_fail_with_their_first_join, reads_without_a_value_fail_only_after_a_failed_put, a_crash_can_name_a_number_of_nodes,
+             a_run_warns_if_its_only_server_never_stops, churn_is_steady_without_a_warm_up, an_interruption_keeps_the_files_of_a_complete_run,
+             one_group_can_take_the_rest, the_team_needs_a_second_server):
     if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         with tempfile.TemporaryDirectory(prefix="gn-rehearsal-") as folder:
             os.chdir(folder)

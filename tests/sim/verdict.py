@@ -81,7 +81,7 @@ def read_plan():
 
 
 def collect_results(doc, is_whole):
-    """Returns the durations of the users' operations, by group and kind, with a flag for success."""
+    """Returns the durations of the users' operations, by group and kind, with a flag for success. An unsent operation has no duration."""
     rows, stored, found = {}, set(), set()
     for row in csv.DictReader(pathlib.Path("o.csv").read_text().splitlines()):
         row["took"] = microseconds(row["duration_ms"], 1000)
@@ -89,7 +89,7 @@ def collect_results(doc, is_whole):
         if row["result"] == "ok" and row["operation"] in ("put", "probe"):
             (stored if row["operation"] == "put" else found).add(row["item"])
     assert is_whole or len(stored - found) <= doc["values"]["lost"] + doc["values"]["orphaned"], "a value counts as kept without a probe"
-    first_value = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] == "ok"), default=NEVER)
+    first_put = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] != "node stopped"), default=NEVER)
     behind_nat = re.findall(r"\[group (\w+)]\nnodes = \d+\nnat.port_restricted = 100%", pathlib.Path("s.ini").read_text())
     results = collections.defaultdict(list)
     for at, node, kind, life, group in read_plan():
@@ -98,8 +98,11 @@ def collect_results(doc, is_whole):
             is_joining = not row and (at < life["start"] + 20 * SECOND or at > life["stop"] - 20 * SECOND)
         else:
             is_joining = join and at < life["start"] + join["took"]
-        if is_joining or (kind == "get" and at < first_value):
-            assert not row, row
+        if row and row["result"] == "not joined":
+            assert is_whole or (is_joining and join["result"] != "ok"), row
+            seen["not joined"] += 1
+        elif is_joining or (kind == "get" and at < first_put):
+            assert not row and not (is_joining and join and join["result"] not in ("ok", "node stopped")), (row, join)
             continue
         assert row, f"the {kind} of node {node} at {at / SECOND} s is missing"
         if row["result"] == "node stopped":
@@ -110,9 +113,10 @@ def collect_results(doc, is_whole):
             assert kind == "lookup" and group not in behind_nat, row
             seen["only server"] += 1
             continue
+        seen["no value"] += row["result"] == "no value"
         seen["after a failed join"] += bool(join and join["result"] != "ok" and row["result"] != "ok")
         for prefix in "", group + ".":
-            results[prefix, kind].append((row["took"], row["result"] == "ok"))
+            results[prefix, kind].append((None if row["result"] == "not joined" else row["took"], row["result"] == "ok"))
     return results
 
 
@@ -123,7 +127,7 @@ def check_share(criterion, limit, results):
 
 
 def check_latency(criterion, limit, kind, results, is_whole):
-    times = sorted(took for took, is_ok in results if is_ok or (kind == "lookup" and not is_whole))
+    times = sorted(took for took, is_ok in results if is_ok or (kind == "lookup" and not is_whole and took is not None))
     if not times:
         return False
     p95 = times[(len(times) * 95 + 99) // 100 - 1] / 1000
@@ -132,6 +136,20 @@ def check_latency(criterion, limit, kind, results, is_whole):
         return criterion["value"] <= limit
     assert abs(criterion["value"] - p95) < 0.002, (criterion, p95)
     return p95 <= limit
+
+
+def check_planned_reads(rng, is_whole):
+    """Derives the number of reads from a scenario alone. All servers are off for its first part, so that no value can be stored."""
+    tills, outage, duration, every = rng.randint(8, 12), rng.randrange(120, 240), 360, 4
+    pathlib.Path("s.ini").write_text(f"[scenario]\nduration = {duration}s\n[group tills]\nnodes = {tills}\nnat.port_restricted = 100%\n"
+                                     f"users.put_every = 20s\nusers.get_every = {every}s\npass.reads_found = 95%\n"
+                                     f"[group servers]\nnodes = 2\nregions.gone_at = 0s\nregions.gone_for = {outage}s\n")
+    done = subprocess.run([PROGRAM, "sim", "run", "s.ini", "--json", *["--fidelity", "whole"] * is_whole], capture_output=True, text=True, timeout=300)
+    found, reads = map(int, re.match(r"(\d+) of the (\d+) ", json.loads(done.stdout)["pass"][0]["counts"]).groups())
+    planned, possible = tills * duration / every, tills * (duration - outage) / every
+    exempt = tills * 20 / every  # The reads before the end of the first put do not count.
+    assert planned - exempt - 3 * planned ** 0.5 <= reads <= planned + 3 * planned ** 0.5, (reads, planned)
+    assert 0 < found <= possible + 3 * possible ** 0.5 and done.returncode == 1, (found, possible)
 
 
 def check_scenario(seed, is_whole):
@@ -158,11 +176,13 @@ def check_scenario(seed, is_whole):
 count = int(sys.argv[1]) if sys.argv[1:] else 200
 with tempfile.TemporaryDirectory(prefix="gn-verdict-") as folder:
     os.chdir(folder)
+    for seed, is_whole in [(seed, False) for seed in range(5)] + [(0, True)] * HAS_WHOLE_NODES:
+        check_planned_reads(random.Random(seed), is_whole)
     for seed, is_whole in [(seed, False) for seed in range(count)] + [(seed, True) for seed in range(count // 25)] * HAS_WHOLE_NODES:
         try:
             check_scenario(seed, is_whole)
         except (AssertionError, KeyError):
             print(f"seed {seed}:\n{pathlib.Path('s.ini').read_text()}", file=sys.stderr)
             raise
-assert all(seen[what] > 0 for what in ("passed", "failed", "stopped", "only server", "after a failed join")), seen
+assert all(seen[what] > 0 for what in ("passed", "failed", "stopped", "only server", "after a failed join", "not joined", "no value")), seen
 print(f"ok      {dict(seen)}")
