@@ -45,7 +45,8 @@ def scenario(program: str, more: str = "", nodes: int = 2) -> str:
 @extended
 def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     folder = pathlib.Path(shutil.copytree(ROOT / "examples/sim/whole", "caf\u00e9 #1"))
-    first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--set=nat.port_restricted=0%", "--record", "a.plan", code=1)
+    crashes = ("--set=churn.graceful=0%", "--set=churn.offline=fixed 2m")  # The bug needs a crash that lasts for over 100 s.
+    first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--set=nat.port_restricted=0%", *crashes, "--record", "a.plan", code=1)
     check(first["invariants"]["failures"][0]["invariant"] == "no-dead-service", first["invariants"])
     check(result("replay", "a.plan", code=1)["trace_hash"] == first["trace_hash"], "the replay differs")
     check(result("shrink", "a.plan", "--runs", "12", "-j1")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""team.py [SEED] - simulates a small point of the study `team`, and repeats its plan and its workload with real nodes.
+"""team.py [SEED...] - simulates a small point of the study `team`, and repeats its plan and its workload with real nodes.
 
-Every packet takes 40 ms on average in both networks. The exit code is 1 if a simulated figure differs from the real one by over 30%."""
+Every packet takes 40 ms on average in both networks. A single download can double the relayed bytes of a run, so the seeds are judged
+together. The exit code is 1 if a simulated figure differs from the real one by over 30%."""
 import asyncio
+import concurrent.futures
 import contextlib
+import csv
 import dataclasses
 import json
 import math
@@ -12,6 +15,7 @@ import pathlib
 import random
 import re
 import runpy
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -31,15 +35,24 @@ ACCESS_MS = 22  # The simulator adds this round trip to a latency table, on aver
 ROUTERS = {"port": "portres", "symmetric": "symmetric"}
 
 
-def simulate(folder: pathlib.Path, seed: int) -> dict:
-    """Returns the result, and writes the plan. The laboratory has no cities, and shapes only the packets that a host sends."""
+@dataclasses.dataclass
+class Run:
+    operations: list[tuple[str, float, str]]  # The name, the seconds and the result.
+    relayed: float  # The bytes of all servers.
+    traffic: float  # The bytes that a running server has sent per second.
+
+
+def simulate(folder: pathlib.Path, seed: int) -> Run:
+    """Also writes the plan. The laboratory has no cities, and shapes only the packets that a host sends."""
     text = subprocess.run([PROGRAM, "sim", "show", "team"], capture_output=True, text=True, check=True).stdout
     (folder / "team.ini").write_text(re.sub(r"(?m)^(places?|network\.down) = .*\n", "", text), encoding="utf-8")
     (folder / "rtt.csv").write_text("\n".join([",".join([str(2 * DELAY_MS - ACCESS_MS)] * 4)] * 4) + "\n", encoding="utf-8")
     done = subprocess.run([os.path.abspath(PROGRAM), "sim", "run", "team.ini", "--nodes", str(NODES), "--seed", str(seed), "--json",
-                           "--set", "network.latency=rtt.csv", "--set", "network.loss=0.5%", "--record", "team.plan"],
+                           "--set", "network.latency=rtt.csv", "--set", "network.loss=0.5%", "--record", "team.plan", "--operations", "o.csv"],
                           cwd=folder, stdout=subprocess.PIPE, check=True)
-    return json.loads(done.stdout)
+    result, rows = json.loads(done.stdout), csv.DictReader((folder / "o.csv").read_text(encoding="utf-8").splitlines())
+    return Run([(row["operation"], float(row["duration_ms"]) / 1000, row["result"]) for row in rows], sum(result["relays"]["bytes"].values()),
+               result["groups"]["servers"]["traffic_bytes_per_node_s"])
 
 
 @dataclasses.dataclass
@@ -81,10 +94,6 @@ class Recorder:
         elif verb == "end":
             self.operations.append((name, self.now - self.running.pop(number), text))
 
-    def percentile_ms(self, name: str, percent: int) -> float:
-        times = sorted(took for kind, took, result in self.operations if kind == name and result == "ok")
-        return 1000 * times[math.ceil(len(times) * percent / 100) - 1]
-
 
 def counter(node: HomeNode, metric: str) -> float:
     return float(re.search(rf"(?m)^{re.escape(metric)} (\S+)", node.ask("GET", "/metrics")[2].decode()).group(1))
@@ -96,8 +105,7 @@ def server_totals(node: HomeNode) -> tuple[float, float]:
     return counter(node, "ghostnet_relay_bytes_total"), sent
 
 
-async def replay(plan: Plan, nodes: list[HomeNode], folder: pathlib.Path, seed: int) -> tuple[Recorder, list[float], float]:
-    """Returns the operations, each server's relayed bytes, and the bytes that a running server has sent per second."""
+async def replay(plan: Plan, nodes: list[HomeNode], folder: pathlib.Path, seed: int) -> Run:
     sys.argv[1:] = []  # The workload reads its arguments there.
     workload = runpy.run_path(str(HERE.parents[1] / "sim/world/workloads/team.py"))["main"]
     recorder, programs, starts = Recorder(), {}, [0] * NODES
@@ -134,10 +142,11 @@ async def replay(plan: Plan, nodes: list[HomeNode], folder: pathlib.Path, seed: 
         elif number in programs:
             await stop(number, action)
     relayed, sent, seconds = ([last[n][i] - first[n][i] for n in range(SERVERS)] for i in range(3))
-    return recorder, relayed, sum(sent) / sum(seconds)
+    return Run(recorder.operations, sum(relayed), sum(sent) / sum(seconds))
 
 
-def repeat(plan: Plan, folder: pathlib.Path, seed: int) -> tuple[Recorder, list[float], float]:
+def repeat(folder: pathlib.Path, seed: int) -> Run:
+    plan = read_plan(folder / "team.plan")
     check(run("network", "new-key", str(folder / "team.key")).returncode == 0, "cannot create the network key")
     hosts = [f"pub{n + 1}" for n in range(SERVERS)] + [chr(ord("a") + n) for n in range(NODES - SERVERS)]
     with Lab("/".join(plan.routers), pubs=SERVERS, udp_to=60, udp_stream_to=60) as lab, NatSwarm(lab) as swarm:
@@ -151,24 +160,36 @@ def repeat(plan: Plan, folder: pathlib.Path, seed: int) -> tuple[Recorder, list[
         return asyncio.run(replay(plan, swarm.nodes, folder, seed))
 
 
-def compare(seed: int) -> None:
-    folder = pathlib.Path(tempfile.mkdtemp())
-    result = simulate(folder, seed)
-    real, relayed, traffic = repeat(read_plan(folder / "team.plan"), folder, seed)
-    delivery, fetch = (result["workload"]["operations"][name] for name in ("delivery", "fetch"))
-    rows = [("deliveries in time", delivery["ok"], sum(kind == "delivery" and text == "ok" for kind, _, text in real.operations)),
-            ("p50 of a delivery, ms", delivery["p50_ms"], real.percentile_ms("delivery", 50)),
-            ("p95 of a delivery, ms", delivery["p95_ms"], real.percentile_ms("delivery", 95)),
-            ("p50 of a download, ms", fetch["p50_ms"], real.percentile_ms("fetch", 50)),
-            ("traffic of a server, B/s", result["groups"]["servers"]["traffic_bytes_per_node_s"], traffic),
-            ("relayed by all servers, B", sum(result["relays"]["bytes"].values()), sum(relayed))]
-    print(f"{'':28} {'whole nodes':>12} {'real nodes':>12}")
-    for name, simulated, measured in rows:
-        print(f"{name:28} {simulated:12.0f} {measured:12.0f} {simulated / measured - 1:+6.0%}")
-    print(f"relayed by each server: {result['relays']['bytes']} and {relayed}")
-    sys.exit(any(abs(simulated / measured - 1) > TOLERANCE for _, simulated, measured in rows))
+def summarize(runs: list[Run]) -> dict[str, float]:
+    def times_ms(name: str) -> list[float]:
+        return sorted(1000 * took for one in runs for kind, took, result in one.operations if kind == name and result == "ok")
+
+    deliveries = times_ms("delivery")
+    return {"deliveries in time": len(deliveries), "p50 of a delivery, ms": statistics.median(deliveries),
+            "p95 of a delivery, ms": deliveries[math.ceil(0.95 * len(deliveries)) - 1], "p50 of a download, ms": statistics.median(times_ms("fetch")),
+            "traffic of a server, B/s": statistics.mean(one.traffic for one in runs),
+            "relayed by all servers, kB": statistics.mean(one.relayed for one in runs) / 1000}
+
+
+def print_table(title: str, simulated: list[Run], real: list[Run]) -> bool:
+    """Returns true if all figures agree."""
+    rows = [(name, value, summarize(real)[name]) for name, value in summarize(simulated).items()]
+    print(f"{title:28} {'whole nodes':>12} {'real nodes':>12}")
+    for name, value, measured in rows:
+        print(f"{name:28} {value:12.0f} {measured:12.0f} {value / measured - 1:+6.0%}")
+    return all(abs(value / measured - 1) <= TOLERANCE for _, value, measured in rows)
+
+
+def compare(seeds: list[int]) -> bool:
+    folders = [pathlib.Path(tempfile.mkdtemp()) for _ in seeds]
+    simulated = list(map(simulate, folders, seeds))
+    with concurrent.futures.ThreadPoolExecutor(len(seeds)) as pool:
+        real = list(pool.map(repeat, folders, seeds))
+    for seed, one, other in zip(seeds, simulated, real):
+        print_table(f"seed {seed}", [one], [other])
+    return print_table("all seeds", simulated, real)
 
 
 if __name__ == "__main__":
     enter()
-    compare(int(sys.argv[1]) if sys.argv[1:] else 1)
+    sys.exit(0 if compare([int(word) for word in sys.argv[1:]] or [1, 2, 3, 4]) else 1)
