@@ -187,7 +187,8 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         put_auto(p, *(const gn_time_us *)at);
         break;
     case GN_PARAM_SECONDS:
-        put_time(p, GN_SECONDS((gn_time_us)u32_of(at)));
+    case GN_PARAM_TIME32:
+        put_time(p, u32_of(at) * (k->shape == GN_PARAM_SECONDS ? GN_SECONDS(1) : (gn_time_us)1));
         break;
     case GN_PARAM_REGIONS:
         put_regions(p, &s->net);
@@ -197,9 +198,6 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_PLACE:
         put_location(p, &s->net, u32_of(at));
-        break;
-    case GN_PARAM_TIME32:
-        put_time(p, u32_of(at));
         break;
     case GN_PARAM_SPAN:
         put_span(p, at);

@@ -251,7 +251,8 @@ static void report_relays(bool is_measured)
         const uint64_t bytes = nodes_relayed_bytes(i);
         if (bytes == 0)
             continue;
-        snprintf(text, sizeof text, "%" PRIu64, bytes - run.relayed[i]);
+        /* A program can restart its node, whose counter then starts again. */
+        snprintf(text, sizeof text, "%" PRIu64, bytes >= run.relayed[i] ? bytes - run.relayed[i] : bytes);
         if (is_measured)
             results_add_event(GN_WHOLE_RELAYED, i, "relayed bytes per second", text);
         run.relayed[i] = bytes;
