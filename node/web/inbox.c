@@ -439,7 +439,10 @@ static void respond_arrivals(const struct gn_web_inbox *in, const struct gn_web_
     json_t *awaited =
         is_awaited ? json_pack("{s:I,s:I}", "files", (json_int_t)b->selection.len, "done", (json_int_t)b->files_done)
                    : NULL;
-    json_t *roots = gn_web_arrivals_json(&in->arrivals, r->visitor, b ? &b->selection : NULL, &listed);
+    /* With --many, all clients without a cookie count as one visitor, so they must not see that visitor's names. */
+    const bool has_cookie = r->visitor[0] != '\0';
+    json_t *roots =
+        has_cookie ? gn_web_arrivals_json(&in->arrivals, r->visitor, b ? &b->selection : NULL, &listed) : json_array();
     respond_object(
         r->x, json_pack("{s:o,s:I,s:o?}", "roots", roots, "omitted", (json_int_t)(total - listed), "awaited", awaited));
 }

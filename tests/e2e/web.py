@@ -337,6 +337,26 @@ def an_upload_stays_in_its_folder_and_replaces_nothing():
         check((alice.home / "in/photo (2).jpg").stat().st_mtime == 1500000000, "the modification time was lost")
 
 
+def a_visitor_can_neither_see_nor_cancel_the_uploads_of_others():
+    with computer({}) as alice:
+        process, url = alice.host("receive", "--web", "--yes", "--many", "-o", "in", *LOOPBACK)
+        owner, script = Visitor(url).enter(), Visitor(url)
+        owner.upload([("passport.jpg", b"1")])
+        script.upload([("salary.csv", b"2")])
+        batch = owner.announce([("trip/a", 1), ("trip/b", 1)])["batch"]
+        owner.put(batch, 0, b"3")
+
+        def names(visitor, *request):
+            return [root["name"] for root in json.loads(visitor.ask(*request).body)["roots"]]
+
+        for stranger in Visitor(url).enter(), Visitor(url):
+            for request in ("GET", "arrivals"), ("DELETE", "batches"):
+                check(names(stranger, *request) == [], f"{request} shows {names(stranger, *request)}")
+        owner.put(batch, 1, b"4")
+        check(names(owner, "GET", "arrivals") == ["trip", "passport.jpg"], "the owner does not see its uploads")
+        interrupt(alice, process, 0, "received in 4 files")
+
+
 def an_upload_resumes_and_cannot_exceed_its_size():
     data = random.randbytes(300000)
     with computer() as alice:
@@ -659,6 +679,6 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      plain_http_on_an_encrypted_link_is_redirected_and_gets_no_file,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
-     folders_and_stalled_uploads_cannot_exceed_the_size,
+     folders_and_stalled_uploads_cannot_exceed_the_size, a_visitor_can_neither_see_nor_cancel_the_uploads_of_others,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
      a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download)
