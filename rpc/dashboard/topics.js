@@ -13,7 +13,8 @@ const rooms = new Map(); // Subscriptions continue when the user switches pages.
 let redraw = () => {};
 
 const sizeOf = (words) => new TextEncoder().encode(words).length;
-const pathOf = (topic, space) => `/v1${space ? `/spaces/${space}` : ""}/topics/${api.part(topic)}`;
+// The space can come from a link of another site, so it must not be able to select another route.
+const pathOf = (topic, space) => `/v1${space ? `/spaces/${api.part(space)}` : ""}/topics/${api.part(topic)}`;
 
 // Creates the choice between a public topic and a topic of one of the node's spaces, and returns {select, stop}.
 // The chosen space stays listed if the node has left it, because the choice would otherwise fall back to the whole network.

@@ -142,6 +142,15 @@ async function aReloadKeepsTheReadersOfATopic() {
   await tab.sees("No subscriptions yet.");
 }
 
+async function aLinkCannotRedirectAMessage() {
+  const space = await newSpace("private"), tab = await openTab(node, `/topics?recipients=${space}/../..`);
+  const form = tab.page.locator("details form");
+  await tab.page.getByText("Send a message without subscribing").click();
+  for (const input of await form.locator("input").all()) await input.fill("secret");
+  const [response] = await Promise.all([tab.page.waitForResponse(/topics\/secret$/), tab.click("Send once")]);
+  assert.ok(response.url().includes("/v1/spaces/") && !response.ok(), `the message was sent to ${response.url()}`);
+}
+
 /* ---- Files ---- */
 
 async function chooseShare(tab, names, patterns) {
@@ -341,7 +350,8 @@ async function aDeviceIsPairedWithACode() {
 }
 
 await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
-  aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic,
+  aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted,
+  latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage,
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
   aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles, aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
