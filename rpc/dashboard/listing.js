@@ -4,8 +4,9 @@ import * as api from "./api.js";
 import { count } from "./format.js";
 import { change } from "./state.js";
 
-const PAGE = 1000, PAGES_MAX = 100;
+const PAGE = 1000, PAGES_MAX = 10; // A page costs about 200 kB.
 const PAUSE_FACTOR = 20; // The pause after a count lasts this many times as long as the count, which bounds the node's work.
+const LARGE_PAUSE_MS = 60000; // A space that has filled a page rarely shrinks below that size.
 export const KEYS_MAX = PAGE * PAGES_MAX;
 
 // Passes each page of keys to `visit`. Returns false if the space has more than KEYS_MAX keys, which are not all visited.
@@ -27,18 +28,17 @@ export async function findKey(path, key) {
 
 /* ---- Counts ---- */
 
-// The node's own count includes the records of deleted and expired keys, so the keys are counted here.
+// The node's own count includes the records of deleted and expired keys. The keys are therefore counted here if they fit
+// into one page, and the node's count is otherwise shown as an upper bound.
 const counts = new Map(); // Maps the id of a space to {keys, isComplete, mark, firstExpiry, pauseEnd}.
 let isCounting = false;
 
 async function countKeys({ id, mark, entries: stored }) {
   const began = Date.now();
-  let keys = 0, firstExpiry = Infinity;
-  const isComplete = stored === 0 || await visitKeys(id, (entries) => {
-    keys += entries.length;
-    firstExpiry = Math.min(firstExpiry, ...entries.map((entry) => entry.expires * 1000 || Infinity));
-  });
-  return { keys, isComplete, mark, firstExpiry, pauseEnd: Date.now() + PAUSE_FACTOR * (Date.now() - began) };
+  const { entries, more } = stored === 0 ? { entries: [] } : await api.get(`/v1/kv/${id}?limit=${PAGE}&writers=0`);
+  const firstExpiry = Math.min(...entries.map((entry) => entry.expires * 1000 || Infinity));
+  const pause = Math.max(PAUSE_FACTOR * (Date.now() - began), more ? LARGE_PAUSE_MS : 0);
+  return { keys: entries.length, isComplete: !more, mark, firstExpiry, pauseEnd: Date.now() + pause };
 }
 
 function needsCount(space) {
@@ -60,10 +60,14 @@ export async function updateCounts(spaces) {
   isCounting = false;
 }
 
-// Returns the number of keys in a space, or -1 if that number is unknown.
-export const keyCount = (space) => counts.get(space.id)?.keys ?? -1;
+// Returns the number of keys in a space or its upper bound, or -1 if neither is known.
+export function keyCount(space) {
+  const last = counts.get(space.id);
+  if (!last) return -1;
+  return last.isComplete ? last.keys : space.entries;
+}
 
 export function describeKeyCount(space) {
   const last = counts.get(space.id);
-  return last ? `${last.isComplete ? "" : "over "}${count(last.keys, "key")}` : "";
+  return last ? `${last.isComplete ? "" : "up to "}${count(keyCount(space), "key")}` : "";
 }

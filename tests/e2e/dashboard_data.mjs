@@ -116,6 +116,21 @@ async function deletedKeysAreNotCounted() {
   await tab.row("counted").getByText("2 keys").waitFor();
 }
 
+async function aLargeBusySpaceIsNotListedAgainAndAgain() {
+  const space = await newSpace("large"), listings = [];
+  for (let batch = 0; batch < 3; batch++) await write(space, Object.fromEntries(Array.from({ length: 4000 }, (_, i) => [`${batch}-${i}`, "x"])));
+  const tab = await openTab(node, "/logs");
+  tab.page.on("request", (request) => request.url().includes(`/v1/kv/${space}?limit=1000&`) && listings.push(request));
+  await openPage(tab.page, "Home");
+  await tab.sees("up to 12,000 keys");
+  await write(space, { one: "more" });
+  await tab.sees("up to 12,001 keys");
+  assert.equal(listings.length, 1);
+  await tab.page.goto(`${node.api}/#/spaces?id=${space}`);
+  await tab.sees("This space has over 10,000 keys");
+  await node.ask("DELETE", `/v1/spaces/${space}`);
+}
+
 async function latestChangesCoverAllKeys() {
   const space = await newSpace("many");
   await write(space, Object.fromEntries(Array.from({ length: 1100 }, (_, i) => [`a${i}`, "x"])));
@@ -350,7 +365,7 @@ async function aDeviceIsPairedWithACode() {
 }
 
 await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
-  aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted,
+  aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
   latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage,
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
