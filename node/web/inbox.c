@@ -21,6 +21,8 @@
  * the files admits an ordinary upload. */
 #define FOLDER_BYTES UINT64_C(4096)
 #define FREE_FOLDERS 1000U
+/* The user may be typing an answer when a visitor withdraws the question. That answer must not accept the next list. */
+#define QUESTION_PAUSE GN_SECONDS(3)
 
 /* A request that writes a slice. It outlives its exchange while the file is being committed. */
 struct gn_web_upload {
@@ -365,6 +367,8 @@ static void on_list(struct gn_exchange *x, struct gn_slice list)
         gn_web_respond_text(x, 410, "This link accepts no more files.");
     else if (a.inbox->waiting)
         gn_web_respond_text(x, 503, "Another upload is waiting for confirmation.");
+    else if (gn_os_clock_now() < a.inbox->next_question_at)
+        gn_web_respond_text(x, 503, "An upload has just been withdrawn. Please wait a moment.");
     else if (earlier && is_committing(earlier))
         gn_web_respond_text(x, 503, "The other computer is busy.");
     else
@@ -458,7 +462,10 @@ static void cancel_batch(struct gn_web_inbox *in, const struct gn_web_request *r
         gn_web_respond_text(r->x, 413, "Too many files of earlier uploads are missing.");
     } else {
         const bool was_waiting = in->waiting == b;
-        in->waiting = was_waiting ? NULL : in->waiting;
+        if (was_waiting) {
+            in->waiting = NULL;
+            in->next_question_at = gn_time_add(gn_os_clock_now(), QUESTION_PAUSE);
+        }
         memset(&b->digest, 0, sizeof b->digest); /* The same list must be accepted again. */
         in->events->cancelled(in->data, was_waiting);
         respond_arrivals(in, r);

@@ -56,6 +56,7 @@ struct gn_web_inbox {
     struct gn_web_batch *batches[GN_WEB_BATCHES_MAX];
     size_t len;
     struct gn_web_batch *waiting;
+    gn_time_us next_question_at; /* New lists are refused until this time, because a waiting batch was cancelled. */
     struct gn_web_shortfall shortfall; /* Has the files of abandoned batches that no accepted batch repeats. */
     struct gn_web_arrivals arrivals;
     size_t uploads, lists; /* Numbers of running requests. */

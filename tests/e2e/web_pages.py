@@ -158,6 +158,7 @@ def cancelling_withdraws_the_question(alice, page):
     page.click("#cancel")
     page.expect("The upload was cancelled. No file has arrived.")
     terminal.expect("the question needs no answer")
+    check("withdrawn" in other.announce([("swapped.sh", 1)], expect=503), "an answer to the old question could accept another list")
     page.upload({"right": b"2"})
     check("right" in terminal.expect("[y/N] "), "the question is not about the new upload")
     terminal.type("y\n")
