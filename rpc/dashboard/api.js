@@ -3,6 +3,7 @@
 const KEY = "ghostnet.pass";
 const KEPT = "ghostnet.pass.until";
 const ENDED = "ghostnet.ended";
+const LAST_LOGOUT = "ghostnet.logout"; // The time of the last logout. Each session keeps the value that it has started with.
 
 export class Refused extends Error {} // The pass is missing, invalid or expired.
 
@@ -17,6 +18,7 @@ function keep(session) {
   isLast = session.expires - Date.now() / 1000 < 43200;
   sessionStorage.setItem(KEY, session.pass);
   sessionStorage.setItem(KEPT, session.expires);
+  sessionStorage.setItem(LAST_LOGOUT, localStorage.getItem(LAST_LOGOUT) ?? "");
 }
 
 async function send(path, request) {
@@ -110,9 +112,16 @@ export function takeEndReason() {
 
 // Ends the sessions of all tabs, because any other tab would log this one in again.
 export function logout() {
+  localStorage.setItem(LAST_LOGOUT, Date.now());
   tabs.postMessage(LOGOUT);
   endSession(LOGGED_OUT);
 }
+
+// A tab that was showing another site has missed the broadcast.
+addEventListener("pageshow", () => {
+  const hasMissedLogout = (sessionStorage.getItem(LAST_LOGOUT) ?? "") !== (localStorage.getItem(LAST_LOGOUT) ?? "");
+  if (hasMissedLogout) endSession(LOGGED_OUT);
+});
 
 // Renews the session, or ends it if the node refuses it.
 async function renew() {

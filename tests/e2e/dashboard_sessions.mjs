@@ -35,12 +35,18 @@ async function logoutEndsTheSessionsOfAllTabs() {
   const profile = await newProfile(), first = await openSecurely(node.token, profile), second = await newTab(profile);
   await second.page.goto(`${node.tls}/#/logs`);
   await second.sees("Live");
+  const away = await newTab(profile);
+  await away.page.goto(`${node.tls}/#/logs`);
+  await away.sees("Live");
+  await away.page.goto("about:blank");
   await first.click("Log out");
   for (const tab of [first, second]) await showsReason(tab, "You have logged out.");
   await first.inspect("logout");
   await first.page.reload();
   await first.page.getByLabel("Or paste the token").waitFor();
   assert.deepEqual([await passOf(first), await passOf(second)], [null, null]);
+  await away.page.goBack();
+  await showsReason(away, "You have logged out.");
 }
 
 async function aRevokedTokenIsNamedAsTheReason() {
