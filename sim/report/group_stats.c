@@ -35,6 +35,13 @@ void gn_group_stats_add_life(struct gn_group_stats *s, uint32_t place, bool begi
     g->stops += !begins;
 }
 
+bool gn_group_stats_is_off(const struct gn_group_stats *s, uint32_t place)
+{
+    const struct gn_group_result *g = &s->results.list[gn_population_find(s->population, place)];
+
+    return g->starts == g->stops;
+}
+
 void gn_group_stats_add_op(struct gn_group_stats *s, uint32_t place, enum gn_group_op op, bool is_ok)
 {
     struct gn_group_metric *m = &s->results.list[gn_population_find(s->population, place)].ops[op];

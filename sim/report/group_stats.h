@@ -46,6 +46,8 @@ void gn_group_stats_init(struct gn_group_stats *s, const struct gn_alloc *alloc,
 void gn_group_stats_fini(struct gn_group_stats *s);
 /* Records that a node has started or stopped. */
 void gn_group_stats_add_life(struct gn_group_stats *s, uint32_t place, bool begins);
+/* Returns true if no node of the group of `place` is running. */
+bool gn_group_stats_is_off(const struct gn_group_stats *s, uint32_t place);
 void gn_group_stats_add_op(struct gn_group_stats *s, uint32_t place, enum gn_group_op op, bool is_ok);
 /* Keeps a duration for the percentiles. Returns false if allocation fails. */
 GN_MUST_CHECK bool gn_group_stats_add_duration(struct gn_group_stats *s, uint32_t place, enum gn_group_op op,

@@ -243,7 +243,7 @@ struct gn_sim {
     uint64_t lookups_failed, lookups_died, lookups_alone, lookups_unjoined, lookups_early, gets_died, puts_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
     uint64_t gets_skipped;
-    bool has_put_failed; /* True if the latest put that has ended was not acknowledged. */
+    bool has_put_failed; /* True if the latest put has failed, or was omitted because its whole group was off. */
     /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
      * that should exist. */
     uint64_t replicas_there, replicas_wanted;

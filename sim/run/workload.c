@@ -489,6 +489,8 @@ static enum gn_err put_value(struct gn_sim *s, uint32_t place, struct gn_sim_val
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
 {
     if (!gn_sim_is_ready(s, place)) {
+        /* One absent writer only lowers the rate of puts, but an outage of its whole group withholds the values. */
+        s->has_put_failed |= gn_group_stats_is_off(&s->groups, place);
         return hold_op(s, GN_SIM_OP_PUT, place);
     }
     enum gn_err err = gn_sim_add_value(s, number);

@@ -362,6 +362,15 @@ def reads_without_a_value_fail_only_after_a_failed_put():
     assert "more than 20% of the reads were skipped" in " ".join(run(scenario("nodes = 20\n" + text, "5m"))["warnings"])
 
 
+def reads_fail_while_all_writers_are_off():
+    text = ("[group tills]\nnodes = 4\nnat.port_restricted = 100%\nusers.get_every = 2s\npass.reads_found = 95%\n[group servers]\nnodes = 2\n"
+            "[group writers]\nnodes = 4\nnat.port_restricted = 100%\nusers.put_every = 8s\n")
+    for options in [()] + [WHOLE] * HAS_WHOLE_NODES:
+        off = run(scenario(text + "regions.gone_at = 0s\nregions.gone_for = 2m\n", "4m"), *options, code=1)
+        assert 20 < off["pass"][0]["value"] < 55, off["pass"]
+        assert run(scenario(text + "churn.crash = 3\nchurn.crash_at = 0s\n"), *options)["pass"][0]["value"] == 100
+
+
 def a_crash_can_name_a_number_of_nodes():
     for size in 2, 3, 7:
         scenario(f"[group a]\nnodes = {size}\nchurn.crash = 2\n[group b]\nnodes = 20\n")
@@ -474,7 +483,7 @@ for test in (an_overload_at_the_end_loses_no_value, a_latency_limit_implies_a_sh
              whole_nodes_have_events_and_options, sizes_and_latency_limits_apply, errors_name_their_line_and_cause, a_sweep_starts_with_its_answer,
              short_jobs_fail_with_their_first_join, reads_without_a_value_fail_only_after_a_failed_put, a_crash_can_name_a_number_of_nodes,
              a_run_warns_if_its_only_server_never_stops, churn_is_steady_without_a_warm_up, an_interruption_keeps_the_files_of_a_complete_run,
-             one_group_can_take_the_rest, the_team_needs_a_second_server):
+             one_group_can_take_the_rest, the_team_needs_a_second_server, reads_fail_while_all_writers_are_off):
     if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         with tempfile.TemporaryDirectory(prefix="gn-rehearsal-") as folder:
             os.chdir(folder)

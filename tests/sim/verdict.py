@@ -61,12 +61,17 @@ def microseconds(text, unit=SECOND):
 
 
 def read_plan():
-    """Returns the measured operations that the plan gives to running, awake nodes, each with its node's start and stop."""
+    """Returns the measured operations that the plan gives to running, awake nodes, each with its node's start and stop.
+    Also returns the time of the first put whose node's whole group is off."""
     head, entries = pathlib.Path("p.plan").read_text().split("entries\n")
     fields = [line.split() for line in head.splitlines()]
     begin = next(microseconds(words[1]) for words in fields if words[0] == "begin")
     groups = [(int(words[2]), words[1]) for words in fields if words[0] == "group"]
-    lives, operations = {}, []
+    lives, operations, first_withheld = {}, [], NEVER
+
+    def group_of(node):
+        return [name for first, name in groups if first <= int(node)][-1]
+
     for at, node, action, *rest in (line.split() for line in entries.splitlines()[:-1]):
         at, life = microseconds(at), lives.get(node)
         if action == "start" and not life:
@@ -76,8 +81,10 @@ def read_plan():
         elif action == "suspend" and life and at >= life["wake"]:
             life["wake"] = at + microseconds(rest[0].split("=")[1])
         elif action in SHARES and life and at >= max(begin, life["wake"]):
-            operations.append((at, node, action, life, [name for first, name in groups if first <= int(node)][-1]))
-    return operations
+            operations.append((at, node, action, life, group_of(node)))
+        elif action == "put" and group_of(node) not in map(group_of, lives):
+            first_withheld = min(first_withheld, at)
+    return operations, first_withheld
 
 
 def collect_results(doc, is_whole):
@@ -92,7 +99,8 @@ def collect_results(doc, is_whole):
     first_put = min((at + row["took"] for (at, _, kind), row in rows.items() if kind == "put" and row["result"] != "node stopped"), default=NEVER)
     behind_nat = re.findall(r"\[group (\w+)]\nnodes = \d+\nnat.port_restricted = 100%", pathlib.Path("s.ini").read_text())
     results = collections.defaultdict(list)
-    for at, node, kind, life, group in read_plan():
+    operations, first_withheld = read_plan()
+    for at, node, kind, life, group in operations:
         row, join = rows.get((at, node, kind)), rows.get((life["start"], node, "join"))
         if is_whole:  # The CSV file has neither the joins nor the operations of a node that has stopped.
             is_joining = not row and (at < life["start"] + 20 * SECOND or at > life["stop"] - 20 * SECOND)
@@ -101,7 +109,7 @@ def collect_results(doc, is_whole):
         if row and row["result"] == "not joined":
             assert is_whole or (is_joining and join["result"] != "ok"), row
             seen["not joined"] += 1
-        elif is_joining or (kind == "get" and at < first_put):
+        elif is_joining or (kind == "get" and at < min(first_put, first_withheld)):
             assert not row and not (is_joining and join and join["result"] not in ("ok", "node stopped")), (row, join)
             continue
         assert row, f"the {kind} of node {node} at {at / SECOND} s is missing"

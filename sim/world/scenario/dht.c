@@ -39,7 +39,7 @@ static struct {
     gn_time_us fault_at;
     uint64_t hops;
     unsigned reader;
-    bool has_put_failed; /* True if the latest put that has ended was not acknowledged. */
+    bool has_put_failed; /* True if the latest put has failed, or was omitted because its whole group was off. */
     gn_time_us started_at[MACHINES_MAX];
 } dht;
 
@@ -287,6 +287,7 @@ void dht_run(const struct gn_plan_entry *e)
     if (e->act == GN_ACTION_READ_ALL) {
         read_all();
     } else if (!nodes_is_ready(e->place)) {
+        dht.has_put_failed |= e->act == GN_ACTION_PUT && results_is_group_off(e->place);
         if (e->at >= dht.head->begin)
             hold_operation(e);
     } else if (e->act != GN_ACTION_GET || gn_map_len(&dht.keys) > 0) {

@@ -51,6 +51,11 @@ void results_add_life(unsigned node, bool begins)
     gn_group_stats_add_life(&results.groups, node, begins);
 }
 
+bool results_is_group_off(unsigned node)
+{
+    return gn_group_stats_is_off(&results.groups, node);
+}
+
 void results_add_bytes(unsigned node, size_t bytes)
 {
     results.group_bytes[gn_population_find(&results.head->population, node)] += bytes;

@@ -11,6 +11,8 @@ void results_init(const struct gn_plan_head *head, int fd);
 struct gn_sim_report *results_report(void) __attribute__((returns_nonnull));
 /* Counts the start or the stop of a machine. */
 void results_add_life(unsigned node, bool begins);
+/* Returns true if no machine of a machine's group is on. */
+bool results_is_group_off(unsigned node);
 /* Adds a packet to the traffic of the sender's group. */
 void results_add_bytes(unsigned node, size_t bytes);
 /* Records an operation that has just ended. Only the result "ok" is a success. */
