@@ -127,8 +127,8 @@ static bool next_hostile(const struct gn_generator_view *v, struct gn_plan_entry
     return true;
 }
 
-/* Returns the time at which the node with index `place` starts for the first time. */
-static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
+/* Returns a node's turn in the joining phase, or in the flash crowd. */
+static gn_time_us join_time(const struct gn_generator_view *v, uint32_t place)
 {
     const struct gn_scenario *s = v->scenario;
     uint32_t cluster = (uint32_t)((uint64_t)v->head.nodes * s->cluster_percent / 100U), there = v->head.nodes - cluster;
@@ -248,6 +248,28 @@ static bool next_region_severed(const struct gn_generator_view *v, struct gn_pla
     return number <= 1 && s->severed_region > 0 && s->severed_for > 0;
 }
 
+/* Returns true if the nodes that should be offline at first join and then leave. Without a warm-up, their departure is
+ * measured as a mass crash. That is accepted only for a program, which sets up each machine before the measurement. */
+static bool do_offline_nodes_join(const struct gn_generator_view *v)
+{
+    return v->head.warm_up > 0 || v->head.workload.program[0] != '\0';
+}
+
+/* Returns the time at which a node starts for the first time. The first node always starts the network. */
+static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
+{
+    const struct gn_churn *c = &settings_of(v, place)->churn;
+    const gn_time_us usual = join_time(v, place);
+    const bool has_churn = gn_churn_warm_up(c) > 0 && !v->trace && place >= gn_scenario_drivers(v->scenario);
+    struct gn_churn_turn turn;
+
+    if (do_offline_nodes_join(v) || !has_churn || place == 0 || usual >= v->head.begin) {
+        return usual;
+    }
+    gn_churn_steady(&turn, c, v->head.seed, place);
+    return turn.up ? usual : when_power_is_back(v, place, gn_time_add(v->head.begin, turn.left));
+}
+
 /* Sets the time of the entry that ends a node's first session or first offline period, so that churn starts in its
  * steady state. Nodes that should be offline in that state leave early in the warm-up, or at the start of a
  * measurement without a warm-up, in which the other nodes have a full first session. Returns false if the entry needs
@@ -257,7 +279,7 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
     gn_time_us from = churn_begins(v), soon = v->head.warm_up / LEAVE_WITHIN;
     struct gn_churn_turn turn;
 
-    if (number > 2U || first_start(v, e->place) >= from) {
+    if (!do_offline_nodes_join(v) || number > 2U || first_start(v, e->place) >= from) {
         return false;
     }
     gn_churn_steady(&turn, &settings_of(v, e->place)->churn, v->head.seed, e->place);

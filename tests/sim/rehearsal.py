@@ -393,8 +393,11 @@ def a_run_warns_if_its_only_server_never_stops():
 
 def churn_is_steady_without_a_warm_up():
     text = "nodes = 200\n[churn]\nsession = exponential mean 8h\noffline = exponential mean 16h\nwarm_up = 0s\n"
-    assert 113 <= times(plan(scenario(text)), "crash", range(200)).count(0) <= 153
+    doc = run(scenario(text + "[users]\nlookup_every = 30s\n[pass]\nlookup_p95 = 1s\n"))  # A mass crash would fail this criterion.
+    assert 47 <= doc["churn"]["starts"] <= 87 and doc["churn"]["crashes"] < 5, doc["churn"]
     assert not times(plan("s.ini", "--set", "churn.offline=fixed 0s"), "crash", range(200)).count(0)
+    if HAS_WHOLE_NODES:
+        assert 113 <= times(plan(scenario(text + "[workload]\nprogram = space\n"), *WHOLE), "crash", range(200)).count(0) <= 153
 
 
 def an_interruption_keeps_the_files_of_a_complete_run():
