@@ -407,6 +407,13 @@ if seen:
           and first & second == {"<b>late</b>", "the program ends"}, f"timeline: the last minute has the sides, the output and the failure {first} {second}")
     check(seen["dragged"][0] == ["machine 0", "the program ends"], f"timeline: dragging zooms in {seen['dragged']}")
 
+sim("run", "team", "--nodes", "10", "--duration", "4m", "--set", "group.servers.nodes=1", "--report", "team.html")
+relayed = document_of("team.html")["relays"]["bytes"]
+if seen := browser.see("team.html"):
+    shown = {machine: float(text.split()[0]) * 1000 ** ["B", "kB", "MB"].index(text.split()[1]) for machine, text in table_of(seen, "c-relays")}
+    check(len(shown) == len(relayed) > 0 and all(abs(shown[f"machine {machine}"] / n - 1) < 0.01 for machine, n in relayed.items()),
+          f"team: the page has the bytes of each relay {shown}")
+
 with open("groups.ini", "w", encoding="utf-8") as file:
     file.write("[users]\nlookup_every = 20s\n[group servers]\nnodes = 5\n")
 sim("run", "groups.ini", "--nodes", "20", "--duration", "1m", "--report", "groups.html")

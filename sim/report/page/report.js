@@ -592,9 +592,12 @@ function workload() {
   const rows = Object.entries(doc.workload.operations).map(([name, o]) =>
     [h("code", {}, name), count(o.count), percent(o.ok / o.count), ...[o.p50_ms, o.p95_ms, o.max_ms].map((ms) => (o.ok > 0 ? latency(ms) : ""))]);
   const bytes = Object.keys(report.series).find((name) => name.startsWith("bytes."));
+  const relays = Object.entries(doc.relays.bytes).map(([machine, n]) => [`machine ${machine}`, words.bytes(n)]);
   return section("workload", "Workload",
     rows.length > 0 && wide("c-operations", "Operations", "The durations cover the successful operations.", null,
       scroll("Operations", table(["operation", "count", "ok", "median", "p95", "maximum"], rows))),
+    relays.length > 0 && wide("c-relays", "Relays", "The bytes that each machine has relayed for other machines during the measurement.", null,
+      scroll("Relays", table(["relay", "relayed"], relays))),
     doc.workload.count > 0 && overTime({ id: "c-ok", title: "Successful operations", note: "The y axis may not start at 0.",
       say: percent, nearAll: true, traces: [["ok", "s1", share(sums("reads_found"), sums("reads_ended"))]] }),
     doc.workload.ok > 0 && overTime({ id: "c-latency", title: "Duration of the operations", shape: "range", say: latency,
