@@ -66,6 +66,7 @@ async def download(node: aio.Client, machine: sim.Machine) -> None:
     with machine.measure("copy" if is_server else "fetch"):
         await node.fetch(link, path, timeout=FETCH_TIMEOUT)
         machine.check("intact", path.read_bytes() == content(), "the file differs")
+    machine.check("downloaded", path.exists(), "the download of the file has failed")
 
 
 async def main(node: aio.Client, machine: sim.Machine) -> None:
