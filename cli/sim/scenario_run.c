@@ -1,6 +1,7 @@
 /* cli/sim/scenario_run.c - `ghostnet sim run`: parses the options, runs a scenario and saves its plan. */
 #include "cli/sim/scenario_run.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -120,6 +121,21 @@ static void warn_of_misfit_crashes(struct gn_cli_sim_input *in, const char *name
     }
 }
 
+/* A user who lowers the number of laptops would otherwise get a public machine in place of each missing laptop. */
+static void warn_of_ungrouped_team(struct gn_cli_sim_input *in, const char *name)
+{
+    const struct gn_scenario *s = &in->scenario;
+    struct gn_population p;
+
+    gn_group_populate(&p, s, s->nodes);
+    for (uint32_t i = 0; strcmp(s->workload.program, GN_SCENARIO_TEAM) == 0 && i < p.len; i++) {
+        const uint32_t size = gn_population_size(&p, i, s->nodes);
+        if (size > 0 && strcmp(p.names[i], GN_SCENARIO_OTHER) == 0) {
+            gn_cli_sim_add_warning(in, name, "%" PRIu32 " machines are neither servers nor laptops. Set --nodes", size);
+        }
+    }
+}
+
 static void warn_if_unfinished(struct gn_cli_sim_input *in, const char *name, const char *group, const char *setting,
                                const struct gn_scenario_time *at, gn_time_us span)
 {
@@ -188,6 +204,7 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
         gn_cli_sim_add_warning(in, name, "every group has NATs, so one node in 16, and at least 4, are kept public");
     }
     warn_of_misfit_crashes(in, name);
+    warn_of_ungrouped_team(in, name);
     warn_of_unfinished_outages(in, name);
     if (!gn_scenario_find_late(s, &late)) {
         return -1;

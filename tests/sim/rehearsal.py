@@ -446,6 +446,8 @@ def the_team_needs_a_second_server():
     assert pair["workload"]["operations"]["fetch"]["ok"] > 0 and list(pair["relays"]["bytes"])[-1] == "1"
     assert 0 < sum(pair["relays"]["bytes"].values()) < pair["groups"]["servers"]["traffic_bytes_per_node_s"] * pair["groups"]["servers"]["node_seconds"]
     assert read("team.csv").splitlines()[2].endswith(f",{max(pair['relays']['bytes'].values())}")
+    for laptops, warns in ("5", True), ("47", False), ("rest", False):
+        assert ("42 machines are neither" in sim("run", "team", "--set", f"group.laptops.nodes={laptops}", "--only-plan", "--record", "p.plan").stderr) == warns
     pathlib.Path("copy.ini").write_text(sim("show", "team").stdout)
     assert sim("show", "copy.ini").stdout == read("copy.ini")
     pathlib.Path("copy.ini").write_text(read("copy.ini").replace("churn.crash = 1\n", ""))
