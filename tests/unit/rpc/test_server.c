@@ -11,9 +11,9 @@ static void routes_answer_what_the_node_says(void **state)
     struct gn_api_rig r;
     (void)state;
     gn_api_rig_begin(&r, &gn_fake_api_ops);
-    gn_api_rig_ask(
-        &r, "GET /v1/node HTTP/1.1", "",
-        "\"relays\":[],\"tunnel\":null,\"host\":null,\"not_ready\":null,\"network_key_fingerprint\":null}\n");
+    gn_api_rig_ask(&r, "GET /v1/node HTTP/1.1", "",
+                   "\"relays\":[],\"tunnel\":null,\"host\":null,\"not_ready\":null,\"network_key_fingerprint\":null,"
+                   "\"messages_evicted\":0}\n");
     gn_api_rig_must_hold(&r, "HTTP/1.1 200 OK\r\n");
     gn_api_rig_must_hold(&r, "Content-Type: application/json\r\n");
     gn_api_rig_must_hold(&r, "\"data_dir\":\"/tmp/odd \\\"name\\\" \xef\xbf\xbd\"");
