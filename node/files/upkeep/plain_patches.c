@@ -61,8 +61,7 @@ static bool delete_partial_patch(void *dir, const struct gn_id *id)
         return true;
     if (is_plain_patch(gn_blob_part_dup(part)))
         gn_blob_part_discard(part);
-    else
-        gn_blob_part_close(part);
+    gn_blob_part_close(part);
     return true;
 }
 
