@@ -35,6 +35,7 @@ void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member);
 void gn_gossip_view_trust(struct gn_gossip_view *v, const struct gn_id *peer, bool is_trusted);
 bool gn_gossip_view_is_congested(const struct gn_gossip_view *v);
+bool gn_gossip_view_find_limiter(const struct gn_gossip_view *v, struct gn_id *out);
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest);
 void gn_gossip_view_set_pace(struct gn_gossip_view *v, enum gn_gossip_pace pace);
 enum gn_gossip_pace gn_gossip_view_pace(const struct gn_gossip_view *v);

@@ -131,15 +131,12 @@ static void expect_accepted(enum gn_gossip_input_type type, unsigned least, unsi
         assert_in_range(accepted[i], least, most);
 }
 
-/* Returns the rate that the second member lists for the first member. */
-static uint32_t listed_rate(void)
+/* Returns true if the second member names the first member as the one that limits its rate. */
+static bool first_member_limits(void)
 {
-    struct gn_gossip_neighbour list[GN_GOSSIP_ACTIVE_MAX];
-    const size_t len = gn_gossip_neighbours(bus.members[1].engine, &bus.topic, list, GN_GOSSIP_ACTIVE_MAX);
-    for (size_t i = 0; i < len; i++)
-        if (gn_id_eq(&list[i].contact.id, &bus.members[0].contact.id))
-            return list[i].requested_rate;
-    return 0;
+    struct gn_id peer;
+    return gn_gossip_find_limiter(bus.members[1].engine, &peer, &bus.topic) &&
+           gn_id_eq(&peer, &bus.members[0].contact.id);
 }
 
 static void a_rate_slows_all_posts_only_while_its_sender_is_trusted(void **state)
@@ -147,12 +144,12 @@ static void a_rate_slows_all_posts_only_while_its_sender_is_trusted(void **state
     (void)state;
     start(1); /* The first member sends no report of its own. */
     request_rate(20000);
-    assert_int_equal(listed_rate(), UINT32_MAX);
+    assert_false(first_member_limits());
     expect_accepted(GN_GOSSIP_IN_POST, 100, 100);
     for (size_t i = 0; i < bus.len; i++)
         trust_member(i, true);
     gossip_bus_run(&bus, GN_SECONDS(2));
-    assert_int_equal(listed_rate(), 20000);
+    assert_true(first_member_limits());
     expect_accepted(GN_GOSSIP_IN_POST, 19, 22);
     expect_accepted(GN_GOSSIP_IN_PUBLISH, 100, 100);
     request_rate(0); /* No request stops a publisher. */
