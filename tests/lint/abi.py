@@ -18,7 +18,8 @@ from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip
 
 KEPT = ROOT / "tests" / "lint" / "abi"
 LIBRARY = BUILD / "libghostnet.so"
-CONFIG = re.compile(r"(<class-decl name='gn_peer_config' size-in-bits=')(\d+)(.*?)</class-decl>", re.S)
+# These structures may grow at their end. gn_peer_config states its own size, and only the library allocates the other two.
+GROWING = "gn_peer_config", "gn_peer_status", "gn_gossip_counters"
 # libuv's structures belong to libuv's interface, and their private fields differ between its versions.
 LIBUV = "[suppress_type]\nname_regexp = ^uv_.*_s$\n"
 
@@ -38,16 +39,20 @@ def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
                     LIBRARY], check=True)
 
 
-def without_added_settings(new: str, old: str) -> str:
-    """gn_peer_config states its own size, so members may follow that size. A suppression rule would hide every change to that struct."""
-    size = int(CONFIG.search(old)[2])
+def without_added_members(new: str, old: str, name: str) -> str:
+    """Removes the members that follow the old size of a structure. A suppression rule would hide every change to that structure."""
+    declaration = re.compile(rf"(<class-decl name='{name}' size-in-bits=')(\d+)(.*?)</class-decl>", re.S)
+    recorded = declaration.search(old)
+    if not recorded:
+        return new
+    size = int(recorded[2])
 
-    def truncate(config: re.Match) -> str:
+    def truncate(found: re.Match) -> str:
         members = re.sub(r"<data-member [^>]*offset-in-bits='(\d+)'.*?</data-member>",
-                         lambda member: member[0] if int(member[1]) < size else "", config[3], flags=re.S)
-        return f"{config[1]}{min(size, int(config[2]))}{members}</class-decl>"
+                         lambda member: member[0] if int(member[1]) < size else "", found[3], flags=re.S)
+        return f"{found[1]}{min(size, int(found[2]))}{members}</class-decl>"
 
-    return CONFIG.sub(truncate, new)
+    return declaration.sub(truncate, new)
 
 
 def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
@@ -55,7 +60,10 @@ def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
     rules = new.with_suffix(".rules")
     rules.write_text(LIBUV, encoding="utf-8")
     compared = new.with_suffix(".compared")
-    compared.write_text(without_added_settings(new.read_text(), old.read_text()))
+    truncated = new.read_text()
+    for name in GROWING:
+        truncated = without_added_members(truncated, old.read_text(), name)
+    compared.write_text(truncated)
     result = subprocess.run(["abidiff", "--no-added-syms", "--no-corpus-path", "--suppressions", rules, old, compared],
                             capture_output=True, text=True, check=False)
     if result.returncode & 3:
@@ -94,7 +102,7 @@ with tempfile.TemporaryDirectory() as folder:
     must_accept(differences(tmp / "new.xml", tmp / "new.xml"), "the library itself")
     must_refuse(differences(tmp / "grown.xml", tmp / "new.xml"), "a structure that has grown")
     must_refuse(differences(tmp / "new.xml", tmp / "less.xml"), "a function that is missing")
-    for name in "gn_peer_config", "gn_peer_write":
+    for name in *GROWING, "gn_peer_write":
         (tmp / "moved.xml").write_text(changed(interface, rf"(?s)(<class-decl name='{name}' size.*?offset-in-bits=')0", r"\g<1>8"))
         must_refuse(differences(tmp / "new.xml", tmp / "moved.xml"), f"a member of {name} that has moved")
 
