@@ -6,7 +6,7 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$GN_SOURCE_DIR"
 mapfile -t sources < <(find base overlay sim transport/{budget,seal,quic,link,nat,traversal} -name '*.c' ! -path 'sim/world/*' ! -name 'os_[!c]*' ! -name 'os_clock.c' \
-    ! -name 'uv_*'
+    ! -name 'os_child.c' ! -name 'upnp_http.c' ! -name 'uv_*'
     ls transport/udp/demux.c transport/tls/{tls_c*,os_cpu}.c storage/store/mem_store.c storage/store/store.c storage/store/avl.c)
 msgpack=msgpackc # Debian 13 has another name
 ! pkg-config --exists msgpack-c || msgpack=msgpack-c
