@@ -265,7 +265,7 @@ foreach(folder IN LISTS folders)
         cmake_path(GET folder FILENAME name)
         gn_development_program(${name} ${sources})
         add_dependencies(examples ${name})
-        target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_NO_DEPRECATED)
+        target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
         target_link_libraries(${name} PRIVATE gn_flags ${all_folders} gn_uv gn_jansson)
         if(GN_LTO AND NOT name STREQUAL "conformance-server") # The HTTP benchmarks measure that program.
             target_link_options(${name} PRIVATE -fno-lto)

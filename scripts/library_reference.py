@@ -19,7 +19,7 @@ also needs the flags of `libuv`. The headers compile as C99 or later, and as C++
 
 
 def read_sources() -> dict[str, str]:
-    return {path.name: path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("include/ghostnet/*.h")) if path.name != "deprecated.h"}
+    return {path.name: path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("include/ghostnet/*.h"))}
 
 
 def missing_descriptions(headers: list[Header]) -> list[str]:

@@ -30,7 +30,7 @@ class Workspace:
     def compile(self, name: str, sources: list[pathlib.Path], *packages: str) -> None:
         """Builds the program `name` with only the supported API. `packages` are pkg-config names in addition to ghostnet."""
         flags = subprocess.check_output(["pkg-config", "--cflags", "--libs", "ghostnet", *packages], env=self.env, text=True)
-        subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-Wall", "-Wextra", "-Werror", "-DGN_NO_DEPRECATED", "-o", name,
+        subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-Wall", "-Wextra", "-Werror", "-o", name,
                         *map(str, sources), *shlex.split(flags)], cwd=self.folder, check=True)
 
     def build(self, name: str, page: str, *packages: str) -> None:

@@ -18,8 +18,8 @@ from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip
 
 KEPT = ROOT / "tests" / "lint" / "abi"
 LIBRARY = BUILD / "libghostnet.so"
-# These structures may grow at their end. gn_peer_config states its own size, and only the library allocates the other two.
-GROWING = "gn_peer_config", "gn_peer_status", "gn_gossip_counters"
+# These structures may grow at their end. gn_peer_config states its own size, and only the library allocates the other one.
+GROWING = "gn_peer_config", "gn_peer_status"
 # libuv's structures belong to libuv's interface, and their private fields differ between its versions.
 LIBUV = "[suppress_type]\nname_regexp = ^uv_.*_s$\n"
 
@@ -28,11 +28,9 @@ def soname() -> str:
     return re.search(r"SONAME\s+(\S+)", output_of("objdump", "-p", LIBRARY)).group(1)
 
 
-def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
+def write_interface(out: pathlib.Path) -> None:
     """Fills `out` with what the installed headers promise."""
-    subprocess.run(["cmake", f"-DSOURCE={ROOT}", f"-DHEADERS={headers}", "-P", ROOT / "cmake" / "write_deprecated_headers.cmake"],
-                   check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    shutil.copytree(ROOT / "include" / "ghostnet", headers / "ghostnet")
+    headers = ROOT / "include" / "ghostnet"
     subprocess.run(["abidw", "--headers-dir", headers, "--drop-private-types", "--exported-interfaces-only",
                     "--no-show-locs", "--no-comp-dir-path", "--no-corpus-path", "--no-elf-needed", "--no-architecture",
                     "--no-parameter-names", "--no-write-default-sizes", "--type-id-style", "hash", "--out-file", out,
@@ -84,7 +82,7 @@ if not LIBRARY.exists():
 
 with tempfile.TemporaryDirectory() as folder:
     tmp = pathlib.Path(folder)
-    write_interface(tmp / "new.xml", tmp / "headers")
+    write_interface(tmp / "new.xml")
     version = re.search(r"project\(ghostnet VERSION (\S+)", text("CMakeLists.txt"))[1]
     kept = KEPT / f"{soname()}-{version}.xml.xz"
     if sys.argv[1:] == ["--write"]:

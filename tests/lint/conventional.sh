@@ -40,8 +40,6 @@ package main
 
 // #cgo pkg-config: ghostnet
 // #include <ghostnet/ghostnet.h>
-// #include <peer.h>
-// #include "base/id.h"
 import "C"
 
 func main() { println(C.GoString(C.gn_version())) }

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""exports.py - a .c file exports only names of its own, libghostnet.so exports only gn_*, and nothing keeps state.
+"""exports.py - a .c file exports only names of its own, libghostnet.so exports exactly the public functions, and nothing keeps state.
 
 Names of its own: gn_, then the file's name or its leading words (os_, uv_, lmdb_ may be left out) or its folder's
-name; or any gn_ name that the header of the same name or a public header declares. A deprecated.c may also export the
-names in cmake/deprecated_symbols.txt. State: writable variables that outlive a call, which
-would keep two nodes from sharing a process."""
+name; or any gn_ name that the header of the same name or a public header declares. State: writable variables that outlive
+a call, which would keep two nodes from sharing a process."""
 import pathlib
 import re
 
@@ -32,6 +31,11 @@ def export_problems(path, symbols, header=""):
     return problems
 
 
+def library_problems(exported, declared):
+    return ([f"libghostnet.so exports {name}, which no public header declares" for name in sorted(exported - declared)] +
+            [f"libghostnet.so lacks {name}" for name in sorted(declared - exported)])
+
+
 def state_problems(path, table):
     """`table` is the text of objdump -t. Constant tables of pointers live in .data.rel.ro and are fine."""
     return [f"{path}: keeps state in {line.split()[-1]}" for line in table.splitlines()
@@ -42,6 +46,9 @@ must_refuse(export_problems("overlay/kad/table/table.c", ["gn_lookup_new"]), "an
 must_refuse(export_problems("base/heap.c", ["heap_pop"], "heap_pop"), "a name without gn_")
 must_accept(export_problems("base/os_log.c", ["gn_os_log_init", "gn_log_x"]), "a file's own names")
 must_accept(export_problems("base/slice.c", ["gn_reader_u8"], "uint8_t gn_reader_u8(void);"), "a declared name")
+must_refuse(library_problems({"gn_version", "gn_host_new"}, {"gn_version"}), "an exported internal function")
+must_refuse(library_problems(set(), {"gn_version"}), "a missing public function")
+must_accept(library_problems({"gn_version"}, {"gn_version"}), "exactly the public functions")
 must_refuse(state_problems("x.c", "0000000000000000 l     O .bss\t0000000000000004 counter"), "a static variable")
 must_accept(state_problems("x.c", "0000000000000000 l     O .data.rel.ro.local\t0000000000000004 names"), "a table")
 
@@ -49,13 +56,12 @@ public = "".join(re.findall(r"^GN_EXPORT [^(]+\(", "".join(p.read_text() for p i
 problems, states = [], tables_of("objdump", "-t")
 for source, table in tables_of("nm", "-g", "--defined-only").items():
     defined = [line.split()[-1] for line in table.splitlines() if line.strip()]
-    header = ROOT / "cmake/deprecated_symbols.txt" if source.name == "deprecated.c" else (ROOT / source).with_suffix(".h")
+    header = (ROOT / source).with_suffix(".h")
     problems += export_problems(source.as_posix(), defined, (header.read_text() if header.exists() else "") + public)
     problems += state_problems(source.as_posix(), states[source])
 
 library = BUILD / "libghostnet.so"
 if library.exists():
-    exported = [line.split()[-1] for line in output_of("nm", "-D", "--defined-only", library).splitlines()]
-    problems += [f"libghostnet.so exports {name}" for name in exported if not name.startswith("gn_")]
-    problems += [] if exported else ["libghostnet.so exports nothing"]
+    exported = {line.split()[-1] for line in output_of("nm", "-D", "--defined-only", library).splitlines()}
+    problems += library_problems(exported, set(re.findall(r"(\w+)\(", public)))
 finish(problems, len(states), "objects")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """headers.py - each header compiles alone, begins with its path, and has the right guard.
 
-A public one, of include/, compiles alone as strict C99, C11 and C++; peer.h and errors.h without any other folder."""
+A public one, of include/, compiles alone as strict C99, C11 and C++, without any other folder."""
 import concurrent.futures
 import json
 import os
@@ -55,10 +55,9 @@ def is_compiled_alone(path):
 def public_problems(path):
     """As a program outside of the tree sees it."""
     problems = []
-    others = ["-I", ROOT] if re.search(r"/(web|ghostnet|deprecated)\.h$", path) else []
     for language, compiler in {"c99": "gcc", "c11": "gcc", "c++11": "g++"}.items():
         run = subprocess.run([compiler, f"-std={language}", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
-                              "-I", ROOT / "include", *others, "-x", "c++" if "+" in language else "c", "-"],
+                              "-I", ROOT / "include", "-x", "c++" if "+" in language else "c", "-"],
                              input=f"#include <{path.removeprefix('include/')}>\nint main(void);\n", cwd="/",
                              stderr=subprocess.PIPE, text=True)
         problems += [] if run.returncode == 0 else [f"{path}: does not compile alone as {language}:\n{run.stderr[:600]}"]

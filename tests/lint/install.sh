@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # install.sh - what is installed can be used: a program outside of the tree builds with pkg-config, against the shared and
-# the static library, and runs. The self-check is a program that uses a name which is not exported.
+# the static library, and runs. Only the public headers are installed.
 set -euo pipefail
 build=${GN_BUILD_DIR:-build/dev}
 tmp=$(mktemp -d)
@@ -10,16 +10,16 @@ cmake --install "$build" --prefix "$tmp/usr" >"$tmp/install.log" || { cat "$tmp/
 for file in man/man1/ghostnet.1 man/man1/ghostnet-kv-put.1 man/man3/gn_peer_new.3 man/man5/ghostnet-config.5 bash-completion/completions/ghostnet; do
     [ -s "$tmp/usr/share/$file" ] || { echo "share/$file is not installed"; exit 1; }
 done
-cat >"$tmp/user.c" <<'C'
-#include <stdio.h>
+diff -r "${GN_SOURCE_DIR:-.}/include" "$tmp/usr/include" || { echo "the installed headers differ from those in include/"; exit 1; }
 
-#include "base/err.h"
-#include "base/id.h"
+cat >"$tmp/user.c" <<'C'
+#include <ghostnet/web.h>
+#include <stdio.h>
 
 int main(void)
 {
-    struct gn_id id;
-    return gn_id_parse(&id, "short", 5) == GN_E_INVALID && puts(gn_err_text(GN_E_INVALID)) >= 0 ? 0 : 1;
+    struct gn_addr addr;
+    return gn_addr_parse(&addr, "short", 5) == GN_E_INVALID && puts(gn_err_text(GN_E_INVALID)) >= 0 ? 0 : 1;
 }
 C
 
@@ -57,7 +57,7 @@ from_guide hello
 # shellcheck disable=SC2046
 gcc -std=gnu11 -Wall -Wextra -Werror -o "$tmp/hello" "$tmp/hello.c" $(pc --cflags --libs) $(pkg-config --cflags --libs libuv)
 cat >"$tmp/cert.c" <<'C'
-#include "transport/tls/os_cert.h"
+#include <ghostnet/tls.h>
 
 int main(int argc, char **argv)
 {

@@ -20,8 +20,8 @@ target_include_directories(other SYSTEM INTERFACE other)
 add_executable(client "{ROOT}/tests/lint/package/client.c" headers.c)
 target_link_libraries(client ghostnet::ghostnet other uv)
 """
-# Another library's util.h is not hidden, and the short paths of an earlier release still work.
-HEADERS = '#include <ghostnet/ghostnet.h>\n#include <util.h>\n#include <tls.h>\n#include "base/id.h"\nother_text version(void) { return gn_version(); }\n'
+# Another library's util.h is not hidden.
+HEADERS = '#include <ghostnet/ghostnet.h>\n#include <util.h>\nother_text version(void) { return gn_version(); }\n'
 
 
 def run(*command):

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # package.sh - other people's builds can use the library: pkg-config, find_package and FetchContent, gcc, clang and g++.
 #
-# tests/lint/package is their project: a server, a client, a node and a peer, built each way and run. FetchContent clones
+# tests/lint/package is their project: a server, a client and a peer, built each way and run. FetchContent clones
 # the files as they are now, and builds the library into build/PRESET-package, so that the next run has little to do.
 set -euo pipefail
 build=${GN_BUILD_DIR:-build/dev}
@@ -12,7 +12,7 @@ trap 'rm -rf "$tmp"' EXIT
 
 quietly() { "$@" >"$tmp/log" 2>&1 || { echo "fails: $*"; tail -n 30 "$tmp/log"; exit 1; }; }
 
-# works FOLDER [SUFFIX]: its client gets from its server, and its node and its peer open a port.
+# works FOLDER [SUFFIX]: its client gets from its server, and its peer opens a port.
 works() {
     local server url got
     : >"$tmp/url"
@@ -24,7 +24,6 @@ works() {
     kill "$server"
     wait "$server"
     [ "$got" = hello ] || { echo "$1/client${2-} got '$got' from the server"; exit 1; }
-    [[ $("$1/node${2-}") = 127.0.0.1:* ]] || { echo "$1/node${2-} has no port"; exit 1; }
     [[ $("$1/peer${2-}" "$tmp/peer") = *@127.0.0.1:* ]] || { echo "$1/peer${2-} has no address"; exit 1; }
 }
 
@@ -34,7 +33,7 @@ by_pkg_config() {
     links=$(pkg-config "${@:2}" --libs ghostnet libuv)
     for compiler in "gcc -std=c11" "clang -std=c11" "g++ -std=c++11 -x c++"; do
         mkdir -p "$tmp/programs"
-        for program in server client node peer; do
+        for program in server client peer; do
             # shellcheck disable=SC2046,SC2086 # words are meant
             quietly $compiler -Wall -Wextra -Werror -c -o "$tmp/$program.o" "$user/$program.c" $(pkg-config --cflags ghostnet libuv)
             # shellcheck disable=SC2086
@@ -70,9 +69,9 @@ by_pkg_config -l:libghostnet.a --static
 if grep -q '^GN_QUIC_SOURCES:PATH=.' "$build/CMakeCache.txt"; then
     ! nm -g "$libraries/libghostnet.a" | grep -E ' (ngtcp2|nghttp3|sfparse|huffman|qpack)_' || { echo "libghostnet.a has these names"; exit 1; }
     # shellcheck disable=SC2046 # words are meant
-    quietly gcc -D_GNU_SOURCE -o "$tmp/other_quic" "$user/node.c" "$user/other_quic.c" $(pkg-config --cflags ghostnet libuv) \
+    quietly gcc -D_GNU_SOURCE -o "$tmp/other_quic" "$user/peer.c" "$user/other_quic.c" $(pkg-config --cflags ghostnet libuv) \
         "$libraries/libghostnet.a" $(pkg-config --static --libs-only-l ghostnet | sed 's/-lghostnet//') -lngtcp2
-    quietly "$tmp/other_quic"
+    quietly "$tmp/other_quic" "$tmp/peer"
 fi
 by_cmake "$tmp/shared" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet
 by_cmake "$tmp/static" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet_static -DCMAKE_C_COMPILER=clang

@@ -49,8 +49,10 @@ static void closer_agrees_with_the_number_of_the_xor(void **state)
         random_id(&t, &rng);
         random_id(&a, &rng);
         random_id(&b, &rng);
-        gn_id_xor(&ta, &t, &a);
-        gn_id_xor(&tb, &t, &b);
+        for (size_t k = 0; k < GN_ID_BYTES; k++) {
+            ta.b[k] = (uint8_t)(t.b[k] ^ a.b[k]);
+            tb.b[k] = (uint8_t)(t.b[k] ^ b.b[k]);
+        }
         by_number = memcmp(ta.b, tb.b, GN_ID_BYTES);
         got = gn_id_closer(&t, &a, &b);
         assert_true((by_number < 0) == (got < 0) && (by_number > 0) == (got > 0));

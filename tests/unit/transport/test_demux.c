@@ -95,17 +95,6 @@ static void short_ones_are_dropped_and_counted_by_reason(void **state)
     assert_int_equal(c.kinds[GN_DEMUX_QUIC], 1);
 }
 
-static void every_reason_to_drop_a_packet_has_its_own_name(void **state)
-{
-    (void)state;
-    for (int a = 0; a < GN_DEMUX_REASONS; a++) {
-        for (int b = 0; b < a; b++) {
-            assert_string_not_equal(gn_demux_reason_name((enum gn_demux_reason)a),
-                                    gn_demux_reason_name((enum gn_demux_reason)b));
-        }
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,7 +102,6 @@ int main(void)
         cmocka_unit_test(stun_needs_its_cookie_and_a_length_that_fits),
         cmocka_unit_test(packets_of_version_1_need_the_fixed_bit),
         cmocka_unit_test(short_ones_are_dropped_and_counted_by_reason),
-        cmocka_unit_test(every_reason_to_drop_a_packet_has_its_own_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

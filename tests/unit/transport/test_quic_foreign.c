@@ -274,56 +274,6 @@ static void each_kind_of_endpoint_dials_its_own_kind_only(void **state)
     quic_pair_fini(p);
 }
 
-/* Side 0 sends to a port that a nodes' endpoint and a foreign one share. */
-struct shared {
-    struct gn_quic *nodes;
-    unsigned claimed, left;
-};
-
-static bool count_claims(struct quic_pair *p, unsigned from, uint8_t *data, size_t len)
-{
-    struct shared *s = p->tap_data;
-
-    if (from == 0) {
-        s->claimed += gn_quic_claims(s->nodes, data, len);
-        s->left += !gn_quic_claims(s->nodes, data, len);
-    }
-    return true;
-}
-
-static void a_nodes_endpoint_claims_packets_of_nodes_and_nothing_else(void **state)
-{
-    struct quic_pair *p = begin(7, true);
-    struct shared s = {0};
-    struct gn_quic_config config = {.alloc = gn_alloc_default(), .seed = {7}, .net_id = {7}};
-
-    (void)state;
-    assert_int_equal(gn_quic_new(&s.nodes, &config, p->now), GN_OK);
-    p->tap = count_claims;
-    p->tap_data = &s;
-    dial(p, "localhost");
-    assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
-    (void)quic_pair_send(p, 0, 100000);
-    (void)quic_pair_run(p, GN_SECONDS(5), NULL);
-    assert_int_equal(s.claimed, 0);
-    assert_true(s.left > 10);
-    quic_pair_fini(p);
-    gn_quic_free(s.nodes);
-
-    s = (struct shared){0};
-    quic_pair_init(p, 7);
-    quic_pair_start(p);
-    s.nodes = p->side[1].q;
-    p->tap = count_claims;
-    p->tap_data = &s;
-    assert_true(quic_pair_connect(p));
-    (void)quic_pair_send(p, 0, 100000);
-    (void)quic_pair_run(p, GN_SECONDS(5), NULL);
-    assert_int_equal(s.left, 0);
-    assert_true(s.claimed > 10);
-    quic_pair_fini(p);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,7 +285,6 @@ int main(void)
         cmocka_unit_test(one_way_streams_of_the_peer_are_bounded),
         cmocka_unit_test(a_new_certificate_serves_new_connections_and_old_ones_go_on),
         cmocka_unit_test(each_kind_of_endpoint_dials_its_own_kind_only),
-        cmocka_unit_test(a_nodes_endpoint_claims_packets_of_nodes_and_nothing_else),
     };
 
     return cmocka_run_group_tests(tests, make_cert, free_cert);
