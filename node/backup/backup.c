@@ -14,6 +14,7 @@
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
+#include "base/os_rename.h"
 #include "base/os_sync.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_saved.h"
@@ -26,7 +27,6 @@
 #include "overlay/files/manifest.h"
 #include "overlay/files/private.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/blob/os_blob_folder.h"
 
 #define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
 #define IDENTITY_FILE "identity.key"
@@ -391,8 +391,11 @@ static enum gn_err write_backup_file(char why[GN_BACKUP_WHY_MAX], const struct g
         err = gn_err_from_errno(errno);
     if (close(fd) != 0 && !err)
         err = gn_err_from_errno(errno);
-    const int rc = !err && is_named ? gn_blob_folder_rename(AT_FDCWD, path, AT_FDCWD, file) : 0;
-    err = rc ? gn_err_from_errno(rc) : err;
+    if (!err && is_named) {
+        const int error =
+            gn_os_rename_no_replace(AT_FDCWD, path, AT_FDCWD, file, GN_OS_RENAME_MAY_LINK | GN_OS_RENAME_MAY_CLAIM);
+        err = error ? gn_err_from_errno(error) : GN_OK;
+    }
     if (err && is_named)
         (void)unlink(path);
     if (err)

@@ -10,6 +10,7 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "base/os_rename.h"
 #include "base/utf8.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
@@ -59,16 +60,15 @@ enum gn_err gn_web_destination_begin_folder(const struct gn_web_destination *d, 
     return create_numbered_folder(d, out, marked);
 }
 
-/* The name is claimed with an empty folder, because not every file system can rename without replacing. */
 enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
                                              const char *temporary, const char *name)
 {
-    enum gn_err err = create_numbered_folder(d, out, name);
-    if (!err && renameat(d->fd, temporary, d->fd, out) != 0) {
-        err = gn_err_from_errno(errno);
-        (void)unlinkat(d->fd, out, AT_REMOVEDIR);
+    int error = EEXIST;
+    for (uint32_t n = 1; error == EEXIST && n < NUMBER_MAX; n++) {
+        gn_path_number(out, name, n, true);
+        error = gn_os_rename_no_replace(d->fd, temporary, d->fd, out, GN_OS_RENAME_MAY_CLAIM);
     }
-    return err ? err : gn_blob_folder_sync(d->fd);
+    return error ? gn_err_from_errno(error) : gn_blob_folder_sync(d->fd);
 }
 
 enum gn_err gn_web_destination_verify(const struct gn_web_destination *d, const char *path,

@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_folder.c - opens download folders safely, and renames and copies files in them. */
+/* storage/blob/os_blob_folder.c - opens download folders safely, and copies files in them. */
 #include "storage/blob/os_blob_folder.h"
 
 #include <dirent.h>
@@ -226,31 +226,6 @@ enum gn_err gn_blob_folder_sync(int fd)
 {
     /* EINVAL and EOPNOTSUPP mean that the file system cannot sync folders, which is not treated as an error. */
     return fsync(fd) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? GN_OK : gn_err_from_errno(errno);
-}
-
-/* ---- Renaming ---- */
-
-int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *to)
-{
-    if (renameat2(from_fd, from, to_fd, to, RENAME_NOREPLACE) == 0)
-        return 0;
-    if (errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
-        return errno;
-    if (linkat(from_fd, from, to_fd, to, 0) == 0)
-        return unlinkat(from_fd, from, 0) == 0 ? 0 : errno;
-    if (errno == EEXIST || errno == ENOENT || errno == EXDEV)
-        return errno;
-    /* FAT and many FUSE file systems support neither RENAME_NOREPLACE nor hard links. Claim the name with a new
-     * empty file, and then rename over that file. */
-    int fd = openat(to_fd, to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
-        return errno;
-    (void)close(fd);
-    if (renameat(from_fd, from, to_fd, to) == 0)
-        return 0;
-    const int error = errno;
-    (void)unlinkat(to_fd, to, 0);
-    return error;
 }
 
 /* ---- Copying ---- */

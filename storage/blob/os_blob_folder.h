@@ -50,10 +50,6 @@ void gn_blob_folder_release(struct gn_blob_folder_held *h);
 const char *gn_blob_folder_name(const char *path);
 /* Syncs the folder `fd`, which makes earlier renames in it durable. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_sync(int fd);
-/* Renames the file `from` in the folder `from_fd` to `to` in the folder `to_fd`, and never replaces an existing
- * file. Both folders must be on one file system, which need not support RENAME_NOREPLACE or hard links. Returns 0 or
- * an errno value, which is EEXIST if the target exists. */
-int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *to);
 /* Copies `length` bytes from the file `from` to the empty file `to`. Preserves holes, and shares blocks if the file
  * system can. Returns GN_E_CHANGED if `from` is shorter than `length`. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length);

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "base/os_rename.h"
 #include "base/utf8.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_sha256.h"
@@ -153,9 +154,15 @@ void gn_place_apply_flags(int folder, const char *name, uint32_t flags, bool is_
 
 /* ---- The policies. A function that returns an int returns 0 or an errno value. ---- */
 
+static int rename_part(const struct gn_place *p, const char *name)
+{
+    return gn_os_rename_no_replace(p->part_folder, p->part, p->folder, name,
+                                   GN_OS_RENAME_MAY_LINK | GN_OS_RENAME_MAY_CLAIM);
+}
+
 static int rename_if_free(const struct gn_place *p)
 {
-    const int error = gn_blob_folder_rename(p->part_folder, p->part, p->folder, p->name);
+    const int error = rename_part(p, p->name);
     if (error != EEXIST || !p->id || !gn_place_has_content(p->folder, p->name, p->id))
         return error;
     (void)unlinkat(p->part_folder, p->part, 0);
@@ -167,7 +174,7 @@ static int rename_with_number(struct gn_place *p)
     int error = EEXIST;
     for (uint32_t n = 1; error == EEXIST && n < NUMBER_MAX; n += n == CONSECUTIVE_NUMBERS ? p->ordinal + 1U : 1U) {
         gn_path_number(p->numbered, p->name, n, false);
-        error = gn_blob_folder_rename(p->part_folder, p->part, p->folder, p->numbered);
+        error = rename_part(p, p->numbered);
     }
     return error;
 }
@@ -183,7 +190,10 @@ static int keep_old_file(int folder, const char *name)
         else
             (void)snprintf(kept, sizeof kept, "%.*s.before-repair-%u", len, name, n);
         /* A hard link leaves no moment without a file at the target. Some file systems can only rename. */
-        error = linkat(folder, name, folder, kept, 0) == 0 ? 0 : gn_blob_folder_rename(folder, name, folder, kept);
+        if (linkat(folder, name, folder, kept, 0) == 0)
+            error = 0;
+        else
+            error = gn_os_rename_no_replace(folder, name, folder, kept, GN_OS_RENAME_MAY_CLAIM);
     }
     if (error)
         return error == ENOENT ? 0 : error;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_rename.h"
 #include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"
 
@@ -165,64 +166,61 @@ struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path)
     return birth;
 }
 
+/* The two paths of a rename, each as its open parent directory and its last component. */
 struct move {
     int from_dir, to_dir;
     const char *from, *to;
-    bool owns_source; /* True if no other program changes `from`. */
 };
 
-static bool lacks_rename_flags(int errno_value)
+/* After a success, the caller calls close_parents. */
+static enum gn_err open_parents(struct gn_os_tree *t, struct move *m, const char *from, const char *to)
 {
-    return errno_value == EINVAL || errno_value == ENOSYS || errno_value == EOPNOTSUPP;
-}
-
-/* Renames on a file system without RENAME_NOREPLACE. A hard link never replaces its target, but removing the old name
- * would delete a file that an editor has just saved under that name. A user's file is therefore renamed after a check,
- * as is every file where links are impossible. A file that is created between the check and the rename is overwritten.
- */
-static enum gn_err rename_without_flags(const struct move *m)
-{
-    struct stat st;
-    if (m->owns_source && linkat(m->from_dir, m->from, m->to_dir, m->to, 0) == 0) {
-        if (unlinkat(m->from_dir, m->from, 0) == 0)
-            return GN_OK;
-        const enum gn_err err = gn_os_tree_error(errno);
-        if (err != GN_E_NOT_FOUND)
-            (void)unlinkat(m->to_dir, m->to, 0);
-        return err == GN_E_NOT_FOUND ? GN_OK : err;
-    }
-    if (fstatat(m->to_dir, m->to, &st, AT_SYMLINK_NOFOLLOW) == 0)
-        return GN_E_EXISTS;
-    return errno == ENOENT && renameat(m->from_dir, m->from, m->to_dir, m->to) == 0 ? GN_OK : gn_os_tree_error(errno);
-}
-
-static enum gn_err move_path(struct gn_os_tree *t, const char *from, const char *to, unsigned flags)
-{
-    const size_t own_len = t->own_dir ? strlen(t->own_dir) : 0;
-    struct move m = {.from_dir = -1, .to_dir = -1};
-    m.owns_source = own_len > 0 && strncmp(from, t->own_dir, own_len) == 0 && from[own_len] == '/';
-    enum gn_err err = gn_os_tree_parent(t, &m.from_dir, &m.from, from);
-    if (!err)
-        err = gn_os_tree_parent(t, &m.to_dir, &m.to, to);
-    if (!err && renameat2(m.from_dir, m.from, m.to_dir, m.to, flags) != 0)
-        err = !lacks_rename_flags(errno) ? gn_os_tree_error(errno)
-              : flags == RENAME_EXCHANGE ? GN_E_UNSUPPORTED
-                                         : rename_without_flags(&m);
-    if (m.from_dir >= 0)
-        (void)close(m.from_dir);
-    if (m.to_dir >= 0)
-        (void)close(m.to_dir);
+    enum gn_err err = gn_os_tree_parent(t, &m->from_dir, &m->from, from);
+    if (err)
+        return err;
+    err = gn_os_tree_parent(t, &m->to_dir, &m->to, to);
+    if (err)
+        (void)close(m->from_dir);
     return err;
+}
+
+static void close_parents(const struct move *m)
+{
+    (void)close(m->from_dir);
+    (void)close(m->to_dir);
+}
+
+static bool is_in_own_dir(const struct gn_os_tree *t, const char *path)
+{
+    const size_t len = t->own_dir ? strlen(t->own_dir) : 0;
+    return len > 0 && strncmp(path, t->own_dir, len) == 0 && path[len] == '/';
 }
 
 enum gn_err gn_os_tree_rename(struct gn_os_tree *t, const char *from, const char *to)
 {
-    return move_path(t, from, to, RENAME_NOREPLACE);
+    struct move m;
+    const enum gn_err err = open_parents(t, &m, from, to);
+    if (err)
+        return err;
+    /* A file outside `own_dir` is a user's file, which must not be moved with a hard link. The target is never claimed,
+     * because a scan after a crash would take the empty placeholder for the user's version of the file. */
+    const unsigned fallbacks = is_in_own_dir(t, from) ? GN_OS_RENAME_MAY_LINK : GN_OS_RENAME_CHECK_ONLY;
+    const int error = gn_os_rename_no_replace(m.from_dir, m.from, m.to_dir, m.to, fallbacks);
+    close_parents(&m);
+    return error ? gn_os_tree_error(error) : GN_OK;
 }
 
 enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char *b)
 {
-    return move_path(t, a, b, RENAME_EXCHANGE);
+    struct move m;
+    const enum gn_err err = open_parents(t, &m, a, b);
+    if (err)
+        return err;
+    const int error = gn_os_rename_exchange(m.from_dir, m.from, m.to_dir, m.to);
+    close_parents(&m);
+    if (error == EOPNOTSUPP)
+        return GN_E_UNSUPPORTED;
+    return error ? gn_os_tree_error(error) : GN_OK;
 }
 
 static enum gn_err sync_nearest(struct gn_os_tree *t, const char *path)
