@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 
 #define READ_MAX 16384U
 #define OUTPUTS 2U

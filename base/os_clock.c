@@ -4,7 +4,6 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 
 static gn_time_us monotonic_us(clockid_t clock)
 {

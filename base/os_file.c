@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/array.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/plain.h"
 

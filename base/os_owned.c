@@ -1,15 +1,18 @@
 /* base/os_owned.c - replaces a file atomically, with the permissions of the old file. */
 #include "base/os_owned.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdbool.h>
-
-#include "base/os_compat_file.h"
-#include "base/os_io.h"
-
-#if GN_LINUX
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
-#endif
+#include <unistd.h>
+
+#include "base/os_io.h"
 
 #define TEMPORARY_NAMES_MAX 1000U
 
@@ -17,30 +20,20 @@
 
 bool gn_os_owned_set_acl(int fd, const void *acl, size_t len)
 {
-#if GN_LINUX
     if (len > 0)
         return fsetxattr(fd, ACL_ATTRIBUTE, acl, len, 0) == 0;
     return fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0) <= 0 || fremovexattr(fd, ACL_ATTRIBUTE) == 0;
-#else
-    (void)fd, (void)acl, (void)len;
-    return true;
-#endif
 }
 
 /* With an ACL, the group bits of the mode are only a mask, so the mode must not be kept without the ACL. */
 static bool copy_acl(int fd, int dir, const char *name)
 {
-#if GN_LINUX
     char acl[4096];
     const int old = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     const ssize_t len = old >= 0 ? fgetxattr(old, ACL_ATTRIBUTE, acl, sizeof acl) : 0;
     if (old >= 0)
         (void)close(old);
     return gn_os_owned_set_acl(fd, acl, len > 0 ? (size_t)len : 0);
-#else
-    (void)fd, (void)dir, (void)name;
-    return true;
-#endif
 }
 
 void gn_os_owned_give(int fd, int dir, const char *name, const struct stat *like)

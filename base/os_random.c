@@ -3,8 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
-
-#include "base/os_compat.h"
+#include <sys/random.h>
 
 enum gn_err gn_os_random_fill(void *out, size_t len)
 {

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 
-#ifndef RENAME_NOREPLACE /* musl before 1.2.6 has neither these flags nor the function. */
+#ifndef RENAME_NOREPLACE /* Older versions of musl have neither these flags nor the function. */
 #define RENAME_NOREPLACE 1U
 #define RENAME_EXCHANGE 2U
 

@@ -1,7 +1,11 @@
 /* base/os_sync.c - chooses between one syncfs and an fsync for each file. */
 #include "base/os_sync.h"
 
-#include "base/os_compat_file.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <sys/vfs.h>
+#include <unistd.h>
 
 enum syncfs_effect {
     SYNCFS_UNKNOWN,
@@ -12,7 +16,7 @@ enum syncfs_effect {
 static enum syncfs_effect effect_of_syncfs(int fd)
 {
     struct statfs fs;
-    switch (GN_LINUX && fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0U) {
+    switch (fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0U) {
     case 0xef53U:     /* ext2, ext3 and ext4 */
     case 0x58465342U: /* XFS */
     case 0x9123683eU: /* Btrfs */
@@ -60,9 +64,7 @@ int gn_os_sync_written_dir(int parent, const char *name)
 
 int gn_os_sync_finish(int fd)
 {
-#if GN_LINUX
     if (syncfs(fd) != 0)
         return -1;
-#endif
     return effect_of_syncfs(fd) == SYNCFS_FLUSHES ? 0 : sync_if_supported(fd);
 }

@@ -4,6 +4,8 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -11,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "cli/os_compat.h"
 #include "storage/store/lmdb_check.h"
 
 #define REPORTER "ghostnet-crash"
@@ -28,7 +29,7 @@ static void on_crash(int number)
     char name[] = REPORTER, digits[] = {(char)('0' + number / 10), (char)('0' + number % 10), '\0'};
     struct rlimit core;
     if (getrlimit(RLIMIT_CORE, &core) == 0 && core.rlim_cur == 0) /* A core dump needs the original process. */
-        gn_os_exec_self((char *[]){name, digits, NULL});
+        (void)execv("/proc/self/exe", (char *[]){name, digits, NULL});
     (void)signal(number, SIG_DFL);
     (void)raise(number);
 }
@@ -104,7 +105,7 @@ static void restart_node(void)
     for (size_t i = 0; i < argc; i++)
         argv[i] = getenv(argument_name(text, i));
     (void)fputs("ghostnet: restarting the node\n", stderr);
-    gn_os_exec_self(argv);
+    (void)execv("/proc/self/exe", argv);
     free(argv);
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ghostnet/peer.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,6 @@
 
 #include "base/os_child.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "cli/args/cli.h"
 #include "cli/child_peer.h"
 #include "node/system/os_datadir.h"

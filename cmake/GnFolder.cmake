@@ -3,10 +3,6 @@
 # A folder without .c files becomes an empty interface library, so that other folders can still depend on it.
 # Files named os_*, uv_* and lmdb_*, and the folders node and cli, are compiled with _GNU_SOURCE. All other files use only ISO C.
 
-if(APPLE)
-    add_compile_definitions(__APPLE_USE_RFC_3542) # Declares IPV6_PKTINFO and related socket options.
-endif()
-
 set(GN_FOLDERS "")
 set(GN_NODE_DEFINITIONS GN_VERSION="${PROJECT_VERSION}" GN_BUILD="${GN_PRESET}")
 
@@ -28,12 +24,6 @@ function(gn_folder name)
     foreach(source IN LISTS sources)
         if(name MATCHES "^(node|cli)$" OR source MATCHES "/(os|uv|lmdb)_[^/]*$")
             set_property(SOURCE ${source} APPEND PROPERTY COMPILE_DEFINITIONS _GNU_SOURCE)
-        endif()
-        if(GN_PORTABLE) # The other files keep their options, so that a compiler cache can serve them.
-            file(STRINGS ${source} compat_headers REGEX "^#include \".*/os_compat")
-            if(compat_headers)
-                set_property(SOURCE ${source} APPEND PROPERTY COMPILE_DEFINITIONS GN_PORTABLE)
-            endif()
         endif()
     endforeach()
     if(GN_TUNE AND name MATCHES "^(base|overlay|sim)$")

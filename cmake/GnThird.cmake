@@ -29,12 +29,7 @@ gn_third(gn_sodium libsodium>=1.0.18)
 gn_third(gn_nettle nettle>=3.8)
 gn_third(gn_gnutls gnutls>=3.7.9)
 include(GnQuic)
-# The condition matches GN_LINUX in base/os_compat.h. The POSIX fallbacks do not use io_uring.
-if(CMAKE_SYSTEM_NAME MATCHES "^(Linux|Android)$" AND NOT GN_PORTABLE)
-    gn_third(gn_uv libuv>=1.44 liburing>=2.3)
-else()
-    gn_third(gn_uv libuv>=1.44)
-endif()
+gn_third(gn_uv libuv>=1.44 liburing>=2.3)
 # The target of a disabled protocol is empty (see GnParts.cmake).
 if(GN_HTTP2)
     gn_third(gn_nghttp2 libnghttp2>=1.52)

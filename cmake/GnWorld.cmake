@@ -14,8 +14,8 @@ set_property(SOURCE ${PROJECT_SOURCE_DIR}/cli/sim/whole.c APPEND PROPERTY COMPIL
 include(CheckSymbolExists)
 check_symbol_exists(__GLIBC__ stdio.h GN_HAS_GLIBC)
 check_linker_flag(C -Wl,--wrap=gn_unused GN_HAS_WRAP)
-if(NOT GN_HAS_WRAP OR NOT GN_HAS_GLIBC OR GN_PORTABLE OR GN_FUZZ)
-    message(STATUS "The whole-node simulator is not built, because it requires Linux, glibc and the linker's option --wrap")
+if(NOT GN_HAS_WRAP OR NOT GN_HAS_GLIBC OR GN_FUZZ)
+    message(STATUS "The whole-node simulator is not built, because it requires glibc and the linker's option --wrap")
     return()
 endif()
 

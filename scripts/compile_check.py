@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""compile_check.py SYSTEM ZIG_FOLDER PACKAGE... [--only PATH...] - checks that all files compile for another system.
+"""compile_check.py ZIG_FOLDER PACKAGE... [--only PATH...] - checks that all files compile with musl.
 
-SYSTEM is musl, freebsd or macos. The system's headers come from the zig installation in ZIG_FOLDER, and the headers of
-the libraries come from the listed Debian packages. Nothing is linked or run. Use `./dev cross SYSTEM`.
+The headers of musl come from the zig installation in ZIG_FOLDER, and the headers of the libraries come from the listed
+Debian packages. Nothing is linked or run. Use `./dev cross musl`.
 """
 import argparse
 import concurrent.futures
@@ -14,12 +14,8 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 FOLDERS = ("base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli")
-# For each system: clang's target, and the folders of zig that contain the headers.
-SYSTEMS = {
-    "musl": ("x86_64-linux-musl", ("x86_64-linux-musl", "generic-musl", "x86-linux-any", "any-linux-any")),
-    "freebsd": ("x86_64-unknown-freebsd14.0", ("x86_64-freebsd-none", "generic-freebsd")),
-    "macos": ("x86_64-apple-macos13.0", ("any-macos-any",)),
-}
+TARGET = "x86_64-linux-musl"
+HEADER_FOLDERS = (TARGET, "generic-musl", "x86-linux-any", "any-linux-any")  # These folders belong to zig.
 
 
 def output_of(*command: str) -> str:
@@ -46,30 +42,24 @@ def errors_of(options: list[str], path: pathlib.Path) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("system", choices=SYSTEMS)
     parser.add_argument("zig", type=pathlib.Path)
     parser.add_argument("packages", nargs="+")
     parser.add_argument("--only", nargs="+", type=pathlib.Path)
     args = parser.parse_args()
-    target, header_folders = SYSTEMS[args.system]
     paths = args.only or sorted(path.relative_to(ROOT) for folder in FOLDERS for path in (ROOT / folder).rglob("*.c"))
     with tempfile.TemporaryDirectory() as libraries:
         link_library_headers(pathlib.Path(libraries), args.packages)
         pathlib.Path(libraries, "fingerprint.h").write_text('#define GN_FINGERPRINT "0"\n')  # CMake generates this file.
         pathlib.Path(libraries, "commit.h").write_text('#define GN_COMMIT "0"\n')
         system_folders = [f"{output_of('clang', '-print-resource-dir')}/include", libraries,
-                          *(str(args.zig / "lib/zig/libc/include" / name) for name in header_folders)]
-        options = ["-target", target, "-std=c11", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
+                          *(str(args.zig / "lib/zig/libc/include" / name) for name in HEADER_FOLDERS)]
+        options = ["-target", TARGET, "-std=c11", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
                    "-Werror", "-fno-caret-diagnostics", '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1", "-DGN_SLOW_CHECKS",
                    f'-DGN_VERSION="{(ROOT / "CMakeLists.txt").read_text().split("ghostnet VERSION ")[1].split()[0]}"',
                    '-DGN_LIBEXEC="libexec"', *(f"-isystem{folder}" for folder in system_folders)]
-        if args.system == "freebsd":
-            options.append("-D__FreeBSD_version=1400000")  # zig's headers expect the compiler to define this.
-        if args.system == "macos":
-            options.append("-D__APPLE_USE_RFC_3542")
         with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("GN_JOBS", os.cpu_count() or 1))) as pool:
             failures = [text for text in pool.map(lambda path: errors_of(options, path), paths) if text]
-    print("".join(failures) + f"{args.system}: {len(paths) - len(failures)} of {len(paths)} files compile")
+    print("".join(failures) + f"musl: {len(paths) - len(failures)} of {len(paths)} files compile")
     return 1 if failures else 0
 
 

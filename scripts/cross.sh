@@ -6,26 +6,26 @@ set -euo pipefail
 # shellcheck source=sysroot.sh
 . scripts/sysroot.sh
 
-# compile_check SYSTEM: conda-forge's zig package contains the headers of the systems that Debian has no compiler for.
+# compile_check: conda-forge's zig package contains the headers of musl, together with the kernel's headers.
 compile_check() {
     need build clang
     if [ ! -d build/tools/zig/lib/zig/libc ]; then
-        command -v micromamba >/dev/null || die "the headers of $1 come from conda-forge. Install micromamba, and try again"
+        command -v micromamba >/dev/null || die "the headers of musl come from conda-forge. Install micromamba, and try again"
         say "installing zig into build/tools"
         micromamba create -y -p "$root/build/tools/zig" -c conda-forge zig=0.15 >"$(log_of zig)" 2>&1 ||
             die "cannot install zig: see build/log/zig.log"
     fi
     # shellcheck disable=SC2046 # each package is one word
-    GN_JOBS=$jobs python3 scripts/compile_check.py "$1" build/tools/zig $(packages_for build | grep -o '[^ ]*-dev')
+    GN_JOBS=$jobs python3 scripts/compile_check.py build/tools/zig $(packages_for build | grep -o '[^ ]*-dev')
 }
 
 case ${1:-} in
 arm64 | armhf | i386) ;;
-musl | freebsd | macos)
-    compile_check "$1"
+musl)
+    compile_check
     exit
     ;;
-*) die "usage: ./dev cross arm64|armhf|i386 [--no-unit] [--large], or ./dev cross musl|freebsd|macos" ;;
+*) die "usage: ./dev cross arm64|armhf|i386 [--no-unit] [--large], or ./dev cross musl" ;;
 esac
 arch=$1 folder=$root/build/cross-$1 unit=true large=()
 for option in "${@:2}"; do

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 #include "cli/args/cli.h"
 #include "cli/args/examples.h"
 #include "node/config/config.h"

@@ -1,6 +1,7 @@
 /* cli/args/parse.c - parses the options and arguments of the command line, and runs the command. */
 #include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 #include "base/os_io.h"
 #include "base/units.h"
 #include "cli/args/actions.h"

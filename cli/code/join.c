@@ -1,6 +1,8 @@
 /* cli/code/join.c - stores the network key and the settings of an invitation. */
 #include "cli/code/join.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -8,7 +10,6 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
-#include "base/os_compat.h"
 #include "base/os_file.h"
 #include "base/os_owned.h"
 #include "node/config/edit.h"

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/array.h"
-#include "base/os_compat_file.h"
 #include "storage/blob/os_blob_folder.h"
 
 #define PAGE_TIMES 20000U /* A page of this many times fits into one message. */

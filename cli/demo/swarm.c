@@ -2,6 +2,7 @@
 #include "cli/demo/swarm.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "cli/os_compat.h"
 #include "node/system/os_datadir.h"
 
 #define READY_TIMEOUT GN_SECONDS(20)

@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "cli/os_compat.h"
 
 struct child_task {
     int (*run)(void *ctx, uint64_t number);
@@ -62,7 +62,7 @@ enum gn_err gn_children_fork(struct gn_children *c, uint64_t number, int (*run)(
 static int exec_self(void *argv, uint64_t number)
 {
     (void)number;
-    gn_os_exec_self(*(char *const **)argv);
+    (void)execv("/proc/self/exe", *(char *const **)argv);
     return GN_OS_CHILD_NOT_RUN;
 }
 

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/units.h"
-#include "cli/os_compat.h"
 #include "cli/sim/children.h"
 #include "cli/sim/cli_sim.h"
 #include "rpc/json/json.h"

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 #include <uv.h>
@@ -11,7 +13,6 @@
 #include "base/check.h"
 #include "base/os_child.h"
 #include "base/os_clock.h"
-#include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
 #include "cli/sim/program.h"
 #include "cli/sim/timeline.h"

@@ -2,11 +2,13 @@
 #include "cli/web/listing.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "cli/code/settings.h"
 #include "node/config/service_spec.h"
 #include "node/files/share/os_walk.h"

@@ -1,14 +1,18 @@
 /* cli/web/receive.c - the command `receive --web`: the upload page, the question, and the messages on the terminal. */
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"

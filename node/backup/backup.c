@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
 #include "base/os_rename.h"
@@ -366,12 +365,10 @@ static enum gn_err write_backup(char why[GN_BACKUP_WHY_MAX], const struct gn_bac
  * so that it vanishes when the process is killed. */
 static int create_unfinished(char path[PATH_MAX], bool *is_named, const char *folder)
 {
-#ifdef O_TMPFILE
     const int fd = access("/proc/self/fd", X_OK) == 0 ? open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600) : -1;
     (void)snprintf(path, PATH_MAX, "/proc/self/fd/%d", fd);
     if (fd >= 0)
         return fd;
-#endif
     *is_named = true;
     errno = ENAMETOOLONG;
     return gn_datadir_join(path, folder, ".ghostnet-unfinished-XXXXXX") ? -1 : mkostemp(path, O_CLOEXEC);

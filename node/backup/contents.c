@@ -1,8 +1,11 @@
 /* node/backup/contents.c - unpacks the databases of a backup into unnamed files, and lists spaces and keys. */
 #include "node/backup/contents.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_tree.h"
 #include "base/utf8.h"
@@ -225,7 +227,7 @@ static enum gn_err link_unpacked(const char *top, const char *name, int fd)
     *slash = '\0';
     (void)mkdir(path, 0700);
     *slash = '/';
-    (void)snprintf(target, sizeof target, "%s/fd/%d", GN_LINUX ? "/proc/self" : "/dev", fd);
+    (void)snprintf(target, sizeof target, "/proc/self/fd/%d", fd);
     return symlink(target, path) == 0 && access(path, F_OK) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 

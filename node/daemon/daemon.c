@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +14,8 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "base/os_log.h"
+#include "base/os_malloc.h"
 #include "node/api/declared.h"
 #include "node/api/server.h"
 #include "node/codes/codes.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
-#include "base/os_compat.h"
+#include "base/os_malloc.h"
 
 /* Raises the open-file limit to its maximum, because every API connection and every open file needs a descriptor. */
 static void raise_descriptors(void)

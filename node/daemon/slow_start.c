@@ -4,10 +4,10 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/os_compat.h"
 #include "node/system/os_notify.h"
 
 #define INTERVAL_MS 1000

@@ -8,12 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "node/system/own_files.h"
 #include "overlay/folder/path.h"
@@ -192,9 +193,7 @@ static void disk_uncache(void *ctx, const char *path)
     int fd = -1;
     if (open_regular(ctx, &fd, &st, path, O_RDONLY))
         return;
-#if GN_LINUX
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-#endif
     (void)close(fd);
 }
 
@@ -213,10 +212,8 @@ static bool disk_has_writer(void *ctx, const char *path)
     bool has_writer = false;
     if (open_regular(ctx, &fd, &st, path, O_RDONLY))
         return false;
-#if GN_LINUX
     has_writer = fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN &&
                  !gn_folders_watch_is_remote(fd);
-#endif
     (void)close(fd); /* This ends the lease. */
     return has_writer;
 }

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/os_sparse.h"
@@ -105,13 +104,8 @@ enum gn_err gn_folder_content_reserve(int fd, uint64_t *size, uint64_t length)
 
 void gn_folder_content_start_writeback(int fd, uint64_t group)
 {
-#if GN_LINUX
     /* This call does not wait for the result, so the later sync still reports a failed write. */
     (void)sync_file_range(fd, (off_t)(group * GN_FOLDER_CONTENT_GROUP), GN_FOLDER_CONTENT_GROUP, SYNC_FILE_RANGE_WRITE);
-#else
-    (void)fd;
-    (void)group;
-#endif
 }
 
 enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *source, struct gn_merkle_hash *out,

@@ -5,14 +5,14 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "base/os_compat_file.h"
-#include "node/folders/os_compat_inotify.h"
 #include "overlay/folder/path.h"
 
 #define WATCHES_MAX 1048576U /* Maximum number of directories. The kernel's limit is usually lower. */

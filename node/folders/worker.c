@@ -6,10 +6,11 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "node/folders/db.h"
 #include "overlay/folder/path.h"
 

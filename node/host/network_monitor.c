@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "node/host/addrs.h"
 #include "node/host/os_network_events.h"
 #include "node/loop/loop.h"
@@ -123,8 +122,6 @@ static bool observed_ip_changed(struct gn_network_monitor *w)
 static void on_tick(void *data)
 {
     struct gn_network_monitor *w = data;
-    if (!GN_LINUX && digest_addrs() != w->addrs) /* Other systems have no netlink, so the addresses are polled. */
-        gn_alarm_after(&w->settle, GN_MS(SETTLE_MS));
     gn_time_us suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     gn_time_us slept = gn_time_sub(suspended, w->suspended);
     w->suspended = suspended;
@@ -148,8 +145,7 @@ static void free_monitor(void *data)
     struct gn_network_monitor *w = data;
     if (w->fd >= 0)
         (void)close(w->fd);
-    if (w->tick.fd >= 0)
-        (void)close(w->tick.fd);
+    (void)close(w->tick.fd);
     free(w);
 }
 
@@ -172,7 +168,7 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     w->booted_ms = gn_os_clock_booted_ms();
     gn_group_init(&w->group, config->loop, NULL, free_monitor, w);
     gn_alarm_init(&w->settle, &w->group, on_settled, w);
-    w->tick.handle.data = w;
+    w->tick.poll.data = w;
     w->fd = gn_os_netlink_open();
     if (w->fd < 0) {
         /* Some containers forbid netlink sockets. The timer still detects a resume and a change of the observed
@@ -190,7 +186,7 @@ void gn_network_monitor_close(struct gn_network_monitor *w)
 {
     if (!w)
         return;
-    gn_group_close_handle(&w->group, &w->tick.handle);
+    gn_group_close_handle(&w->group, &w->tick.poll);
     if (w->fd >= 0)
         gn_group_close_handle(&w->group, &w->poll);
     gn_group_close(&w->group, NULL, NULL);

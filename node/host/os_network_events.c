@@ -1,16 +1,12 @@
-/* node/host/os_network_events.c - uses netlink and timerfd on Linux, and only a libuv timer on other systems. */
+/* node/host/os_network_events.c - reads netlink messages, and runs a periodic timer on a timerfd. */
 #include "node/host/os_network_events.h"
 
 #include <errno.h>
-
-#include "base/os_compat.h"
-
-#if GN_LINUX
-
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
+#include <unistd.h>
 
 int gn_os_netlink_open(void)
 {
@@ -72,7 +68,7 @@ static void on_expired(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     if (read(t->fd, &times, sizeof times) == (ssize_t)sizeof times)
-        t->on_tick(t->handle.data);
+        t->on_tick(t->poll.data);
 }
 
 bool gn_os_ticker_start(struct gn_os_ticker *t, uv_loop_t *loop, unsigned seconds, void (*on_tick)(void *data))
@@ -85,35 +81,3 @@ bool gn_os_ticker_start(struct gn_os_ticker *t, uv_loop_t *loop, unsigned second
     (void)uv_poll_start(&t->poll, UV_READABLE, on_expired);
     return true;
 }
-
-#else
-
-int gn_os_netlink_open(void)
-{
-    return gn_os_compat_fail(ENOTSUP);
-}
-
-bool gn_os_netlink_read(int fd, bool *overrun)
-{
-    (void)fd;
-    (void)overrun;
-    return false;
-}
-
-static void on_expired(uv_timer_t *timer)
-{
-    const struct gn_os_ticker *t = (const struct gn_os_ticker *)(void *)timer;
-    t->on_tick(t->handle.data);
-}
-
-bool gn_os_ticker_start(struct gn_os_ticker *t, uv_loop_t *loop, unsigned seconds, void (*on_tick)(void *data))
-{
-    const uint64_t ms = (uint64_t)seconds * 1000U;
-    t->on_tick = on_tick;
-    t->fd = -1;
-    (void)uv_timer_init(loop, &t->timer);
-    (void)uv_timer_start(&t->timer, on_expired, ms, ms);
-    return true;
-}
-
-#endif

@@ -1,11 +1,11 @@
 #include "node/limits/memory.h"
 
+#include <malloc.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 
 struct gn_memory {
     struct gn_alloc alloc;

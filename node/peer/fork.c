@@ -22,7 +22,13 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
+
+#ifndef __GLIBC__ /* musl has only the 64-bit versions, under the plain names. */
+/* NOLINTBEGIN(readability-identifier-naming): the macros have the names of glibc. */
+#define dirent64 dirent
+#define getdents64(fd, entries, len) getdents(fd, (struct dirent *)(void *)(entries), len)
+/* NOLINTEND(readability-identifier-naming) */
+#endif
 
 #define GUARD_NAME "ghostnet-peer"
 /* The start of the abstract address that marks the node's end of a stream's socket pair. */
@@ -140,9 +146,6 @@ static void note_socket(uv_handle_t *handle, void *guard)
 enum gn_err gn_peer_fork_guard_open(int *guard, uv_loop_t *loop, const char *data_dir)
 {
     struct guard g = {.sockets_len = 0};
-    *guard = -1;
-    if (!GN_LINUX)
-        return GN_OK; /* Other systems have neither memfd nor /proc/self/fd. */
     uv_walk(loop, note_socket, &g);
     *guard = realpath(data_dir, g.data_dir) ? memfd_create(GUARD_NAME, MFD_CLOEXEC) : -1;
     if (*guard < 0)

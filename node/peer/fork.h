@@ -11,8 +11,7 @@
 
 /* Makes every child that is forked from now on close its copies of the node's files in `data_dir`, and of the
  * sockets that are currently open in `loop`. This stays in effect until the caller closes the descriptor that is
- * returned in `*guard`. The loop must not be running during the call. On systems other than Linux, nothing is
- * closed and `*guard` is -1. */
+ * returned in `*guard`. The loop must not be running during the call. */
 GN_MUST_CHECK enum gn_err gn_peer_fork_guard_open(int *guard, uv_loop_t *loop, const char *data_dir);
 /* Makes every child that is forked from now on close its copy of `fd`, which is one end of a Unix socket pair. */
 void gn_peer_fork_guard_socket(int fd);

@@ -2,13 +2,15 @@
 #include "node/peer/op.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 
 /* Maximum total size of the arguments that are copied for one operation. The node later applies lower limits to keys
  * and values. */

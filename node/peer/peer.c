@@ -1,14 +1,15 @@
 /* node/peer/peer.c - the front end for a node that is embedded in another program. It parses the options and runs
  * the node on its own thread. */
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "node/api/declared.h"
 #include "node/api/server.h"
@@ -187,7 +188,7 @@ static void free_node(struct gn_peer *p)
     p->node->dir.lock_fd = -1;
     gn_node_free(p->node);
     gn_rpc_server_free(p->api);
-    (void)gn_os_lock_file(lock, F_UNLCK);
+    (void)fcntl(lock, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
     (void)close(lock);
     if (p->fork_guard >= 0)
         (void)close(p->fork_guard);

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "node/peer/entry.h"
 #include "node/peer/fork.h"
 #include "node/peer/op.h"

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "base/utf8.h"
 #include "rpc/api/roots.h"
 #include "storage/blob/os_blob_folder.h"

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "node/streams/socket.h"
 #include "transport/udp/os_sockaddr.h"
 

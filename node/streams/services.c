@@ -7,11 +7,11 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "node/host/host.h"
 #include "node/names/names.h"
 #include "node/streams/socket.h"

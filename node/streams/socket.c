@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define READ_BYTES 65536U
@@ -334,8 +333,9 @@ bool gn_bridge_socket_adopt_pair(struct gn_bridge *b, int fd, const struct gn_br
 
 static bool leads_to_this_process(int fd)
 {
-    const pid_t listener = gn_os_socket_peer_pid(fd);
-    return listener < 0 || listener == getpid();
+    struct ucred listener;
+    socklen_t len = sizeof listener;
+    return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &len) != 0 || listener.pid == getpid();
 }
 
 static void handle_connect_error(struct local_socket *s, int error)

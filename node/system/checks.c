@@ -2,8 +2,10 @@
 #include "node/system/checks.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -15,7 +17,6 @@
 #include "base/addr.h"
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "base/units.h"
 #include "node/config/secret_files.h"
 #include "node/system/os_datadir.h"

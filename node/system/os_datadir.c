@@ -5,19 +5,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/hex.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_owned.h"
 #include "base/os_random.h"
@@ -141,7 +142,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX],
         return fail_datadir(why, gn_err_from_errno(errno), "cannot open", path, "check the owner of the data folder");
     /* Use an open file description lock. A process would lose a classic POSIX lock whenever it closed any other
      * descriptor for this file. */
-    if (gn_os_lock_file(d->lock_fd, F_WRLCK) != 0) {
+    if (fcntl(d->lock_fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET}) != 0) {
         if (errno == EAGAIN || errno == EACCES)
             return explain_lock_holder(d, why);
         return fail_datadir(why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,

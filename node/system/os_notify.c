@@ -9,8 +9,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/os_compat_socket.h"
-
 /* Parses a socket name, which is either "/path" or "@name" for the abstract namespace. */
 static enum gn_err parse_socket_name(struct sockaddr_un *addr, socklen_t *len, const char *name)
 {

@@ -1,9 +1,16 @@
 /* node/system/os_owner.c - walks a data folder, and changes the owner of root's new files. */
 #include "node/system/os_owner.h"
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/os_owned.h"
 #include "node/system/layout.h"
 

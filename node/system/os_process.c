@@ -11,7 +11,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/os_compat.h"
+#include "base/os_malloc.h"
 
 #define LARGE_PAGE ((size_t)2 << 20)
 #define MAPS_MAX 65536   /* The default value of M_MMAP_MAX in glibc. */

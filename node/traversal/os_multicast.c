@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/addr_zone.h"
-#include "base/os_compat_socket.h"
 #include "transport/mdns/mdns.h"
 #include "transport/nat/os_route.h"
 
@@ -189,10 +188,7 @@ static bool join_group4(int fd, unsigned index)
     memcpy(&r.imr_multiaddr, group4, sizeof group4);
     return setsockopt(fd, IPPROTO_IP, IP_ADD_MEMBERSHIP, &r, sizeof r) == 0 &&
            setsockopt(fd, IPPROTO_IP, IP_MULTICAST_IF, &r, sizeof r) == 0 &&
-#ifdef IP_MULTICAST_ALL /* BSD always behaves as if this option were 0. */
-           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) &&
-#endif
-           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_TTL, 255);
+           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) && set_int_option(fd, IPPROTO_IP, IP_MULTICAST_TTL, 255);
 }
 
 static bool join_group6(int fd, unsigned index)

@@ -5,10 +5,10 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_rename.h"
 #include "base/utf8.h"

@@ -5,10 +5,10 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "base/os_compat_file.h"
 
 uint64_t gn_web_outbox_version(const struct stat *st)
 {

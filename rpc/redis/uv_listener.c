@@ -2,15 +2,16 @@
 #include "rpc/redis/uv_listener.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "base/minmax.h"
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "rpc/redis/session.h"
 #include "transport/http/uv_http_socket.h"
 

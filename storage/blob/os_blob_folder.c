@@ -4,14 +4,15 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_sync.h"
 #include "storage/blob/blob_entry.h"
@@ -64,7 +65,7 @@ static int open_beneath(int root, const char *path)
     const struct open_how how = {.flags = FLAGS, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     long fd = -1;
     for (unsigned tries = 0; tries < 100U; tries++) { /* openat2 fails with EAGAIN if it races with a rename. */
-        fd = gn_os_openat2(root, *path ? path : ".", &how);
+        fd = syscall(SYS_openat2, root, *path ? path : ".", &how, sizeof how);
         if (fd >= 0 || errno != EAGAIN)
             break;
     }

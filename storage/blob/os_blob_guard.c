@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
 

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "storage/blob/os_blob.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"

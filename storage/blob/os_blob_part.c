@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,17 +12,17 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/name.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/utf8.h"
 #include "storage/blob/blob_state.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
-#include "storage/blob/os_compat_watch.h"
+#include "storage/blob/os_blob_watch.h"
 #include "storage/blob/os_sparse.h"
 
 #define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* Number of 64-bit bitmap words in a page (511). */

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/slice.h"
 

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_rename.h"
 #include "base/utf8.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
-#if defined(__AARCH64EL__) && defined(__linux__)
+#if defined(__AARCH64EL__)
 #include <sys/auxv.h>
 #endif
 
@@ -25,7 +25,7 @@ bool gn_os_sha256_is_supported(enum gn_sha256_variant variant)
     supported[GN_SHA256_AVX2] = __builtin_cpu_supports("avx2");
     supported[GN_SHA256_AVX512] = __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl");
     supported[GN_SHA256_SHA] = variant == GN_SHA256_SHA && gn_sha256_pair_supported(); /* This call is slow. */
-#elif defined(__AARCH64EL__) && defined(__linux__)
+#elif defined(__AARCH64EL__)
     supported[GN_SHA256_NEON] = true;
     supported[GN_SHA256_SHA] = (getauxval(AT_HWCAP) & HWCAP_SHA2) != 0;
 #endif

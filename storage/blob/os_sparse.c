@@ -3,11 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 
 #define CLEAR_LEAVES 8U /* Number of leaves in one write of zeros, whose buffer is on the stack. */

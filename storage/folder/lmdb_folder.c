@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "base/os_file.h"
+#include "base/os_malloc.h"
 #include "storage/folder/lmdb_salvage.h"
 #include "storage/store/lmdb_env.h"
 #include "storage/store/os_commit_meter.h"

@@ -2,22 +2,17 @@
 #include "storage/folder/os_access.h"
 
 #include <errno.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
-#include "base/os_compat.h"
 #include "base/os_owned.h"
 #include "storage/folder/os_tree.h"
-
-#if GN_LINUX
-#include <sys/xattr.h>
-#endif
 
 #define OTHERS ((mode_t)077) /* The permissions of the group and of all other users. */
 #define EXECUTE ((mode_t)0111)
 
 /* ---- ACLs, in the form in which Linux stores them ---- */
-
-#if GN_LINUX
 
 static const char *acl_name(bool is_default)
 {
@@ -32,17 +27,6 @@ static enum gn_err read_acl(struct gn_os_access *out, int fd)
         return GN_OK;
     return errno == ERANGE ? GN_E_LIMIT : gn_os_tree_error(errno);
 }
-
-#else
-
-static enum gn_err read_acl(struct gn_os_access *out, int fd)
-{
-    (void)fd;
-    out->acl_len = 0;
-    return GN_OK;
-}
-
-#endif
 
 /* ---- Modes ---- */
 

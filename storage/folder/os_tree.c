@@ -4,11 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/os_rename.h"
 #include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"
@@ -59,7 +62,7 @@ bool gn_os_tree_was_replaced(const struct gn_os_tree *t)
 static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_mount, int parent, const char *name)
 {
     *is_mount = false;
-#if GN_LINUX && defined(STATX_ATTR_MOUNT_ROOT)
+#ifdef STATX_ATTR_MOUNT_ROOT /* Older versions of musl have no statx. */
     struct statx x;
     if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &x) == 0) {
         *out = (struct stat){.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
@@ -95,7 +98,7 @@ static int open_directory(struct gn_os_tree *t, const char *path)
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
     if (t->walks || !*path)
         return gn_blob_folder_descend(t->fd, path, is_mount_point, t);
-    const int fd = (int)gn_os_openat2(t->fd, path, &how);
+    const int fd = (int)syscall(SYS_openat2, t->fd, path, &how, sizeof how);
     if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EAGAIN))
         return fd;
     t->walks = errno != EAGAIN; /* openat2 fails with EAGAIN if it races with a rename. */
@@ -157,7 +160,7 @@ struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path)
     int parent = -1;
     if (gn_os_tree_parent(t, &parent, &name, path))
         return birth;
-#if GN_LINUX && defined(STATX_BTIME)
+#ifdef STATX_BTIME
     struct statx x;
     if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BTIME, &x) == 0 && (x.stx_mask & STATX_BTIME))
         birth = (struct timespec){.tv_sec = (time_t)x.stx_btime.tv_sec, .tv_nsec = (long)x.stx_btime.tv_nsec};

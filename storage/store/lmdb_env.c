@@ -13,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
-#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/slice.h"
 #include "storage/store/lmdb_check.h"

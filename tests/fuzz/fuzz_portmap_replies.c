@@ -3,12 +3,14 @@
  * The first byte selects the protocol, and the size of the pieces in which an HTTP response arrives. */
 #include <arpa/inet.h>
 #include <natpmp.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/minmax.h"
-#include "base/os_compat_socket.h"
 #include "tests/support/fuzz.h"
 #include "tests/support/fuzz_seeds.h"
 #include "transport/nat/portmap/os_upnp_xml.h"

@@ -1,7 +1,5 @@
 #!/usr/bin/env python3
-"""parts.py - the program without HTTP/2, HTTP/3, WebSocket and dashboard builds without their libraries, and works.
-
-The same build uses the POSIX fallbacks instead of Linux-only calls (GN_PORTABLE), which _portable.py exercises."""
+"""parts.py - the program without HTTP/2, HTTP/3, WebSocket and dashboard builds without their libraries, and works."""
 import json
 import os
 import pathlib
@@ -32,9 +30,7 @@ must_refuse(needed(BUILD / "ghostnet"), "a program with all parts as one without
 SAME = "CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_QUIC_SOURCES|GN_SLOW_CHECKS"
 options = [f"-D{line}" for line in re.findall(rf"^(?:{SAME}):.*", (BUILD / "CMakeCache.txt").read_text(), re.M)]
 run("cmake", "-G", "Ninja", "-S", ROOT, "-B", tree, *options, "-DGN_WERROR=ON",
-    "-DGN_TESTS=OFF", "-DGN_SHARED=ON", "-DGN_PORTABLE=ON", *(f"-DGN_{part}=OFF" for part in PARTS))
-if re.search(r"liburing|-luring", (tree / "build.ninja").read_text()):
-    sys.exit("the build with GN_PORTABLE still links liburing")
+    "-DGN_TESTS=OFF", "-DGN_SHARED=ON", *(f"-DGN_{part}=OFF" for part in PARTS))
 run("cmake", "--build", tree, "-j", os.environ.get("GN_JOBS", "2"))
 if needed(tree / "ghostnet"):
     sys.exit(f"it still needs {needed(tree / 'ghostnet')}")
@@ -57,5 +53,4 @@ with tempfile.TemporaryDirectory() as folder:
     finally:
         node.kill()
         node.wait()
-run(sys.executable, ROOT / "tests/lint/_portable.py", env={**os.environ, "GN_PROGRAM": str(tree / "ghostnet")})
-print(f"without {', '.join(PARTS)} and Linux-only calls it builds and works")
+print(f"without {', '.join(PARTS)} it builds and works")

@@ -1,12 +1,12 @@
 /* tests/support/fuzz_seeds.c - keeps generated seeds in static memory. */
 #include "tests/support/fuzz_seeds.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 #include "base/poison.h"
 
 #if GN_POISONS && defined(__clang__)

@@ -8,15 +8,10 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
-
-#include "base/os_compat_socket.h"
-
-#ifndef POLLRDHUP /* macOS reports the end of the input as POLLHUP. */
-#define POLLRDHUP POLLHUP
-#endif
 
 enum gn_err gn_uv_http_socket_err(int uv_result)
 {
@@ -35,19 +30,11 @@ void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict)
     const unsigned limit = seconds < 2U ? 2U : seconds > 86400U ? 86400U : seconds;
     const unsigned interval = limit < 8U ? 1U : limit / 4U;
     set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-#ifdef TCP_KEEPIDLE
     set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, interval);
-#else
-    set_socket_option(fd, IPPROTO_TCP, TCP_KEEPALIVE, interval);
-#endif
     set_socket_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, interval);
     set_socket_option(fd, IPPROTO_TCP, TCP_KEEPCNT, limit / interval - 1U);
-#ifdef TCP_USER_TIMEOUT
     if (strict) /* The kernel checks this time only when a probe is due. */
         set_socket_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, limit / interval * interval * 1000U - 200U);
-#else
-    (void)strict;
-#endif
 }
 
 void gn_uv_http_socket_reset_on_close(int fd)

@@ -1,18 +1,11 @@
 /* transport/nat/os_route.c - one RTM_GETROUTE request over netlink, as `ip route get` sends it. */
 #include "transport/nat/os_route.h"
 
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include "base/os_compat.h"
-
-#if GN_LINUX
-
-#include <linux/netlink.h>
-#include <linux/rtnetlink.h>
-
-#include "base/os_compat_socket.h"
 
 #define REPLY_MAX 1024U
 
@@ -99,19 +92,6 @@ static bool look_up_route(struct gn_os_route *out, const struct gn_addr *to, con
     (void)close(fd);
     return got > 0 && read_route_reply(out, reply, (size_t)got, to->family);
 }
-
-#else
-
-/* POSIX cannot read the routing table. Callers continue as they do in a container that forbids netlink. */
-static bool look_up_route(struct gn_os_route *out, const struct gn_addr *to, const struct gn_addr *from)
-{
-    (void)to;
-    (void)from;
-    memset(out, 0, sizeof *out);
-    return false;
-}
-
-#endif
 
 static const struct gn_addr *internet_address(uint8_t family)
 {

@@ -8,7 +8,7 @@ bool gn_os_cpu_has_aes(void)
     return __builtin_cpu_supports("aes") && __builtin_cpu_supports("pclmul");
 }
 
-#elif defined(__aarch64__) && defined(__linux__)
+#elif defined(__aarch64__)
 
 #include <sys/auxv.h>
 

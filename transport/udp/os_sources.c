@@ -4,7 +4,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/os_compat_socket.h"
 #include "base/os_random.h"
 #include "base/slice.h"
 #include "transport/udp/os_sockaddr.h"

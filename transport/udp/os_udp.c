@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/addr_zone.h"
-#include "base/os_compat_socket.h"
 #include "base/poison.h"
 #include "transport/udp/os_sockaddr.h"
 
@@ -26,13 +25,13 @@ struct control {
 static int system_sendmmsg(void *ctx, int fd, struct mmsghdr *messages, unsigned count, int flags)
 {
     (void)ctx;
-    return GN_OS_SENDMMSG(fd, messages, count, flags);
+    return sendmmsg(fd, messages, count, flags);
 }
 
 static int system_recvmmsg(void *ctx, int fd, struct mmsghdr *messages, unsigned count, int flags)
 {
     (void)ctx;
-    return GN_OS_RECVMMSG(fd, messages, count, flags);
+    return recvmmsg(fd, messages, count, flags, NULL);
 }
 
 static const struct gn_os_udp_calls system_calls = {.sendmmsg = system_sendmmsg, .recvmmsg = system_recvmmsg};
@@ -142,9 +141,18 @@ struct arrival {
     uint8_t ecn;
 };
 
+/* Works like CMSG_NXTHDR, whose definition in musl causes a warning. */
+static struct cmsghdr *next_control(struct msghdr *message, struct cmsghdr *control)
+{
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsign-compare"
+    return CMSG_NXTHDR(message, control);
+#pragma GCC diagnostic pop
+}
+
 static void read_control(struct arrival *out, struct msghdr *m)
 {
-    for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c; c = gn_os_next_control(m, c)) {
+    for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c; c = next_control(m, c)) {
         if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
             struct in_pktinfo info;
 

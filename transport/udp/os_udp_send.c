@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 
 #include "base/addr_zone.h"
-#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 #include "transport/udp/os_udp.h"
 
@@ -67,7 +66,7 @@ static void write_control(struct msghdr *h, const struct gn_os_udp_out *o, size_
             memcpy(put_control(h, IPPROTO_IP, IP_PKTINFO, sizeof info), &info, sizeof info);
         }
     }
-    if (GN_LINUX && o->train.ecn != 0) { /* Other systems expect a different control message. */
+    if (o->train.ecn != 0) {
         const int class = o->train.ecn & 3;
 
         memcpy(put_control(h, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS, sizeof class), &class,

@@ -1,10 +1,12 @@
 /* cli/commands/common/request.c - sends requests to the running node, reads input, and prints results. */
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -18,7 +20,6 @@
 #include "base/utf8.h"
 #include "cli/args/service.h"
 #include "cli/commands/common/cmd.h"
-#include "cli/os_compat.h"
 #include "cli/term/progress.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"

@@ -2,8 +2,11 @@
 #include "cli/commands/files/follow_loop.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -12,7 +15,6 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/files/follow_command.h"
 #include "cli/commands/files/follow_key.h"
-#include "cli/os_compat.h"
 #include "rpc/json/json.h"
 
 struct gn_follow_loop {

@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"

@@ -3,12 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "base/path.h"
 #include "cli/args/service.h"
 #include "cli/commands/common/same_path.h"

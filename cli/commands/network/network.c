@@ -1,6 +1,7 @@
 /* cli/commands/network/network.c - the command `network new-key`, which creates the key of a private network. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/id.h"
-#include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/os_random.h"
 #include "cli/commands/common/cmd.h"

@@ -1,4 +1,5 @@
 /* cli/commands/node/config.c - loads the settings, and implements `config check`, `config show` and `config reload`. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +8,6 @@
 #include "cli/args/service.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/node/config_edit.h"
-#include "cli/os_compat.h"
 #include "node/config/environment.h"
 #include "node/config/saved_limits.h"
 #include "node/config/service_spec.h"

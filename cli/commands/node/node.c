@@ -1,5 +1,7 @@
 /* cli/commands/node/node.c - the commands `run`, `stop`, `status`, `id` and `dashboard`. */
+#include <limits.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,7 +17,6 @@
 #include "cli/commands/node/roots.h"
 #include "cli/commands/node/run_save.h"
 #include "cli/crash.h"
-#include "cli/os_compat.h"
 #include "cli/shared_peer.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -12,7 +13,6 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
-#include "cli/os_compat.h"
 #include "cli/term/table.h"
 
 #define PIPE_WIDTH 80U     /* The line width to use when stdout is not a terminal. */

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,7 +21,6 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/streams/streams.h"
 #include "rpc/api/streams.h"

@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "overlay/files/manifest_path.h"
 
 #define RETRY_MIN GN_MS(500) /* Minimum time before a request for a lost file starts another search. */

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
 #include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_sync.h"

@@ -1,13 +1,18 @@
 /* node/files/fetch/os_update.c - compares a directory with a manifest in several passes, which follow no link. */
 #include "node/files/fetch/os_update.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/array.h"
-#include "base/os_compat_file.h"
 #include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"

@@ -1,13 +1,13 @@
 /* node/files/fetch/os_verified.c - a locked map from the status of a file to the result of its verification. */
 #include "node/files/fetch/os_verified.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 
 /* The times of exFAT are multiples of 10 ms, and those of FAT are multiples of 2 s. */
 #define COARSE_NS 10000000

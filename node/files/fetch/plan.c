@@ -2,9 +2,11 @@
 #include "node/files/fetch/plan.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 
-#include "base/os_compat_file.h"
 #include "base/path.h"
 #include "node/files/catalog/catalog.h"
 #include "overlay/files/manifest_path.h"

@@ -2,11 +2,13 @@
 #include "node/files/fetch/reuse.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
-#include "base/os_compat_file.h"
 #include "base/path.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/plan.h"

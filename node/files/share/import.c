@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
 #include "node/files/share/os_unpack.h"

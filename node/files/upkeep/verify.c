@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include "base/check.h"
-#include "base/os_compat_file.h"
 #include "node/files/upkeep/damage.h"
 #include "node/files/upkeep/os_missing.h"
 

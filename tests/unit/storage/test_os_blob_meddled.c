@@ -2,9 +2,11 @@
  */
 #include "tests/unit/storage/part_fixtures.h"
 
+#include <fcntl.h>
+#include <stdio.h>
 #include <sys/mman.h>
-
-#include "base/os_compat.h"
+#include <sys/stat.h>
+#include <unistd.h>
 
 static char part[512];
 
@@ -92,8 +94,7 @@ static void only_a_file_that_was_opened_is_read_again(void **state)
         if (is_opened)
             (void)close(open(part, O_RDONLY | O_CLOEXEC));
         gn_blob_part_cancel(p);
-        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE),
-                         is_opened || !GN_LINUX ? GN_E_CANCELLED : GN_OK);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), is_opened ? GN_E_CANCELLED : GN_OK);
         gn_blob_part_discard(p);
         gn_blob_part_close(p);
     }

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 
 #define SLAB_BLOCKS 64U
 #define ALL_FREE UINT64_MAX

@@ -2,9 +2,9 @@
 #include "transport/http/server/os_port.h"
 
 #include <errno.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define TRIES 64U

@@ -3,18 +3,14 @@
 #include "transport/http/server/os_ring.h"
 
 #include <errno.h>
+#include <liburing.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <sys/socket.h>
 
 #include "base/check.h"
-#include "base/os_compat.h"
 
 #define SEND_FLAGS (MSG_DONTWAIT | MSG_NOSIGNAL)
-
-#if GN_LINUX
-
-#include <liburing.h>
 
 struct gn_os_ring {
     struct io_uring ring;
@@ -78,28 +74,6 @@ static size_t run_in_ring(struct gn_os_ring *r, struct gn_os_ring_transfer *tran
     }
     return taken;
 }
-
-#else
-
-struct gn_os_ring {
-    bool failed;
-};
-
-enum gn_err gn_os_ring_new(struct gn_os_ring **out, const struct gn_alloc *alloc)
-{
-    (void)alloc;
-    *out = NULL;
-    return GN_E_UNSUPPORTED;
-}
-
-void gn_os_ring_free(struct gn_os_ring *r)
-{
-    GN_CHECK(!r);
-}
-
-#define run_in_ring(r, transfers, len, sends) 0U
-
-#endif
 
 static void run_transfers(struct gn_os_ring *r, struct gn_os_ring_transfer *transfers, size_t len, bool sends)
 {

@@ -11,12 +11,12 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/fair_pool.h"
-#include "base/os_compat_file.h"
 #include "base/prefetch.h"
 #include "transport/http/h1/h1_server.h"
 #include "transport/http/h2/h2.h"

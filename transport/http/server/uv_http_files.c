@@ -13,7 +13,6 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat_file.h"
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"

@@ -1,5 +1,6 @@
 /* transport/http/server/uv_http_threads.c - runs one event loop and HTTP server per thread. */
 #include <ghostnet/http_server.h>
+#include <sched.h>
 
 #include <stdatomic.h>
 #include <string.h>
@@ -7,7 +8,6 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat.h"
 #include "base/os_io.h"
 #include "base/time.h"
 #include "transport/http/middleware/app.h"
@@ -42,8 +42,12 @@ struct gn_uv_http_threads {
 
 static unsigned count_usable_cores(void)
 {
-    const int n = gn_os_processor_count();
-    return n < 1 ? 1 : (unsigned)n < GN_UV_HTTP_THREADS_MAX ? (unsigned)n : GN_UV_HTTP_THREADS_MAX;
+    cpu_set_t set;
+    CPU_ZERO(&set);
+    if (sched_getaffinity(0, sizeof set, &set) != 0)
+        return 1;
+    const unsigned count = (unsigned)CPU_COUNT(&set);
+    return count < GN_UV_HTTP_THREADS_MAX ? count : GN_UV_HTTP_THREADS_MAX;
 }
 
 static void on_wake(uv_async_t *handle)

@@ -1,15 +1,16 @@
 #include "transport/nat/portmap/os_upnp.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define SSDP_PORT 1900U

@@ -1,18 +1,16 @@
-/* storage/blob/os_compat_watch.c - watches files with inotify. On other systems, no file can be watched.
+/* storage/blob/os_blob_watch.c - watches files with inotify.
  *
  * The kernel removes a one-shot watch at its first event. A watch that can still be removed has therefore had no event,
  * even if the event queue has overflowed.
  */
-#include "storage/blob/os_compat_watch.h"
+#include "storage/blob/os_blob_watch.h"
 
+#include <pthread.h>
 #include <stdio.h>
-
-#include "base/os_compat.h"
-#include "storage/blob/os_blob_tree.h"
-
-#if GN_LINUX
-
 #include <sys/inotify.h>
+#include <unistd.h>
+
+#include "storage/blob/os_blob_tree.h"
 
 int gn_blob_watch_start(struct gn_blob_dir *d, int fd)
 {
@@ -37,21 +35,3 @@ bool gn_blob_watch_end(struct gn_blob_dir *d, int *watch)
     *watch = -1;
     return is_untouched;
 }
-
-#else
-
-int gn_blob_watch_start(struct gn_blob_dir *d, int fd)
-{
-    (void)d;
-    (void)fd;
-    return -1;
-}
-
-bool gn_blob_watch_end(struct gn_blob_dir *d, int *watch)
-{
-    (void)d;
-    *watch = -1;
-    return false;
-}
-
-#endif

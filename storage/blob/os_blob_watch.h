@@ -1,6 +1,6 @@
-/* storage/blob/os_compat_watch.h - proves that no other program has opened a file. All calls are thread-safe. */
-#ifndef GN_STORAGE_BLOB_OS_COMPAT_WATCH_H
-#define GN_STORAGE_BLOB_OS_COMPAT_WATCH_H
+/* storage/blob/os_blob_watch.h - proves that no other program has opened a file. All calls are thread-safe. */
+#ifndef GN_STORAGE_BLOB_OS_BLOB_WATCH_H
+#define GN_STORAGE_BLOB_OS_BLOB_WATCH_H
 
 #include <stdbool.h>
 
