@@ -22,8 +22,6 @@ int gn_id_cmp(const struct gn_id *a, const struct gn_id *b);
 /* Compares the distances of `a` and `b` from `target`. Returns a negative number if `a` is closer, 0 if the
  * distances are equal, and a positive number if `b` is closer. */
 int gn_id_closer(const struct gn_id *target, const struct gn_id *a, const struct gn_id *b);
-/* Sets `out` to the XOR distance between `a` and `b`. */
-void gn_id_xor(struct gn_id *out, const struct gn_id *a, const struct gn_id *b);
 /* Returns the number of leading bits that `a` and `b` have in common, from 0 to 256. */
 unsigned gn_id_common_bits(const struct gn_id *a, const struct gn_id *b);
 /* Returns the bit at `index`, which must be less than GN_ID_BITS. Index 0 is the most significant bit. */

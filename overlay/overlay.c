@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
-#include "overlay/health.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/lookup/holders.h"
 #include "overlay/kad/op/op.h"
@@ -19,8 +18,6 @@
 #include "overlay/kad/table/maintain.h"
 #include "overlay/kad/table/merge.h"
 #include "overlay/msg/msg.h"
-#include "overlay/reachable.h"
-#include "overlay/warm_start.h"
 
 struct gn_overlay {
     struct gn_server *server;
@@ -106,7 +103,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
     out->is_cut_off = out->unreached > 5U && 2U * out->unreached >= out->responding;
-    const struct gn_probe *p = o->kad.probe;
+    const struct gn_reach_probe *p = o->kad.probe;
     out->declined = p ? p->declined : 0;
     out->is_private = p && o->kad.all_private && !p->among_routed;
     out->is_untranslated = p && (p->is_direct[gn_probe_seen_at(GN_ADDR_V4)] || (p->among_routed && !p->among_public));

@@ -90,6 +90,25 @@ struct gn_peer_info {
     unsigned misses;
 };
 
+/* How well the node reaches its peers. */
+struct gn_overlay_health {
+    size_t responding;      /* Number of peers in the routing table whose latest query did not time out. */
+    size_t notices_pending; /* Number of LEAVING notices that await a reply. */
+    size_t unreached;       /* Number of silent nodes that peers named in the latest complete lookup. */
+    bool is_cut_off; /* More than five nodes are unreached, and they are at least a third of the known servers. */
+    /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
+     * failed. */
+    bool isolated;
+    bool may_serve;   /* The node stores records for other machines, or may start to do so. */
+    bool has_fetched; /* The node has fetched its share of the records from the peers that it knows. */
+    uint32_t records_fetched;
+    uint32_t declined;    /* Number of times that a supposed server has turned out to be a client. */
+    bool is_private;      /* Every peer is in this node's private network (overlay/kad/reach/probe.h). */
+    bool is_untranslated; /* No NAT separates this node from the peers outside its own IPv4 network. */
+    bool is_narrow;       /* The limits per subnet are relaxed (overlay/kad/table/table.h). */
+    gn_time_us heard_at;  /* Time of the latest reply from any peer, rounded down to a second. */
+};
+
 struct gn_overlay;
 
 /* Creates an overlay and stores it in `out`. `config` is copied, and `env` must outlive the overlay. `now` is
@@ -119,6 +138,8 @@ gn_time_us gn_overlay_deadline(const struct gn_overlay *o);
 /* Adds a contact to the routing table as if it had just replied after `rtt_us`. A simulation uses this to start with
  * an established network. `contact` is a handle in the shared address book. */
 void gn_overlay_assume(struct gn_overlay *o, uint32_t contact, gn_time_us rtt_us, gn_time_us now);
+/* Sets the estimate of the network size, as if recent lookups had measured `nodes` DHT servers. */
+void gn_overlay_assume_size(struct gn_overlay *o, uint32_t nodes, gn_time_us now);
 /* Spreads the maintenance timers randomly, as if the node had been running for hours. This is meant for simulations. */
 void gn_overlay_ripen(struct gn_overlay *o, gn_time_us now);
 /* Works like gn_overlay_ripen, and also assumes that no node has joined or left during that time. */
@@ -164,6 +185,17 @@ bool gn_overlay_wants_sender(struct gn_overlay *o, const struct gn_contact *send
 bool gn_overlay_is_proved(const struct gn_overlay *o, const struct gn_addr *addr);
 /* Returns true if dial-backs have proved that any address of the node is reachable. A server may only presume that. */
 bool gn_overlay_is_dialled_back(const struct gn_overlay *o);
+/* Returns true if this node is a DHT server for peers with addresses like `peer`. A node that chooses its own mode
+ * needs a successful dial-back in the address family of `peer`. */
+bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_addr *peer);
+/* Returns true if peers have reached this node at a public address without its help, whatever its configured mode. */
+bool gn_overlay_is_public(const struct gn_overlay *o);
+/* Returns true if this node is a DHT server only because it presumes that it is reachable (overlay/kad/reach/probe.h).
+ */
+bool gn_overlay_is_presumed(const struct gn_overlay *o);
+void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out);
+/* Returns a counter of the peers that have announced their departure. The counter wraps around. */
+unsigned gn_overlay_departures(const struct gn_overlay *o);
 /* Returns the number of nodes in the network as estimated from recent lookups, or 0 if there is no estimate yet.
  * `samples`, which may be NULL, receives the number of lookups used. With 4 or more, the error is nearly always
  * below 20%. */

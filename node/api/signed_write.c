@@ -11,8 +11,8 @@
 #include "node/host/store.h"
 #include "node/observe/health.h"
 #include "node/spaces/spaces.h"
-#include "overlay/health.h"
 #include "overlay/kad/table/table.h"
+#include "overlay/overlay.h"
 
 struct gn_mutable_writing {
     struct gn_mutable_writing *next; /* The next write in the node's queue, for any key. */

@@ -7,8 +7,8 @@
 #include "node/observe/health.h"
 #include "node/system/checks.h"
 #include "node/topics/topics.h"
-#include "overlay/health.h"
 #include "overlay/kad/table/table.h"
+#include "overlay/overlay.h"
 
 struct sample {
     const char *name, *help;

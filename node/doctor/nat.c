@@ -10,9 +10,8 @@
 #include "node/doctor/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"
-#include "overlay/health.h"
 #include "overlay/kad/table/table.h"
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
 {

@@ -5,7 +5,7 @@
 
 #include "base/os_random.h"
 #include "node/host/host.h"
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 #include "transport/link/link_info.h"
 
 #define ROUNDS 3U

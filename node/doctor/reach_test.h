@@ -5,7 +5,7 @@
 #ifndef GN_NODE_DOCTOR_REACH_TEST_H
 #define GN_NODE_DOCTOR_REACH_TEST_H
 
-#include "node/host/observer.h"
+#include "node/host/host.h"
 #include "transport/traversal/engine.h"
 
 #define GN_REACH_TEST_PEERS 4U

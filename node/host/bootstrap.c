@@ -28,12 +28,12 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/config/addr_defaults.h"
+#include "node/host/host.h"
 #include "node/host/readiness.h"
-#include "node/host/responders.h"
 #include "node/host/seeds.h"
 #include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
-#include "overlay/health.h"
+#include "overlay/overlay.h"
 
 #define FIRST_WAIT GN_MS(500)
 #define FIRST_ROUND GN_SECONDS(3) /* Startup does not wait longer than this for a bootstrap node. */

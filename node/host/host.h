@@ -16,8 +16,11 @@
 
 #include "base/alloc.h"
 #include "base/contact.h"
+#include "base/list.h"
 #include "base/log.h"
+#include "overlay/msg/msg.h"
 #include "overlay/overlay.h"
+#include "overlay/sodium_crypto.h"
 #include "storage/store/store.h"
 #include "transport/link/links.h"
 #include "transport/nat/stun/nat_type.h"
@@ -170,6 +173,7 @@ bool gn_host_is_local(const struct gn_host *h);
 struct gn_uv_udp *gn_host_udp(const struct gn_host *h);
 
 const struct gn_id *gn_host_id(const struct gn_host *h);
+const struct gn_sodium_identity *gn_host_identity(const struct gn_host *h); /* Returns the node's key pair. */
 /* Fills `out` with the bound addresses, including their actual ports, and returns their number. */
 size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2]);
 /* Fills `out` with the addresses to advertise, best first, and returns their number. Links, tickets, records and the
@@ -221,5 +225,50 @@ void gn_host_clock_changed(struct gn_host *h);
 void gn_host_network_changed(struct gn_host *h);
 /* Returns the number of network changes so far, for modules that poll for changes. */
 uint64_t gn_host_network_changes(const struct gn_host *h);
+
+/* ---- Observing sealed datagrams, and sending queries without the overlay ---- */
+
+/* Each callback may be NULL. The callbacks must neither call the host nor remove an observer. */
+struct gn_host_observer {
+    struct gn_list_node node;
+    void (*on_query_sent)(void *owner, const struct gn_addr *to);
+    void (*on_received)(void *owner, const struct gn_seal_event *ev); /* Receives each query and each reply. */
+    void *owner;
+};
+
+/* Borrows `observer`. Remove it with gn_list_remove before the host closes. */
+void gn_host_observe(struct gn_host *h, struct gn_host_observer *observer);
+/* Sends a PING or a PROBE_ME once, without the overlay. `query->txid` must be random, and is the reply's cookie. */
+void gn_host_send_query(struct gn_host *h, const struct gn_msg_query *query, const struct gn_contact *to);
+/* Sets the value of `from_relay` for this host's replies. A reply omits the flag if its datagram is full. */
+void gn_host_set_relay(struct gn_host *h, bool is_relay);
+enum gn_overlay_mode gn_host_configured_mode(const struct gn_host *h);
+
+/* ---- Learning which node responds at an address ---- */
+
+/* `from` is authenticated, and can be this host itself. The callbacks may only queue commands. */
+struct gn_host_responders {
+    /* Receives the sender of each DHT reply in a datagram, and the address that the sender saw, before the overlay
+     * does. */
+    void (*on_reply)(void *owner, const struct gn_contact *from, const struct gn_addr *observed);
+    /* Receives the reply to gn_host_sample, which the overlay never sees. */
+    void (*on_sample)(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply);
+    /* Reports that a peer has announced its departure. */
+    void (*on_departure)(void *owner);
+};
+
+/* NULL removes the callbacks. */
+void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders *calls, void *owner);
+/* Asks any node at `addr` once for its own address and this host's neighbours, and abandons the previous sample. The
+ * query leaves from a new port, because a load balancer sends all packets of one port to the same node. `txid` must be
+ * random. */
+void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
+/* A newcomer marks its replies as such. It stops being a newcomer at the first reply without that mark. */
+void gn_host_set_newcomer(struct gn_host *h, bool is_newcomer);
+bool gn_host_is_newcomer(const struct gn_host *h);
+/* Records that a bootstrap name has an address of this host. */
+void gn_host_note_listed(struct gn_host *h);
+/* Notifies the neighbours that this host is stopping, and answers no further DHT query. Commands still work. */
+void gn_host_leave(struct gn_host *h);
 
 #endif

@@ -2,11 +2,11 @@
 #include "node/host/last_holder.h"
 
 #include "base/os_clock.h"
-#include "node/host/responders.h"
-#include "overlay/health.h"
+#include "node/host/host.h"
 #include "overlay/kad/lookup/holders.h"
 #include "overlay/kad/publish/publish.h"
 #include "overlay/kad/table/table.h"
+#include "overlay/overlay.h"
 
 #define CHECK_INTERVAL GN_MS(400)
 /* A server may be the last holder if at least this many of its peers, and half of all its peers, have stopped. */

@@ -2,8 +2,8 @@
 #include "node/host/readiness.h"
 
 #include "base/os_clock.h"
-#include "node/host/responders.h"
-#include "overlay/health.h"
+#include "node/host/host.h"
+#include "overlay/overlay.h"
 
 /* The node waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
 #define RECORDS_WAIT GN_SECONDS(15)

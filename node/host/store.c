@@ -5,7 +5,7 @@
 
 #include "base/array.h"
 #include "overlay/kad/unsynced.h"
-#include "storage/store/lmdb_submit.h"
+#include "storage/store/lmdb_store.h"
 
 #define LIST_MAX 512U
 #define WRITES_MAX GN_STORE_BATCH_OPS /* The limit for one batch. */

@@ -2,7 +2,7 @@
 #include "node/mainline/presence.h"
 
 #include "base/check.h"
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 
 #define REFRESH_EVERY GN_SECONDS(15) /* Many routers forget an idle mapping after 30 s. */
 #define JOIN_THROUGH_ME 1U

@@ -5,9 +5,9 @@
 #include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/topics/topics.h"
-#include "overlay/health.h"
 #include "overlay/kad/publish/publish.h"
 #include "overlay/kad/table/table.h"
+#include "overlay/overlay.h"
 #include "transport/link/link_info.h"
 
 #define PEAK_PERIOD GN_MINUTES(30)

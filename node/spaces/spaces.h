@@ -95,10 +95,6 @@ void gn_spaces_list_values(struct gn_spaces *s, struct gn_api_call *call, const 
  * of a joined space, and causes GN_E_UNSUPPORTED for the node's own space. */
 void gn_spaces_watch_keys(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_request *req);
 
-/* Writes the salt of the DHT record for `key` of a public space, and returns the salt's length. If `sealed` is true,
- * `key` must be the encrypted name. Returns 0 if the key does not fit into a salt. */
-size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed);
-
 /* Reports a change in the node's own space to the watches on that space. That space consists of DHT records and
  * has no replica, so the module that writes it must call this function. `change` is borrowed, and its `at_ms` and
  * `cursor` fields are ignored. `s` is NULL for a node without spaces, which has no watches. */

@@ -6,7 +6,6 @@
 #ifndef GN_NODE_TOPICS_DISCOVERY_H
 #define GN_NODE_TOPICS_DISCOVERY_H
 
-#include "node/topics/idle.h"
 #include "node/topics/topics.h"
 
 /* How long a member may take to respond or to accept this node as a neighbour. */

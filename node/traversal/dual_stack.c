@@ -5,7 +5,7 @@
 
 #include "base/delay.h"
 #include "overlay/msg/record.h"
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 
 #define KEY_TEXT "ghostnet/dual-stack-relay"
 /* Initial interval between DHT announcements or lookups of dual-stack relays. It doubles each time. Early retries

@@ -9,7 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
-#include "node/host/observer.h"
+#include "node/host/host.h"
 #include "node/loop/loop.h"
 #include "node/traversal/os_multicast.h"
 #include "transport/mdns/txt_record.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 
 #define PEERS_MAX 64U
 

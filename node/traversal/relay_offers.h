@@ -7,7 +7,6 @@
 #define GN_NODE_TRAVERSAL_RELAY_OFFERS_H
 
 #include "node/host/host.h"
-#include "node/host/observer.h"
 
 #define GN_RELAY_OFFERS_MAX 64U /* A further relay replaces the oldest one. */
 

@@ -147,14 +147,9 @@ uint32_t gn_file_wire_block_leaves(uint64_t length)
     return leaves;
 }
 
-size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves)
+size_t gn_file_wire_bits_len(uint64_t length, uint32_t leaves)
 {
     return (size_t)((count_units(length, leaves) + 7U) / 8U);
-}
-
-size_t gn_file_wire_bits_len(uint64_t length)
-{
-    return gn_file_wire_bits_len_by(length, GN_FILE_WIRE_GROUP);
 }
 
 enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slice body, uint8_t flags)
@@ -174,7 +169,7 @@ enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slic
                             : flags & GN_FILE_WIRE_BY_BLOCK      ? gn_file_wire_coarse_block_leaves(info.length)
                                                                  : GN_FILE_WIRE_GROUP;
     info.bit_leaves = leaves;
-    size_t want = all ? 0 : gn_file_wire_bits_len_by(info.length, leaves);
+    size_t want = all ? 0 : gn_file_wire_bits_len(info.length, leaves);
     if (gn_reader_left(&r) != want || (!all && info.length == 0))
         return GN_E_MALFORMED;
     info.bits = gn_reader_take(&r, want);

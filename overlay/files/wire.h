@@ -151,9 +151,7 @@ uint32_t gn_file_wire_block_leaves(uint64_t length);
 /* Like gn_file_wire_block_leaves for the flag BY_BLOCK, with which a file of one group has a single block. */
 uint32_t gn_file_wire_coarse_block_leaves(uint64_t length);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit for every `leaves` leaves. */
-size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves);
-/* Returns the size of the availability bitmap for a file of `length` bytes, at one bit per group of 256 leaves. */
-size_t gn_file_wire_bits_len(uint64_t length);
+size_t gn_file_wire_bits_len(uint64_t length, uint32_t leaves);
 bool gn_file_wire_bit(struct gn_slice bits, uint64_t group);
 void gn_file_wire_bit_set(uint8_t *bits, uint64_t group);
 

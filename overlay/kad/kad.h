@@ -45,9 +45,9 @@ enum gn_kad_timer {
 
 struct gn_failed_peers;
 struct gn_merge;
-struct gn_probe;
 struct gn_providers;
 struct gn_publish;
+struct gn_reach_probe;
 struct gn_region;
 
 /* The fields that every step reads are placed first, because cache misses dominate the time of a large simulation. */
@@ -85,7 +85,7 @@ struct gn_kad {
     struct gn_recent_sends *sent;
     /* Cache of the nodes in one part of the key space, used for republishing nearby keys. May be NULL. */
     struct gn_region *region;
-    struct gn_probe *probe;               /* State of the reachability test. NULL until it is needed. */
+    struct gn_reach_probe *probe;         /* State of the reachability test. NULL until it is needed. */
     struct gn_failed_peers *failed_peers; /* The peers that have failed recently, or NULL if there are none. */
     struct gn_merge *merge;               /* NULL until this node has seen an update of a mutable record. */
     struct gn_providers *providers;       /* NULL until this node has used a long list of providers. */

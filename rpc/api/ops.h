@@ -22,8 +22,7 @@
  *   NUMBER(name, result)              void name(void *self, struct gn_api_call *call, uint64_t number)
  *   DIRECT(name, type, parameters)    type name parameters, which is synchronous and has no call
  *
- * An action has one operation, and an option is a field of its request. This table is private, so rows may be changed
- * and reordered. Other programs see the copy in cmake/frozen.
+ * An action has one operation, and an option is a field of its request.
  */
 /* clang-format off */
 #define GN_API_OPERATIONS(PLAIN, REQUEST, NUMBER, DIRECT) \

@@ -5,7 +5,7 @@
 #include "base/slice.h"
 #include "overlay/kad/publish/publish.h"
 #include "overlay/msg/record.h"
-#include "overlay/warm_start.h"
+#include "overlay/overlay.h"
 #include "sim/engine/draw.h"
 #include "sim/testbed/sealed.h"
 #include "sim/testbed/streams.h"

@@ -14,7 +14,6 @@
 #include "base/slice.h"
 #include "storage/store/lmdb_env.h"
 #include "storage/store/lmdb_format.h"
-#include "storage/store/lmdb_submit.h"
 #include "storage/store/lmdb_writer.h"
 #include "storage/store/os_commit_meter.h"
 #include "storage/store/store.h"

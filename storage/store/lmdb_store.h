@@ -43,4 +43,15 @@ struct gn_lmdb_store_options {
 GN_MUST_CHECK enum gn_err gn_lmdb_store_open(struct gn_store **out, char why[GN_LMDB_STORE_WHY_MAX],
                                              const struct gn_alloc *alloc, const struct gn_lmdb_store_options *options);
 
+/* ---- Commits that do not block the caller ---- */
+
+/* Submits the writes of the open batch, and starts the next batch. Reads see both batches. Returns false if the caller
+ * must use gn_store_commit, because the batch is empty or has failed, or the store is nearly full or in memory. */
+bool gn_lmdb_store_submit(struct gn_store *s);
+/* Commits the submitted batch, unless that has been done. Any thread may call this function. */
+void gn_lmdb_store_work(struct gn_store *s);
+/* Returns the result of the submitted batch, and blocks unless gn_lmdb_store_work has returned. This must precede the
+ * end of the open batch. An error also fails that batch, which may depend on the submitted batch. */
+GN_MUST_CHECK enum gn_err gn_lmdb_store_finish(struct gn_store *s);
+
 #endif

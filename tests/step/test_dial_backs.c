@@ -3,8 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/health.h"
-#include "overlay/reachable.h"
+#include "overlay/overlay.h"
 #include "tests/support/step_script.h"
 
 #define SERVERS 4U

@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "overlay/health.h"
 #include "overlay/kad/server/key_transfer.h"
 #include "overlay/msg/record.h"
+#include "overlay/overlay.h"
 #include "tests/support/step_net.h"
 
 #define NODES 80U

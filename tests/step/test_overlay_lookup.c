@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/warm_start.h"
+#include "overlay/overlay.h"
 #include "tests/support/step_script.h"
 
 static void six_queries_at_once_to_the_nearest_first(void **state)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/warm_start.h"
+#include "overlay/overlay.h"
 #include "tests/support/step_script.h"
 
 static size_t put_until_writes(struct script *s, unsigned peers, uint32_t flags)

@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "overlay/health.h"
 #include "overlay/kad/table/candidates.h"
 #include "overlay/kad/table/table.h"
+#include "overlay/overlay.h"
 #include "tests/support/step_script.h"
 
 #define FLOOD 2000U

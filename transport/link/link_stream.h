@@ -33,7 +33,7 @@ struct gn_links {
     struct {
         gn_link_accept_fn accept;
         void *owner;
-    } served[GN_LINK_KINDS_ALL];
+    } served[GN_LINK_KINDS];
 };
 
 /* The attempts to revive a connection with held streams since its last packet arrived. */
@@ -64,7 +64,7 @@ struct gn_link_conn {
     gn_time_us next_migration_at; /* No further migration is attempted before this time. */
     /* Time at which this node started to check whether the peer is still alive, or 0 if no check is running. */
     gn_time_us suspected_at;
-    gn_time_us received_at[GN_LINK_KINDS_ALL]; /* Time at which an outbound stream of each kind last received data. */
+    gn_time_us received_at[GN_LINK_KINDS]; /* Time at which an outbound stream of each kind last received data. */
     struct gn_link_outage outage;
     bool away;        /* True if a connection with held streams has migrated to a path that is not validated yet. */
     bool relays_held; /* True if the connection leads to a relay that held streams may depend on. */

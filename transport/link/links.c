@@ -275,7 +275,7 @@ static bool dispatch_stream(struct gn_link_stream *s, uint8_t kind)
     struct gn_links *l = s->conn->links;
     s->kind_known = true;
     gn_link_consume(s, 1);
-    if (kind < GN_LINK_KINDS_ALL && l->served[kind].accept) {
+    if (kind < GN_LINK_KINDS && l->served[kind].accept) {
         const struct gn_link_stream_ops *ops = NULL;
         void *user = l->served[kind].accept(l->served[kind].owner, s, &s->peer, &ops);
         if (user) {
@@ -1041,7 +1041,7 @@ enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *co
 
 void gn_links_serve(struct gn_links *l, enum gn_link_kind kind, gn_link_accept_fn accept, void *owner)
 {
-    GN_CHECK((unsigned)kind < GN_LINK_KINDS_ALL && (!accept || !l->served[kind].accept));
+    GN_CHECK((unsigned)kind < GN_LINK_KINDS && (!accept || !l->served[kind].accept));
     l->served[kind].accept = accept;
     l->served[kind].owner = owner;
 }

@@ -35,6 +35,7 @@
 /* Maximum number of streams per connection that wait for the handshake, or for the peer to allow more streams. */
 #define GN_LINKS_WAITING_MAX 64U
 
+/* The values are sent on the wire. Each comment names a heading in docs/protocol. */
 enum gn_link_kind {
     /* The stream carries one DHT query and its response. See docs/protocol/connections.md, "Streams". */
     GN_LINK_QUERY = 1,
@@ -42,22 +43,19 @@ enum gn_link_kind {
     GN_LINK_GOSSIP = 3, /* The stream carries publish/subscribe messages. See docs/protocol/topics.md, "Topics". */
     /* The stream syncs two replicas of a key-value space. See docs/protocol/spaces.md, "Spaces". */
     GN_LINK_SPACE = 4,
-    GN_LINK_RELAY = 5, /* Relay reservations and circuits. See docs/protocol/connections.md, "Relays". */
-    GN_LINK_PUNCH = 6, /* Coordination of hole punching. See docs/protocol/connections.md, "Opening a direct path". */
-    GN_LINK_KINDS = 7
+    GN_LINK_RELAY = 5,   /* Relay reservations and circuits. See docs/protocol/connections.md, "Relays". */
+    GN_LINK_PUNCH = 6,   /* Coordination of hole punching. See docs/protocol/connections.md, "Opening a direct path". */
+    GN_LINK_SERVICE = 7, /* Bytes to and from a named service. See "Services". */
+    GN_LINK_FOLDER = 8,  /* The files of a synced folder. See "Folder contents". */
+    GN_LINK_CODE = 9,    /* The messages of `send` and `pair`. See "Codes". */
+    GN_LINK_FOLDER_STATE = 10, /* A member's report on a synced folder. See "Folder states". */
+    GN_LINK_PRESENCE = 11,     /* Keeps two members connected. See "Meeting through Mainline". */
+    GN_LINK_ROTATION = 12,     /* Passes on a new network key. See "Key rotation". */
+    GN_LINK_INVITATION = 13,   /* Exchanges an invitation for a ticket. See "Invitations". */
+    GN_LINK_EPOCH = 14,        /* Passes on the rekeys of a space. See "Rekeying". */
+    GN_LINK_OFFER = 15,        /* Offers a synced folder. See "Folder offers". */
+    GN_LINK_KINDS              /* One more than the highest kind. */
 };
-/* The following kinds are outside the enum because the value of GN_LINK_KINDS is part of the library's binary
- * interface. Each comment names a heading in docs/protocol. */
-#define GN_LINK_SERVICE ((enum gn_link_kind)7)       /* Bytes to and from a named service. See "Services". */
-#define GN_LINK_FOLDER ((enum gn_link_kind)8)        /* The files of a synced folder. See "Folder contents". */
-#define GN_LINK_CODE ((enum gn_link_kind)9)          /* The messages of `send` and `pair`. See "Codes". */
-#define GN_LINK_FOLDER_STATE ((enum gn_link_kind)10) /* A member's report on a synced folder. See "Folder states". */
-#define GN_LINK_PRESENCE ((enum gn_link_kind)11)     /* Keeps two members connected. See "Meeting through Mainline". */
-#define GN_LINK_ROTATION ((enum gn_link_kind)12)     /* Passes on a new network key. See "Key rotation". */
-#define GN_LINK_INVITATION ((enum gn_link_kind)13)   /* Exchanges an invitation for a ticket. See "Invitations". */
-#define GN_LINK_EPOCH ((enum gn_link_kind)14)        /* Passes on the rekeys of a space. See "Rekeying". */
-#define GN_LINK_OFFER ((enum gn_link_kind)15)        /* Offers a synced folder. See "Folder offers". */
-#define GN_LINK_KINDS_ALL 16U                        /* One more than the highest kind. */
 
 /* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {

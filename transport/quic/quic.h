@@ -26,8 +26,7 @@
  *
  * Foreign endpoints (config.foreign) speak standard QUIC to any program, as HTTP/3 requires. They use X.509
  * certificates and the connection ids and Initial keys of RFC 9001, and they respond to any client. An endpoint is
- * either a node endpoint or a foreign endpoint. One of each may share a port, and gn_quic_claims decides which one
- * receives a packet (docs/design/http.md).
+ * either a node endpoint or a foreign endpoint.
  */
 #ifndef GN_QUIC_QUIC_H
 #define GN_QUIC_QUIC_H
@@ -210,10 +209,6 @@ void gn_quic_free(struct gn_quic *q);
 /* Returns the endpoint's node id, which is valid until gn_quic_free. */
 const struct gn_id *gn_quic_id(const struct gn_quic *q);
 
-/* Returns true if the packet belongs to a connection of this endpoint or could start one. If a ghostnet endpoint
- * shares its port with a standard QUIC endpoint, the standard endpoint receives the packets for which this function
- * returns false. */
-bool gn_quic_claims(const struct gn_quic *q, const uint8_t *data, size_t len);
 /* Processes one datagram, which may contain untrusted data. `packet` is borrowed for the duration of the call. */
 void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now);
 /* Writes one batch of packets of one connection to `buf`, and describes the batch in `out`. `cap` must be at least

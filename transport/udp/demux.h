@@ -51,7 +51,5 @@ struct gn_demux_counters {
 enum gn_demux_kind gn_demux_classify(enum gn_demux_reason *reason, const uint8_t *data, size_t len);
 /* Classifies a datagram like gn_demux_classify, and increments the matching counters. */
 enum gn_demux_kind gn_demux_count(struct gn_demux_counters *counters, const uint8_t *data, size_t len);
-/* Returns a static name such as "fixed_bit" for logs and metrics. Never returns NULL. */
-const char *gn_demux_reason_name(enum gn_demux_reason reason);
 
 #endif

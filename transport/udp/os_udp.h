@@ -88,13 +88,10 @@ struct gn_os_udp_out {
  * batch, the data pointer and length are advanced. */
 size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t count);
 
-/* Sends one datagram immediately and ignores errors. `ttl` is the IP hop limit, or 0 for the default. */
-void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
-                        size_t len);
-/* Like gn_os_udp_send_now, but from the local address `from`. If it is NULL or no longer assigned, the kernel chooses.
- */
-void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from,
-                             uint8_t ttl, const uint8_t *data, size_t len);
+/* Sends one datagram immediately and ignores errors. `ttl` is the IP hop limit, or 0 for the default. If the local
+ * address `from` is NULL or no longer assigned, the kernel chooses one. */
+void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from, uint8_t ttl,
+                        const uint8_t *data, size_t len);
 
 /* Returns the IP MTU that the kernel knows for the path to `to`, from the route, the interface or ICMP. It sends
  * nothing. Returns 0 if there is no route. */

@@ -277,8 +277,8 @@ static bool send_single(const struct gn_os_udp *s, const struct gn_os_udp_out *o
     return sendmsg(s->fd, h, MSG_DONTWAIT) >= 0;
 }
 
-void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from,
-                             uint8_t ttl, const uint8_t *data, size_t len)
+void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from, uint8_t ttl,
+                        const uint8_t *data, size_t len)
 {
     struct gn_os_udp_out o = {.train = {.remote = *to, .len = len, .segment = len}, .data = data};
 

@@ -569,7 +569,7 @@ void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uin
     if (s && !u->closing && !is_filtered(s, to)) {
         const struct gn_addr *source = source_for(s, to);
 
-        gn_os_udp_send_now_from(&s->os, to, is_stranded(u, source) ? NULL : source, ttl, data, len);
+        gn_os_udp_send_now(&s->os, to, is_stranded(u, source) ? NULL : source, ttl, data, len);
     }
 }
 

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "transport/http/backlog.h"
-#include "transport/ws/uv_ws_backlog.h"
 
 #define HEARTBEAT GN_SECONDS(30)
 #define BACKLOG_CHECKS \

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include <ghostnet/websocket.h>
 
@@ -23,5 +24,8 @@ GN_MUST_CHECK enum gn_err gn_uv_ws_begin(struct gn_uv_ws **out, struct gn_exchan
                                          struct gn_rng *rng);
 /* Sets the callbacks and the application pointer. `handler` is borrowed. */
 void gn_uv_ws_handle(struct gn_uv_ws *ws, const struct gn_uv_ws_handler *handler, void *app);
+
+/* Sets the function that counts the tunnel's unacknowledged bytes. Without that function, they count as delivered. */
+void gn_uv_ws_set_backlog(struct gn_uv_ws *ws, uint64_t (*backlog)(const struct gn_exchange *x));
 
 #endif

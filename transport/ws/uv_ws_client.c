@@ -7,7 +7,6 @@
 #include "base/os_random.h"
 #include "transport/http/backlog.h"
 #include "transport/ws/uv_ws.h"
-#include "transport/ws/uv_ws_backlog.h"
 #include "transport/ws/ws_handshake.h"
 
 #define FIELDS_MAX 64U

@@ -185,7 +185,7 @@ static void send_info(struct stream *s)
     const uint32_t unit = !by_block   ? GN_MERKLE_GROUP_LEAVES
                           : is_coarse ? gn_file_wire_coarse_block_leaves(s->length)
                                       : gn_file_wire_block_leaves(s->length);
-    size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
+    size_t bits_len = all ? 0 : gn_file_wire_bits_len(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(server_of(s)->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
     if (!bytes) {

@@ -16,7 +16,7 @@
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/spaces/write/push.h"
-#include "node/topics/idle.h"
+#include "node/topics/topics.h"
 #include "overlay/msg/record.h"
 
 struct gn_announce {

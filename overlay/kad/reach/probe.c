@@ -20,7 +20,7 @@
 #define NOT_OURS UINT8_MAX /* The value of `purpose.slot` for a query that is sent on behalf of another node. */
 
 /* Returns the probe state, and allocates it if necessary. Returns NULL if memory runs out. */
-static struct gn_probe *allocate_probe(struct gn_kad *k)
+static struct gn_reach_probe *allocate_probe(struct gn_kad *k)
 {
     if (!k->probe) {
         k->probe = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->probe);
@@ -48,7 +48,7 @@ void gn_probe_init(struct gn_kad *k)
 
 /* ---- Deciding between client and server ---- */
 
-static bool is_own_group(const struct gn_probe *p, uint64_t group)
+static bool is_own_group(const struct gn_reach_probe *p, uint64_t group)
 {
     for (size_t i = 0; i < p->own_len; i++) {
         if (gn_addr_wide_group(&p->own[i]) == group) {
@@ -59,7 +59,7 @@ static bool is_own_group(const struct gn_probe *p, uint64_t group)
 }
 
 /* Returns true if a packet from `addr` has probably not passed the firewall of this node's network. */
-static bool is_own_network(const struct gn_probe *p, const struct gn_addr *addr)
+static bool is_own_network(const struct gn_reach_probe *p, const struct gn_addr *addr)
 {
     return gn_addr_is_private(addr) || is_own_group(p, gn_addr_wide_group(addr));
 }
@@ -114,7 +114,7 @@ static bool is_stable(const struct gn_kad *k, const struct gn_observed *seen, ui
 
 /* Returns true if the address is known only from peers' reports. It may then be a NAT mapping that expires when
  * idle. */
-static bool is_nat_mapping(const struct gn_probe *p, unsigned at)
+static bool is_nat_mapping(const struct gn_reach_probe *p, unsigned at)
 {
     return at < GN_PROBE_SEEN && !p->is_direct[at];
 }
@@ -130,7 +130,7 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
 }
 
 /* Presumptions in `family` do not count, because they would sustain themselves. */
-static bool is_reachable_otherwise(const struct gn_probe *p, uint8_t family)
+static bool is_reachable_otherwise(const struct gn_reach_probe *p, uint8_t family)
 {
     for (const struct gn_proof *a = p->proofs; a < p->proofs + GN_PROBE_PROOFS; a++) {
         if (a->addr.family == family ? a->proved : gn_proof_holds(a)) {
@@ -169,7 +169,7 @@ static void update_presumption(struct gn_kad *k, struct gn_proof *a)
 
 static bool serves_private_network(const struct gn_kad *k)
 {
-    const struct gn_probe *p = k->probe;
+    const struct gn_reach_probe *p = k->probe;
     const bool has_outer = p->proofs[GN_PROBE_SEEN].addr.family != GN_ADDR_NONE;
 
     return k->all_private && (p->local || p->is_open || has_outer);
@@ -177,7 +177,7 @@ static bool serves_private_network(const struct gn_kad *k)
 
 static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
     bool server = serves_private_network(k);
 
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
@@ -199,7 +199,7 @@ static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
 
 static void classify_network(struct gn_kad *k)
 {
-    const struct gn_probe *p = k->probe;
+    const struct gn_reach_probe *p = k->probe;
     bool was_private = k->all_private;
 
     k->all_private = p->own_private && !p->among_public &&
@@ -307,7 +307,7 @@ static const struct gn_addr *find_own(const struct gn_addr *list, size_t len, ui
 }
 
 /* Returns true if this node had interface addresses of the family, and none of them is in the list `own`. */
-static bool has_lost_all(const struct gn_probe *p, const struct gn_addr *own, size_t own_len, uint8_t family)
+static bool has_lost_all(const struct gn_reach_probe *p, const struct gn_addr *own, size_t own_len, uint8_t family)
 {
     for (size_t i = 0; i < p->own_len; i++) {
         if (p->own[i].family == family && !gn_addr_is_loopback(&p->own[i]) && has_ip(own, own_len, &p->own[i])) {
@@ -319,7 +319,7 @@ static bool has_lost_all(const struct gn_probe *p, const struct gn_addr *own, si
 
 /* A proof ends with the addresses for which it was obtained. A new test cannot be relied on to disprove it, because no
  * peer may be able to dial back to a lost address family or through a new NAT. */
-static void forget_lost_addresses(struct gn_probe *p, const struct gn_addr *own, size_t own_len)
+static void forget_lost_addresses(struct gn_reach_probe *p, const struct gn_addr *own, size_t own_len)
 {
     for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
         if (own_len > 0 && has_lost_all(p, own, own_len, p->proofs[i].addr.family)) {
@@ -332,7 +332,7 @@ static void forget_lost_addresses(struct gn_probe *p, const struct gn_addr *own,
  * the firewall. Returns true if such a proof was withdrawn. */
 static bool withdraw_local_proofs(struct gn_kad *k, const struct gn_addr *from)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
     bool withdrawn = false;
 
     for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
@@ -353,7 +353,7 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     size_t own_len = self->own_len < GN_SELF_ADDRS_MAX ? self->own_len : GN_SELF_ADDRS_MAX;
     size_t outer_len = self->outer_len < GN_SELF_OUTER_MAX ? self->outer_len : GN_SELF_OUTER_MAX;
     bool is_wanted = k->own_book || k->mode == GN_MODE_AUTO || k->table.allow_private;
-    struct gn_probe *p = is_wanted ? allocate_probe(k) : NULL;
+    struct gn_reach_probe *p = is_wanted ? allocate_probe(k) : NULL;
 
     if (!p) {
         return;
@@ -383,7 +383,7 @@ void gn_probe_listed(struct gn_kad *k)
 
 void gn_probe_reset(struct gn_kad *k)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
 
     if (!p) {
         return;
@@ -403,14 +403,14 @@ void gn_probe_reset(struct gn_kad *k)
 }
 
 /* Private IPv6 addresses have no reachability test, and are rarely translated. */
-static bool is_untranslated(const struct gn_probe *p, const struct gn_addr *observed)
+static bool is_untranslated(const struct gn_reach_probe *p, const struct gn_addr *observed)
 {
     return observed->family == GN_ADDR_V6 || gn_addr_is_loopback(observed) || has_ip(p->own, p->own_len, observed);
 }
 
 void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct gn_addr *observed)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
 
     if (!p) {
         return;
@@ -556,7 +556,7 @@ static void conclude_dial_backs(struct gn_proof *a)
 
 void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
 
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
         struct gn_proof *a = &p->proofs[i];
@@ -588,7 +588,7 @@ void gn_probe_accepted(struct gn_kad *k, uint8_t slot)
 
 /* Returns the reachability test state of the local address to which a query was sent, or NULL if that address is not
  * being tested. */
-static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query *v)
+static struct gn_proof *proof_of(struct gn_reach_probe *p, const struct gn_probe_query *v)
 {
     struct gn_proof *seen = &p->proofs[gn_probe_seen_at(v->from->family)];
 
@@ -631,7 +631,7 @@ static void add_group(struct gn_proof *a, uint64_t group)
 }
 
 /* Returns the kind of visit that the query is for the address with the index `at`. */
-static enum gn_proof_visit visit_of(const struct gn_probe *p, const struct gn_probe_query *v, unsigned at)
+static enum gn_proof_visit visit_of(const struct gn_reach_probe *p, const struct gn_probe_query *v, unsigned at)
 {
     const struct gn_addr *own = find_own(p->own, p->own_len, v->from->family);
 
@@ -649,7 +649,7 @@ static enum gn_proof_visit visit_of(const struct gn_probe *p, const struct gn_pr
  */
 static void note_private_query(struct gn_kad *k, const struct gn_probe_query *v)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
     const uint8_t *nonce = p->proofs[gn_probe_seen_at(GN_ADDR_V4)].nonce;
 
     if (k->server || k->mode != GN_MODE_AUTO || p->among_public ||
@@ -663,7 +663,7 @@ static void note_private_query(struct gn_kad *k, const struct gn_probe_query *v)
 
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
 
     if (!p) {
         return;
@@ -751,7 +751,7 @@ void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer)
 
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
 {
-    const struct gn_probe *p = k->probe;
+    const struct gn_reach_probe *p = k->probe;
 
     if (!p || dialled->family == GN_ADDR_NONE || gn_addr_is_private(dialled) ||
         !p->is_direct[gn_probe_seen_at(dialled->family)] || has_ip(p->own, p->own_len, dialled)) {
@@ -771,7 +771,7 @@ bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
  * requester has never contacted it. */
 static gn_book_handle pick_requester(struct gn_kad *k, const struct wanted *w)
 {
-    const struct gn_probe *p = k->probe;
+    const struct gn_reach_probe *p = k->probe;
 
     for (unsigned i = 0; i < GN_PROBE_REQUESTERS; i++) {
         gn_book_handle h = p->requesters[i].node;
@@ -787,7 +787,7 @@ static gn_book_handle pick_requester(struct gn_kad *k, const struct wanted *w)
 
 static void note_requester(struct gn_kad *k, const struct gn_contact *node)
 {
-    struct gn_probe *p = k->probe;
+    struct gn_reach_probe *p = k->probe;
     gn_book_handle h;
 
     if (gn_book_take(k->book, &h, node) != GN_OK) {

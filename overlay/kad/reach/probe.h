@@ -88,7 +88,7 @@ static inline bool gn_proof_holds(const struct gn_proof *a)
 
 #define GN_PROBE_PROOFS (GN_PROBE_SEEN + GN_SELF_OUTER_MAX)
 
-struct gn_probe {
+struct gn_reach_probe {
     /* Rate limits for forwarding PROBE_ME requests and for dialling back other nodes. Each allows one per second. */
     struct gn_ratelimit passing;
     struct gn_ratelimit dialling;
@@ -164,7 +164,7 @@ void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer); /* Handles a
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
 /* Returns true if `addr` is private, or is in the public /48 of a node whose IPv4 addresses are private. For a listed
  * node, the whole /32 counts. */
-bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr);
+bool gn_probe_is_inside(const struct gn_reach_probe *p, const struct gn_addr *addr);
 /* Returns true if this node may send its contact to `to`, because it is reachable in that address family or private
  * network. */
 bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to);

@@ -2,7 +2,7 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/reach/probe.h"
 
-bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr)
+bool gn_probe_is_inside(const struct gn_reach_probe *p, const struct gn_addr *addr)
 {
     uint64_t (*const group_of)(const struct gn_addr *) = p->is_listed ? gn_addr_wide_group : gn_addr_group;
 
@@ -32,7 +32,7 @@ bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to)
 
 void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, const struct gn_addr *to)
 {
-    const struct gn_probe *p = k->probe;
+    const struct gn_reach_probe *p = k->probe;
 
     out->family = GN_ADDR_NONE;
     if (!p || gn_proof_holds(&p->proofs[gn_probe_seen_at(to->family)])) {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "node/host/identity.h"
+#include "node/host/host.h"
 #include "node/spaces/attachment.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"

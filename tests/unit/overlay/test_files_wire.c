@@ -130,7 +130,7 @@ static void availability_fits_the_length_exactly(void **state)
     (void)state;
     memset(root, 9, sizeof root);
     gn_file_wire_info_write(body, length, root);
-    assert_int_equal(gn_file_wire_bits_len(length), 3);
+    assert_int_equal(gn_file_wire_bits_len(length, GN_FILE_WIRE_GROUP), 3);
     gn_file_wire_bit_set(body + GN_FILE_WIRE_INFO, 0);
     gn_file_wire_bit_set(body + GN_FILE_WIRE_INFO, 16);
     assert_int_equal(gn_file_wire_info_read(&info, gn_slice_of(body, GN_FILE_WIRE_INFO + 3U), 0), GN_OK);

@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "storage/store/lmdb_store.h"
-#include "storage/store/lmdb_submit.h"
+#include "storage/store/store.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
 

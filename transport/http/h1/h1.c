@@ -5,7 +5,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "transport/http/h1/h1_lenient.h"
+#include "transport/http/h1/h1_chunk.h"
 
 #define HEAD_MAX_DEFAULT 16384U
 #define TARGET_MAX_DEFAULT 8192U
@@ -186,7 +186,7 @@ static enum gn_err parse_response_head(struct gn_h1 *h, struct gn_h1_refusal *wh
     size_t lines = 0;
     for (size_t i = 0; i < bytes.len && lines < GN_H1_RESPONSE_FIELDS_MAX; i++)
         lines += bytes.data[i] == '\n';
-    return reserve_head(h, lines) ? gn_h1_head_response_sized(h->head, lines, why, bytes, h->to_head) : GN_E_NO_MEMORY;
+    return reserve_head(h, lines) ? gn_h1_head_response(h->head, lines, why, bytes, h->to_head) : GN_E_NO_MEMORY;
 }
 
 /* Replaces obsolete line folding in a response with spaces (RFC 9112 section 5.2). Folded requests are rejected

@@ -3,7 +3,6 @@
 
 #include "base/check.h"
 #include "base/hex.h"
-#include "transport/http/h1/h1_lenient.h"
 
 void gn_h1_chunk_init(struct gn_h1_chunk *c)
 {

@@ -43,6 +43,9 @@ void gn_h1_chunk_init(struct gn_h1_chunk *c);
 /* Decodes bytes from *in. *data points into the input. Do not call this function again after GN_H1_CHUNK_LAST or
  * GN_H1_CHUNK_BAD. */
 enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in);
+/* Works like gn_h1_chunk_read, but a size may have any leading zeros and trailing whitespace. A size or the data may
+ * end with LF alone. */
+enum gn_h1_chunk_result gn_h1_chunk_read_response(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in);
 
 #define GN_H1_CHUNK_HEAD_MAX 18U
 /* Writes the chunk-size line for a chunk of `len` bytes and returns the line's length. `len` must not be 0. The

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "transport/http/h1/h1_lenient.h"
 #include "transport/http/h1/h1_screen.h"
 
 static struct gn_http_headers fields_of(const struct gn_h1_head *head)
@@ -137,14 +136,8 @@ static void drop_repeated_lengths(struct gn_h1_head *head)
     head->fields_len = len;
 }
 
-enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *refusal, struct gn_slice bytes,
-                                bool to_head)
-{
-    return gn_h1_head_response_sized(out, GN_H1_HEADERS_MAX, refusal, bytes, to_head);
-}
-
-enum gn_err gn_h1_head_response_sized(struct gn_h1_head *out, size_t fields_max, struct gn_h1_refusal *refusal,
-                                      struct gn_slice bytes, bool to_head)
+enum gn_err gn_h1_head_response(struct gn_h1_head *out, size_t fields_max, struct gn_h1_refusal *refusal,
+                                struct gn_slice bytes, bool to_head)
 {
     struct gn_slice line = {NULL, 0};
     struct gn_slice fields = {NULL, 0};

@@ -19,6 +19,7 @@
 #include "transport/http/uri.h"
 
 #define GN_H1_HEADERS_MAX 100U
+#define GN_H1_RESPONSE_FIELDS_MAX 256U
 
 enum gn_h1_framing {
     GN_H1_NO_BODY,
@@ -59,9 +60,9 @@ struct gn_h1_refusal {
 GN_MUST_CHECK enum gn_err gn_h1_head_request(struct gn_h1_head *out, struct gn_h1_refusal *refusal,
                                              struct gn_slice bytes, size_t target_max);
 /* Parses a response head, like gn_h1_head_request. Set `to_head` if the request method was HEAD, because the
- * response then has no body regardless of its fields. Returns GN_E_MALFORMED and fills *refusal if the head is
- * invalid. */
-GN_MUST_CHECK enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *refusal,
+ * response then has no body regardless of its fields. The allocation of *out has space for `fields_max` fields. Returns
+ * GN_E_MALFORMED and fills *refusal if the head is invalid. */
+GN_MUST_CHECK enum gn_err gn_h1_head_response(struct gn_h1_head *out, size_t fields_max, struct gn_h1_refusal *refusal,
                                               struct gn_slice bytes, bool to_head);
 /* Validates a trailer section, including its final empty line, and discards the fields. Returns GN_E_MALFORMED and
  * fills *refusal if the section is invalid. */

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "transport/http/middleware/request.h"
+#include "transport/http/middleware/middleware.h"
 
 struct attachment {
     struct gn_middle_watch watch;
@@ -23,7 +23,7 @@ static void free_attachment(struct gn_middle_watch *watch)
 
 void *gn_middle_attached(const struct gn_exchange *x, const char *name)
 {
-    const struct gn_middle_request *r = gn_middle_request_of(x);
+    const struct gn_middle_exchange *r = gn_middle_of(x);
     if (!r || !name)
         return NULL;
     GN_LIST_FOR (node, &r->watches) {
@@ -39,19 +39,16 @@ void *gn_middle_attached(const struct gn_exchange *x, const char *name)
 
 enum gn_err gn_middle_attach(struct gn_exchange *x, const char *name, void *value, void (*release)(void *value))
 {
-    struct gn_middle_request *r = gn_middle_request_of(x);
+    struct gn_middle_exchange *r = gn_middle_of(x);
     if (!r || !name || !value)
         return GN_E_INVALID;
     if (gn_middle_attached(x, name))
         return GN_E_EXISTS;
-    struct attachment *a = gn_alloc_zeroed(r->m.host->alloc, 1, sizeof *a);
+    struct attachment *a = gn_alloc_zeroed(r->host->alloc, 1, sizeof *a);
     if (!a)
         return GN_E_NO_MEMORY;
-    *a = (struct attachment){.watch.on_closed = free_attachment,
-                             .alloc = r->m.host->alloc,
-                             .name = name,
-                             .value = value,
-                             .release = release};
+    *a = (struct attachment){
+        .watch.on_closed = free_attachment, .alloc = r->host->alloc, .name = name, .value = value, .release = release};
     gn_list_push_back(&r->watches, &a->watch.node);
     return GN_OK;
 }

@@ -10,7 +10,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "transport/http/http.h"
-#include "transport/http/middleware/request.h"
+#include "transport/http/middleware/middleware.h"
 
 #define ID_MAX 64U
 
@@ -78,8 +78,8 @@ bool gn_middle_rate(struct gn_exchange *x, const void *config)
         return false;
     const struct gn_middle_rate *c = config;
     uint64_t key = c->key ? c->key(x) : gn_addr_client(&x->request.peer);
-    struct gn_middle_request *r = gn_middle_request_of(x);
-    if (r->owner ? r->owner->take_token(r, c->table, key) : gn_ratelimit_table_take(c->table, key, 1, r->m.host->now))
+    struct gn_middle_exchange *r = gn_middle_of(x);
+    if (r->owner ? r->owner->take_token(r, c->table, key) : gn_ratelimit_table_take(c->table, key, 1, r->host->now))
         return true;
     gn_middle_refuse(x, gn_middle_add(x, "Retry-After", "1") ? 503 : 429, "too many requests");
     return false;

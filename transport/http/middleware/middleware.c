@@ -8,7 +8,6 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "transport/http/backlog.h"
-#include "transport/http/middleware/request.h"
 #include "transport/http/stream.h"
 #include <ghostnet/http_server.h>
 
@@ -236,7 +235,7 @@ static gn_time_us update_time(struct gn_middle_host *host)
 static void record_response(struct gn_exchange *x, unsigned status)
 {
     x->middle->status = status;
-    gn_middle_request_of(x)->responded = update_time(x->middle->host);
+    x->middle->responded = update_time(x->middle->host);
 }
 
 static enum gn_err want_body(struct gn_exchange *x, bool whole, uint64_t max)
@@ -392,15 +391,14 @@ static void log_exchange(const struct gn_middle_exchange *m, bool complete)
 static void on_closed(struct gn_exchange *x, bool complete)
 {
     struct gn_middle_exchange *m = x->middle;
-    struct gn_middle_request *r = gn_middle_request_of(x);
-    for (struct gn_list_node *node; (node = gn_list_pop_front(&r->watches)) != NULL;) {
+    for (struct gn_list_node *node; (node = gn_list_pop_front(&m->watches)) != NULL;) {
         struct gn_middle_watch *watch = GN_CONTAINER_OF(node, struct gn_middle_watch, node);
         watch->on_closed(watch);
     }
     if (m->status == 0)
         record_response(x, 0);
-    if (r->owner)
-        r->owner->on_closed(r);
+    if (m->owner)
+        m->owner->on_closed(m);
     if (m->wants_log)
         log_exchange(m, complete);
     gn_list_remove(&m->node);
@@ -411,22 +409,21 @@ static void on_closed(struct gn_exchange *x, bool complete)
     if (m->restored)
         x->request.headers = m->asked;
     gn_alloc_free(m->host->alloc, m->restored);
-    gn_alloc_free(m->host->alloc, r);
+    gn_alloc_free(m->host->alloc, m);
 }
 
 static struct gn_middle_exchange *wrap_exchange(struct gn_middle_host *host, struct gn_exchange *x)
 {
-    struct gn_middle_request *r = gn_alloc_zeroed(host->alloc, 1, sizeof *r);
-    if (!r)
+    struct gn_middle_exchange *m = gn_alloc_zeroed(host->alloc, 1, sizeof *m);
+    if (!m)
         return NULL;
-    struct gn_middle_exchange *m = &r->m;
-    gn_list_init(&r->watches);
     *m = (struct gn_middle_exchange){.host = host,
                                      .x = x,
                                      .carrier = x->carrier,
                                      .began = host->now,
                                      .deadline = GN_TIME_NEVER,
                                      .body_max = UINT64_MAX};
+    gn_list_init(&m->watches);
     x->middle = m;
     x->on_closed = on_closed;
     x->carrier = &middle_carrier;
@@ -440,10 +437,10 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
         gn_exchange_respond(x, 503, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
         return false;
     }
-    struct gn_middle_request *r = gn_middle_request_of(x);
+    struct gn_middle_exchange *m = x->middle;
     for (const struct gn_middle *link = chain; link && link->run; link++) {
-        r->next = link + 1;
-        r->handler = x->handler;
+        m->next = link + 1;
+        m->handler = x->handler;
         if (!link->run(x, link->config))
             return false;
     }
@@ -461,7 +458,7 @@ bool gn_middle_require_chain(struct gn_exchange *x)
 bool gn_middle_wait(struct gn_exchange *x)
 {
     if (gn_middle_require_chain(x)) {
-        gn_middle_request_of(x)->is_waiting = true;
+        x->middle->is_waiting = true;
         gn_exchange_pause(x, true);
     }
     return false;
@@ -469,15 +466,15 @@ bool gn_middle_wait(struct gn_exchange *x)
 
 void gn_middle_continue(struct gn_exchange *x)
 {
-    struct gn_middle_request *r = x ? gn_middle_request_of(x) : NULL;
-    if (!r || !r->is_waiting || x->started || x->ended)
+    struct gn_middle_exchange *m = x ? x->middle : NULL;
+    if (!m || !m->is_waiting || x->started || x->ended)
         return;
-    r->is_waiting = false;
-    if (r->handler)
-        x->handler = r->handler;
+    m->is_waiting = false;
+    if (m->handler)
+        x->handler = m->handler;
     gn_exchange_pause(x, false);
-    if (gn_middle_run(r->m.host, x, r->next) && r->owner)
-        r->owner->on_passed(r);
+    if (gn_middle_run(m->host, x, m->next) && m->owner)
+        m->owner->on_passed(m);
 }
 
 static void time_out_response(struct gn_exchange *x)

@@ -31,6 +31,20 @@ struct gn_middle_host {
 
 struct gn_middle_deflate;
 
+/* The callbacks of the application that handles a request. */
+struct gn_middle_owner {
+    void (*on_passed)(struct gn_middle_exchange *m); /* Every middleware of the current chain has passed the request. */
+    void (*on_closed)(struct gn_middle_exchange *m); /* The exchange has ended. `m` is freed afterwards. */
+    /* Takes one token from a table that other threads may use too. */
+    bool (*take_token)(struct gn_middle_exchange *m, struct gn_ratelimit_table *table, uint64_t key);
+};
+
+/* An entry in gn_middle_exchange.watches. It is removed and notified after the handler's on_close. */
+struct gn_middle_watch {
+    struct gn_list_node node;
+    void (*on_closed)(struct gn_middle_watch *w);
+};
+
 struct gn_middle_exchange {
     struct gn_middle_host *host;
     struct gn_exchange *x;
@@ -54,6 +68,15 @@ struct gn_middle_exchange {
     struct gn_http_headers asked; /* The original request fields, if the entity tags were rewritten for the handler. */
     void *restored;               /* Owns the rewritten request fields. */
     bool wants_log;
+    const struct gn_middle_owner *owner; /* NULL if the program calls gn_middle_run itself. */
+    struct gn_uv_app *app;               /* The application that has set `owner`. */
+    const struct gn_uv_app_route *route; /* The route that the owner has chosen, or NULL. */
+    struct gn_list watches;
+    gn_time_us responded; /* The time at which the response started, or the exchange ended without a response. */
+    /* The remaining fields are private to middleware.c. */
+    const struct gn_middle *next;              /* The rest of the current chain. */
+    const struct gn_exchange_handler *handler; /* x->handler before the current middleware ran. */
+    bool is_waiting;
 };
 
 /* Runs `chain` on `x` and returns true if every middleware passed the request on. Call it inside on_request after
@@ -65,6 +88,8 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
 gn_time_us gn_middle_sweep(struct gn_middle_host *host);
 /* Returns the middleware state of `x`, or NULL if no chain has run on it. */
 struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x);
+/* Returns true if a chain runs on `x`, as the built-in middleware requires. Otherwise responds with 500. */
+bool gn_middle_require_chain(struct gn_exchange *x);
 
 /* Starts to compress the response if its type and length make that worthwhile, and updates the ETag in `fields`.
  * Returns false if the response stays uncompressed. */

@@ -12,7 +12,7 @@
 #include "base/os_random.h"
 #include "base/ratelimit.h"
 #include "transport/http/middleware/app.h"
-#include "transport/http/middleware/request.h"
+#include "transport/http/middleware/middleware.h"
 #include "transport/http/middleware/route_metrics.h"
 #include "transport/http/middleware/uv_jobs.h"
 #include "transport/http/middleware/validate.h"
@@ -157,10 +157,10 @@ static void refuse_unrouted(struct gn_exchange *x, const struct gn_router_match 
 
 /* Runs after the application's chain, and again if the route's chain has waited. The match is too large to keep with
  * every request, so it is computed again in that case. */
-static void dispatch_request(struct gn_middle_request *r)
+static void dispatch_request(struct gn_middle_exchange *r)
 {
     struct gn_uv_app *a = r->app;
-    struct gn_exchange *x = r->m.x;
+    struct gn_exchange *x = r->x;
     struct gn_router_match match;
     gn_router_find(&match, a->patterns, a->config.routes_len, x->request.method, x->request.path);
     if (match.status != 200) {
@@ -178,18 +178,18 @@ static void dispatch_request(struct gn_middle_request *r)
         gn_middle_refuse(x, 500, "the route has no handler");
 }
 
-static void on_request_closed(struct gn_middle_request *r)
+static void on_request_closed(struct gn_middle_exchange *r)
 {
     struct gn_uv_app *a = r->app;
     const size_t row = r->route ? (size_t)(r->route - a->config.routes) : a->config.routes_len;
     uv_mutex_lock(&a->original->mutex);
-    gn_route_metrics_count(&a->original->metrics[row], r->m.status, gn_time_sub(r->responded, r->m.began));
+    gn_route_metrics_count(&a->original->metrics[row], r->status, gn_time_sub(r->responded, r->began));
     uv_mutex_unlock(&a->original->mutex);
     a->exchanges--;
     close_if_unused(a);
 }
 
-static bool take_token(struct gn_middle_request *r, struct gn_ratelimit_table *table, uint64_t key)
+static bool take_token(struct gn_middle_exchange *r, struct gn_ratelimit_table *table, uint64_t key)
 {
     uv_mutex_t *mutex = &r->app->original->mutex;
     uv_mutex_lock(mutex);
@@ -212,7 +212,7 @@ void gn_uv_app_on_request(struct gn_exchange *x)
     a->host.now = gn_os_clock_now();
     if (!gn_middle_run(&a->host, x, NULL))
         return;
-    struct gn_middle_request *r = gn_middle_request_of(x);
+    struct gn_middle_exchange *r = gn_middle_of(x);
     a->exchanges++;
     if (r->app) { /* A handler has passed its request on to another application. */
         r->app->exchanges--;
@@ -230,7 +230,7 @@ void gn_uv_app_on_request(struct gn_exchange *x)
 /* Returns the application that handles `x`, or NULL if there is none. */
 static struct gn_uv_app *app_of_exchange(const struct gn_exchange *x)
 {
-    const struct gn_middle_request *r = gn_middle_request_of(x);
+    const struct gn_middle_exchange *r = gn_middle_of(x);
     return r ? r->app : NULL;
 }
 
@@ -250,7 +250,7 @@ enum gn_err gn_uv_app_work(struct gn_exchange *x, void (*work)(void *data),
                            void (*done)(struct gn_exchange *x, void *data), void *data)
 {
     struct gn_uv_app *a = app_of_exchange(x);
-    return a && work && done ? gn_uv_jobs_add(&a->jobs, gn_middle_request_of(x), work, done, data) : GN_E_INVALID;
+    return a && work && done ? gn_uv_jobs_add(&a->jobs, gn_middle_of(x), work, done, data) : GN_E_INVALID;
 }
 
 bool gn_uv_app_has_jobs(const struct gn_uv_app *a)

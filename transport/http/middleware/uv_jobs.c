@@ -40,7 +40,7 @@ static void finish_job(uv_work_t *request, int status)
         jobs->on_idle(jobs);
 }
 
-enum gn_err gn_uv_jobs_add(struct gn_uv_jobs *jobs, struct gn_middle_request *r, void (*work)(void *data),
+enum gn_err gn_uv_jobs_add(struct gn_uv_jobs *jobs, struct gn_middle_exchange *r, void (*work)(void *data),
                            void (*done)(struct gn_exchange *x, void *data), void *data)
 {
     if (jobs->len == GN_UV_APP_JOBS_MAX)
@@ -51,7 +51,7 @@ enum gn_err gn_uv_jobs_add(struct gn_uv_jobs *jobs, struct gn_middle_request *r,
     *job = (struct job){.request.data = job,
                         .jobs = jobs,
                         .watch.on_closed = forget_exchange,
-                        .x = r->m.x,
+                        .x = r->x,
                         .work = work,
                         .done = done,
                         .data = data};

@@ -9,7 +9,7 @@
 #include <uv.h>
 
 #include "base/utf8.h"
-#include "transport/http/middleware/request.h"
+#include "transport/http/middleware/middleware.h"
 #include <ghostnet/websocket.h>
 
 /* The interval between attempts to write to a full send queue. The on_room callback belongs to the handler. */
@@ -168,8 +168,8 @@ enum gn_err gn_uv_remote_new(struct gn_uv_remote **out, struct gn_exchange *x)
     *out = NULL;
     if (!loop)
         return GN_E_INVALID;
-    struct gn_middle_request *request = gn_middle_request_of(x);
-    const struct gn_alloc *alloc = request->m.host->alloc;
+    struct gn_middle_exchange *request = gn_middle_of(x);
+    const struct gn_alloc *alloc = request->host->alloc;
     struct gn_uv_remote *r = gn_alloc_zeroed(alloc, 1, sizeof *r);
     if (!r)
         return GN_E_NO_MEMORY;

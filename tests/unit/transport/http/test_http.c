@@ -331,7 +331,7 @@ static void written_heads_are_read_back(void **state)
                                      .date = "d",
                                      .server = "s"};
     assert_int_equal(gn_h1_write_response(&w, &a), GN_OK);
-    assert_int_equal(gn_h1_head_response(&head, &why, gn_slice_of(bytes, w.len), false), GN_OK);
+    assert_int_equal(gn_h1_head_response(&head, GN_H1_HEADERS_MAX, &why, gn_slice_of(bytes, w.len), false), GN_OK);
     assert_int_equal(head.framing, GN_H1_CHUNKED);
     assert_false(head.keep_alive);
     assert_int_equal(head.status, 206);
