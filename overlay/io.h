@@ -65,6 +65,16 @@ enum gn_command_flags {
     GN_CMDF_SECURE = 1U << 5,
     GN_CMDF_STRETCH = 1U << 6, /* Extend the operation's default timeout on a slow network, to at most 28 s. */
     GN_CMDF_NARROW = 1U << 7, /* A read that finds nothing asks no further nodes, even if the network has just grown. */
+    /* No user waits for the command, and its caller repeats it. The driver may therefore refuse it (GN_UPKEEP_MAX). */
+    GN_CMDF_UPKEEP = 1U << 8,
+    /* For GET_PROVIDERS: after the lookup, read the list of one holder until 64 providers are known. */
+    GN_CMDF_FILL_FROM_PAGES = 1U << 9,
+    /* For GET_PROVIDERS: run no lookup, and read the list of the holder `contact` from `position` on. */
+    GN_CMDF_NEXT_PAGES = 1U << 10,
+    /* For PROVIDE: make the holders delete this node's record. Does nothing if the node provides the content. */
+    GN_CMDF_WITHDRAW = 1U << 11,
+    /* For REPUBLISH: pass on the stored values before this node stops. See gn_publish_hand_over. */
+    GN_CMDF_HAND_OVER = 1U << 12,
 };
 
 struct gn_command {
@@ -83,7 +93,27 @@ struct gn_command {
      * set, and also while the operation waits for peers' rate limits. */
     gn_time_us timeout_us;
     uint32_t ttl_s; /* For PROVIDE without GN_CMDF_KEEP, the lifetime of the record. 0 selects the maximum of 24 h. */
+    uint64_t position; /* For GN_CMDF_NEXT_PAGES, the position in the holder's list. */
 };
+
+#define GN_PROVIDER_BATCH 24U /* Maximum number of providers that a command with GN_CMDF_NEXT_PAGES reports. */
+
+/* A position in the list of providers of one holder, which may be this node. */
+struct gn_provider_cursor {
+    struct gn_contact holder; /* The id is zero if nothing is left to read. */
+    uint64_t position;
+};
+
+/* Returns the command that reports the next providers of `key`, without a lookup. */
+static inline struct gn_command gn_provider_cursor_command(const struct gn_provider_cursor *cursor,
+                                                           const struct gn_id *key)
+{
+    return (struct gn_command){.type = GN_CMD_GET_PROVIDERS,
+                               .flags = GN_CMDF_NEXT_PAGES,
+                               .contact = cursor->holder,
+                               .target = *key,
+                               .position = cursor->position};
+}
 
 /* ---- Requests from the overlay to the driver's record store ---- */
 
@@ -99,6 +129,9 @@ enum gn_store_op {
     GN_STORE_EXPIRE,     /* Deletes up to `limit` records that expired before `wall`. */
     GN_STORE_USAGE,      /* Counts the stored bytes and records, both in total and for the writer subnet `group`. */
     GN_STORE_SAVE_TABLE, /* Saves `data` as the snapshot of the routing table. */
+    /* Writes nothing, and responds once the stored record with the key (kind, target, sub) is durable. A store receives
+     * this request only after it has set `has_unsynced` in a response. */
+    GN_STORE_BARRIER,
 };
 
 struct gn_store_entry {
@@ -121,13 +154,20 @@ struct gn_store_request {
     uint32_t limit;
     gn_wall_s wall;
     uint64_t group;
-    struct gn_store_entry entry; /* PUT uses the whole entry. GET, DELETE, LIST and SCAN use only its key. */
+    struct gn_store_entry entry; /* PUT uses the whole entry. The other requests use at most its key. */
     struct gn_slice data;        /* The snapshot for GN_STORE_SAVE_TABLE. */
     /* For PUT, the number of bytes to free before writing. Records are evicted only from subnets that store more
      * than the writer's subnet would. See gn_store_make_room. If `limit` is not 0, records beyond that distance from
      * this node's id (first 32 bits) may be evicted first. */
     uint64_t room;
 };
+
+/* Returns the request that waits until the stored record `held` is durable. */
+static inline struct gn_store_request gn_store_barrier(const struct gn_store_entry *held)
+{
+    return (struct gn_store_request){.op = GN_STORE_BARRIER,
+                                     .entry = {.kind = held->kind, .target = held->target, .sub = held->sub}};
+}
 
 struct gn_store_answer {
     uint32_t req;
@@ -139,6 +179,9 @@ struct gn_store_answer {
     uint64_t bytes_total, records_total;
     /* For USAGE, the bytes and records that are stored for the requested subnet. */
     uint64_t bytes_group, records_group;
+    /* For GET and LIST, the read may have seen a write that is not durable yet. The overlay then sends a
+     * GN_STORE_BARRIER before it acknowledges a duplicate of the record. */
+    bool has_unsynced;
 };
 
 /* ---- Inputs ---- */
@@ -274,7 +317,12 @@ struct gn_op_event {
     enum gn_op_event_type type;
     struct gn_hop hop;
     struct gn_slice record;
-    struct gn_contact stored_by;
+    union { /* `type` selects the member. Every effect is as large as this struct, so the two share their space. */
+        /* For the GN_OPEV_DONE of a GET_PROVIDERS. After a lookup, this is the start of a random holder's list. After
+         * GN_CMDF_NEXT_PAGES, it is the rest of the list. */
+        struct gn_provider_cursor cursor;
+        struct gn_contact stored_by; /* For GN_OPEV_STORED. */
+    };
     /* The remaining fields are set for GN_OPEV_DONE. */
     enum gn_err err;
     const struct gn_contact *closest; /* Up to k nodes that replied, closest first. */

@@ -56,6 +56,7 @@ static void code_store_answer(struct coder *x, struct gn_store_answer *a)
     a->records_total = gn_codec_num(&x->codec, a->records_total);
     a->bytes_group = gn_codec_num(&x->codec, a->bytes_group);
     a->records_group = gn_codec_num(&x->codec, a->records_group);
+    a->has_unsynced = gn_codec_flag(&x->codec, a->has_unsynced);
     a->entries_len = (size_t)gn_codec_up_to(&x->codec, a->entries_len, GN_JOURNAL_ENTRIES_MAX);
     for (size_t i = 0; i < a->entries_len; i++) {
         struct gn_store_entry e = {0};
@@ -85,10 +86,8 @@ static void code_command(struct coder *x, struct gn_command *c)
     c->cas_seq = gn_codec_num(&x->codec, c->cas_seq);
     gn_codec_slice(&x->codec, &c->record);
     c->timeout_us = gn_codec_num(&x->codec, c->timeout_us);
-    /* The TTL ends the item and is omitted if it is 0. Journals that predate this field therefore remain readable. */
-    if (x->codec.w ? c->ttl_s > 0 : gn_reader_left(x->codec.r) > 0) {
-        c->ttl_s = (uint32_t)gn_codec_up_to(&x->codec, c->ttl_s, UINT32_MAX);
-    }
+    c->ttl_s = (uint32_t)gn_codec_up_to(&x->codec, c->ttl_s, UINT32_MAX);
+    c->position = gn_codec_num(&x->codec, c->position);
 }
 
 /* Encodes or decodes a list of addresses. `room` receives the decoded addresses and is NULL when encoding. */

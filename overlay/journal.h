@@ -14,7 +14,7 @@
 #include "overlay/io.h"
 #include "overlay/overlay.h"
 
-#define GN_JOURNAL_MAGIC "gnjourn1"
+#define GN_JOURNAL_MAGIC "gnjourn2" /* The last byte is the number of the format. */
 #define GN_JOURNAL_MAGIC_BYTES 8U
 #define GN_JOURNAL_ENTRIES_MAX 512U /* Maximum number of records in one store response. */
 #define GN_JOURNAL_ADDRS_MAX GN_SELF_ADDRS_MAX

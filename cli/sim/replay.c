@@ -98,6 +98,14 @@ static int report_replayed_node(const struct gn_replay *r, const struct steps *s
                        table ? "NAT traversal" : "the overlay");
 }
 
+static int fail_replay(const char *path, enum gn_err err)
+{
+    const char *why =
+        err == GN_E_VERSION ? "it has the format of another release. Use the build that recorded it" : gn_err_text(err);
+
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot replay the journal %s: %s", path, why);
+}
+
 /* Replays the file if it is a node's journal, and returns the exit code. Returns -1 if the file should be treated as
  * a plan. */
 static int replay_node(const struct gn_cli *cli)
@@ -127,8 +135,7 @@ static int replay_node(const struct gn_cli *cli)
         err = gn_replay_run(&report, gn_alloc_default(), gn_slice_of(bytes, len), explain ? &watch : NULL);
     }
     gn_alloc_free(gn_alloc_default(), bytes);
-    int code = err == GN_OK ? report_replayed_node(&report, &steps, path)
-                            : gn_cli_fail(GN_EXIT_FAILED, "cannot replay the journal %s: %s", path, gn_err_text(err));
+    int code = err == GN_OK ? report_replayed_node(&report, &steps, path) : fail_replay(path, err);
     json_decref(steps.list);
     return code;
 }

@@ -9,8 +9,8 @@
 #include "node/api/op.h"
 #include "node/api/periodic.h"
 #include "node/host/best_addr.h"
+#include "overlay/io.h"
 #include "overlay/provided_name.h"
-#include "overlay/provider_commands.h"
 
 #define RETRY_FIRST GN_SECONDS(1)
 #define RETRY_MAX GN_SECONDS(16)

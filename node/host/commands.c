@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/os_clock.h"
-#include "node/host/upkeep.h"
 
 #define OPS_MAX 4096U
 #define COMMAND_RETRY GN_MS(20)

@@ -5,6 +5,10 @@
 #include "base/alloc.h"
 #include "overlay/overlay.h"
 
+/* Maximum number of unfinished commands with GN_CMDF_UPKEEP. A further one is refused, so these commands never form a
+ * queue, and leave the overlay's capacity to the operations of users. */
+#define GN_UPKEEP_MAX 8U
+
 struct gn_host_commands;
 
 /* The callbacks must not call this module. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "overlay/kad/unsynced.h"
+#include "overlay/io.h"
 #include "storage/store/lmdb_store.h"
 
 #define LIST_MAX 512U
@@ -85,13 +85,14 @@ static uint32_t tag_of(const struct gn_id *target)
     return gn_load_u32(target->b + GN_ID_BYTES - 4U);
 }
 
-static uint32_t count_unsynced(const struct gn_host_store *s, const struct gn_store_request *r)
+static bool has_unsynced(const struct gn_host_store *s, const struct gn_store_request *r)
 {
     const uint32_t tag = tag_of(&r->entry.target);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < s->writes_len; i++)
-        count += s->writes[i].tag == tag;
-    return count;
+    for (uint32_t i = 0; i < s->writes_len; i++) {
+        if (s->writes[i].tag == tag)
+            return true;
+    }
+    return false;
 }
 
 static void answer_collected(struct gn_host_store *s, const struct gn_store_request *r, enum gn_err err,
@@ -108,7 +109,7 @@ static void answer_collected(struct gn_host_store *s, const struct gn_store_requ
                                                 .err = err,
                                                 .entries = c->entries,
                                                 .entries_len = err ? 0 : c->len,
-                                                .records_total = count_unsynced(s, r)});
+                                                .has_unsynced = has_unsynced(s, r)});
     gn_alloc_free(c->alloc, c->entries);
     gn_alloc_free(c->alloc, c->bytes);
 }
@@ -125,7 +126,7 @@ static void do_get(struct gn_host_store *s, const struct gn_store_request *r)
                                                 .err = err,
                                                 .entries = &entry,
                                                 .entries_len = err ? 0 : 1,
-                                                .records_total = count_unsynced(s, r)});
+                                                .has_unsynced = has_unsynced(s, r)});
 }
 
 static void do_list(struct gn_host_store *s, const struct gn_store_request *r)
@@ -200,7 +201,7 @@ static enum gn_err write_request(struct gn_host_store *s, size_t *removed, const
 {
     struct gn_store *store = s->config.store;
     struct gn_store_key key = store_key_of(&r->entry);
-    if (gn_unsynced_is_barrier(r)) /* A commit may have failed since the record was read. */
+    if (r->op == GN_STORE_BARRIER) /* A commit may have failed since the record was read. */
         return gn_store_get(store, &(struct gn_store_record){0}, &key);
     if (r->op == GN_STORE_DELETE) {
         enum gn_err err = gn_store_del(store, &key);
@@ -250,7 +251,7 @@ static void do_write(struct gn_host_store *s, const struct gn_store_request *r, 
         answer_overlay(s, &(struct gn_store_answer){.req = r->req, .err = err});
         return;
     }
-    if (!err && r->op == GN_STORE_PUT && !gn_unsynced_is_barrier(r))
+    if (!err && r->op == GN_STORE_PUT)
         s->config.stored(s->config.owner, &r->entry);
     s->writes[s->writes_len++] = (struct pending_write){.req = r->req,
                                                         .err = err,
@@ -381,6 +382,7 @@ void gn_host_store_request(struct gn_host_store *s, const struct gn_store_reques
     case GN_STORE_DELETE:
     case GN_STORE_EXPIRE:
     case GN_STORE_SAVE_TABLE:
+    case GN_STORE_BARRIER:
         do_write(s, request, GN_HOST_STORE_TABLE);
         return;
     }

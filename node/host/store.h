@@ -1,6 +1,6 @@
 /* node/host/store.h - executes the overlay's store requests.
  *
- * Reads complete immediately, and see all earlier writes (overlay/kad/unsynced.h). A worker thread commits one batch of
+ * Reads complete immediately, and see all earlier writes (see GN_STORE_BARRIER). A worker thread commits one batch of
  * writes while the next batch fills. A write gets its result only after its commit, and a failed commit also fails the
  * next batch. The event loop waits for the disk only if the store is nearly full, or if the next batch reaches the
  * limits of a transaction. All functions must be called on the event loop's thread.

@@ -7,7 +7,6 @@
 #include "base/os_clock.h"
 #include "base/rng.h"
 #include "node/host/best_addr.h"
-#include "node/host/upkeep.h"
 #include "overlay/msg/record.h"
 
 /* The lifetime of a membership record. It is short so that departed members soon disappear. */

@@ -7,7 +7,6 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/host/journal.h"
-#include "node/host/upkeep.h"
 #include "node/loop/loop.h"
 #include "node/traversal/dual_stack.h"
 #include "node/traversal/ports.h"

@@ -24,7 +24,16 @@ struct run {
 
 bool gn_replay_is_journal(struct gn_slice bytes)
 {
-    return bytes.len >= GN_JOURNAL_MAGIC_BYTES && memcmp(bytes.data, GN_JOURNAL_MAGIC, GN_JOURNAL_MAGIC_BYTES) == 0;
+    return bytes.len >= GN_JOURNAL_MAGIC_BYTES &&
+           memcmp(bytes.data, GN_JOURNAL_MAGIC, GN_JOURNAL_MAGIC_BYTES - 1U) == 0;
+}
+
+static enum gn_err check_magic(struct gn_slice magic)
+{
+    if (!gn_replay_is_journal(magic)) {
+        return GN_E_MALFORMED;
+    }
+    return memcmp(magic.data, GN_JOURNAL_MAGIC, GN_JOURNAL_MAGIC_BYTES) == 0 ? GN_OK : GN_E_VERSION;
 }
 
 /* Creates the overlay from the journal's header. The journal has no secret key, so the replay signs with a dummy
@@ -127,7 +136,7 @@ enum gn_err gn_replay_run(struct gn_replay *out, const struct gn_alloc *alloc, s
         run->reach = gn_alloc_zeroed(alloc, 1, journal.len + 1U);
         run->env = (struct gn_env){.alloc = alloc, .crypto = &run->crypto, .rng = &run->rng, .log = &log};
         gn_reader_init(&r, journal);
-        err = gn_replay_is_journal(gn_reader_take(&r, GN_JOURNAL_MAGIC_BYTES)) ? GN_OK : GN_E_MALFORMED;
+        err = check_magic(gn_reader_take(&r, GN_JOURNAL_MAGIC_BYTES));
         err = run->reach ? err : GN_E_NO_MEMORY;
     }
     while (err == GN_OK) {

@@ -29,10 +29,11 @@ struct gn_replay_watch {
     void *owner;
 };
 
+/* Returns true if `bytes` starts like a journal of any format. */
 bool gn_replay_is_journal(struct gn_slice bytes);
 /* Replays a journal and fills `out`. Returns GN_E_MALFORMED if the data is not a journal or is damaged, after
  * replaying the intact part. A truncated last item, as left by a killed node, is not an error and only leaves
- * `has_end` false. Fatal errors of the overlay are passed on. */
+ * `has_end` false. Returns GN_E_VERSION for a journal of another format. Fatal errors of the overlay are passed on. */
 GN_MUST_CHECK enum gn_err gn_replay_run(struct gn_replay *out, const struct gn_alloc *alloc, struct gn_slice journal,
                                         const struct gn_replay_watch *watch);
 

@@ -210,6 +210,7 @@ enum gn_err gn_disk_write(struct gn_disk *d, uint32_t *dropped, const struct gn_
     size_t removed = 0;
     enum gn_err err = GN_OK;
 
+    GN_CHECK(request->op != GN_STORE_BARRIER); /* This disk never reports an unsynced write. */
     *dropped = 0;
     if (request->op == GN_STORE_SAVE_TABLE) {
         return save_table(d, alloc, request->data);

@@ -29,6 +29,11 @@ def a_recorded_node_is_repeated_to_the_same_table():
             f.write(whole[:len(whole) // 2])
         done = run("sim", "replay", path)
         check(done.returncode == 1 and b"cannot replay the journal" in done.stderr, f"half a journal: {done}")
+        check(whole.startswith(b"gnjourn2"), f"the journal starts with {whole[:8]}")
+        with open(path, "wb") as f:
+            f.write(b"gnjourn1" + whole[8:])
+        done = run("sim", "replay", path)
+        check(done.returncode == 1 and b"the format of another release" in done.stderr, f"a journal of format 1: {done}")
     return f"{text.strip()}; {len(whole)} bytes"
 
 

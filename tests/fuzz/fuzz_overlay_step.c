@@ -4,7 +4,7 @@
  * bytes), queries of strangers, store answers right and wrong, table snapshots. After each step the overlay must be
  * sound; at the end every operation has told its DONE once, after enough time has passed.
  */
-#include "overlay/provider_commands.h"
+#include "overlay/io.h"
 #include "tests/support/fuzz.h"
 
 #include <stdlib.h>
@@ -175,6 +175,7 @@ static void do_command(struct world *w)
     c->target = some_id(w);
     c->kind = u8(w) % 4U;
     c->cas_seq = u8(w) % 4U;
+    c->position = c->cas_seq; /* No command uses both fields. */
     c->timeout_us = u8(w) % 2U ? 0 : GN_SECONDS(1U + u8(w) % 60U);
     if (c->type == GN_CMD_PUT && u8(w) % 4U != 0) {
         struct gn_record r = {.kind = (uint8_t)(1U + u8(w) % 3U), .expiry = w->wall + 3600U, .seq = u8(w) % 4U};

@@ -610,13 +610,14 @@ static void duplicate_of_an_unsynced_record_counts_only_after_its_commit(void **
         struct script s;
         struct gn_store_entry held = {.kind = GN_RECORD_MUTABLE};
         struct gn_input read = {.type = GN_IN_STORE,
-                                .u.store = {.entries = &held, .entries_len = 1, .records_total = 1}};
+                                .u.store = {.entries = &held, .entries_len = 1, .has_unsynced = true}};
 
         script_begin(&s, GN_MODE_SERVER);
         (void)put_until_writes(&s, 3, 0);
         held.record = script_record(&s, bytes, GN_RECORD_MUTABLE, 5, "v", &held.target);
         read.u.store.req = s.stores[s.stores_len - 1].req;
         assert_int_equal(script_step(&s, &read), GN_OK);
+        assert_int_equal(s.stores[s.stores_len - 1].op, GN_STORE_BARRIER);
         script_answer_all(&s);
         assert_false(s.done);
         script_store_answer(&s, commits ? GN_OK : GN_E_IO, NULL);

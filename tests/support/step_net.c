@@ -254,7 +254,7 @@ static void take_op_event(struct step_net *n, const struct gn_op_event *e)
         op->elapsed_us = e->elapsed_us;
         op->rtt_us = e->rtt_us;
         op->round = e->round;
-        op->cursor = gn_provider_cursor_of(e);
+        op->cursor = e->cursor;
         op->closest_len = e->closest_len;
         GN_CHECK(e->closest_len <= 16);
         if (e->closest_len > 0) {

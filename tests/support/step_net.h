@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "overlay/io.h"
 #include "overlay/overlay.h"
-#include "overlay/provider_commands.h"
 
 #define STEP_NET_NODES_MAX 512
 #define STEP_NET_OPS_MAX 8192

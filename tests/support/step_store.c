@@ -150,6 +150,7 @@ struct step_store_answer *step_store_do(struct step_store *s, const struct gn_st
         usage(s, a, r);
         break;
     case GN_STORE_SAVE_TABLE:
+    case GN_STORE_BARRIER:
         GN_CHECK(false);
         break;
     }

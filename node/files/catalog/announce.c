@@ -6,7 +6,7 @@
 #include "base/os_clock.h"
 #include "base/ratelimit.h"
 #include "overlay/files/discovery.h"
-#include "overlay/provider_commands.h"
+#include "overlay/io.h"
 
 #define IN_FLIGHT_MAX 32U
 #define RECORDS_SEEN 8U

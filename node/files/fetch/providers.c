@@ -10,8 +10,8 @@
 #include "node/host/advice.h"
 #include "node/limits/limits.h"
 #include "overlay/files/discovery.h"
+#include "overlay/io.h"
 #include "overlay/msg/record.h"
-#include "overlay/provider_commands.h"
 #include "transport/traversal/obstacle.h"
 
 /* Special file number for the INFO request that checks whether a provider knows the content id. */
@@ -279,7 +279,7 @@ static void on_search_event(void *data, const struct gn_op_event *ev)
 {
     struct gn_files_providers *all = data;
     if (ev->type == GN_OPEV_DONE && !all->pass.has_left_start)
-        all->pass.cursor = gn_provider_cursor_of(ev);
+        all->pass.cursor = ev->cursor;
     on_provider_record(all, ev);
 }
 
@@ -296,7 +296,7 @@ static void on_page_event(void *data, const struct gn_op_event *ev)
 {
     struct gn_files_providers *all = data;
     if (ev->type == GN_OPEV_DONE)
-        end_step(&all->pass, gn_provider_cursor_of(ev), ev->err);
+        end_step(&all->pass, ev->cursor, ev->err);
     on_provider_record(all, ev);
 }
 

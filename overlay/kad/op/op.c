@@ -177,7 +177,7 @@ static enum gn_err copy_command(struct gn_kad *k, struct gn_op *op, const struct
         err = gn_book_take(k->book, &op->single.contact, &c->contact);
     } else if (c->type == GN_CMD_GET_PROVIDERS && (c->flags & GN_CMDF_NEXT_PAGES)) {
         op->hooks = &gn_op_providers_page_hooks;
-        op->read.cursor = (struct gn_provider_cursor){.holder = c->contact, .position = c->cas_seq};
+        op->read.cursor = (struct gn_provider_cursor){.holder = c->contact, .position = c->position};
     } else if (c->type == GN_CMD_PUT) {
         err = gn_op_put_prepare(k, op, c->record);
     } else if (c->type == GN_CMD_GET && c->kind != GN_RECORD_IMMUTABLE && c->kind != GN_RECORD_MUTABLE) {

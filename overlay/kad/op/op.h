@@ -12,9 +12,9 @@
 
 #include "base/backoff.h"
 #include "base/timer.h"
+#include "overlay/io.h"
 #include "overlay/kad/lookup/lookup.h"
 #include "overlay/kad/lookup/sybil_lookup.h"
-#include "overlay/provider_commands.h"
 
 struct gn_kad;
 struct gn_op_hooks;

@@ -125,7 +125,7 @@ void gn_op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
         event.round = *gn_publish_round(k->publish);
     }
     if (op->type == GN_CMD_GET_PROVIDERS) {
-        gn_provider_cursor_store(&event, &op->read.cursor);
+        event.cursor = op->read.cursor;
     }
     gn_op_emit(k, op, &event);
     op->reported = true;

@@ -2,11 +2,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/io.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/lookup/holders.h"
 #include "overlay/kad/op/op_state.h"
 #include "overlay/kad/publish/publish.h"
-#include "overlay/kad/unsynced.h"
 #include "overlay/msg/msg.h"
 #include "overlay/msg/record.h"
 
@@ -523,8 +523,8 @@ void gn_op_write_local_replied(struct gn_kad *k, struct gn_op *op, const struct 
         if (wins && gn_op_write_request_local(k, op, GN_STORE_PUT) == GN_OK) {
             return; /* The next store response reports the result of the write. */
         }
-        if (same && gn_unsynced_needs_barrier(answer)) {
-            struct gn_store_request barrier = gn_unsynced_barrier(&answer->entries[0]);
+        if (same && answer->has_unsynced) {
+            struct gn_store_request barrier = gn_store_barrier(&answer->entries[0]);
 
             if (gn_op_request_store(k, op, &barrier) == GN_OK) {
                 return;

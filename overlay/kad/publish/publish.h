@@ -45,9 +45,6 @@
 #define GN_PUBLISH_PROVIDER_BYTES_MAX 512U /* Maximum length of an encoded provider record. */
 #define GN_PUBLISH_BATCH 64U               /* Records per store request in the scan for this node's own records. */
 
-/* A flag of GN_CMD_REPUBLISH that selects gn_publish_hand_over. It extends enum gn_command_flags, which is frozen. */
-#define GN_CMDF_HAND_OVER (1U << 7)
-
 /* A request to store one record on the nodes closest to `target`. The record is valid only during the callback. */
 struct gn_publish_put {
     uint32_t ticket; /* A nonzero number that must be passed to gn_publish_finished. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/unsynced.h"
+#include "overlay/io.h"
 #include "overlay/msg/withdrawal.h"
 
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
@@ -370,7 +370,7 @@ static enum gn_err refresh_held_record(struct gn_server_writes *s, struct gn_out
                          s->context->view.calls->is_merging(s->context->view.ctx);
 
     if (held->owned || (held->stored_at <= wall && wall - held->stored_at < (merging ? 1U : GN_SERVER_REFRESH_S))) {
-        struct gn_store_request barrier = gn_unsynced_barrier(held);
+        struct gn_store_request barrier = gn_store_barrier(held);
 
         return is_unsynced ? continue_put(s, box, w, GN_SERVER_WAIT_STORED, &barrier)
                            : gn_server_writes_end(s, box, w, GN_MSG_OK);
@@ -444,7 +444,7 @@ static enum gn_err on_held_record(struct gn_server_writes *s, struct gn_outbox *
     if (answer->err != GN_OK || answer->entries_len == 0 || answer->entries[0].expires_at <= wall) {
         return create_record(s, box, w);
     }
-    return compare_with_held(s, box, w, &answer->entries[0], wall, gn_unsynced_needs_barrier(answer));
+    return compare_with_held(s, box, w, &answer->entries[0], wall, answer->has_unsynced);
 }
 
 /* Returns the record that the new provider record `added` evicts, or NULL. That is a silent provider of the most
@@ -519,7 +519,7 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
         const struct gn_store_entry *e = &answer->entries[i];
 
         if (gn_id_eq(&e->sub, &w->entry.sub) && e->expires_at > wall) {
-            return compare_with_held(s, box, w, e, wall, gn_unsynced_needs_barrier(answer));
+            return compare_with_held(s, box, w, e, wall, answer->has_unsynced);
         }
         /* Expired records must not make the list longer than one response, which would hide the other records. */
         if (len >= s->providers_max && e->expires_at <= wall && !e->owned) {

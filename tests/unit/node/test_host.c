@@ -8,10 +8,10 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/host/commands.h"
 #include "node/host/host.h"
 #include "node/host/store.h"
-#include "node/host/upkeep.h"
-#include "overlay/kad/unsynced.h"
+#include "overlay/io.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 #include "storage/store/store_ops.h"
@@ -505,7 +505,7 @@ static void a_read_reports_an_unsynced_record_and_a_barrier_waits_for_its_commit
     const struct gn_store_entry entry = {
         .kind = GN_RECORD_IMMUTABLE, .expires_at = gn_os_clock_wall() + 60, .record = gn_slice_str("r")};
     const struct gn_store_request get = {.req = 1, .op = GN_STORE_GET, .entry = entry};
-    struct gn_store_request barrier = gn_unsynced_barrier(&entry);
+    struct gn_store_request barrier = gn_store_barrier(&entry);
     struct gn_host_store *store;
     (void)state;
     gn_host_flush(w.nodes[0].host);
@@ -514,11 +514,11 @@ static void a_read_reports_an_unsynced_record_and_a_barrier_waits_for_its_commit
     gn_host_store_request(store, &get);
     barrier.req = 2;
     gn_host_store_request(store, &barrier);
-    assert_true(last.req == 1 && gn_unsynced_needs_barrier(&last));
+    assert_true(last.req == 1 && last.has_unsynced);
     assert_true(gn_host_store_commit(store));
     assert_true(last.req == 2 && last.err == GN_OK);
     gn_host_store_request(store, &get);
-    assert_true(last.entries_len == 1 && !gn_unsynced_needs_barrier(&last));
+    assert_true(last.entries_len == 1 && !last.has_unsynced);
     gn_host_store_free(store);
 }
 

@@ -16,9 +16,9 @@ struct fake_store {
     struct gn_store_entry entries[FAKE_STORE_MAX]; /* in key order; records are malloc'd */
     size_t len;
     struct gn_store_entry out[FAKE_STORE_MAX]; /* of the last answer */
-    enum gn_err fail_op[8];                    /* by enum gn_store_op: what to answer instead */
+    enum gn_err fail_op[GN_STORE_BARRIER + 1]; /* by enum gn_store_op: what to answer instead */
     uint64_t bytes_extra, group_extra;         /* added to what USAGE says */
-    unsigned asked[8];                         /* requests seen */
+    unsigned asked[GN_STORE_BARRIER + 1];      /* requests seen */
     uint64_t room, room_max;                   /* what the last PUT asked for, and what can be made */
     uint32_t surplus_distance;                 /* The `limit` of the last PUT. */
 };
@@ -179,6 +179,7 @@ static inline struct gn_store_answer fake_store_answer(struct fake_store *s, con
         fake_store_usage(s, &a, r);
         break;
     case GN_STORE_SAVE_TABLE:
+    case GN_STORE_BARRIER:
     default:
         break;
     }

@@ -91,21 +91,36 @@ static void every_input_comes_back_as_it_was(void **state)
     }
 }
 
-static void a_command_keeps_its_ttl_and_is_readable_without_one(void **state)
+static struct gn_input decoded_input(const struct gn_journal_item *item)
 {
-    struct gn_journal_item item = input_of(GN_IN_COMMAND, NULL), out;
-    const size_t old_len = write_item(buf, sizeof buf, &item);
+    struct gn_journal_item out;
     struct gn_reader r;
+
+    gn_reader_init(&r, gn_slice_of(buf, write_item(buf, sizeof buf, item)));
+    assert_int_equal(gn_journal_read(&out, &room, &r), GN_OK);
+    return out.u.input;
+}
+
+static void a_command_keeps_its_ttl_and_its_position(void **state)
+{
+    struct gn_journal_item item = input_of(GN_IN_COMMAND, NULL);
 
     (void)state;
     item.u.input.u.command.ttl_s = 3600;
-    const size_t len = write_item(buf + old_len, sizeof buf - old_len, &item);
-    assert_int_equal(len, old_len + 8U);
-    gn_reader_init(&r, gn_slice_of(buf, old_len + len));
-    assert_int_equal(gn_journal_read(&out, &room, &r), GN_OK);
-    assert_int_equal(out.u.input.u.command.ttl_s, 0);
-    assert_int_equal(gn_journal_read(&out, &room, &r), GN_OK);
-    assert_int_equal(out.u.input.u.command.ttl_s, 3600);
+    item.u.input.u.command.position = UINT64_C(1) << 40U;
+    const struct gn_command command = decoded_input(&item).u.command;
+    assert_int_equal(command.ttl_s, 3600);
+    assert_int_equal(command.position, UINT64_C(1) << 40U);
+}
+
+static void a_store_response_keeps_its_report_of_unsynced_writes(void **state)
+{
+    struct gn_journal_item item = {.kind = GN_JOURNAL_INPUT, .u.input.type = GN_IN_STORE};
+
+    (void)state;
+    assert_false(decoded_input(&item).u.store.has_unsynced);
+    item.u.input.u.store.has_unsynced = true;
+    assert_true(decoded_input(&item).u.store.has_unsynced);
 }
 
 static void head_and_end_come_back(void **state)
@@ -145,7 +160,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_input_comes_back_as_it_was),
-        cmocka_unit_test(a_command_keeps_its_ttl_and_is_readable_without_one),
+        cmocka_unit_test(a_command_keeps_its_ttl_and_its_position),
+        cmocka_unit_test(a_store_response_keeps_its_report_of_unsynced_writes),
         cmocka_unit_test(head_and_end_come_back),
         cmocka_unit_test(what_is_out_of_range_is_refused),
     };

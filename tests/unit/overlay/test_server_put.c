@@ -85,9 +85,10 @@ static void a_duplicate_of_an_unsynced_record_gets_the_result_of_its_commit(void
         assert_int_equal(send(&w, &q), GN_OK);
         assert_true(next_request(&w, &request, record));
         struct gn_store_answer a = fake_store_answer(&w.store, &request);
-        a.records_total = 1;
+        a.has_unsynced = true;
         assert_int_equal(gn_server_store(w.server, w.box, &a, w.now, w.wall), GN_OK);
         assert_true(next_request(&w, &request, record) && w.replies == replies);
+        assert_int_equal(request.op, GN_STORE_BARRIER);
         a = (struct gn_store_answer){.req = request.req, .err = commits ? GN_OK : GN_E_IO};
         assert_int_equal(gn_server_store(w.server, w.box, &a, w.now, w.wall), GN_OK);
         run_store(&w);
