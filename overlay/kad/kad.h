@@ -58,10 +58,11 @@ struct gn_kad {
     const struct gn_env *env;
     struct gn_book *book;
     struct gn_publish *publish;
-    struct gn_timers timers; /* The timers of pending queries and running operations. */
-    bool all_private;        /* The network appears to consist only of private addresses (probe.h). */
-    bool server;             /* This node acts as a DHT server, so it sends its contact with its queries. */
-    bool has_left;           /* This node has sent its LEAVING notices. */
+    struct gn_timers timers;    /* The timers of pending queries and running operations. */
+    bool all_private;           /* The network appears to consist only of private addresses (probe.h). */
+    bool server;                /* This node acts as a DHT server, so it sends its contact with its queries. */
+    bool has_left;              /* This node has sent its LEAVING notices. */
+    bool has_reported_outdated; /* The event kad.peer.outdated is logged only once. */
     /* A value of enum gn_overlay_mode. This field and the next three are copied from struct gn_overlay_config. */
     uint8_t mode;
     uint8_t paths;

@@ -394,7 +394,7 @@ static void compare_and_set_is_kept_after_the_others_took_it(void **state)
 /* Enough nodes are known to tell which are holders: those get the record with the first query. */
 static void nodes_near_the_target_are_written_to_while_they_are_looked_for(void **state)
 {
-    static const uint8_t says[] = {GN_MSG_OK, GN_MSG_UNPROVED, GN_MSG_BAD_TOKEN}; /* the last one: an older node */
+    static const uint8_t says[] = {GN_MSG_OK, GN_MSG_UNPROVED};
     uint8_t bytes[256];
 
     (void)state;
@@ -402,7 +402,7 @@ static void nodes_near_the_target_are_written_to_while_they_are_looked_for(void 
         struct gn_command c = {.type = GN_CMD_PUT};
         struct gn_id target;
         struct script s;
-        unsigned looks = 0, plain = 0, finds = 0;
+        unsigned looks = 0, plain = 0;
 
         script_begin(&s, GN_MODE_CLIENT);
         script_meet(&s, 40);
@@ -415,7 +415,6 @@ static void nodes_near_the_target_are_written_to_while_they_are_looked_for(void 
 
             looks += put && look;
             plain += put && !look;
-            finds += !put;
             assert_true(!put || look || s.sent[i].q.token[0] == 7);
             /* a node that is still looked for answers no query that somebody else has passed on */
             assert_true(!put || look == gn_addr_eq(&s.sent[i].q.dialled, &s.sent[i].to.addr));
@@ -430,10 +429,40 @@ static void nodes_near_the_target_are_written_to_while_they_are_looked_for(void 
             assert_true(looks + plain >= 16 && looks <= 20);
         } else {
             assert_true(plain >= 16);
-            assert_true(row == 1 || finds >= 16);
         }
         script_end(&s);
     }
+}
+
+static void bad_token_for_a_write_during_the_lookup_is_a_refusal(void **state)
+{
+    uint8_t bytes[256];
+    struct gn_command c = {.type = GN_CMD_PUT};
+    struct gn_id target, refuser = {0};
+    struct script s;
+    bool has_refused = false;
+
+    (void)state;
+    script_begin(&s, GN_MODE_CLIENT);
+    script_meet(&s, 40);
+    const size_t first = s.sent_len;
+    c.record = script_record(&s, bytes, GN_RECORD_MUTABLE, 5, "v", &target);
+    script_command(&s, &c);
+    for (size_t i = first; i < s.sent_len; i++) {
+        struct gn_msg_reply r = {.status = GN_MSG_OK, .has_token = true};
+
+        assert_false(gn_id_eq(&s.sent[i].to.id, &refuser));
+        if (!has_refused && (s.sent[i].q.flags & GN_MSG_LOOKS) != 0) {
+            has_refused = true;
+            refuser = s.sent[i].to.id;
+            r = (struct gn_msg_reply){.status = GN_MSG_BAD_TOKEN};
+        }
+        script_answer(&s, &s.sent[i], &r);
+    }
+    assert_true(has_refused && s.done);
+    assert_int_equal(s.end.err, GN_OK);
+    assert_true(s.end.stored >= 12);
+    script_end(&s);
 }
 
 /* Half of a small network has just gone: who is left has the record, and the dead are not waited for. */
@@ -542,9 +571,9 @@ static void late_answer_of_an_older_node_is_followed_by_a_write_whatever_others_
     assert_true(held.plain != 0);
 
     struct gn_contact old = s.sent[held.looks[0]].to;
-    struct gn_msg_reply bad = {.status = GN_MSG_BAD_TOKEN}, token = {.status = GN_MSG_OK, .has_token = true};
+    struct gn_msg_reply unproved = {.status = GN_MSG_UNPROVED}, token = {.status = GN_MSG_OK, .has_token = true};
     size_t ask = s.sent_len;
-    script_answer(&s, &s.sent[held.looks[0]], &bad);
+    script_answer(&s, &s.sent[held.looks[0]], &unproved);
     assert_int_equal(s.sent_len, ask + 1U);
     assert_int_equal(s.sent[ask].q.method, GN_MSG_FIND_NODE);
     assert_true((s.sent[ask].q.flags & GN_MSG_NO_CONTACTS) != 0); /* the lookup is over */
@@ -712,6 +741,7 @@ int main(void)
         cmocka_unit_test(duplicate_of_an_unsynced_record_counts_only_after_its_commit),
         cmocka_unit_test(put_counts_what_each_node_says),
         cmocka_unit_test(nodes_near_the_target_are_written_to_while_they_are_looked_for),
+        cmocka_unit_test(bad_token_for_a_write_during_the_lookup_is_a_refusal),
         cmocka_unit_test(put_that_nobody_takes_says_why),
         cmocka_unit_test(own_copy_is_no_success_if_every_other_holder_is_over_its_quota),
         cmocka_unit_test(lost_race_of_compare_and_set_is_a_conflict),

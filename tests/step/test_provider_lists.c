@@ -130,23 +130,13 @@ static void only_a_search_that_asks_for_pages_lists_64_providers(void **state)
     assert_int_equal(search(READER, GN_CMDF_FILL_FROM_PAGES)->records, 64);
 }
 
-static void a_holder_without_pages_is_asked_again_while_it_brings_new_providers(void **state)
+static void a_reply_without_a_position_ends_the_list(void **state)
 {
     (void)state;
     start(12, 0);
     step_net_lie(n, HOLDER, STEP_NET_WITHOUT_PAGES);
     const struct step_net_op *op = search(READER, GN_CMDF_FILL_FROM_PAGES);
-    assert_int_equal(op->records, 12);
-    assert_in_range(op->queries, 12, 25);
-}
-
-static void a_short_list_of_a_holder_without_pages_costs_one_page(void **state)
-{
-    (void)state;
-    start(5, 0);
-    step_net_lie(n, HOLDER, STEP_NET_WITHOUT_PAGES);
-    const struct step_net_op *op = search(READER, GN_CMDF_FILL_FROM_PAGES);
-    assert_int_equal(op->records, 5);
+    assert_in_range(op->records, 1, 12);
     assert_int_equal(op->queries, 2);
 }
 
@@ -190,8 +180,7 @@ int main(void)
         cmocka_unit_test_teardown(failed_pings_and_renewals_move_no_provider_past_the_reader, end),
         cmocka_unit_test_teardown(the_first_page_has_the_only_provider_that_responds_to_pings, end),
         cmocka_unit_test_teardown(only_a_search_that_asks_for_pages_lists_64_providers, end),
-        cmocka_unit_test_teardown(a_holder_without_pages_is_asked_again_while_it_brings_new_providers, end),
-        cmocka_unit_test_teardown(a_short_list_of_a_holder_without_pages_costs_one_page, end),
+        cmocka_unit_test_teardown(a_reply_without_a_position_ends_the_list, end),
         cmocka_unit_test_teardown(endless_pages_cost_32_queries_and_a_silent_holder_ends_its_list, end),
         cmocka_unit_test_teardown(a_withdrawal_frees_a_full_list_unless_its_node_provides_the_key_again, end),
     };

@@ -789,17 +789,6 @@ void gn_lookup_unsent(struct gn_lookup *l, unsigned slot)
 
 /* ---- Replies and timeouts ---- */
 
-void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot)
-{
-    struct gn_lookup_node *n = &l->nodes[slot];
-
-    leave_in_flight(l, n);
-    n->state = GN_LOOKUP_NEW;
-    n->call = 0;
-    l->goal.writes = 0;
-    l->goal.writes_nearest = 0;
-}
-
 void gn_lookup_set_token(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const uint8_t token[GN_MSG_TOKEN_BYTES])
 {
     if (!l->tokens) {

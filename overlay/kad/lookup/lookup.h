@@ -199,9 +199,6 @@ void gn_lookup_pump(struct gn_kad *k, struct gn_lookup *l);
 bool gn_lookup_end_write(struct gn_lookup *l, unsigned slot);
 /* Returns true if every pending query that carries the record is late. */
 bool gn_lookup_is_writing_late(const struct gn_lookup *l);
-/* Handles a node with older software, which cannot store a record that is attached to a lookup query. The node is
- * queried again, and the lookup stops attaching the record. */
-void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot);
 /* Handles a reply from the node in `slot` by adding its contacts and saving its token. `has_value` is only reported
  * in the hop event. */
 void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call,

@@ -69,8 +69,7 @@ struct gn_op_read {
     /* The list that pages are read from. During the lookup, it is that of the holder with the best `holder_rank`. */
     struct gn_provider_cursor cursor;
     uint32_t holder_rank;
-    uint8_t pages;       /* Number of pages that have been requested. */
-    uint8_t empty_pages; /* Number of consecutive pages without a new provider. */
+    uint8_t pages; /* Number of pages that have been requested. */
     uint8_t providers_len;
     bool has_local;          /* The local store has a valid copy. */
     uint32_t local_distance; /* The first 32 bits of the distance from this node to the key. */

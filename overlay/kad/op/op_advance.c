@@ -175,11 +175,7 @@ void gn_op_advance_replied(struct gn_kad *k, struct gn_op *op, const struct gn_c
     unsigned slot = call->purpose.slot;
     enum gn_op_value value = GN_OP_VALUE_INVALID;
 
-    if (gn_op_write_lookup_replied(k, op, slot, reply)) {
-        gn_lookup_without_writes(l, slot);
-        continue_after_reply(k, op, slot);
-        return;
-    }
+    gn_op_write_lookup_replied(k, op, slot, reply);
     if (reply) {
         value = op->hooks->value ? op->hooks->value(k, op, slot, reply) : GN_OP_VALUE_NONE;
     }

@@ -9,10 +9,8 @@
 
 /* Silent providers in a long local list do not fill the result beyond this position, so other nodes are queried too. */
 #define LOCAL_SILENT_MAX 48U
-#define PAGES_MAX 32U         /* Maximum number of pages that one operation requests. */
-#define EMPTY_PAGES_MAX 10U   /* A holder that ignores positions is given up after this many pages without news. */
-#define ROOMY_PAGE_BYTES 790U /* A page with fewer bytes of records had room for a record of the largest size. */
-#define LONG_LIST 3U          /* A reply to a lookup with this many records may be only a part of the holder's list. */
+#define PAGES_MAX 32U /* Maximum number of pages that one operation requests. */
+#define LONG_LIST 3U  /* A reply to a lookup with this many records may be only a part of the holder's list. */
 #define PACE_WAIT_US GN_MS(100)
 
 /* Returns the entry for a provider, or an unused entry if the provider is new. Returns NULL if the list is full or
@@ -132,36 +130,37 @@ static void request_page(struct gn_kad *k, struct gn_op *op)
     }
 }
 
-/* A holder of release 0.7.0 or earlier ignores the position, and returns its newest and some random records. */
-static bool is_last_page(const struct gn_op *op, const struct gn_msg_reply *reply)
+/* A holder of a release before 0.8.0 ignores the position, so only one page of its list can be read. */
+static void report_outdated_holder(struct gn_kad *k, const struct gn_op *op)
 {
-    size_t bytes = 0;
-
-    if (reply->has_position) {
-        return reply->position == GN_MSG_POSITION_END || reply->position <= op->read.cursor.position;
+    if (!k->has_reported_outdated) {
+        k->has_reported_outdated = true;
+        GN_LOG(k->env->log, GN_LOG_WARN, "kad.peer.outdated", GN_F_ID("peer", &op->read.cursor.holder.id));
     }
-    for (size_t i = 0; i < reply->values_len; i++) {
-        bytes += reply->values[i].len;
-    }
-    return bytes < ROOMY_PAGE_BYTES || op->read.empty_pages == EMPTY_PAGES_MAX;
 }
 
 static void receive_page(struct gn_kad *k, struct gn_op *op, const struct gn_msg_reply *reply)
 {
-    const unsigned known = op->read.providers_len;
     const bool is_valid = accept_providers(k, op, reply, GN_MSG_PAGE_MAX);
     const bool is_full = (op->flags & GN_CMDF_NEXT_PAGES) ? op->read.providers_len + GN_MSG_PAGE_MAX > GN_PROVIDER_BATCH
                                                           : op->read.providers_len == GN_OP_PROVIDERS_MAX;
 
     op->lookup.answers++;
-    op->read.empty_pages = op->read.providers_len > known ? 0 : (uint8_t)(op->read.empty_pages + 1U);
-    if (!is_valid || reply->status != GN_MSG_OK || is_last_page(op, reply)) {
+    if (!is_valid || reply->status != GN_MSG_OK) {
         end_list(k, op, is_valid ? gn_msg_status_err(reply->status) : GN_E_MALFORMED);
         return;
     }
-    if (reply->has_position) {
-        op->read.cursor.position = reply->position;
+    if (!reply->has_position) {
+        report_outdated_holder(k, op);
+        end_list(k, op, GN_OK);
+        return;
     }
+    /* A position that does not grow would make the reader repeat a page. */
+    if (reply->position == GN_MSG_POSITION_END || reply->position <= op->read.cursor.position) {
+        end_list(k, op, GN_OK);
+        return;
+    }
+    op->read.cursor.position = reply->position;
     if (is_full || op->read.pages == PAGES_MAX) {
         gn_op_done(k, op, GN_OK);
     } else {

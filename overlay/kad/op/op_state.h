@@ -94,9 +94,8 @@ bool gn_op_write_needs_copies(const struct gn_kad *k, const struct gn_op *op, si
 void gn_op_write_to(struct gn_kad *k, struct gn_op *op, unsigned slot);
 /* Sends a few of the deferred writes. Each reply releases more, so the rate follows the capacity that becomes free. */
 void gn_op_write_resume(struct gn_kad *k, struct gn_op *op);
-/* Handles the write status in a lookup reply, if the query carried the record. `reply` is NULL if it was invalid.
- * Returns true if the node does not support writes during a lookup. */
-bool gn_op_write_lookup_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply);
+/* Handles the write status in a lookup reply, if the query carried the record. `reply` is NULL if it was invalid. */
+void gn_op_write_lookup_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply);
 /* `reply` is NULL if the reply was invalid. */
 void gn_op_write_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply);
 void gn_op_write_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_call *call);

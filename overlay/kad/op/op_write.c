@@ -334,15 +334,12 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
     }
 }
 
-bool gn_op_write_lookup_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply)
+void gn_op_write_lookup_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
     if (!gn_lookup_end_write(&op->lookup, slot) || (reply && reply->status == GN_MSG_UNPROVED)) {
-        return false; /* Treat the reply as an ordinary lookup reply. If it has a token, a separate write follows. */
-    }
-    if (reply && reply->status == GN_MSG_BAD_TOKEN) {
-        return true;
+        return; /* Treat the reply as an ordinary lookup reply. If it has a token, a separate write follows. */
     }
     n->holds = GN_LOOKUP_SETTLED;
     if (reply) {
@@ -350,7 +347,6 @@ bool gn_op_write_lookup_replied(struct gn_kad *k, struct gn_op *op, unsigned slo
     } else {
         op->refusal = GN_E_MALFORMED;
     }
-    return false;
 }
 
 void gn_op_write_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply)
