@@ -205,7 +205,8 @@ add_library(gn_quic_forge OBJECT EXCLUDE_FROM_ALL ${tests_dir}/support/quic_forg
 target_compile_definitions(gn_quic_forge PRIVATE _GNU_SOURCE)
 target_link_libraries(gn_quic_forge PRIVATE gn_flags gn_transport)
 if(TARGET gn_quic_library)
-    target_link_options(gn_quic_forge INTERFACE LINKER:--wrap=ngtcp2_conn_encode_local_transport_params,--wrap=ngtcp2_crypto_encrypt_cb)
+    target_link_options(gn_quic_forge INTERFACE LINKER:--wrap=ngtcp2_conn_encode_local_transport_params,--wrap=ngtcp2_crypto_encrypt_cb
+        LINKER:--wrap=ngtcp2_conn_writev_stream_versioned,--wrap=ngtcp2_conn_del)
 endif()
 
 add_library(gn_hostile_peer OBJECT EXCLUDE_FROM_ALL ${tests_dir}/support/hostile_peer.c)

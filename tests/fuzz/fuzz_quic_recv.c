@@ -11,7 +11,7 @@
 #include "tests/support/fuzz.h"
 #include "tests/support/quic_pair.h"
 
-enum verb { PASS_TIME, TRAVEL, DAMAGE, CUT, REPLAY, SWALLOW, RAW, RAW_MEMBER, WRITE, CLOSE, DATAGRAM, RESTART, VERBS };
+enum verb { PASS_TIME, TRAVEL, DAMAGE, CUT, REPLAY, SWALLOW, RAW, RAW_MEMBER, WRITE, CLOSE, RESET, RESTART, VERBS };
 
 struct plan {
     struct gn_reader in;
@@ -99,8 +99,8 @@ static void act(struct quic_pair *p, struct plan *plan)
     case CLOSE:
         (void)gn_quic_close(s->q, s->conn, plan->b, p->now);
         break;
-    case DATAGRAM:
-        (void)gn_quic_datagram(s->q, s->conn, gn_slice_of(payload, plan->b));
+    case RESET:
+        (void)gn_quic_stream_reset(s->q, s->conn, plan->b % 8U, 1);
         break;
     case RESTART:
         quic_pair_restart(p, plan->a & 1U);

@@ -11,6 +11,8 @@
  * frame and the marker become padding. The marker is so long that the frame's length always takes two bytes. */
 static const char marker[] = "These bytes are overwritten with zeros, and forged frames follow.";
 #define DATAGRAM_HEADER 3U
+#define DATAGRAM_OVERHEAD 29U /* Overhead of a 1-RTT packet with one DATAGRAM frame and an 8-byte connection id. */
+#define DATAGRAMS_MAX 32U
 /* Datagrams need a complete handshake, so earlier frames travel in the first CRYPTO frame of the 1-RTT packets. */
 static const char early_marker[] = "These bytes are overwritten with zeros too, and early frames follow.";
 #define CRYPTO_HEADER 4U
@@ -30,6 +32,8 @@ static const char early_marker[] = "These bytes are overwritten with zeros too, 
     __typeof__(name) original_##name __asm__("__real_" #name)
 DECLARE(ngtcp2_conn_encode_local_transport_params);
 DECLARE(ngtcp2_crypto_encrypt_cb);
+DECLARE(ngtcp2_conn_writev_stream_versioned);
+DECLARE(ngtcp2_conn_del);
 #else
 #define REPLACEMENT(name) name
 #define ORIGINAL(name) ((__typeof__(name) *)find_original(#name))
@@ -47,6 +51,14 @@ static void (*find_original(const char *name))(void)
 #endif
 
 static const struct quic_forge_editor *editor;
+
+/* The DATAGRAM frames that wait for their connection's next packet, oldest first. An endpoint sends none by itself. */
+static struct datagram {
+    const ngtcp2_conn *conn;
+    size_t len;
+    uint8_t bytes[GN_QUIC_PAYLOAD];
+} datagrams[DATAGRAMS_MAX];
+static size_t datagrams_len;
 
 void quic_forge_set_editor(const struct quic_forge_editor *new_editor)
 {
@@ -87,6 +99,55 @@ int REPLACEMENT(ngtcp2_crypto_encrypt_cb)(uint8_t *dest, const ngtcp2_crypto_aea
     return original(dest, aead, aead_ctx, plaintext, plaintextlen, nonce, noncelen, aad, aadlen);
 }
 
+static struct datagram *next_datagram(const ngtcp2_conn *conn)
+{
+    for (size_t i = 0; i < datagrams_len; i++) {
+        if (datagrams[i].conn == conn)
+            return &datagrams[i];
+    }
+    return NULL;
+}
+
+static void remove_datagram(struct datagram *d)
+{
+    datagrams_len--;
+    memmove(d, d + 1, (size_t)(datagrams + datagrams_len - d) * sizeof *d);
+}
+
+/* ngtcp2 dictates the parameter list. NOLINTNEXTLINE(readability-function-size) */
+ngtcp2_ssize REPLACEMENT(ngtcp2_conn_writev_stream_versioned)(ngtcp2_conn *conn, ngtcp2_path *path, int version,
+                                                              ngtcp2_pkt_info *pi, uint8_t *dest, size_t destlen,
+                                                              ngtcp2_ssize *pdatalen, uint32_t flags, int64_t stream_id,
+                                                              const ngtcp2_vec *datav, size_t datavcnt,
+                                                              ngtcp2_tstamp ts)
+{
+    static __typeof__(ngtcp2_conn_writev_stream_versioned) *original;
+    struct datagram *d = next_datagram(conn);
+
+    if (!original)
+        original = ORIGINAL(ngtcp2_conn_writev_stream_versioned);
+    if (d) {
+        const ngtcp2_vec vector = {.base = d->bytes, .len = d->len};
+        int accepted = 0;
+        const ngtcp2_ssize len = ngtcp2_conn_writev_datagram(conn, path, pi, dest, destlen, &accepted,
+                                                             NGTCP2_WRITE_DATAGRAM_FLAG_NONE, 0, &vector, 1, ts);
+
+        /* A frame that the current path cannot carry would block the later frames. */
+        if (accepted || d->len + DATAGRAM_OVERHEAD > destlen)
+            remove_datagram(d);
+        if (len != 0)
+            return len;
+    }
+    return original(conn, path, version, pi, dest, destlen, pdatalen, flags, stream_id, datav, datavcnt, ts);
+}
+
+void REPLACEMENT(ngtcp2_conn_del)(ngtcp2_conn *conn)
+{
+    for (struct datagram *d; (d = next_datagram(conn)) != NULL;)
+        remove_datagram(d);
+    ORIGINAL(ngtcp2_conn_del)(conn);
+}
+
 static struct gn_quic_link *find_live_link(const struct gn_quic *q, gn_quic_conn conn)
 {
     struct gn_quic_link *link = gn_qconn_find(q, conn);
@@ -96,21 +157,27 @@ static struct gn_quic_link *find_live_link(const struct gn_quic *q, gn_quic_conn
 
 bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames)
 {
-    const struct gn_quic_link *link = find_live_link(q, conn);
-    uint8_t bytes[GN_QUIC_PAYLOAD];
+    struct gn_quic_link *link = find_live_link(q, conn);
+    const size_t len = sizeof marker + frames.len;
 
-    if (!link || !link->connected || frames.len > sizeof bytes - sizeof marker)
+    if (!link || !link->connected || datagrams_len == DATAGRAMS_MAX)
+        return false;
+    if (len > GN_QUIC_PAYLOAD || len + DATAGRAM_OVERHEAD > link->path.mtu.size)
         return false;
     union {
         const ngtcp2_transport_params *in;
         ngtcp2_transport_params *out;
     } peer = {.in = ngtcp2_conn_get_remote_transport_params(link->conn)};
+    struct datagram *d = &datagrams[datagrams_len++];
 
-    peer.out->max_datagram_frame_size = UINT16_MAX; /* An HTTP/3 peer allows no datagrams, but never sees this one. */
-    memcpy(bytes, marker, sizeof marker);
+    peer.out->max_datagram_frame_size = UINT16_MAX; /* The peer allows no datagrams, but never sees this one. */
+    d->conn = link->conn;
+    d->len = len;
+    memcpy(d->bytes, marker, sizeof marker);
     if (frames.len > 0)
-        memcpy(bytes + sizeof marker, frames.data, frames.len);
-    return gn_quic_datagram(q, conn, gn_slice_of(bytes, sizeof marker + frames.len)) == GN_OK;
+        memcpy(d->bytes + sizeof marker, frames.data, frames.len);
+    gn_qconn_wake(link);
+    return true;
 }
 
 bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames)

@@ -916,8 +916,6 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev)
         if (ev->conn_user)
             gn_link_info_moved(ev->conn_user, &ev->addr, gn_links_now(l));
         return;
-    case GN_QUIC_DATAGRAM:
-        return; /* This module does not use QUIC DATAGRAM frames. */
     }
 }
 

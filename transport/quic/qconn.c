@@ -23,15 +23,6 @@
 
 #define CLOSING_PTOS 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
 
-static void free_dgrams(const struct gn_quic *q, struct gn_list *list)
-{
-    struct gn_list_node *n;
-
-    while ((n = gn_list_pop_front(list)) != NULL) {
-        gn_alloc_free(q->alloc, GN_CONTAINER_OF(n, struct gn_quic_dgram, node));
-    }
-}
-
 /* Frees the connection's streams. If `keep` is true, streams with pending events remain until those are delivered. */
 static void end_streams(struct gn_quic_link *link, bool keep)
 {
@@ -87,8 +78,6 @@ void gn_qend_forget(struct gn_quic_link *link)
     }
     end_streams(link, false);
     gn_map_fini(&link->streams);
-    free_dgrams(q, &link->dgrams_in);
-    free_dgrams(q, &link->dgrams_out);
     free_quic_and_tls(link);
     gn_qconn_remove_cids(link);
     gn_qtimer_stop(link);
@@ -193,7 +182,6 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
     end_live_state(link);
     end_streams(link, owed && !end->drop_streams);
     free_quic_and_tls(link);
-    free_dgrams(q, &link->dgrams_out);
     link->err = end->err;
     link->app_error = end->app_error;
     link->state = end->forget ? GN_QUIC_DEAD : link->close_due ? GN_QUIC_CLOSING : GN_QUIC_DRAINING;
@@ -698,29 +686,6 @@ static int on_more_streams(ngtcp2_conn *conn, uint64_t max, void *user)
     return 0;
 }
 
-static int on_datagram(ngtcp2_conn *conn, uint32_t flags, const uint8_t *data, size_t len, void *user)
-{
-    struct gn_quic_link *link = user;
-    struct gn_quic_dgram *d = NULL;
-
-    (void)conn;
-    (void)flags;
-    if (link->dgrams_in_len < GN_QUIC_DATAGRAMS_IN_MAX) {
-        d = gn_alloc_zeroed(link->q->alloc, 1, sizeof *d + len);
-    }
-    if (!d) {
-        return 0; /* Datagrams are unreliable, so dropping this one is allowed. */
-    }
-    d->len = len;
-    if (len > 0) {
-        memcpy(d->bytes, data, len);
-    }
-    gn_list_push_back(&link->dgrams_in, &d->node);
-    link->dgrams_in_len++;
-    gn_qconn_notify(link, 0);
-    return 0;
-}
-
 /* Counts lost packets, which ngtcp2 reports only in its qlog output. Each call carries one event, named as in
  * draft-ietf-quic-qlog-quic-events. */
 static void qcallback_qlog(void *user, uint32_t flags, const void *data, size_t len)
@@ -773,11 +738,9 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
     out->extend_max_stream_data = on_more_stream_data;
     out->extend_max_local_streams_bidi = on_more_streams;
     out->extend_max_local_streams_uni = on_more_streams;
-    out->recv_datagram = on_datagram;
 }
 
 #define PATHS 8U /* Maximum number of the peer's connection ids that ngtcp2 can store. */
-#define DATAGRAM_FRAME_MAX 65535U
 
 /* ---- Address conversion ---- */
 
@@ -923,7 +886,6 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->initial_max_streams_uni = c->oneway_max;
     params->initial_max_stream_data_uni = gn_qwindow_share_oneway(c);
     params->max_idle_timeout = c->idle_timeout * NGTCP2_MICROSECONDS;
-    params->max_datagram_frame_size = c->foreign ? 0 : DATAGRAM_FRAME_MAX;
     if (link->small) {
         /* Advertising this limit also stops the peer's path MTU discovery. */
         params->max_udp_payload_size = GN_QMTU_MIN;
@@ -953,8 +915,6 @@ static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool i
     gn_list_init(&link->sendable);
     gn_list_init(&link->blocked);
     gn_list_init(&link->event_streams);
-    gn_list_init(&link->dgrams_in);
-    gn_list_init(&link->dgrams_out);
     if (gn_map_set(&q->links, &link->id, &link) != GN_OK) {
         gn_alloc_free(q->alloc, link);
         return GN_E_NO_MEMORY;

@@ -10,8 +10,6 @@ void gn_qevent_release(struct gn_quic *q)
         gn_qstream_recycle(q, q->lent_chunk);
         q->lent_chunk = NULL;
     }
-    gn_alloc_free(q->alloc, q->lent_dgram);
-    q->lent_dgram = NULL;
 }
 
 static bool take_event_bit(uint32_t *bits, uint32_t bit)
@@ -85,22 +83,6 @@ static bool any_stream_event(struct gn_quic_link *link, struct gn_quic_event *ou
     return false;
 }
 
-static bool datagram_event(struct gn_quic_link *link, struct gn_quic_event *out)
-{
-    struct gn_list_node *n = gn_list_pop_front(&link->dgrams_in);
-
-    if (!n) {
-        return false;
-    }
-    struct gn_quic_dgram *d = GN_CONTAINER_OF(n, struct gn_quic_dgram, node);
-
-    link->dgrams_in_len--;
-    link->q->lent_dgram = d;
-    out->type = GN_QUIC_DATAGRAM;
-    out->data = gn_slice_of(d->bytes, d->len);
-    return true;
-}
-
 /* Writes the connection's next event to `out`. Delivering CLOSED, which is the last event, may free the connection. */
 static bool link_event(struct gn_quic_link *link, struct gn_quic_event *out)
 {
@@ -118,7 +100,7 @@ static bool link_event(struct gn_quic_link *link, struct gn_quic_event *out)
         out->type = GN_QUIC_PATH_CHANGED;
     } else if (take_event_bit(&link->events, GN_QUIC_WANT_STREAMS)) {
         out->type = GN_QUIC_STREAMS_MORE;
-    } else if (datagram_event(link, out) || any_stream_event(link, out)) {
+    } else if (any_stream_event(link, out)) {
         return true;
     } else if (take_event_bit(&link->events, GN_QUIC_WANT_CLOSED)) {
         out->type = GN_QUIC_CLOSED;

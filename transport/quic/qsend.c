@@ -124,42 +124,12 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, b
     }
 }
 
-/* Writes a packet with the next DATAGRAM frame. Returns 0 if no datagram is queued or congestion control forbids
- * sending. */
-static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngtcp2_tstamp ts)
-{
-    struct gn_list_node *n = gn_list_first(&link->dgrams_out);
-    int accepted = 0;
-
-    if (!n) {
-        return 0;
-    }
-    struct gn_quic_dgram *d = GN_CONTAINER_OF(n, struct gn_quic_dgram, node);
-    const ngtcp2_vec vector = {.base = d->bytes, .len = d->len};
-    const size_t count = d->len > 0 ? 1 : 0; /* ngtcp2 does not accept empty vectors. */
-    const ngtcp2_ssize rv = ngtcp2_conn_writev_datagram(link->conn, &p->ps.path, &p->pi, p->data, p->cap, &accepted,
-                                                        NGTCP2_WRITE_DATAGRAM_FLAG_NONE, 0, &vector, count, ts);
-    /* Drop a datagram that no longer fits the path or the peer's limit, so that it does not block the queue. */
-    const bool impossible =
-        rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE || d->len + 29U > link->path.mtu.size;
-
-    if (accepted || impossible) {
-        p->content.fresh = accepted ? d->len : 0;
-        gn_list_remove(n);
-        link->dgrams_out_len--;
-        gn_alloc_free(link->q->alloc, d);
-    }
-    return rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE ? 0 : rv;
-}
-
 /* Writes one packet. The packet carries new application data only if `allowed` is true. */
 static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     ngtcp2_path_storage_zero(&p->ps);
-    p->cap = link->path.mtu.size;
-    ngtcp2_ssize n = allowed && link->connected ? write_dgram(link, p, ts) : 0;
+    const ngtcp2_ssize n = write_streams(link, p, allowed, ts);
 
-    n = n != 0 ? n : write_streams(link, p, allowed, ts);
     if (link->inbound && gn_compat_lost_path(n)) {
         link->path.is_lost = true;
         return 0;
@@ -216,7 +186,7 @@ static size_t begin_train(struct gn_quic_link *link)
 
 static bool has_data_to_send(const struct gn_quic_link *link)
 {
-    return !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
+    return !gn_list_is_empty(&link->sendable);
 }
 
 /* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may

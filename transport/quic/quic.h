@@ -1,4 +1,4 @@
-/* transport/quic/quic.h - a QUIC version 1 endpoint with streams and datagrams, which does no I/O of its own.
+/* transport/quic/quic.h - a QUIC version 1 endpoint, which does no I/O of its own.
  *
  * Only one thread may use an endpoint at a time. The caller supplies the time and the random seed, although GnuTLS
  * also reads its own clock and entropy. A `now` argument that is earlier than a previous one is treated as the
@@ -156,7 +156,6 @@ enum gn_quic_event_type {
     /* Both directions of `stream` have ended, and app_error is the error code or 0. This is the stream's last event. */
     GN_QUIC_STREAM_CLOSED,
     GN_QUIC_STREAMS_MORE, /* The peer allows more streams after gn_quic_stream_open returned GN_E_FULL. */
-    GN_QUIC_DATAGRAM,     /* An unreliable DATAGRAM frame (RFC 9221) has arrived in `data`. */
     GN_QUIC_PATH_CHANGED, /* A new path to `addr` was validated, after a NAT rebinding or gn_quic_migrate. */
 };
 
@@ -335,11 +334,5 @@ enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t s
 enum gn_err gn_quic_stream_stop(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error);
 /* Sets the pointer that the stream's events carry in stream_user. */
 enum gn_err gn_quic_stream_set_user(struct gn_quic *q, gn_quic_conn conn, int64_t stream, void *user);
-
-/* Returns the largest DATAGRAM payload that can be sent now, or 0 if the peer does not accept datagrams. */
-size_t gn_quic_datagram_max(const struct gn_quic *q, gn_quic_conn conn);
-/* Queues a copy of `data` as an unreliable datagram. Returns GN_E_LIMIT if it is longer than gn_quic_datagram_max,
- * and GN_E_FULL if 32 datagrams are already queued. */
-enum gn_err gn_quic_datagram(struct gn_quic *q, gn_quic_conn conn, struct gn_slice data);
 
 #endif

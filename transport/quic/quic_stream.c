@@ -7,7 +7,6 @@
 #include "transport/quic/quic_stream.h"
 #include "transport/quic/qwindow.h"
 
-#define DATAGRAM_OVERHEAD 29U /* Overhead of a 1-RTT packet with one DATAGRAM frame and an 8-byte connection id. */
 /* A reset stream may outlast the idle timeout by this long, so that a connection survives the same outages. */
 #define STUCK_MARGIN GN_SECONDS(10)
 
@@ -302,48 +301,5 @@ enum gn_err gn_quic_stream_set_user(struct gn_quic *q, gn_quic_conn conn, int64_
         return link ? GN_E_NOT_FOUND : GN_E_CLOSED;
     }
     s->user = user;
-    return GN_OK;
-}
-
-size_t gn_quic_datagram_max(const struct gn_quic *q, gn_quic_conn conn)
-{
-    const struct gn_quic_link *link = find_stream_link(q, conn);
-    const ngtcp2_transport_params *params = link ? ngtcp2_conn_get_remote_transport_params(link->conn) : NULL;
-
-    if (!params || params->max_datagram_frame_size <= DATAGRAM_OVERHEAD) {
-        return 0;
-    }
-    const size_t path = link->path.mtu.size - DATAGRAM_OVERHEAD;
-    /* The peer's limit includes the frame's type and length fields. */
-    const uint64_t peer = params->max_datagram_frame_size - 3U;
-
-    return peer < path ? (size_t)peer : path;
-}
-
-enum gn_err gn_quic_datagram(struct gn_quic *q, gn_quic_conn conn, struct gn_slice data)
-{
-    struct gn_quic_link *link = find_stream_link(q, conn);
-
-    if (!link) {
-        return GN_E_CLOSED;
-    }
-    if (data.len > gn_quic_datagram_max(q, conn)) {
-        return GN_E_LIMIT;
-    }
-    if (link->dgrams_out_len >= GN_QUIC_DATAGRAMS_OUT_MAX) {
-        return GN_E_FULL;
-    }
-    struct gn_quic_dgram *d = gn_alloc_zeroed(q->alloc, 1, sizeof *d + data.len);
-
-    if (!d) {
-        return GN_E_NO_MEMORY;
-    }
-    d->len = data.len;
-    if (data.len > 0) {
-        memcpy(d->bytes, data.data, data.len);
-    }
-    gn_list_push_back(&link->dgrams_out, &d->node);
-    link->dgrams_out_len++;
-    gn_qconn_wake(link);
     return GN_OK;
 }

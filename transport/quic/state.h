@@ -24,11 +24,8 @@
 #define GN_QUIC_CHUNK 16384U /* Size of a receive chunk, and maximum size of a copied send segment. */
 /* Number of free receive chunks that are cached, which is enough for one full read of the socket. */
 #define GN_QUIC_CHUNKS_KEPT 40U
-#define GN_QUIC_CIDS_MAX 16U          /* Maximum number of connection ids per connection. ngtcp2 uses at most 9. */
-#define GN_QUIC_TOKENS_MAX 8U         /* Maximum stateless reset tokens stored per connection. */
-#define GN_QUIC_DATAGRAMS_OUT_MAX 32U /* Maximum outgoing DATAGRAM frames queued per connection. */
-/* Maximum received DATAGRAM frames queued per connection. Further frames are dropped. */
-#define GN_QUIC_DATAGRAMS_IN_MAX 64U
+#define GN_QUIC_CIDS_MAX 16U  /* Maximum number of connection ids per connection. ngtcp2 uses at most 9. */
+#define GN_QUIC_TOKENS_MAX 8U /* Maximum stateless reset tokens stored per connection. */
 #define GN_QUIC_PAYLOAD 1444U /* Largest UDP payload that is probed: the PPPoE MTU minus the IPv6 and UDP headers. */
 #define GN_QUIC_PAYLOAD_MAX 16250U /* Largest UDP payload on loopback. Four such packets fill one batch. */
 
@@ -54,12 +51,6 @@ struct gn_quic_chunk {
     struct gn_list_node node;
     size_t len;
     uint8_t bytes[GN_QUIC_CHUNK];
-};
-
-struct gn_quic_dgram {
-    struct gn_list_node node;
-    size_t len;
-    uint8_t bytes[];
 };
 
 enum {
@@ -178,8 +169,7 @@ struct gn_quic_link {
     enum gn_err err;     /* The error that the CLOSED event reports. */
     uint64_t app_error;
     struct gn_map streams; /* Maps a stream id to its struct gn_quic_stream pointer. */
-    struct gn_list sendable, blocked, event_streams, dgrams_in, dgrams_out;
-    uint32_t dgrams_in_len, dgrams_out_len;
+    struct gn_list sendable, blocked, event_streams;
     uint64_t bytes_sent, bytes_received;
     uint64_t unacked; /* Unacknowledged bytes in the send buffers of all streams. */
     uint64_t windows; /* Sum of the receive windows of all streams. */
@@ -253,8 +243,7 @@ struct gn_quic {
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
     struct gn_quic_chunk *lent_chunk; /* The receive buffer chunk that the data of the most recent event points into. */
-    struct gn_quic_dgram *lent_dgram;
-    struct gn_list replies; /* Queued Retry, Version Negotiation and stateless reset packets. */
+    struct gn_list replies;           /* Queued Retry, Version Negotiation and stateless reset packets. */
     uint32_t replies_len;
     /* Holds a packet that did not fit into the current batch and is sent with the next batch. GN_QUIC_PAYLOAD_MAX
      * bytes are allocated on first use. */

@@ -156,6 +156,19 @@ static void an_unknown_frame_hides_no_frames_from_the_screen(void **state)
     }
 }
 
+static void a_datagram_frame_closes_the_connection(void **state)
+{
+    static const uint8_t datagram[] = {0x31, 1, 'x'};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRANGEMENTS; i++) {
+        start_pair(i);
+        dial();
+        assert_true(quic_forge_frames(attacker->q, attacker->conn, gn_slice_of(datagram, sizeof datagram)));
+        expect_only_the_connection_closed();
+    }
+}
+
 static void an_unfinished_tls_message_is_limited(void **state)
 {
     static const uint8_t first[100000] = {4, 0xff, 0xff, 0xff}, more[40000];
@@ -213,6 +226,7 @@ int main(void)
         cmocka_unit_test(a_tls_key_update_closes_the_connection),
         cmocka_unit_test(a_forged_frame_of_a_known_type_is_accepted),
         cmocka_unit_test(an_unknown_frame_hides_no_frames_from_the_screen),
+        cmocka_unit_test(a_datagram_frame_closes_the_connection),
         cmocka_unit_test(an_unfinished_tls_message_is_limited),
         cmocka_unit_test(the_largest_holder_loses_its_connection_when_memory_runs_short),
     };

@@ -36,7 +36,6 @@ static void live(struct quic_pair *p)
                 fail(); /* it allocates nothing */
             }
         }
-        (void)gn_quic_datagram(p->side[0].q, conn, gn_slice_of(bytes, 100));
         (void)quic_pair_run(p, GN_MS(500), NULL);
         (void)gn_quic_close(p->side[0].q, conn, 0, p->now);
         (void)quic_pair_run(p, GN_SECONDS(3), NULL);

@@ -1,4 +1,4 @@
-/* tests/unit/transport/test_quic_stream.c - streams and datagrams: credit, back-pressure, lending, ends of all kinds.
+/* tests/unit/transport/test_quic_stream.c - streams: credit, back-pressure, lending, ends of all kinds.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -440,34 +440,9 @@ static void calls_on_what_is_gone_are_refused(void **state)
     assert_int_equal(gn_quic_close(p->side[0].q, conn, 0, p->now), GN_OK);
     assert_int_equal(gn_quic_stream_write(p->side[0].q, conn, stream, gn_slice_str("x"), false), GN_E_CLOSED);
     assert_int_equal(gn_quic_stream_open(p->side[0].q, &other, conn), GN_E_CLOSED);
-    assert_int_equal(gn_quic_datagram(p->side[0].q, conn, gn_slice_str("x")), GN_E_CLOSED);
     (void)quic_pair_run(p, GN_SECONDS(10), NULL);
     assert_int_equal(gn_quic_conn_info(p->side[0].q, &info, conn), GN_E_CLOSED);
     assert_int_equal(gn_quic_set_user(p->side[0].q, conn, NULL), GN_E_CLOSED);
-    quic_pair_fini(p);
-}
-
-static void datagrams_arrive_up_to_the_limit_and_not_beyond(void **state)
-{
-    struct quic_pair *p = connected(65);
-    static uint8_t bytes[2000];
-    size_t max;
-
-    (void)state;
-    (void)quic_pair_run(p, GN_SECONDS(5), NULL); /* path MTU discovery */
-    max = gn_quic_datagram_max(p->side[0].q, p->side[0].conn);
-    assert_in_range(max, 1171, 1423);
-    assert_int_equal(gn_quic_datagram(p->side[0].q, p->side[0].conn, gn_slice_of(bytes, max + 1)), GN_E_LIMIT);
-    assert_int_equal(gn_quic_datagram(p->side[0].q, p->side[0].conn, gn_slice_of(bytes, max)), GN_OK);
-    assert_int_equal(gn_quic_datagram(p->side[0].q, p->side[0].conn, gn_slice_of(NULL, 0)), GN_OK);
-    (void)quic_pair_run(p, GN_MS(100), NULL);
-    assert_int_equal(p->side[1].events[GN_QUIC_DATAGRAM], 2);
-    for (unsigned i = 0; i < 32; i++) {
-        assert_int_equal(gn_quic_datagram(p->side[0].q, p->side[0].conn, gn_slice_of(bytes, 100)), GN_OK);
-    }
-    assert_int_equal(gn_quic_datagram(p->side[0].q, p->side[0].conn, gn_slice_of(bytes, 100)), GN_E_FULL);
-    (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-    assert_int_equal(p->side[1].events[GN_QUIC_DATAGRAM], 34);
     quic_pair_fini(p);
 }
 
@@ -511,7 +486,6 @@ int main(void)
         cmocka_unit_test(a_stream_that_is_asked_for_too_early_is_announced_later),
         cmocka_unit_test(what_the_peer_sent_before_it_closed_is_still_delivered),
         cmocka_unit_test(calls_on_what_is_gone_are_refused),
-        cmocka_unit_test(datagrams_arrive_up_to_the_limit_and_not_beyond),
         cmocka_unit_test(many_small_pieces_that_were_lost_are_merged_and_their_memory_comes_back),
     };
 
