@@ -1,6 +1,8 @@
 /* tests/step/test_provider_lists.c - the list of a sole holder is read in pages, and providers withdraw from it. */
 #include "tests/support/gn_cmocka.h"
 
+#include <string.h>
+
 #include "tests/support/step_net.h"
 
 #define HOLDER 0U
@@ -9,6 +11,17 @@
 
 static const struct gn_id key = {{1, 2, 3}};
 static struct step_net *n;
+static unsigned outdated_reports;
+
+static void count_outdated(void *sink, enum gn_log_level level, const char *event, const struct gn_field *fields,
+                           size_t fields_len)
+{
+    (void)sink;
+    (void)level;
+    (void)fields;
+    (void)fields_len;
+    outdated_reports += strcmp(event, "kad.peer.outdated") == 0;
+}
 
 static struct step_net_op *run(unsigned node, struct gn_command command)
 {
@@ -32,10 +45,12 @@ static enum gn_err provide(unsigned node, uint32_t flags)
 /* The last node joins, but does not provide the key. */
 static void start(unsigned providers, uint32_t list_max)
 {
+    static const struct gn_log log = {.level = GN_LOG_WARN, .sink = count_outdated};
     const unsigned nodes = FIRST_PROVIDER + providers + 1U;
 
+    outdated_reports = 0;
     n = step_net_new(&(struct step_net_config){
-        .seed = providers, .nodes = nodes, .first_client = READER, .providers_per_key_max = list_max});
+        .seed = providers, .nodes = nodes, .first_client = READER, .providers_per_key_max = list_max, .log = &log});
     for (unsigned i = READER; i < nodes; i++) {
         assert_int_equal(
             run(i, (struct gn_command){.type = GN_CMD_BOOTSTRAP, .contact = step_net_contact(n, HOLDER)})->err, GN_OK);
@@ -130,14 +145,20 @@ static void only_a_search_that_asks_for_pages_lists_64_providers(void **state)
     assert_int_equal(search(READER, GN_CMDF_FILL_FROM_PAGES)->records, 64);
 }
 
-static void a_reply_without_a_position_ends_the_list(void **state)
+static void a_reply_without_a_position_ends_the_list_and_is_logged_once(void **state)
 {
     (void)state;
     start(12, 0);
+    assert_int_equal(search(READER, GN_CMDF_FILL_FROM_PAGES)->records, 12);
+    assert_int_equal(outdated_reports, 0);
     step_net_lie(n, HOLDER, STEP_NET_WITHOUT_PAGES);
-    const struct step_net_op *op = search(READER, GN_CMDF_FILL_FROM_PAGES);
-    assert_in_range(op->records, 1, 12);
-    assert_int_equal(op->queries, 2);
+    for (unsigned i = 0; i < 2; i++) {
+        const struct step_net_op *op = search(READER, GN_CMDF_FILL_FROM_PAGES);
+
+        assert_int_equal(op->err, GN_OK);
+        assert_int_equal(op->queries, 2);
+        assert_int_equal(outdated_reports, 1);
+    }
 }
 
 static void endless_pages_cost_32_queries_and_a_silent_holder_ends_its_list(void **state)
@@ -180,7 +201,7 @@ int main(void)
         cmocka_unit_test_teardown(failed_pings_and_renewals_move_no_provider_past_the_reader, end),
         cmocka_unit_test_teardown(the_first_page_has_the_only_provider_that_responds_to_pings, end),
         cmocka_unit_test_teardown(only_a_search_that_asks_for_pages_lists_64_providers, end),
-        cmocka_unit_test_teardown(a_reply_without_a_position_ends_the_list, end),
+        cmocka_unit_test_teardown(a_reply_without_a_position_ends_the_list_and_is_logged_once, end),
         cmocka_unit_test_teardown(endless_pages_cost_32_queries_and_a_silent_holder_ends_its_list, end),
         cmocka_unit_test_teardown(a_withdrawal_frees_a_full_list_unless_its_node_provides_the_key_again, end),
     };

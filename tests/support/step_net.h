@@ -37,8 +37,9 @@ struct step_net_config {
     bool ipv6;
     bool has_network_key;
     uint32_t keys_per_group_max, providers_per_key_max;
-    unsigned first_client; /* If not 0, the nodes from this one on are DHT clients. */
-    gn_time_us store_us;   /* how long a store takes */
+    unsigned first_client;    /* If not 0, the nodes from this one on are DHT clients. */
+    gn_time_us store_us;      /* how long a store takes */
+    const struct gn_log *log; /* The log of all nodes, or NULL. */
 };
 
 enum step_net_lie {
@@ -47,7 +48,7 @@ enum step_net_lie {
     STEP_NET_FALSE_RECORDS,  /* answers every GET with a wrong record */
     STEP_NET_GARBAGE,        /* answers with random bytes */
     STEP_NET_SWAPPED,        /* gives true ids with false addresses */
-    STEP_NET_WITHOUT_PAGES,  /* The node ignores the position in GET_PROVIDERS, like release 0.7.0. */
+    STEP_NET_WITHOUT_PAGES,  /* The node ignores the position in GET_PROVIDERS. */
     STEP_NET_ENDLESS_PAGES,  /* Each page of providers is empty, and promises another. */
 };
 

@@ -87,7 +87,8 @@ static void prepare(struct step_net *n, struct node *node, unsigned index)
     gn_rng_bytes(&ids, node->contact.id.b, sizeof node->contact.id.b);
     gn_rng_bytes(&ids, node->contact.epk, sizeof node->contact.epk);
     set_addr(n, node, index);
-    node->env = (struct gn_env){.alloc = &node->meter.alloc, .crypto = &node->crypto, .rng = &node->rng};
+    node->env =
+        (struct gn_env){.alloc = &node->meter.alloc, .crypto = &node->crypto, .rng = &node->rng, .log = n->config.log};
 }
 
 struct step_net *step_net_new(const struct step_net_config *config)
