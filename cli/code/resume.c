@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/os_file.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "cli/code/temp_node.h"
 
 #define MARKERS "unfinished"
@@ -120,7 +120,7 @@ void gn_resume_close(struct gn_resume *r)
         return;
     if (flock(r->fd, LOCK_EX | LOCK_NB) == 0 &&
         (unlinkat(r->fd, MARKERS, AT_REMOVEDIR) == 0 || faccessat(r->fd, MARKERS, F_OK, 0) != 0))
-        gn_os_tree_remove(r->path);
+        gn_os_remove_tree(r->path);
     (void)close(r->fd);
     r->fd = -1;
 }

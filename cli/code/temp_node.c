@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "base/units.h"
 #include "cli/args/misplaced.h"
 #include "cli/code/os_abandoned.h"
@@ -108,7 +108,7 @@ static int create_temporary(char out[PATH_MAX])
 {
     const char *base = getenv("TMPDIR");
     base = base && base[0] == '/' ? base : "/tmp";
-    gn_os_abandoned_find(base, gn_os_tree_remove);
+    gn_os_abandoned_find(base, gn_os_remove_tree);
     if (gn_datadir_join(out, base, GN_ABANDONED_PREFIX "XXXXXX") == GN_OK && mkdtemp(out)) {
         gn_os_abandoned_mark(out);
         return GN_EXIT_DONE;
@@ -341,9 +341,9 @@ void gn_temp_node_close(struct gn_temp_node *t)
         gn_node_free(t->node);
     }
     if (t->dir[0])
-        gn_os_tree_remove(t->dir);
+        gn_os_remove_tree(t->dir);
     if (t->scratch[0])
-        gn_os_tree_remove(t->scratch);
+        gn_os_remove_tree(t->scratch);
     gn_config_fini(&t->settings);
     gn_config_fini(&t->user.config);
 }

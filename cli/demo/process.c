@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 
 #define SIGNAL_POLL GN_MS(50)
 #define FIXED_ARGUMENTS 7U /* The words of `ghostnet run` that precede the contacts. */
@@ -122,6 +122,6 @@ bool gn_process_remove_files(const char *path)
 {
     struct stat st;
 
-    gn_os_tree_remove(path);
+    gn_os_remove_tree(path);
     return lstat(path, &st) != 0 && errno == ENOENT;
 }

@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_io.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "base/utf8.h"
 #include "node/backup/spill.h"
 #include "node/names/names.h"
@@ -244,7 +244,7 @@ static enum gn_err open_unpacked(const struct unpacking *u, char why[GN_BACKUP_W
         for (size_t i = 0; !err && i < GN_ARRAY_LEN(u->fds); i++)
             err = u->fds[i] < 0 ? GN_OK : link_unpacked(top, unpacked_paths[i], u->fds[i]);
         err = err ? err : open_databases(u->contents, why, top, true);
-        gn_os_tree_remove_across_devices(top);
+        gn_os_remove_tree(top);
     } else if (!err) {
         err = gn_err_from_errno(errno);
     }

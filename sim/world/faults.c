@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "node/backup/settle.h"
 #include "sim/world/system/interfaces.h"
 #include "sim/world/system/mainline.h"
@@ -254,7 +254,7 @@ bool faults_restore(unsigned node, unsigned from)
     nodes_crash(node);
     scheduler_run_until(scheduler_now() + GN_SECONDS(1)); /* A real restore takes at least this long. */
     nodes_path(folder, node, "data");
-    gn_os_tree_remove_across_devices(folder);
+    gn_os_remove_tree(folder);
     copy_backup(node, "data", from, "saved", "saved");
     raise_own_versions(node);
     for (const struct users *const *u = faults.users; *u; u++)

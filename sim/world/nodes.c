@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "node/api/server.h"
 #include "node/config/validate.h"
 #include "node/rotation/key_history.h"
@@ -315,7 +315,7 @@ void nodes_erase(unsigned node)
     char folder[DISK_PATH_MAX];
     GN_CHECK(!nodes.instances[node].node);
     nodes_path(folder, node, "data");
-    gn_os_tree_remove_across_devices(folder);
+    gn_os_remove_tree(folder);
     nodes.instances[node].id[0] = '\0';
 }
 

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "sim/run/whole.h"
 #include "sim/world/nodes.h"
 #include "sim/world/system/sockets.h"
@@ -102,7 +102,7 @@ double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbos
     if (keeps_folder)
         fprintf(stderr, "ghostnet: the machines' folders are kept in %s\n", folder);
     else
-        gn_os_tree_remove_across_devices(folder);
+        gn_os_remove_tree(folder);
     sigprocmask(SIG_SETMASK, &previous, NULL);
     if (!outcome->finished) {
         snprintf(outcome->invariant, sizeof outcome->invariant, "crash");

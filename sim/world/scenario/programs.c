@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 #include "base/map.h"
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "sim/world/nodes.h"
 #include "sim/world/scenario/bridges.h"
 #include "sim/world/scenario/results.h"
@@ -359,7 +359,7 @@ void programs_start(unsigned node, bool is_fresh)
         return;
     if (is_fresh) {
         nodes_path(home, node, "home");
-        gn_os_tree_remove_across_devices(home);
+        gn_os_remove_tree(home);
         GN_CHECK(volume_create(machine_at(node), home));
         volume_catch_up(false);
     }

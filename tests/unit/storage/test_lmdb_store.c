@@ -6,7 +6,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#include "base/os_tree.h"
+#include "base/os_remove.h"
 #include "base/rng.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/unit/storage/lmdb_fixtures.h"
@@ -341,7 +341,7 @@ static bool can_empty(const char *at, uint32_t count)
         print_message("%u records: %s\n", count, s ? gn_store_error_text(s) : why);
     gn_store_close(s);
     (void)unlink(ballast);
-    gn_os_tree_remove(path); /* With large pages, the reserves of all stores would not fit. */
+    gn_os_remove_tree(path); /* With large pages, the reserves of all stores would not fit. */
     return good && more == GN_E_NO_SPACE;
 }
 
