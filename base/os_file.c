@@ -12,6 +12,7 @@
 
 #include "base/array.h"
 #include "base/os_io.h"
+#include "base/os_replace.h"
 #include "base/plain.h"
 
 /* A buffer that grows while a file is read. One of its `cap` bytes is reserved for the NUL. */
@@ -93,61 +94,23 @@ enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, s
     return err;
 }
 
-/* Writes the data, sets the mode and syncs the file. Always closes `fd`. */
-static enum gn_err fill_and_close(int fd, const void *data, size_t len, mode_t mode)
-{
-    enum gn_err err = gn_os_io_write(fd, (const uint8_t *)data, len);
-
-    if (!err && (fchmod(fd, mode) != 0 || fsync(fd) != 0)) {
-        err = gn_err_from_errno(errno);
-    }
-    if (close(fd) != 0 && !err) {
-        err = gn_err_from_errno(errno);
-    }
-    return err;
-}
-
-static enum gn_err sync_parent(const char *path)
-{
-    char parent[PATH_MAX];
-    const char *slash = strrchr(path, '/');
-    size_t len = slash ? (size_t)(slash - path) : 0;
-
-    if (!slash) {
-        return gn_os_file_sync_dir(".");
-    }
-    if (len == 0) {
-        return gn_os_file_sync_dir("/");
-    }
-    /* The parent folder's path fits into the buffer, because the longer path of the temporary file fitted. */
-    memcpy(parent, path, len);
-    parent[len] = '\0';
-    return gn_os_file_sync_dir(parent);
-}
-
 enum gn_err gn_os_file_write(const char *path, const void *data, size_t len, mode_t mode)
 {
-    char temporary[PATH_MAX];
-    enum gn_err err;
-    int n = snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
-    int fd;
+    struct gn_os_replacement r;
+    enum gn_err err = gn_os_replace_begin(&r, AT_FDCWD, path, 0600);
 
-    if (n < 0 || (size_t)n >= sizeof temporary) {
-        return GN_E_LIMIT;
+    if (err) {
+        return err;
     }
-    fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0) {
-        return gn_err_from_errno(errno);
-    }
-    err = fill_and_close(fd, data, len, mode);
-    if (!err && rename(temporary, path) != 0) {
+    err = gn_os_io_write(r.fd, data, len);
+    if (!err && fchmod(r.fd, mode) != 0) {
         err = gn_err_from_errno(errno);
     }
     if (err) {
-        (void)unlink(temporary);
+        gn_os_replace_discard(&r);
         return err;
     }
-    return sync_parent(path);
+    return gn_os_replace_commit(&r, path, GN_OS_REPLACE_DURABLE);
 }
 
 enum gn_err gn_os_file_sync_dir(const char *path)

@@ -13,8 +13,7 @@
 #include <unistd.h>
 
 #include "base/os_io.h"
-
-#define TEMPORARY_NAMES_MAX 1000U
+#include "base/os_replace.h"
 
 #define ACL_ATTRIBUTE "system.posix_acl_access"
 
@@ -69,24 +68,18 @@ static bool inherit_permissions(int fd, int dir, const char *temporary, const ch
 
 enum gn_err gn_os_owned_write_at(int dir, const char *name, const void *data, size_t len, enum gn_owned_kind kind)
 {
-    char temporary[PATH_MAX];
-    int fd = -1;
-    for (unsigned i = 1; fd < 0; i++) {
-        (void)snprintf(temporary, sizeof temporary, "%s.%06u", name, i);
-        fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd < 0 && (errno != EEXIST || i == TEMPORARY_NAMES_MAX))
-            return gn_err_from_errno(errno);
-    }
-    enum gn_err err = gn_os_io_write(fd, data, len);
-    if (!err && (!inherit_permissions(fd, dir, temporary, name, kind) || fsync(fd) != 0))
-        err = gn_err_from_errno(errno);
-    if (close(fd) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    if (!err && renameat(dir, temporary, dir, name) != 0)
-        err = gn_err_from_errno(errno);
+    struct gn_os_replacement r;
+    enum gn_err err = gn_os_replace_begin(&r, dir, name, 0600);
     if (err)
-        (void)unlinkat(dir, temporary, 0);
-    return err || fsync(dir) == 0 || errno == EINVAL ? err : gn_err_from_errno(errno);
+        return err;
+    err = gn_os_io_write(r.fd, data, len);
+    if (!err && !inherit_permissions(r.fd, dir, r.temporary, name, kind))
+        err = gn_err_from_errno(errno);
+    if (err) {
+        gn_os_replace_discard(&r);
+        return err;
+    }
+    return gn_os_replace_commit(&r, name, GN_OS_REPLACE_DURABLE);
 }
 
 enum gn_err gn_os_owned_write(const char *path, const void *data, size_t len, enum gn_owned_kind kind)

@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "base/os_file.h"
+#include "base/os_io.h"
 #include "base/os_remove.h"
+#include "base/os_replace.h"
 #include "cli/code/temp_node.h"
 
 #define MARKERS "unfinished"
@@ -76,12 +78,11 @@ void gn_resume_mark(const struct gn_resume *r, const struct gn_file_link *item, 
     }
 }
 
-static void journal_path(char out[JOURNAL_PATH_MAX], const struct gn_resume *r, const struct gn_file_link *item,
-                         const char *suffix)
+static void journal_path(char out[JOURNAL_PATH_MAX], const struct gn_resume *r, const struct gn_file_link *item)
 {
     char digest[GN_ID_TEXT_LEN + 1U];
     print_digest(digest, item->file_name, NULL);
-    (void)snprintf(out, JOURNAL_PATH_MAX, "%s/" MARKERS "/%s.%s", r->path, digest, suffix);
+    (void)snprintf(out, JOURNAL_PATH_MAX, "%s/" MARKERS "/%s.json", r->path, digest);
 }
 
 json_t *gn_resume_load_journal(const struct gn_resume *r, const struct gn_file_link *item)
@@ -89,7 +90,7 @@ json_t *gn_resume_load_journal(const struct gn_resume *r, const struct gn_file_l
     char path[JOURNAL_PATH_MAX];
     if (r->fd < 0)
         return NULL;
-    journal_path(path, r, item, "json");
+    journal_path(path, r, item);
     json_t *file = json_load_file(path, 0, NULL), *journal = json_object_get(file, "entries");
     const bool valid = json_integer_value(json_object_get(file, "format")) == JOURNAL_FORMAT && json_is_object(journal);
     journal = valid ? json_incref(journal) : NULL;
@@ -97,20 +98,36 @@ json_t *gn_resume_load_journal(const struct gn_resume *r, const struct gn_file_l
     return journal;
 }
 
+/* `name` is relative to the folder. */
+static void write_journal(const struct gn_resume *r, const char *name, const char *text)
+{
+    struct gn_os_replacement fresh;
+    (void)mkdirat(r->fd, MARKERS, 0700);
+    /* The temporary file is outside MARKERS, where the file of a killed process would keep the folder forever. */
+    if (gn_os_replace_begin(&fresh, r->fd, "journal", 0600))
+        return;
+    /* A sync would delay every item of a transfer, and a lost journal only prevents a resume. */
+    if (gn_os_io_write(fresh.fd, text, strlen(text)) == GN_OK)
+        (void)!gn_os_replace_commit(&fresh, name, GN_OS_REPLACE_UNSYNCED);
+    else
+        gn_os_replace_discard(&fresh);
+}
+
 void gn_resume_save_journal(const struct gn_resume *r, const struct gn_file_link *item, json_t *journal)
 {
-    char path[JOURNAL_PATH_MAX], fresh[JOURNAL_PATH_MAX];
+    char path[JOURNAL_PATH_MAX];
     if (r->fd < 0)
         return;
-    journal_path(path, r, item, "json");
-    journal_path(fresh, r, item, "new");
-    json_t *file = journal ? json_pack("{s:i,s:O}", "format", JOURNAL_FORMAT, "entries", journal) : NULL;
-    if (file)
-        (void)mkdirat(r->fd, MARKERS, 0700);
-    if (!file || json_dump_file(file, fresh, JSON_COMPACT) != 0 || rename(fresh, path) != 0)
-        (void)unlink(fresh);
-    if (!journal)
+    journal_path(path, r, item);
+    if (!journal) {
         (void)unlink(path);
+        return;
+    }
+    json_t *file = json_pack("{s:i,s:O}", "format", JOURNAL_FORMAT, "entries", journal);
+    char *text = file ? json_dumps(file, JSON_COMPACT) : NULL;
+    if (text)
+        write_journal(r, path + strlen(r->path) + 1U, text);
+    free(text);
     json_decref(file);
 }
 

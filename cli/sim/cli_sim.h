@@ -40,6 +40,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "base/os_replace.h"
 #include "cli/args/cli.h"
 #include "sim/replay/digest.h"
 #include "sim/report/invariants.h"
@@ -87,9 +88,10 @@ int gn_cli_sim_put_json(const json_t *document);
 /* An output file. A regular file is written under a temporary name and renamed when complete, so an existing file is
  * never left truncated. Pipes and devices are written directly. */
 struct gn_cli_sim_output {
-    const char *path;    /* The final path, which the caller owns. */
-    FILE *file;          /* The open stream, or NULL if the file is not open. */
-    char part[PATH_MAX]; /* The temporary path, or an empty string if `path` is written directly. */
+    const char *path;              /* The final path, which the caller owns. */
+    FILE *file;                    /* The open stream, or NULL if the file is not open. */
+    bool has_part;                 /* False if `path` is written directly. */
+    struct gn_os_replacement part; /* The temporary file. `file` has a duplicate of its descriptor. */
     /* The owner sets this flag after an interruption. An existing file is then kept, and the output gets that file's
      * name with ".partial" before the extension. */
     bool is_partial;

@@ -7,8 +7,6 @@
 
 #include "cli/sim/cli_sim.h"
 
-#define TRIES 100U
-
 /* ---- Conflicting paths ---- */
 
 /* Gets the status of the folder that contains `path`, and returns the name in that folder, or NULL on failure. */
@@ -78,24 +76,7 @@ int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input)
 
 /* ---- Writing ---- */
 
-/* Creates a temporary file with an unused name next to the output path. Returns its descriptor, or -1 with errno
- * set. */
-static int create_part(struct gn_cli_sim_output *o)
-{
-    for (unsigned i = 0; i < TRIES; i++) {
-        int n = snprintf(o->part, sizeof o->part, "%s.part%u", o->path, i);
-        if (n < 0 || (size_t)n >= sizeof o->part) {
-            errno = ENAMETOOLONG;
-            return -1;
-        }
-        int fd = open(o->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-        if (fd >= 0 || errno != EEXIST) {
-            return fd;
-        }
-    }
-    return -1;
-}
-
+/* Returns a descriptor for the stream, or -1 with errno set. */
 static int open_target(struct gn_cli_sim_output *o)
 {
     struct stat st;
@@ -110,7 +91,8 @@ static int open_target(struct gn_cli_sim_output *o)
     if (access(o->path, F_OK) == 0 && access(o->path, W_OK) != 0) {
         return -1;
     }
-    return create_part(o);
+    o->has_part = gn_os_replace_begin(&o->part, AT_FDCWD, o->path, 0666) == GN_OK;
+    return o->has_part ? fcntl(o->part.fd, F_DUPFD_CLOEXEC, 0) : -1;
 }
 
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path)
@@ -130,25 +112,30 @@ int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path)
         if (fd >= 0) {
             (void)close(fd);
         }
+        if (o->has_part) {
+            gn_os_replace_discard(&o->part);
+        }
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(error));
     }
     return -1;
 }
 
-static enum gn_err rename_output(const struct gn_cli_sim_output *o)
+static enum gn_err commit_output(struct gn_cli_sim_output *o)
 {
     char partial[PATH_MAX];
 
     if (!o->is_partial || access(o->path, F_OK) != 0) {
-        return rename(o->part, o->path) == 0 ? GN_OK : gn_err_from_errno(errno);
+        return gn_os_replace_commit(&o->part, o->path, GN_OS_REPLACE_INTACT);
     }
     const char *dot = strrchr(o->path, '.'), *extension = dot && !strchr(dot, '/') ? dot : strchr(o->path, '\0');
     if (snprintf(partial, sizeof partial, "%.*s.partial%s", (int)(extension - o->path), o->path, extension) >=
         PATH_MAX) {
+        gn_os_replace_discard(&o->part);
         return GN_E_LIMIT;
     }
-    if (rename(o->part, partial) != 0) {
-        return gn_err_from_errno(errno);
+    const enum gn_err err = gn_os_replace_commit(&o->part, partial, GN_OS_REPLACE_INTACT);
+    if (err != GN_OK) {
+        return err;
     }
     gn_cli_warn("%s is from an earlier run, and was kept. The results until the interruption are in %s", o->path,
                 partial);
@@ -164,11 +151,12 @@ enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err
         err = gn_err_from_errno(errno);
     }
     o->file = NULL;
-    if (o->part[0] != '\0' && err == GN_OK) {
-        err = rename_output(o);
+    if (!o->has_part) {
+        return err;
     }
-    if (o->part[0] != '\0' && err != GN_OK) {
-        (void)unlink(o->part);
+    if (err != GN_OK) {
+        gn_os_replace_discard(&o->part);
+        return err;
     }
-    return err;
+    return commit_output(o);
 }

@@ -177,7 +177,7 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
     const bool has_created = is_new && to.file;
     enum gn_err err = to.file ? gn_cli_sim_write_plan(to.file, options, outcome) : gn_err_from_errno(errno);
     /* The user may have edited an earlier plan with this name. */
-    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !have_same_bytes(path, to.part)) {
+    if (err == GN_OK && to.has_part && access(path, F_OK) == 0 && !have_same_bytes(path, to.part.temporary)) {
         err = set_aside(path);
     }
     err = gn_cli_sim_close_output(&to, err);
