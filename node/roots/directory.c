@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_beneath.h"
 #include "base/utf8.h"
 #include "rpc/api/roots.h"
-#include "storage/blob/os_blob_folder.h"
 
 struct found_entry {
     char name[NAME_MAX + 1U];
@@ -40,7 +40,8 @@ static int open_without_links(const char *path)
     const int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0)
         return -1;
-    const int at = gn_blob_folder_descend(root, path, NULL, NULL), error = errno;
+    const struct gn_os_beneath_policy policy = {.follows_inner_links = false, .enters_mounts = true};
+    const int at = gn_os_beneath_open_dir(root, path + strspn(path, "/"), O_PATH, policy), error = errno;
     (void)close(root);
     errno = error == ELOOP ? ENOTDIR : error;
     return at;

@@ -4,15 +4,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/check.h"
+#include "base/os_beneath.h"
 #include "base/os_io.h"
 #include "base/os_sync.h"
 #include "storage/blob/blob_entry.h"
@@ -30,50 +28,12 @@ const char *gn_blob_folder_name(const char *path)
 
 /* ---- Opening folders ---- */
 
-/* Closes `parent` without changing errno, and returns `child`. */
-static int leave_parent(int parent, int child)
-{
-    const int error = errno;
-    (void)close(parent);
-    errno = error;
-    return child;
-}
+/* Users link a folder of a download to another folder of that download, or mount a larger disk there. */
+static const struct gn_os_beneath_policy download_policy = {.follows_inner_links = true, .enters_mounts = true};
 
-int gn_blob_folder_descend(int root, const char *path, gn_blob_folder_barrier_fn is_barrier, const void *data)
-{
-    char names[GN_BLOB_PATH_MAX + 1U], *rest = NULL;
-    GN_CHECK(strlen(path) < sizeof names);
-    memcpy(names, path, strlen(path) + 1U);
-    int at = fcntl(root, F_DUPFD_CLOEXEC, 0);
-    for (const char *name = strtok_r(names, "/", &rest); name && at >= 0; name = strtok_r(NULL, "/", &rest)) {
-        struct stat st;
-        const bool is_refused = strcmp(name, "..") == 0 || (is_barrier && is_barrier(data, at, name));
-        const int next = is_refused ? -1 : openat(at, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (is_refused)
-            errno = EXDEV;
-        else if (next < 0 && errno == ENOTDIR && fstatat(at, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-                 S_ISLNK(st.st_mode))
-            errno = ELOOP;
-        at = leave_parent(at, next);
-    }
-    return at;
-}
-
-/* Opens the folder `path` under `root`. Fails with EXDEV or ELOOP if a symbolic link leads out of `root`. */
 static int open_beneath(int root, const char *path)
 {
-    const struct open_how how = {.flags = FLAGS, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
-    long fd = -1;
-    for (unsigned tries = 0; tries < 100U; tries++) { /* openat2 fails with EAGAIN if it races with a rename. */
-        fd = syscall(SYS_openat2, root, *path ? path : ".", &how, sizeof how);
-        if (fd >= 0 || errno != EAGAIN)
-            break;
-    }
-    if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EINVAL))
-        return (int)fd;
-    /* Linux before 5.6 has no openat2, and some sandboxes block it. */
-    const int base = gn_blob_folder_descend(root, path, NULL, NULL);
-    return base < 0 ? -1 : leave_parent(base, openat(base, ".", FLAGS));
+    return gn_os_beneath_open_dir(root, path, O_RDONLY, download_policy);
 }
 
 /* Creates the folder `path` in `at` unless that name exists. Returns false and sets errno on failure. */
@@ -100,9 +60,12 @@ static int make_beneath(int root, char *path)
         end += strcspn(end, "/");
         const char after = *end;
         *end = '\0';
-        if (!make_directory(at, name))
-            return leave_parent(at, -1);
+        const bool exists = make_directory(at, name);
+        const int error = errno;
         (void)close(at);
+        errno = error;
+        if (!exists)
+            return -1;
         at = open_beneath(root, path);
         *end = after;
         end += after ? 1 : 0;
@@ -173,22 +136,16 @@ enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool
 
 enum gn_err gn_blob_folder_open_file(int *fd, const char *root, const char *path, int flags)
 {
-    char below[GN_BLOB_PATH_MAX + 1U];
-    const char *name = gn_blob_folder_name(path);
-    const size_t len = (size_t)(name - path);
+    const char *name = NULL;
     *fd = -1;
-    if (len > GN_BLOB_PATH_MAX)
-        return GN_E_INVALID;
-    memcpy(below, path, len);
-    below[len] = '\0';
     const int top = open(root, FLAGS);
     if (top < 0)
         return open_error(errno, false);
-    const int parent = len > 0 ? open_beneath(top, below) : top;
+    const int parent = gn_os_beneath_open_parent(top, &name, path, download_policy);
     if (parent >= 0)
-        *fd = openat(parent, name, flags | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+        *fd = gn_os_beneath_open_name(parent, name, flags);
     const int error = errno;
-    if (parent >= 0 && parent != top)
+    if (parent >= 0)
         (void)close(parent);
     (void)close(top);
     return *fd >= 0 ? GN_OK : open_error(error, true);

@@ -24,12 +24,6 @@ GN_MUST_CHECK enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t 
 /* Opens the file at the relative `path` under the folder `root` with the open(2) `flags`. A new file gets mode 0600.
  * The last component must not be a symbolic link. Returns the errors of gn_blob_folder_open. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_open_file(int *fd, const char *root, const char *path, int flags);
-/* Returns true if the entry `name` of the open `folder` must not be entered. */
-typedef bool (*gn_blob_folder_barrier_fn)(const void *data, int folder, const char *name);
-/* Opens the folder `path` under `root` one component at a time. The result serves only as the base of other paths.
- * Returns -1 and sets errno on failure, which is ELOOP at any symbolic link, and EXDEV at ".." or a barrier.
- * `is_barrier` may be NULL. */
-int gn_blob_folder_descend(int root, const char *path, gn_blob_folder_barrier_fn is_barrier, const void *data);
 /* Caches the most recently opened folder, because many files usually go into the same folder. A zeroed struct is an
  * empty cache. It is not thread-safe. */
 struct gn_blob_folder_held {

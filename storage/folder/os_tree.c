@@ -4,19 +4,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/os_beneath.h"
 #include "base/os_rename.h"
 #include "base/os_sync.h"
-#include "storage/blob/os_blob_folder.h"
 
 #define SYNC_PATHS_MAX 64U /* Above this number of paths, syncing the whole file system is faster. */
+
+/* A symbolic link is an entry of its own, and a mounted volume does not belong to the folder. */
+static const struct gn_os_beneath_policy tree_policy = {.follows_inner_links = false, .enters_mounts = false};
 
 enum gn_err gn_os_tree_error(int errno_value)
 {
@@ -58,68 +58,16 @@ bool gn_os_tree_was_replaced(const struct gn_os_tree *t)
     return now.st_dev != t->attached.st_dev || now.st_ino != t->attached.st_ino;
 }
 
-/* Works like lstat for `name` in the directory `parent`. Returns -1 and sets errno on failure. */
-static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_mount, int parent, const char *name)
-{
-    *is_mount = false;
-#ifdef STATX_ATTR_MOUNT_ROOT /* Older versions of musl have no statx. */
-    struct statx x;
-    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &x) == 0) {
-        *out = (struct stat){.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
-                             .st_ino = x.stx_ino,
-                             .st_mode = x.stx_mode,
-                             .st_nlink = x.stx_nlink,
-                             .st_size = (off_t)x.stx_size,
-                             .st_mtim = {.tv_sec = (time_t)x.stx_mtime.tv_sec, .tv_nsec = (long)x.stx_mtime.tv_nsec},
-                             .st_ctim = {.tv_sec = (time_t)x.stx_ctime.tv_sec, .tv_nsec = (long)x.stx_ctime.tv_nsec}};
-        *is_mount = (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-    } else if ((errno != ENOSYS && errno != EPERM) || fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0) {
-        return -1;
-    }
-#else
-    if (fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0)
-        return -1;
-#endif
-    /* Only the devices of directories are compared, because overlayfs reports other devices for files. */
-    *is_mount |= S_ISDIR(out->st_mode) && out->st_dev != t->attached.st_dev;
-    return 0;
-}
-
-static bool is_mount_point(const void *tree, int parent, const char *name)
-{
-    struct stat st;
-    bool is_mount = false;
-    return stat_name(tree, &st, &is_mount, parent, name) == 0 && is_mount;
-}
-
-static int open_directory(struct gn_os_tree *t, const char *path)
-{
-    struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
-                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
-    if (t->walks || !*path)
-        return gn_blob_folder_descend(t->fd, path, is_mount_point, t);
-    const int fd = (int)syscall(SYS_openat2, t->fd, path, &how, sizeof how);
-    if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EAGAIN))
-        return fd;
-    t->walks = errno != EAGAIN; /* openat2 fails with EAGAIN if it races with a rename. */
-    return gn_blob_folder_descend(t->fd, path, is_mount_point, t);
-}
-
 enum gn_err gn_os_tree_parent(struct gn_os_tree *t, int *fd, const char **name, const char *path)
 {
-    char parent[PATH_MAX];
-    const char *slash = strrchr(path, '/');
-    const size_t len = slash ? (size_t)(slash - path) : 0;
     *fd = -1;
-    *name = slash ? slash + 1 : *path ? path : ".";
     if (t->fd < 0)
         return GN_E_UNREACHABLE;
-    if (len >= sizeof parent || strcmp(*name, "..") == 0 || *path == '/')
-        return GN_E_INVALID;
-    memcpy(parent, path, len);
-    parent[len] = '\0';
-    *fd = open_directory(t, parent);
-    return *fd >= 0 ? GN_OK : errno == ELOOP ? GN_E_NOT_FOUND : gn_os_tree_error(errno);
+    *fd = gn_os_beneath_open_parent(t->fd, name, path, tree_policy);
+    if (*fd >= 0)
+        return GN_OK;
+    /* A symbolic link is not a directory, so nothing exists below it. */
+    return errno == ELOOP ? GN_E_NOT_FOUND : gn_os_tree_error(errno);
 }
 
 enum gn_err gn_os_tree_open(struct gn_os_tree *t, int *fd, const char *path, int flags)
@@ -130,7 +78,7 @@ enum gn_err gn_os_tree_open(struct gn_os_tree *t, int *fd, const char *path, int
     enum gn_err err = gn_os_tree_parent(t, &parent, &name, path);
     if (err)
         return err;
-    *fd = openat(parent, name, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0600);
+    *fd = gn_os_beneath_open_name(parent, name, flags);
     if (*fd < 0 && errno == ELOOP)
         err = flags & O_DIRECTORY ? GN_E_NOT_FOUND : GN_E_INVALID;
     else if (*fd < 0)
@@ -146,7 +94,7 @@ enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mou
     enum gn_err err = gn_os_tree_parent(t, &parent, &name, path);
     if (err)
         return err;
-    if (stat_name(t, out, is_mount, parent, name) != 0)
+    if (gn_os_beneath_stat_name(parent, out, is_mount, name, t->attached.st_dev) != 0)
         err = gn_os_tree_error(errno);
     *is_mount &= *path != '\0';
     (void)close(parent);

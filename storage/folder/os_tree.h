@@ -2,8 +2,8 @@
  *
  * Paths are relative to the root, which has the path "". They are resolved from a descriptor of the root, without
  * following symbolic links. GN_E_NOT_FOUND means only that the path or one of its parent directories does not exist.
- * GN_E_REFUSED means that a parent is another mount, and GN_E_UNREACHABLE that the tree is not attached. All functions
- * block, and only one thread may use a tree.
+ * GN_E_REFUSED means that a parent is another mount, or that the path is absolute or has the component "..".
+ * GN_E_UNREACHABLE means that the tree is not attached. All functions block, and only one thread may use a tree.
  */
 #ifndef GN_STORAGE_FOLDER_OS_TREE_H
 #define GN_STORAGE_FOLDER_OS_TREE_H
@@ -20,7 +20,6 @@ struct gn_os_tree {
     const char *own_dir; /* A directory in the root that no other program changes, or NULL. The name is borrowed. */
     int fd;
     struct stat attached; /* The root directory at the last gn_os_tree_attach, or zeros if that call has failed. */
-    bool walks;           /* True if the kernel lacks openat2, so that paths are opened one component at a time. */
 };
 
 /* Opens the directory that the root's path names now. */

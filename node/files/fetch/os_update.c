@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/os_beneath.h"
 #include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
@@ -393,7 +394,6 @@ static enum gn_err place_link(struct update_walk *w, int folder, const struct gn
 
 static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_entry *e)
 {
-    char parent[PATH_MAX];
     struct gn_update *u = w->u;
     int folder = -1;
     enum gn_err err = GN_OK;
@@ -412,13 +412,14 @@ static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_e
     if (err)
         return fail_update(u, err, "cannot create the symbolic link", w->path, gn_err_text(err));
     /* A link among the parents would change the meaning of "..". */
-    (void)snprintf(parent, sizeof parent, "%.*s", (int)(gn_blob_folder_name(w->relative) - w->relative), w->relative);
-    folder = gn_blob_folder_descend(w->disk.fd, parent, NULL, NULL);
+    const struct gn_os_beneath_policy policy = {.follows_inner_links = false, .enters_mounts = true};
+    const char *name = NULL;
+    folder = gn_os_beneath_open_parent(w->disk.fd, &name, w->relative, policy);
     if (folder < 0)
         return errno == ELOOP ? fail_update(u, GN_E_REFUSED, "cannot create the symbolic link", w->path,
                                             "one of its parents is a symbolic link")
                               : fail_system(w, "cannot create the symbolic link");
-    const bool exists = gn_slice_eq(read_link(w, folder, gn_blob_folder_name(w->path)), e->target);
+    const bool exists = gn_slice_eq(read_link(w, folder, name), e->target);
     if (!exists && gn_files_tree_confines(&w->tree, e, read_existing_link, w))
         err = place_link(w, folder, e);
     else if (!exists)

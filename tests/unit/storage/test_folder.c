@@ -1,11 +1,15 @@
 /* tests/unit/storage/test_folder.c - the tree and the database of a synced folder. */
+#include <errno.h>
+#include <sys/syscall.h>
+
 #include "base/check.h"
 #include "storage/folder/lmdb_folder.h"
 #include "storage/folder/os_tree.h"
 #include "storage/store/lmdb_env.h"
+#include "tests/support/blocked_call.h"
 #include "tests/unit/storage/fixtures.h"
 
-static void check_confinement(bool walks)
+static void check_confinement(void)
 {
     struct temp_dir dir;
     struct stat st;
@@ -20,13 +24,14 @@ static void check_confinement(bool walks)
     write_file(temp_dir_join(&dir, path, "root/b"), "bb", 2);
     assert_int_equal(symlink("..", temp_dir_join(&dir, path, "root/up")), 0);
     assert_int_equal(symlink("d", temp_dir_join(&dir, path, "root/in")), 0);
-    struct gn_os_tree tree = {.root = root, .fd = -1, .walks = walks};
+    struct gn_os_tree tree = {.root = root, .fd = -1};
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "b"), GN_E_UNREACHABLE);
     assert_int_equal(gn_os_tree_attach(&tree), GN_OK);
 
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "up/outside"), GN_E_NOT_FOUND);
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "in/a"), GN_E_NOT_FOUND);
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "../outside"), GN_E_REFUSED);
+    assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, ".."), GN_E_REFUSED);
     assert_int_equal(gn_os_tree_open(&tree, &fd, "up", O_RDONLY), GN_E_INVALID);
     assert_int_equal(gn_os_tree_open(&tree, &fd, "in", O_RDONLY | O_DIRECTORY), GN_E_NOT_FOUND);
     assert_int_equal(gn_os_tree_rename(&tree, "b", "up/b"), GN_E_NOT_FOUND);
@@ -47,8 +52,10 @@ static void check_confinement(bool walks)
 static void no_path_leads_through_a_symbolic_link(void **state)
 {
     (void)state;
-    check_confinement(false);
-    check_confinement(true);
+    check_confinement();
+    if (!gn_blocked_call_add(SYS_openat2, ENOSYS))
+        skip();
+    check_confinement();
 }
 
 static void assert_committed(struct gn_lmdb_folder *db, const char *wanted)
