@@ -46,7 +46,8 @@ def main() -> int:
     parser.add_argument("packages", nargs="+")
     parser.add_argument("--only", nargs="+", type=pathlib.Path)
     args = parser.parse_args()
-    paths = args.only or sorted(path.relative_to(ROOT) for folder in FOLDERS for path in (ROOT / folder).rglob("*.c"))
+    sources = sorted(path.relative_to(ROOT) for folder in FOLDERS for path in (ROOT / folder).rglob("*.c"))
+    paths = args.only or [path for path in sources if not path.is_relative_to("sim/world")]  # That program needs glibc.
     with tempfile.TemporaryDirectory() as libraries:
         link_library_headers(pathlib.Path(libraries), args.packages)
         pathlib.Path(libraries, "fingerprint.h").write_text('#define GN_FINGERPRINT "0"\n')  # CMake generates this file.

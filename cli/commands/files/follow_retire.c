@@ -58,12 +58,12 @@ static bool make_writable(int parent, const char *name, const struct stat *st)
 {
     if (!S_ISDIR(st->st_mode) || faccessat(parent, name, R_OK | W_OK | X_OK, AT_EACCESS) == 0)
         return false;
-    return fchmodat(parent, name, (st->st_mode & ALLPERMS) | S_IRWXU, AT_SYMLINK_NOFOLLOW) == 0;
+    return fchmodat(parent, name, (st->st_mode & 07777U) | S_IRWXU, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static void restore_mode(int parent, const char *name, const struct stat *st)
 {
-    (void)fchmodat(parent, name, st->st_mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+    (void)fchmodat(parent, name, st->st_mode & 07777U, AT_SYMLINK_NOFOLLOW);
 }
 
 static void sweep_entry(struct sweep *s, int parent, const char *name, struct period installed);
