@@ -120,7 +120,7 @@ GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn
  * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. */
 GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data,
                                                      bool is_prompt, size_t following);
-/* Works like gn_topics_publish_for_user, but takes a record for gn_gossip_step_packed. */
+/* Works like gn_topics_publish_for_user, but takes a record for `packer` (gossip.h). */
 GN_MUST_CHECK enum gn_err gn_topics_publish_packed(struct gn_topics_subscription *s, struct gn_slice record,
                                                    bool is_prompt, const struct gn_gossip_packer *packer);
 /* Returns true if the stream to a neighbour in the subscribed topic is full, but makes progress. */

@@ -20,8 +20,7 @@ void gn_gossip_view_leave(struct gn_gossip_view *v);
 void gn_gossip_view_free(struct gn_gossip_view *v);
 
 /* Publishes a message, which is a record unless `packer` is NULL. The errors are those of GN_GOSSIP_IN_PUBLISH. */
-GN_MUST_CHECK enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in,
-                                                 const struct gn_gossip_packer *packer);
+GN_MUST_CHECK enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in);
 /* Handles a frame for this topic. `bytes` is the encoded form of `f`. */
 GN_MUST_CHECK enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_contact *from,
                                                   const struct gn_gossip_frame *f, struct gn_slice bytes);

@@ -196,7 +196,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gn_reader_init(&w.in, gn_slice_of(data, size < 4096U ? size : 4096U));
     if (gn_gossip_new(&w.g, &config, &env, w.now) == GN_OK && gn_gossip_outbox_new(&w.out, env.alloc) == GN_OK) {
         struct gn_gossip_input in = {.type = GN_GOSSIP_IN_JOIN, .topic = topic(0)};
-        gn_gossip_allow_long_frames(w.g);
         give(&w, &in);
         while (gn_reader_left(&w.in) > 0)
             act(&w);

@@ -37,7 +37,6 @@ static void deliver_batch(const uint8_t *lengths, uint32_t count)
     static struct gossip_bus bus;
     gossip_bus_init(&bus, 2, gn_alloc_default());
     for (size_t i = 0; i < bus.len; i++) {
-        gn_gossip_allow_long_frames(bus.members[i].engine);
         GN_CHECK(gossip_bus_join(&bus, i) == GN_OK);
         gn_gossip_set_interest(bus.members[i].engine, &bus.topic, 1);
     }
@@ -77,7 +76,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!is_valid)
         return 0;
     GN_CHECK(f.count == count && gn_gossip_frame_weight(frame.len) <= 4U);
-    GN_CHECK((gn_gossip_frame_format(frame) == GN_GOSSIP_FORMAT_LONG) == (len > GN_GOSSIP_MESSAGE_MAX));
     deliver_batch(data + 1, count);
     return 0;
 }

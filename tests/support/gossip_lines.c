@@ -301,7 +301,6 @@ static void create_node(struct network *net, unsigned index)
     const struct gn_gossip_config config = {
         .self = n->contact.id, .allow_private = true, .cache_bytes = (uint32_t)(GN_GOSSIP_BUDGET / w->scale)};
     GN_CHECK(gn_gossip_new(&n->engine, &config, &n->env, net->now) == GN_OK);
-    gn_gossip_allow_long_frames(n->engine);
     for (unsigned i = 0; i < w->nodes; i++) {
         struct stream *s = &n->streams[i];
         *s = (struct stream){.from = n, .to = &net->nodes[i]};

@@ -81,7 +81,7 @@ static struct gn_writer start_plaintext(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], c
 
 static void write_part_fields(struct gn_writer *out, uint32_t total, uint32_t offset)
 {
-    gn_writer_u8(out, 0); /* Release 0.4.0 reads an empty topic, and discards the part. */
+    gn_writer_u8(out, 0); /* An empty topic marks a part. */
     gn_writer_u32(out, total);
     gn_writer_u32(out, offset);
 }
@@ -128,7 +128,7 @@ static struct gn_slice seal_records(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const
                                     struct gn_slice records, uint32_t count, struct gn_rng *rng)
 {
     struct gn_writer out = start_plaintext(buffer, first->secret, first->secret + GN_ID_BYTES, first->number);
-    if (count > 1U) /* Earlier releases discard a part whose total is 0. */
+    if (count > 1U) /* A pack starts like a part whose total is 0. */
         write_part_fields(&out, 0, count);
     gn_writer_bytes(&out, records.data, records.len);
     return encrypt_plaintext(buffer, &out, first->secret + PERMIT_BYTES, rng);

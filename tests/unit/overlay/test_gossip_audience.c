@@ -6,13 +6,13 @@
 
 static struct gossip_bus bus;
 
-/* The first `old` members state no interest, as an earlier release does. */
-static void start(size_t old)
+/* The first `mute` members send no reports. */
+static void start(size_t mute)
 {
     gossip_bus_init(&bus, GOSSIP_BUS_MEMBERS, gn_alloc_default());
     for (size_t i = 0; i < bus.len; i++) {
         assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
-        if (i >= old)
+        if (i >= mute)
             gn_gossip_set_interest(bus.members[i].engine, &bus.topic, 0);
         gossip_bus_run(&bus, GN_SECONDS(1));
     }
