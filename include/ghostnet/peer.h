@@ -160,7 +160,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
 #define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
 /* Encrypts the space's keys and values, so that only nodes with an access ticket can read them. */
 #define GN_PEER_SPACE_SEALED 2U
-/* Allows values of up to 1 MiB. Such a space cannot be public, and release 0.3.0 cannot join it. */
+/* Allows values of up to 1 MiB. Such a space cannot be public. */
 #define GN_PEER_SPACE_LARGE_VALUES 4U
 
 /* Marks the default space in the result of gn_peer_space_list. gn_peer_space_create refuses this flag. */
@@ -232,7 +232,7 @@ struct gn_peer_member {
     char name[33]; /* The local name, the name of the member's write ticket, or "". */
     enum gn_peer_member_state state;
     uint64_t first_seen; /* Unix time of the member's first sync with this peer, or 0 if there was none. */
-    bool needs_upgrade;  /* The member runs an earlier release, and follows a rekey only after its upgrade. */
+    bool needs_upgrade;  /* The member runs an outdated release, and cannot sync until it is upgraded. */
     bool shares_ticket;  /* The member uses the same write ticket as a device that the rekey removes. */
 };
 #define GN_PEER_REKEY_DRY_RUN 1U /* Only reports who would get the key. */

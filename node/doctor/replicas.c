@@ -19,6 +19,15 @@ static const char *label_of(char out[GN_ID_TEXT_LEN + 1U], const char *name, con
     return *name ? name : out;
 }
 
+static const char *describe_fault(const struct gn_api_member *m)
+{
+    if (m->state == GN_API_MEMBER_UNREACHABLE)
+        return "is unreachable";
+    if (m->state == GN_API_MEMBER_OUTDATED)
+        return "is outdated";
+    return m->state == GN_API_MEMBER_REFUSING ? "refuses to sync" : "is behind";
+}
+
 static void report_member(struct gn_machine_report *report, const char *space, const struct gn_api_member *m,
                           size_t others)
 {
@@ -36,10 +45,7 @@ static void report_member(struct gn_machine_report *report, const char *space, c
                        ? "check that member's node. If it was shut down permanently, run 'ghostnet kv space forget'"
                        : "run 'ghostnet doctor' on that member",
                    "member %s of the space %s %s (id %.8s%s%s, %s, lag %s)%s", label_of(id, m->name, &m->id), space,
-                   m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
-                   : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"
-                                                         : "is behind",
-                   id, *m->host ? ", host " : "", m->host, contact, lag, more);
+                   describe_fault(m), id, *m->host ? ", host " : "", m->host, contact, lag, more);
 }
 
 /* A member that is not a neighbour syncs rarely, so its lag is a fault only if a later contact has not ended the lag.

@@ -38,6 +38,7 @@ static const struct {
     {"topics.evicted", "publish less, or give this node or its neighbours a faster connection"},
     {"redis.messages.lost", "publish less, or check this node's connection to the other members"},
     {"gossip.banned", "no action needed. The peer was banned for violating the gossip protocol"},
+    {"gossip.outdated", "upgrade that peer. No action is needed if it is a stranger in a public topic"},
     {"files.announce.failed",
      "the node retries automatically. If the error repeats, see the 'peers' line of 'ghostnet doctor'"},
     {"files.", "free some space, or check the disk that holds the data folder"},
@@ -76,6 +77,8 @@ static const char *advice_of(const char *event)
  * logged at level info, but they help a user who is diagnosing a problem. */
 static bool is_relevant(enum gn_log_level level, const char *event)
 {
+    if (strcmp(event, "spaces.member.outdated") == 0)
+        return false; /* The check "versions" names that member, and ends with its upgrade. */
     return level == GN_LOG_ERROR || level == GN_LOG_WARN ||
            (level == GN_LOG_INFO &&
             (strcmp(event, "files.provider.dropped") == 0 || strcmp(event, "gossip.banned") == 0));

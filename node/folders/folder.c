@@ -157,9 +157,9 @@ static void report_own_state(void *data, struct gn_probe_report *out)
     }
 }
 
-static bool member_lacks_rekey(void *data, const struct gn_id *member, bool *needs_upgrade)
+static bool member_lacks_rekey(void *data, const struct gn_id *member)
 {
-    return gn_attachment_lacks_rekey(((const struct gn_synced_folder *)data)->space, member, needs_upgrade);
+    return gn_attachment_lacks_rekey(((const struct gn_synced_folder *)data)->space, member);
 }
 
 static bool refuses_member(void *data, const struct gn_id *peer)

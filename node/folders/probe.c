@@ -100,29 +100,35 @@ static bool seems_reachable(const struct gn_probe *m, const struct gn_member *en
     return m ? !m->failed_at || entry->heard_at > m->failed_at : entry->schedule.failures == 0;
 }
 
-/* Returns true if the member is running, but refuses this node because its release cannot follow the last rekey. */
+static bool is_fresh(const struct gn_probe *m, gn_time_us since)
+{
+    return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
+}
+
+/* Returns true if the member is running, but this node refuses to sync with its release. */
 static bool is_cut_off(const struct gn_probes *p, const struct gn_probe *m, const struct gn_member *entry)
 {
-    bool needs_upgrade = false;
-    const bool refuses =
-        m && (m->failed_at || m->reported_at) ? m->has_refused : entry->schedule.reach == GN_MEMBER_REFUSING;
-    return refuses && p->owner.lacks_rekey(p->owner.data, &entry->id, &needs_upgrade) && needs_upgrade;
+    /* The flag is stored, so the member may have been upgraded since. Only a failed sync confirms the flag. */
+    if (!(entry->flags & GN_ROSTER_REFUSED_RELEASE) || entry->schedule.failures == 0)
+        return false;
+    const bool has_result = m && (m->failed_at || m->reported_at);
+    const bool refuses = has_result ? m->has_refused : entry->schedule.reach == GN_MEMBER_REFUSING;
+    if (refuses) /* A member that has the current key refuses only after it has left the folder. */
+        return p->owner.lacks_rekey(p->owner.data, &entry->id);
+    /* The earliest releases send no valid report, but their connection shows that they are running. */
+    return is_fresh(m, 0) || gn_links_connected(gn_host_links(p->server->host), &entry->id);
 }
 
 /* Returns true if a member that has just refused a probe is probably about to learn of a rekey, and has not left. */
 static bool may_follow_soon(const struct gn_probes *p, const struct gn_probe *m)
 {
-    bool needs_upgrade = false;
-    return gn_os_clock_now() - m->left_at < RESPONSE_WAIT &&
-           p->owner.lacks_rekey(p->owner.data, &m->id, &needs_upgrade);
+    return gn_os_clock_now() - m->left_at < RESPONSE_WAIT && p->owner.lacks_rekey(p->owner.data, &m->id);
 }
 
-/* Returns true until a probe has shown whether a member that cannot follow the last rekey is running. */
-static bool may_be_cut_off(const struct gn_probes *p, const struct gn_probe *m)
+/* Returns true until a probe has shown whether a member with a refused release is running. */
+static bool may_be_cut_off(const struct gn_probe *m, const struct gn_member *entry)
 {
-    bool needs_upgrade = false;
-    return m && m->request && m->failed_at < m->asked_at &&
-           p->owner.lacks_rekey(p->owner.data, &m->id, &needs_upgrade) && needs_upgrade;
+    return (entry->flags & GN_ROSTER_REFUSED_RELEASE) && m && m->request && m->failed_at < m->asked_at;
 }
 
 static bool has_work(const struct gn_probe_report *report)
@@ -191,11 +197,6 @@ static void ask_member(struct gn_probe *m, const struct gn_member *entry, const 
     if (m->probes->owner.refuses(m->probes->owner.data, &m->id) ||
         gn_link_request_start(&m->request, gn_host_links(m->probes->server->host), &config))
         m->failed_at = m->asked_at;
-}
-
-static bool is_fresh(const struct gn_probe *m, gn_time_us since)
-{
-    return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
 }
 
 static void start_roll_call(struct gn_probes *p, uint64_t mark)
@@ -324,7 +325,7 @@ bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct gn_probe *m = entry->probe;
         if (!entry->candidate && !is_member_departing(entry) && !is_fresh(m, since) &&
-            (seems_reachable(m, entry) || may_be_cut_off(p, m)))
+            (seems_reachable(m, entry) || may_be_cut_off(m, entry)))
             return true;
     }
     return false;
@@ -334,7 +335,9 @@ bool gn_probes_may_reach_member(const struct gn_probes *p)
 {
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        if (!entry->candidate && (entry->schedule.failures == 0 || is_fresh(entry->probe, 0)))
+        /* A member with a refused release responds to probes, but never delivers the index. */
+        const bool responds = is_fresh(entry->probe, 0) && !is_cut_off(p, entry->probe, entry);
+        if (!entry->candidate && (entry->schedule.failures == 0 || responds))
             return true;
     }
     return false;
@@ -392,8 +395,7 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct gn_probe *m = entry->probe;
-        bool needs_upgrade = false;
-        if (entry->candidate || (m && m->has_left && !p->owner.lacks_rekey(p->owner.data, &m->id, &needs_upgrade)))
+        if (entry->candidate || (m && m->has_left && !p->owner.lacks_rekey(p->owner.data, &m->id)))
             continue;
         const gn_time_us contact_at = gn_time_max(entry->heard_at, m ? m->contact_at : 0);
         struct gn_api_folder_member *member = &out[len++];
@@ -401,13 +403,13 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
                                                 .reached = is_fresh(m, 0),
                                                 .silent_us = contact_at ? gn_time_sub(gn_os_clock_now(), contact_at)
                                                                         : GN_TIME_NEVER};
-        if (m && member->reached) {
-            member->state = gn_folders_state_name(m->report.state);
-            member->reason = gn_folders_state_reason(m->report.state, m->report.cause);
-        } else if (is_cut_off(p, m, entry)) {
+        if (is_cut_off(p, m, entry)) {
             member->reached = true;
             member->state = gn_folders_state_name(GN_FOLDERS_BLOCKED);
             member->reason = GN_FOLDERS_CUT_OFF_REASON;
+        } else if (m && member->reached) {
+            member->state = gn_folders_state_name(m->report.state);
+            member->reason = gn_folders_state_reason(m->report.state, m->report.cause);
         }
     }
     return len;

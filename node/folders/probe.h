@@ -20,7 +20,7 @@ struct gn_probe_owner {
     void (*changed)(void *data);                             /* Reports that a probe has ended. */
     void (*scan)(void *data); /* Starts a scan of the directories that are not watched. */
     /* Works like gn_attachment_lacks_rekey. */
-    bool (*lacks_rekey)(void *data, const struct gn_id *member, bool *needs_upgrade);
+    bool (*lacks_rekey)(void *data, const struct gn_id *member);
     bool (*refuses)(void *data, const struct gn_id *peer); /* Works like gn_attachment_refuses. */
     void *data;
 };

@@ -230,10 +230,15 @@ static struct gn_folders_decision decide_unfinished(const struct gn_folders_fact
     const struct gn_folders_local *local = &facts->local;
     const bool only_needs_member = local->state == GN_FOLDERS_SYNCING && !local->is_settling && facts->pending == 0;
     const bool has_member = facts->members.reached > 0 || facts->members.waiting;
+    const bool is_cut_off = !has_member && facts->members.stuck_reason; /* Each running member must be upgraded. */
+    const bool awaits_first_sync =
+        local->state == GN_FOLDERS_SYNCING && local->fault; /* No other fault has this state. */
     if (local->state == GN_FOLDERS_HELD)
         return make_decision(GN_FOLDERS_HELD, GN_FOLDERS_REASON_DELETIONS);
     if (local->state == GN_FOLDERS_BLOCKED)
         return make_decision(GN_FOLDERS_BLOCKED, GN_FOLDERS_REASON_PROBLEMS);
+    if (is_cut_off && (only_needs_member || awaits_first_sync))
+        return make_decision(GN_FOLDERS_BLOCKED, GN_FOLDERS_REASON_MEMBER_STUCK);
     if (only_needs_member && !has_member)
         return make_decision(GN_FOLDERS_ALONE, GN_FOLDERS_REASON_NO_MEMBER);
     return make_decision(local->state, facts->lacks_source ? GN_FOLDERS_REASON_NO_SOURCE : GN_FOLDERS_REASON_NONE);
@@ -273,7 +278,7 @@ void gn_folders_state_explain(char *out, size_t cap, const struct gn_folders_fac
                               enum gn_folders_reason reason, const char *member)
 {
     const struct gn_folders_local *local = &facts->local;
-    if (local->fault) {
+    if (local->fault && reason != GN_FOLDERS_REASON_MEMBER_STUCK) { /* The member is the cause of that fault. */
         (void)snprintf(out, cap, "%s%s%s", local->fault, local->error ? ": " : "", local->error ? local->error : "");
         return;
     }

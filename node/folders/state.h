@@ -8,7 +8,7 @@
 
 #include "base/id.h"
 
-#define GN_FOLDERS_CUT_OFF_REASON "it has not learned of the rekey, and must be upgraded to follow"
+#define GN_FOLDERS_CUT_OFF_REASON "it runs a release before 0.8.0, and must be upgraded"
 
 struct gn_folder_status;
 struct gn_probe_report;
@@ -102,7 +102,7 @@ struct gn_folders_local gn_folders_state_local(const struct gn_folders_local_fac
 
 enum gn_folders_presence {
     GN_FOLDERS_MEMBER_IGNORED,     /* The peer is only a candidate, has left, or is departing with this node. */
-    GN_FOLDERS_MEMBER_CUT_OFF,     /* The member is running, but its release cannot follow the last rekey. */
+    GN_FOLDERS_MEMBER_CUT_OFF,     /* The member is running, but this node does not sync with its release. */
     GN_FOLDERS_MEMBER_EXPECTED,    /* The member will report after it learns of a rekey, or later in a roll call. */
     GN_FOLDERS_MEMBER_UNREACHABLE, /* The last attempt to reach the member has failed. */
     GN_FOLDERS_MEMBER_UNCONFIRMED, /* The member seems reachable, but has not responded yet. */

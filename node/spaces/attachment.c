@@ -340,7 +340,7 @@ struct gn_slice gn_attachment_writer_name(const struct gn_attachment *a, const s
 struct member_search {
     struct gn_api_call call;
     const struct gn_id *id;
-    bool is_pending, needs_upgrade;
+    bool is_pending;
 };
 
 static void find_pending_member(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -348,19 +348,15 @@ static void find_pending_member(struct gn_api_call *call, enum gn_err err, const
     struct member_search *search = GN_CONTAINER_OF(call, struct member_search, call);
     const struct gn_api_rekey_report *report = result;
     (void)detail;
-    for (size_t i = 0; !err && i < report->members_len; i++) {
-        if (!gn_id_eq(&report->members[i].id, search->id))
-            continue;
-        search->is_pending = report->members[i].state == GN_API_REKEY_PENDING;
-        search->needs_upgrade = report->members[i].needs_upgrade;
-    }
+    for (size_t i = 0; !err && i < report->members_len; i++)
+        if (gn_id_eq(&report->members[i].id, search->id))
+            search->is_pending = report->members[i].state == GN_API_REKEY_PENDING;
 }
 
-bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id *id, bool *needs_upgrade)
+bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id *id)
 {
     struct member_search search = {.call.finish = find_pending_member, .id = id};
     if (gn_attachment_ticket(a)->epoch > 0)
         gn_spaces_rekey_state(a->spaces, &search.call, &a->space);
-    *needs_upgrade = search.is_pending && search.needs_upgrade;
     return search.is_pending;
 }

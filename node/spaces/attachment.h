@@ -63,9 +63,8 @@ bool gn_attachment_awaits_majority(const struct gn_attachment *a);
 void gn_attachment_channel_key(const struct gn_attachment *a, uint8_t out[32]);
 /* Sets the function that is called as soon as that key has changed. It must end the streams of the old key. */
 void gn_attachment_on_rekey(struct gn_attachment *a, void (*rekeyed)(void *owner), void *owner);
-/* Returns true if the member `id` has not learned of the last rekey. Then sets `*needs_upgrade` if the member's release
- * cannot follow a rekey. */
-bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id *id, bool *needs_upgrade);
+/* Returns true if the member `id` has not learned of the last rekey. */
+bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id *id);
 bool gn_attachment_refuses(const struct gn_attachment *a, const struct gn_id *peer); /* See gn_replica_refuses. */
 /* Returns true if the writer key was revoked or retired. This node cannot know which devices had a retired key. */
 bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id *writer);

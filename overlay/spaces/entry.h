@@ -104,7 +104,7 @@ gn_wall_s gn_kv_entry_ends(const struct gn_kv_entry *e);
 struct gn_kv_rank {
     uint64_t version;
     struct gn_id writer; /* Breaks a tie between equal versions. */
-    bool is_grouped;     /* If the writers are equal too, format 1 wins, because every release accepts that format. */
+    bool is_grouped;     /* If the writers are equal too, format 1 wins. */
     struct gn_id hash;   /* Breaks a tie if all other fields are equal. */
 };
 int gn_kv_rank_cmp(const struct gn_kv_rank *a, const struct gn_kv_rank *b);

@@ -29,3 +29,9 @@ void gn_kv_profile_read(struct gn_kv_profile *out, struct gn_reader *in)
     read_profile_text(out->version, sizeof out->version, in);
     read_profile_text(out->host, sizeof out->host, in);
 }
+
+bool gn_kv_profile_is_outdated(const struct gn_kv_profile *profile)
+{
+    const char *v = profile->version;
+    return strncmp(v, "0.", 2) == 0 && v[2] >= '0' && v[2] <= '7' && v[3] == '.';
+}

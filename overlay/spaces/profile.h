@@ -5,6 +5,8 @@
 #ifndef GN_OVERLAY_SPACES_PROFILE_H
 #define GN_OVERLAY_SPACES_PROFILE_H
 
+#include <stdbool.h>
+
 #include "base/slice.h"
 
 /* An empty string is unknown. The encoding is never larger than this struct. */
@@ -16,5 +18,7 @@ void gn_kv_profile_write(struct gn_writer *out, const struct gn_kv_profile *prof
 /* Truncates the strings, and pads them with zeros. Replaces each byte other than an ASCII letter, a digit, '.', '+' or
  * '-' with '_', so the strings are safe in terminals and pages. Sets in->failed if the input is incomplete. */
 void gn_kv_profile_read(struct gn_kv_profile *out, struct gn_reader *in);
+/* Returns true if the profile names a release before 0.8.0. An empty or unknown version is not outdated. */
+bool gn_kv_profile_is_outdated(const struct gn_kv_profile *profile);
 
 #endif

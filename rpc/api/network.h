@@ -34,7 +34,7 @@ enum gn_api_rotation_state {
     GN_API_ROTATION_UNKNOWN,     /* The peer has no name on this node, and is not among the recipients. */
     GN_API_ROTATION_SKIPPED,     /* The peer has a name, but is not among the recipients. */
     GN_API_ROTATION_OFFLINE,     /* The member does not respond. */
-    GN_API_ROTATION_UNSUPPORTED, /* The member runs an earlier release. */
+    GN_API_ROTATION_UNSUPPORTED, /* The member runs a release that cannot rotate its key. */
     GN_API_ROTATION_UNTRUSTED,   /* The member has no name for this node. */
     GN_API_ROTATION_REFUSED,     /* The member knows this node as removed. */
     GN_API_ROTATION_BUSY,        /* The member takes part in another rotation. */

@@ -44,12 +44,13 @@ struct gn_api_space_wait {
 #define GN_API_MEMBERS_MAX 32U
 #define GN_API_MEMBER_NAME_MAX 33U
 
-#define GN_API_MEMBER_STATES "reached|connecting|unreachable|refusing"
+#define GN_API_MEMBER_STATES "reached|connecting|unreachable|refusing|outdated"
 enum gn_api_member_state {
     GN_API_MEMBER_REACHED,     /* The last sync succeeded. */
     GN_API_MEMBER_CONNECTING,  /* No sync has ended since this node started. */
     GN_API_MEMBER_UNREACHABLE, /* The last sync failed. */
     GN_API_MEMBER_REFUSING,    /* The member responds but refuses to sync, usually because it has left the space. */
+    GN_API_MEMBER_OUTDATED,    /* The member runs a release with which this node does not sync. */
 };
 struct gn_api_member {
     struct gn_id id;
@@ -59,11 +60,6 @@ struct gn_api_member {
     enum gn_api_member_state state;
     gn_time_us lag_us;         /* Age of the oldest change that no sync has confirmed the member to have, or 0. */
     gn_time_us contact_ago_us; /* Time since the member last sent data in a sync, or GN_TIME_NEVER. */
-};
-#define GN_API_OLDER_MEMBERS_MAX 8U
-struct gn_api_older_member {
-    struct gn_id id;
-    char name[GN_API_MEMBER_NAME_MAX]; /* The peer's local name, or "". */
 };
 struct gn_api_replica {
     struct gn_id id;
@@ -77,9 +73,6 @@ struct gn_api_replica {
     struct gn_api_member members[GN_API_MEMBERS_MAX];
     size_t members_len;
     uint64_t members_total; /* The number of all other members. `members` has only those that this node tracks. */
-    /* Members that are not known to run this release. Conflicts are not detected while there is such a member. */
-    struct gn_api_older_member older[GN_API_OLDER_MEMBERS_MAX];
-    size_t older_len;
 };
 struct gn_api_replicas {
     const struct gn_api_replica *items;

@@ -14,8 +14,7 @@ function describe(member, states) {
   const notes = [member.first_seen ? `first seen ${ago(Date.now() - member.first_seen * 1000)}` : "never seen by this node",
     member.shares_ticket && "uses the same ticket as the removed device",
     member.role === "owner" && member.state === "removed" && "can regain access with the owner's key",
-    member.needs_upgrade && member.state !== "removed" && "cannot follow a rekey until it is upgraded",
-    member.accepts_removed && member.state !== "removed" && "accepts a removed device that gets a new ticket, until it is upgraded"];
+    member.needs_upgrade && member.state !== "removed" && "cannot sync until it is upgraded"];
   return `${label(member)} ${member.unchecked ? "may have the current key" : states[member.state]}: ${notes.filter(Boolean).join(", ")}.`;
 }
 

@@ -16,8 +16,7 @@ const labelOf = (device) => (device.name ? `${device.name} (${short(device.id)})
 
 // In a plan, `step.chosen` collects the members that get the new key.
 function memberLine(step, member) {
-  const upgrade = member.needs_upgrade ? ", and cannot sync until it is upgraded"
-    : member.accepts_removed ? ", and accepts a removed device that gets a new ticket, until it is upgraded" : "";
+  const upgrade = member.needs_upgrade ? ", and cannot sync until it is upgraded" : "";
   if (step.state !== "planned")
     return h("li", {}, labelOf(member), { member: " has the new key", pending: " lets the removed device read and write until it learns of the removal" }[member.state] ?? " has no key", upgrade);
   const box = h("input", { type: "checkbox", checked: isRecipient(member), onchange: () => step.chosen[box.checked ? "add" : "delete"](member.id) });

@@ -13,7 +13,7 @@ const STATES = {
   unknown: "gets no key, because it has no name on this node",
   skipped: "gets no key, and must pair again",
   offline: "must pair again, because it does not respond",
-  unsupported: "must pair again, because it runs an earlier release",
+  unsupported: "must pair again, because it runs an outdated release",
   untrusted: "must pair again, unless you first give this node a name there",
   refused: "must pair again, because an earlier rotation has removed this node there",
   busy: "is taking part in another rotation",

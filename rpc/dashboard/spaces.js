@@ -81,7 +81,7 @@ function writers(space, isLeaving, onLoaded) {
   return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}), stop: poll(async () => isLeaving() || load(), 5000) };
 }
 
-const isDown = (member) => ["unreachable", "refusing"].includes(member.state);
+const isDown = (member) => ["unreachable", "refusing", "outdated"].includes(member.state);
 const memberLabel = (member) => swarmLabel(member.id) ?? member.host ?? member.name ?? short(member.id);
 
 // Returns an item of "Needs attention" for each space with a member that is down.

@@ -116,9 +116,11 @@ json_t *gn_json_write(gn_json_table_fn table, const void *object)
     gn_json_begin(&j);
     for (size_t i = 0; i < t->len; i++) {
         const struct gn_json_field *f = &t->fields[i];
-        if (f->size > 0 || f->write)
-            gn_json_set(&j, f->name,
-                        f->list ? write_list(f, object) : write_value(f, (const char *)object + f->offset));
+        const bool is_computed = f->size == 0;
+        if (f->list && !is_computed)
+            gn_json_set(&j, f->name, write_list(f, object));
+        else if (!is_computed || f->write)
+            gn_json_set(&j, f->name, write_value(f, (const char *)object + f->offset));
     }
     return gn_json_end(&j);
 }

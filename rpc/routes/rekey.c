@@ -39,12 +39,20 @@ GN_JSON_TABLE(gn_rpc_admission_json, struct gn_api_admission, "Admission", GN_FI
               GN_FIELD_COMPUTED("id", GN_TYPE_STRING, GN_NULLABLE, .write = write_admission_id),
               GN_FIELD_COMPUTED("label", GN_TYPE_STRING, GN_NULLABLE, .write = write_admission_label));
 
+/* The API of 0.8.0 has this member, which is always false. */
+static json_t *write_accepts_removed(const void *object)
+{
+    (void)object;
+    return json_false();
+}
+
 GN_JSON_TABLE(gn_rpc_rekey_member_json, struct gn_api_rekey_member, NULL, GN_FIELD(id),
               GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_rekey_name),
               GN_FIELD(state, .choices = GN_API_REKEY_STATES), GN_FIELD(role, .choices = GN_API_REKEY_ROLES),
               GN_FIELD(first_seen, GN_NULL_IF_ZERO), GN_FIELD(last_seen, GN_NULL_IF_ZERO), GN_FIELD(needs_upgrade),
-              GN_FIELD(accepts_removed), GN_FIELD(shares_ticket), GN_FIELD_AS("forgotten", is_forgotten),
-              GN_FIELD_AS("unchecked", is_unchecked), GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
+              GN_FIELD_COMPUTED("accepts_removed", GN_TYPE_BOOL, .write = write_accepts_removed),
+              GN_FIELD(shares_ticket), GN_FIELD_AS("forgotten", is_forgotten), GN_FIELD_AS("unchecked", is_unchecked),
+              GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
 
 static GN_JSON_TABLE(ticket_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name));
 

@@ -54,13 +54,12 @@ static GN_JSON_TABLE(member_json, struct gn_api_member, NULL, GN_FIELD(id),
                      GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
                      GN_FIELD_AS("contact_ago_ms", contact_ago_us, GN_AS_MS, GN_NULLABLE));
 
-static json_t *write_older_name(const void *object)
+/* The API of 0.8.0 has this list, which is always empty. */
+static json_t *write_older_members(const void *object)
 {
-    return write_name(((const struct gn_api_older_member *)object)->name);
+    (void)object;
+    return json_array();
 }
-
-static GN_JSON_TABLE(older_json, struct gn_api_older_member, NULL, GN_FIELD(id),
-                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_older_name));
 
 static GN_JSON_TABLE(replica_json, struct gn_api_replica, NULL, GN_FIELD(id),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_space_name),
@@ -69,7 +68,8 @@ static GN_JSON_TABLE(replica_json, struct gn_api_replica, NULL, GN_FIELD(id),
                      GN_FIELD_AS("full", is_full), GN_FIELD_AS("behind", state.behind, GN_NULLABLE),
                      GN_FIELD(conflicts), GN_FIELD_AS("value_max", state.value_max),
                      GN_FIELD_LIST("members", members, members_len, member_json), GN_FIELD(members_total),
-                     GN_FIELD_LIST("older_members", older, older_len, older_json));
+                     GN_FIELD_COMPUTED("older_members", GN_TYPE_OBJECT, .list = true, .table = member_json,
+                                       .write = write_older_members));
 
 static GN_JSON_TABLE(replicas_json, struct gn_api_replicas, NULL, GN_FIELD_LIST("replicas", items, len, replica_json));
 

@@ -5,8 +5,8 @@ import sqlite3
 import subprocess
 import sys
 
-from folders import Member, say, settle, start
-from libswarm import Node, Swarm, check, extended, main, wait_for
+from folders import settle, start
+from libswarm import Swarm, check, extended, main, wait_for
 
 
 def commit_rows(member, count, crashes=False):
@@ -53,33 +53,5 @@ def a_log_arrives_while_it_grows_without_a_pause():
         swarm.drain()
 
 
-@extended
-def a_member_of_an_earlier_release_agrees_on_the_winner_of_a_conflict():
-    programs = os.environ.get("GN_OLD_PROGRAM")
-    if not programs:
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    for program in programs.split(":"):
-        with Swarm() as swarm:
-            a, = start(swarm)
-            node = Node(swarm, 1, ["--bootstrap", a.node.address],
-                        launcher=lambda _, *args, **more: subprocess.Popen([program, *args], **more)).start().wait_ready()
-            old = Member(node, f"{node.dir}-files")
-            (a.root / "note").write_text("first")
-            os.utime(a.root / "note", (1, 1))
-            commit_rows(a, 1)
-            say(node, "folder", "join", a.folder("invite", "--write"), old.root)
-            old.reach("synced")
-            settle(a, old)
-            a.folder("pause")
-            (old.root / "note").write_text("work")
-            (a.root / "note").write_text("first")
-            commit_rows(old, 2)
-            commit_rows(a, 5, crashes=True)
-            a.folder("resume")
-            check(settle(a, old)["note"][0] == b"work", "the winner")
-            check(sorted(count_rows(path) for path in old.root.glob("*.db")) == [3, 6], "the rows")
-
-
 if __name__ == "__main__":
-    main(the_rows_of_a_crashed_program_arrive_and_survive_a_conflict, a_log_arrives_while_it_grows_without_a_pause,
-         a_member_of_an_earlier_release_agrees_on_the_winner_of_a_conflict)
+    main(the_rows_of_a_crashed_program_arrive_and_survive_a_conflict, a_log_arrives_while_it_grows_without_a_pause)

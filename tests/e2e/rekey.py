@@ -1,6 +1,4 @@
-"""rekey.py - `kv space rekey` and `folder rekey` lock a device out, and the remaining members follow by themselves.
-
-GN_OLD_PROGRAM can name the programs of earlier releases, separated by colons."""
+"""rekey.py - `kv space rekey` and `folder rekey` lock a device out, and the remaining members follow by themselves."""
 import json
 import os
 import pathlib
@@ -12,7 +10,7 @@ import time
 
 from folders import Member, say, settle, tree
 from libdays import preloaded
-from libswarm import PROGRAM, Node, Swarm, check, extended, main, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
 import ghostnet  # noqa: E402
@@ -510,44 +508,6 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         check(states(rekey(owner, space, "--without", "n1", "--dry-run"))[thief.id] == "removed", "a removed device keeps its label")
 
 
-@extended
-def a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade():
-    programs = os.environ.get("GN_OLD_PROGRAM")
-    if not programs:
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    for program in programs.split(":"):
-        with Swarm() as swarm:
-            space, owner, lost = team(swarm, 2)
-            old = Node(swarm, 2, ["--bootstrap", owner.address],
-                       launcher=lambda _, *args, **more: subprocess.Popen([program, *args], **more)).start().wait_ready()
-            old.json("POST", "/v1/spaces", {"ticket": invite(owner, space, "--write")})
-            put(owner, space, "k", "before")
-            arrives(space, "k", "before", old)
-            for options in (["--dry-run"], []):
-                report = rekey(owner, space, "--without", lost.id, "--with", old.id, *options)
-                check([m["id"] for m in report["members"] if m["needs_upgrade"]] == [old.id], report)
-            check(states(report)[old.id] == "pending", report)
-            desk = Member(owner, f"{owner.dir}-files")
-            desk.root.mkdir()
-            desk.folder("add")
-            if old.ask("GET", "/v1/folders")[0] == 200:  # The first releases have no folders.
-                old.json("POST", "/v1/folders", {"ticket": desk.folder("invite", "--write"), "path": f"{old.dir}-files"})
-                desk.reach("synced")
-                desk.folder("rekey", "--old-tickets", "--with", old.id)
-                done = owner.cli("folder", "status", desk.root, "--wait")
-                check(done.returncode == 1 and f"{old.id[:8]} has not learned" in done.stdout.decode(), done)
-                check("no problem" not in owner.cli("doctor").stdout.decode(), "the doctor sees no problem")
-            put(old, space, "unsent", "from the old release")
-            put(owner, space, "k", "after")
-            old.stop()
-            old.launcher = owner.launcher
-            restart(old)
-            arrives(space, "k", "after", old)
-            arrives(space, "unsent", "from the old release", owner)
-            wait_for("the folder", lambda: desk.status()["state"] in ("synced", "alone"), 30)
-    return None
-
-
 if __name__ == "__main__":
     main(a_removed_device_receives_nothing_later_also_under_a_new_id, a_member_that_was_left_out_returns_with_its_writes,
          an_ended_write_ticket_gives_a_reader_no_permission, a_concurrent_rekey_does_not_undo_a_revocation,
@@ -558,5 +518,4 @@ if __name__ == "__main__":
          a_removal_names_a_member_that_may_know_an_unknown_device, a_node_that_lacks_the_new_key_invites_nobody,
          an_owner_learns_of_a_removed_device_that_joined_during_its_absence, an_automatic_rekey_undoes_the_writes_since_the_removal,
          a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_label,
-         a_second_removal_validates_no_later_write_and_an_omitted_member_is_named,
-         a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)
+         a_second_removal_validates_no_later_write_and_an_omitted_member_is_named)

@@ -1,6 +1,4 @@
-"""rotate_key.py - `network rotate-key` gives a new key to the confirmed members only, and no restart returns to the old key.
-
-GN_OLD_PROGRAM can name the program of an earlier release."""
+"""rotate_key.py - `network rotate-key` gives a new key to the confirmed members only, and no restart returns to the old key."""
 import concurrent.futures
 import glob
 import json
@@ -9,7 +7,7 @@ import resource
 import signal
 import subprocess
 
-from libswarm import PROGRAM, Node, Swarm, check, extended, main, run, wait_for
+from libswarm import PROGRAM, Node, Swarm, check, main, run, wait_for
 
 ROUTE = "/v1/network/rotate-key"
 
@@ -205,22 +203,7 @@ def an_offline_member_returns_by_pairing():
         check(reaches(away, desk) and plan(desk)[away.id] == "ready", "the member is not back")
 
 
-@extended
-def a_member_of_an_earlier_release_is_named_in_the_plan():
-    program = os.environ.get("GN_OLD_PROGRAM")
-    if not program:
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    with Swarm() as swarm:
-        desk = private_network(swarm, 1)[0]
-        old = Node(swarm, 1, [*swarm.options, "--bootstrap", desk.address],
-                   launcher=lambda _, *args, **more: subprocess.Popen([program, *args], **more))
-        name(desk, old.start().wait_ready())
-        check(plan(desk) == {old.id: "unsupported"}, plan(desk))
-        return None
-
-
 if __name__ == "__main__":
     main(the_members_follow_and_the_removed_device_is_locked_out, a_member_that_is_not_ready_stops_the_rotation,
          at_most_one_of_two_simultaneous_rotations_succeeds, a_device_cannot_cancel_the_reservation_that_removes_it,
-         access_remove_gives_the_key_to_an_unnamed_peer_with_the_option, an_offline_member_returns_by_pairing,
-         a_member_of_an_earlier_release_is_named_in_the_plan)
+         access_remove_gives_the_key_to_an_unnamed_peer_with_the_option, an_offline_member_returns_by_pairing)

@@ -4,7 +4,7 @@ import json
 import os
 import shutil
 
-from libswarm import Node, Swarm, check, extended, launch_here, main, wait_for
+from libswarm import Node, Swarm, check, extended, main, wait_for
 from spaces import content, get, join, put, team, wait_equal
 
 
@@ -127,21 +127,18 @@ def a_node_that_is_full_of_small_keys_can_leave_the_space():
         put(node, node.json("POST", "/v1/spaces", {})["id"], "room", "x" * 60000)
 
 
-def check_forgotten_member(program, while_stopped=None, overflow=0):
-    """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write.
-
-    The member writes `overflow` large values while the owner is full."""
+def check_forgotten_member(while_stopped=None):
+    """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write."""
     with Swarm() as swarm:
         owner, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
-        other = Node(swarm, 1, ["--bootstrap", owner.address], launcher=lambda own, *words, **options: launch_here(program or own, *words, **options))
+        other = Node(swarm, 1, ["--bootstrap", owner.address])
         restart(other)
         space = owner.json("POST", "/v1/spaces", {})["id"]
         join(owner, space, other)
         put(owner, space, "kept", "1")
         put(owner, space, "deleted", "1")
         wait_equal([owner, other], space)
-        if not program:
-            other.stop()
+        other.stop()
         numbers = itertools.count()
 
         def churn():
@@ -157,14 +154,6 @@ def check_forgotten_member(program, while_stopped=None, overflow=0):
             return [conflict["key"] for conflict in node.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"]]
 
         wait_for("the member's name in the error", lambda: f"member {other.id[:8]}" in churn(), 60)
-        for i in range(overflow):
-            put(other, space, f"large{i}", "x" * 60000)
-        if overflow:
-            wait_for("the refusal of a large value", lambda: owner.json("GET", f"/v1/kv/{space}")["full"], 30)
-        if program:
-            other.stop()
-        for i in range(overflow):
-            owner.json("DELETE", f"/v1/kv/{space}/large{i}", expect=(200, 404))  # The owner has refused some of the values.
         owner.json("DELETE", f"/v1/kv/{space}/deleted")
         owner.json("DELETE", f"/v1/spaces/{space}/members/{other.id}", expect=(204,))
         wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, 60)
@@ -177,18 +166,13 @@ def check_forgotten_member(program, while_stopped=None, overflow=0):
         check(churn() == "", "the purge has freed no room")
         restart(other)
         put(other, space, "new", "1")
-        for i in range(overflow):
-            other.json("DELETE", f"/v1/kv/{space}/large{i}")
-        if program:  # An earlier release keeps its copy, which the owner refuses.
-            wait_for("the refusal", lambda: "before a purge" in str(owner.json("GET", "/v1/spaces")), 60)
-        else:
-            wait_for("the conflict", lambda: "deleted" in conflicts(other), 60)
-        wait_for("the live keys", lambda: keys(owner) == ["kept", "new"] and (program or keys(other) == keys(owner)), 60)
+        wait_for("the conflict", lambda: "deleted" in conflicts(other), 60)
+        wait_for("the live keys", lambda: keys(owner) == ["kept", "new"] and keys(other) == keys(owner), 60)
 
 
 @extended
 def an_absent_member_delays_a_purge_and_revives_no_key():
-    check_forgotten_member(None)
+    check_forgotten_member()
 
 
 @extended
@@ -238,7 +222,7 @@ def a_purge_during_a_partition_keeps_the_writes_of_the_other_side():
 
 
 def a_purge_is_remembered_after_a_restart():
-    check_forgotten_member(None, lambda owner: None)
+    check_forgotten_member(lambda owner: None)
 
 
 @extended
@@ -251,21 +235,7 @@ def a_purge_is_remembered_after_a_backup_and_restore():
         shutil.rmtree(owner.dir)
         check((done := owner.cli("restore", *words)).returncode == 0, f"{done}")
 
-    check_forgotten_member(None, restore)
-
-
-@extended
-def a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key():
-    if not os.environ.get("GN_OLD_PROGRAM"):
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    return check_forgotten_member(os.environ["GN_OLD_PROGRAM"].split(":")[0])
-
-
-@extended
-def an_owner_that_was_full_reports_why_it_still_refuses_entries():
-    if not os.environ.get("GN_OLD_PROGRAM"):
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    return check_forgotten_member(os.environ["GN_OLD_PROGRAM"].split(":")[0], overflow=20)
+    check_forgotten_member(restore)
 
 
 @extended
@@ -406,8 +376,7 @@ if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
          a_node_that_is_full_of_small_keys_can_leave_the_space,
-         an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
-         an_owner_that_was_full_reports_why_it_still_refuses_entries,
+         an_absent_member_delays_a_purge_and_revives_no_key,
          a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them,
          a_member_that_has_left_delays_no_purge, a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
          a_purge_during_a_partition_keeps_the_writes_of_the_other_side,

@@ -122,8 +122,9 @@ def vectors():
     rights = grant(1, 2**53 - 1, b"alice")
     session = bytes(range(16))
     proof = blake(b"ghostnet/1 s", b"\x01", SPACE, SPACE, BY, key=READ_KEY)
-    hello = b"\x01" + proof + session + NOW.to_bytes(8, "big") + bytes(8)
-    clock = BY + sign(WRITER, b"ghostnet/1 w" + SPACE + BY + SPACE + session + NOW.to_bytes(8, "big"))
+    nonce = session[:5] + b"gn4gn/3gn/2"
+    hello = b"\x01" + proof + nonce + NOW.to_bytes(8, "big") + bytes(8)
+    clock = BY + sign(WRITER, b"ghostnet/1 w" + SPACE + BY + SPACE + nonce + NOW.to_bytes(8, "big"))
     five = [grouped(version + 1 + i, b"abcde"[i:i + 1], b"value") for i in range(5)]
     items = {
         "an entry": one,
@@ -131,8 +132,6 @@ def vectors():
         "an entry of format 2 that has seen a version of the author 2": grouped(version + 1, b"key", b"value", [(2, version)]),
         "a group of the keys a to e": group(five, set(range(5))),
         "that group with only the key c": group(five, {2}),
-        "the record of an older member": BY + (NOW // 1000).to_bytes(8, "big") + b"\1",
-        "the nonce 00..0f with the marker of this release": session[:12] + b"gn/2",
         "a grant": rights,
         "where the entry lies": place(b"key"),
         "the split of a set of these two, under the key 00..0f": split(session, [(b"key", one), (b"old", gone)]),
@@ -140,7 +139,7 @@ def vectors():
         + (int.from_bytes(place(b"key")[:5], "big") >> 4 & 0xffffffff).to_bytes(4, "big")
         + (version + 1).to_bytes(7, "big") + (mark(session, blake(one)) & 0xffff).to_bytes(2, "big"),
         "HELLO of who begins, without writers": b"\x01" + len(hello).to_bytes(3, "big") + hello,
-        "CLOCK of the writer, 1800000000000, to the owner, whose nonce is 00..0f": b"\x0a" + len(clock).to_bytes(3, "big") + clock,
+        "CLOCK of the writer, 1800000000000, to the owner, whose nonce starts with 00..04": b"\x0a" + len(clock).to_bytes(3, "big") + clock,
         "a hidden name": hide_name(b"key"),
         "a hidden name of 32 bytes": hide_name(b"0123456789abcdef0123456789abcdef"),
         "a hidden value, random bytes 00..17": hide_value(b"key", b"value", bytes(range(24))),

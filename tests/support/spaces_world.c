@@ -18,6 +18,7 @@ static void on_log(void *sink, enum gn_log_level level, const char *event, const
     struct spaces_member *m = sink;
     (void)level;
     m->gave_up += strcmp(event, "spaces.sync.gave_up") == 0;
+    m->outdated += strcmp(event, "spaces.member.outdated") == 0;
     if (strcmp(event, "spaces.sync.done") != 0)
         return;
     GN_CHECK(strcmp(fields[0].name, "space") == 0);

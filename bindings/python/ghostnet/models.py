@@ -64,7 +64,7 @@ class SpaceInfo:
 
 @dataclass(frozen=True)
 class Member:
-    """Another member of a space. `state` is "reached", "connecting", "unreachable" or "refusing"."""
+    """Another member of a space. `state` is "reached", "connecting", "unreachable", "refusing" or "outdated"."""
     id: str
     name: str | None
     state: str

@@ -31,7 +31,7 @@ static const struct {
     {"unknown", "gets no key, and must pair again: it has no name on this node"},
     {"skipped", "gets no key, and must pair again"},
     {"offline", "must pair again: it does not respond"},
-    {"unsupported", "must pair again: it runs an earlier release"},
+    {"unsupported", "must pair again: it runs an outdated release"},
     {"untrusted", "must pair again, unless you first give this node a name there"},
     {"refused", "must pair again: an earlier rotation has removed this node there"},
     {"busy", "is taking part in another rotation"},
@@ -287,8 +287,8 @@ const struct gn_cli_command gn_cli_cmd_network_rotate_key = {
             "With --yes, the command changes nothing if a running member that --without does not name would get\n"
             "no key. It sees only the members that this node has named or is in contact with.\n\n"
             "The restart ends running commands such as 'expose' and 'kv watch', and resets unsaved limits.\n"
-            "A member that is offline or runs an earlier release must pair again. --timeout sets how long a\n"
-            "member may take to respond (default 10s, at most 30s).",
+            "A member that is offline must pair again. --timeout sets how long a member may take to respond\n"
+            "(default 10s, at most 30s).",
     .options = rotate_key_options,
     .run = cmd_network_rotate_key,
 };

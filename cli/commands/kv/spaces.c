@@ -224,7 +224,7 @@ static int space_new(struct gn_cli *cli)
 static const struct gn_cli_option new_options[] = {
     {"public", 0, NULL, "let any node read the space with 'kv get KEY --space ID'"},
     {"sealed", 0, NULL, "encrypt keys and values. A space that is also --public can then be read only with a ticket"},
-    {"large-values", 0, NULL, "allow values of 1 MiB instead of 64 KiB; release 0.3.0 cannot join"},
+    {"large-values", 0, NULL, "allow values of 1 MiB instead of 64 KiB"},
     {"name", 0, "NAME", "a local name for the space"},
     {"if-missing", 0, NULL, "create nothing if a space already has this --name"},
     {0},

@@ -30,11 +30,18 @@ static void copy_name(char out[GN_API_MEMBER_NAME_MAX], const struct gn_kv_grant
             out[i] = '?';
 }
 
+/* A sync that this node refuses fails like one with an unreachable member, but the user needs the cause. */
+static enum gn_api_member_state state_of(const struct gn_member *m, enum gn_member_reach reach)
+{
+    const bool is_outdated = reach == GN_MEMBER_UNREACHABLE && (m->flags & GN_ROSTER_REFUSED_RELEASE);
+    return is_outdated ? GN_API_MEMBER_OUTDATED : member_states[reach];
+}
+
 static struct gn_api_member describe_member(const struct gn_member *m, const struct gn_kv_writers *writers)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_api_member out = {.id = m->id,
-                                .state = member_states[m->schedule.reach],
+                                .state = state_of(m, m->schedule.reach),
                                 .address = gn_addr_is_usable(&m->addr) ? m->addr : m->profile_addr,
                                 .lag_us = m->schedule.differs_at ? now - m->schedule.differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
@@ -96,7 +103,7 @@ void gn_health_list_members(struct gn_api_members *out, const struct gn_members 
         *item = describe_member(m, writers);
         out->pending += m->schedule.polled_at && !is_late;
         if (m->heard_at < m->schedule.polled_at)
-            item->state = is_late ? GN_API_MEMBER_UNREACHABLE : GN_API_MEMBER_CONNECTING;
+            item->state = is_late ? state_of(m, GN_MEMBER_UNREACHABLE) : GN_API_MEMBER_CONNECTING;
     }
     qsort(out->items, out->len, sizeof *out->items, compare_members);
 }

@@ -31,6 +31,8 @@ bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 
 /* Records the profile of a known member, with the member's current address. */
 void gn_roster_note_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile);
+/* Sets GN_ROSTER_REFUSED_RELEASE for a member, and logs a warning if the flag was not set. */
+void gn_roster_note_refused_release(struct gn_roster *r, const struct gn_id *id);
 /* Records a profile that another member has reported, unless this node has met the member or has its profile. */
 void gn_roster_note_reported_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile);
 /* Writes the id and the profile of each listed member whose host name is known. */

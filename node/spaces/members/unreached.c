@@ -24,7 +24,7 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
                                  gn_time_us opened_at)
 {
     const gn_time_us now = gn_os_clock_now();
-    size_t len = 0, refused = 0, silent = 0;
+    size_t len = 0, refused = 0, silent = 0, outdated = 0;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
         if (m->schedule.reach == GN_MEMBER_REACHED)
@@ -34,6 +34,7 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
         if (m->candidate)
             continue;
         len++;
+        outdated += m->schedule.failures > 0 && (m->flags & GN_ROSTER_REFUSED_RELEASE);
         const bool answers = m->refused_at && now - m->refused_at < RECENT_REFUSAL;
         refused += answers;
         silent += !answers &&
@@ -41,7 +42,11 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
     }
     if (len == 0)
         return !gn_replica_ticket(replica)->is_owner && now - opened_at > RESPONSE_WAIT ? why_no_member_found(env) : "";
-    if (refused > 0)
+    if (outdated > 0)
+        (void)snprintf(out, GN_UNREACHED_MAX,
+                       "%zu of %zu members run a release before 0.8.0, and cannot sync until they are upgraded",
+                       outdated, len);
+    else if (refused > 0)
         (void)snprintf(out, GN_UNREACHED_MAX,
                        "%zu of %zu members refused to sync. They have left this space, or are busy", refused, len);
     else if (silent == len)

@@ -316,7 +316,7 @@ static bool has_replaced_key(const struct gn_epochs *ep)
 static bool update_key_state(struct gn_epochs *ep)
 {
     const bool was_current = gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_CURRENT;
-    /* A member of release 0.2.0 passes a record on even to a node that the record removes. */
+    /* A member may pass a record on even to a node that the record removes. */
     const bool is_left_out =
         lacks_record(ep, &ep->withheld) || gn_kv_epochs_remove(&ep->set, gn_host_id(ep->env->host));
     const bool is_behind = lacks_record(ep, &ep->unsaved) ||

@@ -15,7 +15,7 @@ static void encode_values(struct gn_frames_encoder *encoder, struct gn_slice ite
     struct gn_kv_item item;
     struct gn_kv_entry entry;
     if (gn_kv_item_decode(&item, item_bytes))
-        return; /* A member of an older release is sent an invalid item on purpose. */
+        return; /* The item stays uncompressed, and the receiver refuses it. */
     for (unsigned i = 0; i < item.proof.size; i++) {
         if (item.entries[i].len > 0 && gn_kv_entry_decode(&entry, item.entries[i]) == GN_OK)
             gn_frames_encode_part(encoder, entry.value);

@@ -81,8 +81,8 @@ static void mark_announce_busy(struct gn_announce_space *sp)
 #define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
 #define RESCUE_PAUSE_MAX GN_MINUTES(2)
 #define PAD_TO 256U
-#define LEFT_NOTICE "\3" /* The publisher has left the space. Earlier releases ignore that message. */
-#define SUSPICION 2U     /* This byte and a node id report a silent member. Earlier releases ignore that message. */
+#define LEFT_NOTICE "\3" /* The publisher has left the space. */
+#define SUSPICION 2U     /* This byte and a node id report a silent member. */
 _Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
                "a group must fit into a message");
 #define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */

@@ -14,10 +14,10 @@
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"
 
-/* As an item of a push or as a gossip message, this says that the sender will not return. It is too short for an entry,
- * so earlier releases ignore it. */
+/* As an item of a push or as a gossip message, this says that the sender will not return. It is too short for an
+ * entry. */
 #define GN_PUSHES_DEPARTURE "\x01"
-/* An item of such a push that starts with this byte has a losing entry. Earlier releases refuse the item. */
+/* An item of such a push that starts with this byte has a losing entry. */
 #define GN_PUSHES_CONFLICT 0xffU
 
 /* The pushes of one space that are in flight. */

@@ -167,6 +167,27 @@ static void a_survey_covers_more_without_a_complete_member(void **state)
     }
 }
 
+static void a_folder_that_needs_a_cut_off_member_is_blocked_and_names_the_cause(void **state)
+{
+    const struct gn_folders_member_facts member = {.presence = GN_FOLDERS_MEMBER_CUT_OFF};
+    struct gn_folders_facts facts = {.local.state = GN_FOLDERS_SYNCING, .lacks_source = true};
+    char text[200];
+    (void)state;
+    assert_int_equal(gn_folders_state_decide(&facts).state, GN_FOLDERS_ALONE);
+    gn_folders_state_count(&facts.members, &member, 0);
+    assert_int_equal(gn_folders_state_decide(&facts).state, GN_FOLDERS_BLOCKED);
+    facts.pending = 1;
+    assert_int_equal(gn_folders_state_decide(&facts).state, GN_FOLDERS_SYNCING);
+    facts.local.fault = "the folder is waiting for its first sync with another member";
+    const struct gn_folders_decision decision = gn_folders_state_decide(&facts);
+    assert_int_equal(decision.state, GN_FOLDERS_BLOCKED);
+    gn_folders_state_explain(text, sizeof text, &facts, decision.reason, "nas");
+    assert_string_equal(text,
+                        "the member nas is not in sync, because it runs a release before 0.8.0, and must be upgraded");
+    facts.members.waiting = true; /* Another member can still deliver the folder. */
+    assert_int_equal(gn_folders_state_decide(&facts).state, GN_FOLDERS_SYNCING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +196,7 @@ int main(void)
         cmocka_unit_test(each_folder_state_has_its_reason),
         cmocka_unit_test(a_survey_starts_only_when_it_is_needed_and_due),
         cmocka_unit_test(a_survey_covers_more_without_a_complete_member),
+        cmocka_unit_test(a_folder_that_needs_a_cut_off_member_is_blocked_and_names_the_cause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
