@@ -36,7 +36,7 @@
 #include "node/observe/sample.h"
 #include "node/rotation/sender.h"
 #include "node/spaces/marker.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/own_files.h"

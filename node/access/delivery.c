@@ -12,7 +12,7 @@
 #include "node/folders/folders.h"
 #include "node/folders/lineage.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "transport/link/link_request.h"
 
 #define DELIVERY_TICK GN_SECONDS(2)

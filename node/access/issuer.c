@@ -12,7 +12,7 @@
 #include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/tickets.h"
 #include "overlay/sodium_crypto.h"
 #include "transport/link/link_admission.h"

@@ -13,7 +13,7 @@
 #include "node/rotation/key_history.h"
 #include "node/spaces/rekey/epochs.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/streams/streams.h"
 #include "node/traversal/traversal.h"
 

@@ -8,8 +8,7 @@
 
 #include "node/access/messages.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/reserve.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "transport/link/link_request.h"
 
 struct redemption {

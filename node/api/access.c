@@ -7,7 +7,7 @@
 #include "node/api/api.h"
 #include "node/folders/folders.h"
 #include "node/spaces/members/members.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 static int compare_permissions(const void *left, const void *right)
 {

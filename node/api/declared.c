@@ -9,8 +9,7 @@
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
 #include "node/folders/folders.h"
-#include "node/spaces/reserve.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/first_sync.h"
 
 struct outcome {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 #define DELAYED_BYTES_MAX ((size_t)32 << 20) /* Limit on the copies of all waiting requests. */
 

@@ -7,7 +7,7 @@
 #include "node/api/roots.h"
 #include "node/api/streams.h"
 #include "node/folders/folders.h"
-#include "node/spaces/reserve.h"
+#include "node/spaces/spaces.h"
 
 static bool is_folder(const struct gn_node *n, const struct gn_id *space)
 {

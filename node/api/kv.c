@@ -11,7 +11,7 @@
 #include "node/host/store.h"
 #include "node/spaces/reader.h"
 #include "node/spaces/replica/cipher.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "overlay/msg/record.h"
 
 static bool is_own(struct gn_node *n, const struct gn_id *space)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "node/api/api.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "overlay/spaces/entry.h"
 
 extern const struct gn_api_ops gn_api_kv_batch_ops;

@@ -9,7 +9,7 @@
 #include "node/access/messages.h"
 #include "node/access/redeem.h"
 #include "node/api/api.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/tickets.h"
 #include "node/streams/streams.h"
 #include "overlay/spaces/ticket.h"

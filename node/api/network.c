@@ -9,7 +9,7 @@
 #include "node/api/rekey.h"
 #include "node/rotation/plan.h"
 #include "node/rotation/sender.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 #define DEFAULT_TIMEOUT_S 10U
 #define PEERS_MAX 65536U /* A rotation that would list more peers fails. */

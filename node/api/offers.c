@@ -12,7 +12,7 @@
 #include "node/folders/folders.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/state.h"
 
 extern const struct gn_api_ops gn_api_invitations_ops;

@@ -6,8 +6,7 @@
 
 #include "node/api/api.h"
 #include "node/spaces/members/members.h"
-#include "node/spaces/reserve.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 static void rekey(void *node, struct gn_api_call *call, const struct gn_api_rekey *req)
 {

@@ -9,7 +9,7 @@
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
 #include "node/limits/memory.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/system/name_service.h"
 #include "rpc/server/access.h"
 

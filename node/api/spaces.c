@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "node/api/api.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 static struct gn_spaces *spaces_of(void *node)
 {
@@ -71,7 +71,7 @@ static void space_leave(void *node, struct gn_api_call *call, const struct gn_ap
                                 .node = node,
                                 .space = req->space,
                                 .was_member = gn_spaces_has(spaces_of(node), &req->space)};
-    gn_spaces_leave_with(spaces_of(node), &r->inner, req);
+    gn_spaces_leave(spaces_of(node), &r->inner, req);
 }
 
 static void kv_count_replicas(void *node, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)

@@ -6,7 +6,7 @@
 #include "node/folders/folders.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/state.h"
 #include "rpc/api/access.h"
 

@@ -14,7 +14,7 @@
 #include "node/access/redeem.h"
 #include "node/api/api.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "overlay/spaces/ticket.h"
 
 _Static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");

@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "node/api/api.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/topics/space_topics.h"
 #include "node/topics/topics.h"
 #include "rpc/api/topics.h"

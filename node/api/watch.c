@@ -9,7 +9,7 @@
 #include "node/api/periodic.h"
 #include "node/spaces/replica/cipher.h"
 #include "node/spaces/replica/renewal_filter.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 struct polled_key {
     struct gn_api_periodic periodic;

@@ -21,7 +21,7 @@
 #include "node/spaces/replica/default_note.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/reserve.h"
+#include "node/spaces/spaces.h"
 #include "node/system/os_datadir.h"
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/lmdb_tables.h"

@@ -15,7 +15,7 @@
 #include "node/host/advice.h"
 #include "node/loop/loop.h"
 #include "node/mainline/mainline.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/streams/streams.h"
 #include "node/system/checks.h"
 #include "node/system/name_service.h"

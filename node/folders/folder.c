@@ -18,8 +18,7 @@
 #include "node/folders/lineage.h"
 #include "node/folders/place.h"
 #include "node/loop/loop.h"
-#include "node/spaces/reserve.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/first_sync.h"
 
 #define IDLE_TICK GN_SECONDS(1)

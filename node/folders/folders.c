@@ -141,7 +141,7 @@ static void on_folder_closed(void *data)
                      slot->successor->start);
     struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
     if (proxy)
-        gn_spaces_leave(all->env.spaces, proxy, &slot->id);
+        gn_spaces_leave(all->env.spaces, proxy, &(struct gn_api_space_leave){.space = slot->id});
     gn_alloc_free(all->env.alloc, slot);
     gn_group_release(&all->group);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "overlay/spaces/version.h"
 
 #define LINEAGE_NOTE "lineage"

@@ -4,7 +4,7 @@
 #include "node/api/api.h"
 #include "node/peer/entry.h"
 #include "node/peer/spaces.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 
 static void begin_conflict_list(struct gn_peer_op *op)
 {

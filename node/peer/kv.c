@@ -6,7 +6,7 @@
 #include "node/api/api.h"
 #include "node/peer/entry.h"
 #include "node/peer/spaces.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "rpc/api/kv_prefix.h"
 #include "rpc/api/kv_watch.h"
 

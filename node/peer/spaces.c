@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "node/api/api.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "overlay/spaces/entry.h"
 #include "rpc/api/replicas.h"
 

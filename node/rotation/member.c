@@ -8,7 +8,7 @@
 #include "base/collect.h"
 #include "node/names/names.h"
 #include "node/rotation/messages.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "transport/link/link_admission.h"
 
 #define MARGIN GN_SECONDS(5)

@@ -11,7 +11,7 @@
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/replica/store.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/tickets.h"
 #include "node/spaces/write/author.h"

@@ -6,7 +6,7 @@
 #define GN_NODE_SPACES_ATTACHMENT_H
 
 #include "node/spaces/members/members.h"
-#include "node/spaces/reserve.h"
+#include "node/spaces/spaces.h"
 
 struct gn_attachment;
 

@@ -40,7 +40,7 @@ enum gn_leaving_mode {
 struct gn_leaving *gn_leaving_new(struct gn_departure *d, const struct gn_leaving_space *space);
 /* Frees `l`, which may be NULL. */
 void gn_leaving_free(struct gn_leaving *l);
-/* Starts to leave the space, and finishes `call` as gn_spaces_leave_with describes. */
+/* Starts to leave the space, and finishes `call` as gn_spaces_leave describes. */
 void gn_leaving_start(struct gn_leaving *l, struct gn_api_call *call, enum gn_leaving_mode mode);
 /* Continues a request that waits for the last sync or saves the unconfirmed writes, if there is such a request. */
 void gn_leaving_tick(struct gn_leaving *l, bool is_reserved);

@@ -6,7 +6,7 @@
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
 #include "node/spaces/replica/unsent.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/intake.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"

@@ -6,7 +6,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "tests/support/spaces_world.h"
 
 #define NONCE_END (GN_KV_HEADER + 1U + GN_ID_BYTES + GN_KV_NONCE) /* The offset in a HELLO frame. */

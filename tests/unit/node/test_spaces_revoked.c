@@ -5,7 +5,7 @@
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/rekey/revoked_writers.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
@@ -370,7 +370,7 @@ static void leaving_saves_an_uncollected_entry(void **state)
     (void)state;
     strand_entry();
     a = (struct spaces_answer){.call = {.finish = on_left}};
-    gn_spaces_leave(sw.members[2].spaces, &a.call, &space);
+    gn_spaces_leave(sw.members[2].spaces, &a.call, &(struct gn_api_space_leave){.space = space});
     assert_true(world_run(&sw.w, &a.over));
     spaces_member_stop(&sw, 2);
 }

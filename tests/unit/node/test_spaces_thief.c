@@ -7,7 +7,7 @@
 #include "node/host/host.h"
 #include "node/spaces/attachment.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/service.h"
+#include "node/spaces/spaces.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/topics/topics.h"
 #include "overlay/spaces/epoch_wire.h"
