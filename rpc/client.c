@@ -3,6 +3,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buffer.h"
@@ -15,6 +16,8 @@
 #define LINE_MAX_BYTES ((size_t)1024 * 1024)
 #define EXTRA_HEADERS 2U
 #define HEADERS_MAX 16U
+#define SERVER_PREFIX "ghostnet/"
+#define SERVER_TEXT_MAX 64U
 
 struct gn_rpc_client {
     const struct gn_alloc *alloc;
@@ -29,6 +32,7 @@ struct gn_rpc_client {
     struct gn_buffer line;
     enum gn_err stream_err; /* The error that the server reported in the last line of a streamed response. */
     char detail[GN_RPC_DETAIL_MAX];
+    char outdated[SERVER_TEXT_MAX]; /* The result of gn_rpc_client_outdated, or an empty string. */
 };
 
 static void set_detail(struct gn_rpc_client *c, const char *text)
@@ -43,11 +47,48 @@ static bool is_success(const struct gn_rpc_client *c)
     return c->status >= 200 && c->status < 300;
 }
 
+/* Compares two versions that consist of numbers and dots. */
+static bool is_older(const char *version, const char *other)
+{
+    while (*version && *other) {
+        char *rest = NULL, *other_rest = NULL;
+        const unsigned long number = strtoul(version, &rest, 10), other_number = strtoul(other, &other_rest, 10);
+        if (number != other_number)
+            return number < other_number;
+        version = rest + (*rest == '.');
+        other = other_rest + (*other_rest == '.');
+    }
+    return false;
+}
+
+/* Every release names itself in the Server header. A response without that name counts as current. */
+static void note_version(struct gn_rpc_client *c, struct gn_http_headers headers)
+{
+    const size_t prefix_len = strlen(SERVER_PREFIX);
+    char text[SERVER_TEXT_MAX] = "";
+    struct gn_slice server;
+    if (gn_http_headers_one(&server, headers, "server") == GN_OK && server.len > prefix_len &&
+        memcmp(server.data, SERVER_PREFIX, prefix_len) == 0)
+        (void)snprintf(text, sizeof text, "%.*s", (int)(server.len - prefix_len),
+                       (const char *)server.data + prefix_len);
+    text[strspn(text, "0123456789.")] = '\0';
+    const bool is_outdated = strchr(text, '.') && is_older(text, GN_RPC_OLDEST_NODE);
+    (void)snprintf(c->outdated, sizeof c->outdated, "%s", is_outdated ? text : "");
+}
+
+static bool refuses_node(const struct gn_rpc_client *c)
+{
+    return c->req->refuses_outdated && c->outdated[0] != '\0';
+}
+
 static enum gn_err on_head(void *data, unsigned status, struct gn_http_headers headers)
 {
     struct gn_rpc_client *c = data;
     struct gn_slice type;
     c->status = status;
+    note_version(c, headers);
+    if (refuses_node(c))
+        return GN_E_VERSION;
     c->is_lines =
         !gn_http_headers_one(&type, headers, "content-type") && gn_http_slice_like(type, "application/x-ndjson");
     /* Copy the headers, because their memory is freed when the HTTP request ends. */
@@ -202,6 +243,9 @@ static enum gn_err run_request(struct gn_rpc_client *c, const struct gn_rpc_requ
     bool streams = req->source != NULL;
     if (req->headers_len > HEADERS_MAX || strlen(req->target) + 1 >= GN_RPC_TARGET_MAX)
         return GN_E_LIMIT;
+    /* A GET is harmless, and its response shows whether the node has been upgraded meanwhile. */
+    if (refuses_node(c) && strcmp(req->method, "GET") != 0)
+        return GN_E_VERSION;
     for (size_t i = 0; i < req->headers_len; i++)
         headers[n++] = req->headers[i];
     if (req->content_type || req->body.len > 0 || streams) {
@@ -244,6 +288,11 @@ bool gn_rpc_client_no_node(const struct gn_rpc_client *c)
 bool gn_rpc_client_interrupted(const struct gn_rpc_client *c)
 {
     return c->interrupted;
+}
+
+const char *gn_rpc_client_outdated(const struct gn_rpc_client *c)
+{
+    return c->outdated[0] != '\0' ? c->outdated : NULL;
 }
 
 enum gn_err gn_rpc_client_new(struct gn_rpc_client **out, const struct gn_alloc *alloc, const char *socket_path)

@@ -24,6 +24,7 @@
 
 struct gn_rpc_client;
 
+#define GN_RPC_OLDEST_NODE "0.8.0" /* The oldest release whose API the commands support. */
 #define GN_RPC_TARGET_MAX 8192U
 #define GN_RPC_DETAIL_MAX 512U
 #define GN_RPC_BODY_MAX 16777216U
@@ -39,6 +40,10 @@ struct gn_rpc_request {
     gn_time_us timeout_us;      /* Timeout for the entire call, or 0 for none. */
     gn_time_us idle_timeout_us; /* Timeout for a period without any data, or 0 for none. */
     bool interruptible;         /* SIGINT and SIGTERM end the call with GN_E_CANCELLED. */
+    /* Ends the call with GN_E_VERSION if the node is outdated (gn_rpc_client_outdated), before any callback runs. Only
+     * a response reveals that. If an earlier response has done so, a request other than GET is not sent. */
+    bool refuses_outdated;
+    bool is_query; /* The request changes nothing, although its method is not GET. */
     /* Optional callbacks that stream a 2xx response. `on_line` receives each line of an application/x-ndjson
      * response, without its line feed. `on_bytes` receives any other body as it arrives. A result other than GN_OK
      * ends the call with that error. Without a callback, the response collects up to GN_RPC_BODY_MAX bytes. */
@@ -80,6 +85,9 @@ GN_MUST_CHECK enum gn_err gn_rpc_call(struct gn_rpc_client *c, struct gn_rpc_res
 bool gn_rpc_client_no_node(const struct gn_rpc_client *c);
 /* Returns true if SIGINT or SIGTERM cancelled the last call, as opposed to the node. */
 bool gn_rpc_client_interrupted(const struct gn_rpc_client *c);
+/* Returns the version that the node's latest response has named, such as "0.7.0", if that version is older than
+ * GN_RPC_OLDEST_NODE. Returns NULL otherwise. */
+const char *gn_rpc_client_outdated(const struct gn_rpc_client *c);
 
 /* Builds a percent-encoded request target from a path, further segments and query parameters. */
 struct gn_rpc_target {

@@ -13,8 +13,7 @@ const struct gn_cli_command *gn_cli_actions_find(const struct gn_cli_command *co
                                                  const struct gn_cli_command *parent, const char *word);
 /* Removes the first argument, and replaces cli->command with the action of that name. Returns an exit code. */
 int gn_cli_actions_select(struct gn_cli *cli);
-/* Reports that `option` has no effect, with a `reason` such as "without --write". Returns GN_EXIT_USAGE, or only
- * prints a warning and returns GN_EXIT_DONE if release 0.1.0 accepts the option there. */
-int gn_cli_actions_report_unused(const struct gn_cli *cli, const char *option, const char *reason);
+/* Reports that `option` has no effect, with a `reason` such as "without --write". Returns GN_EXIT_USAGE. */
+int gn_cli_actions_report_unused(const char *option, const char *reason);
 
 #endif

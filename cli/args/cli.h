@@ -45,7 +45,6 @@ struct gn_rpc_client;
 struct gn_cli {
     const struct gn_cli_command *commands; /* The table of all commands. */
     const struct gn_cli_command *command;
-    const char *action; /* The name of the action as the user typed it (actions.h), or NULL. */
     const char *commit; /* The commit that the program was built from, or "unknown". */
     /* The values of the global options. */
     char data_dir[PATH_MAX];
@@ -134,8 +133,6 @@ int gn_cli_expand_alias(struct gn_cli_words *out, const struct gn_cli_command *c
 /* Returns the option name in `argument` if it is a known long option that was typed with one hyphen or with a
  * typographic dash. Returns NULL otherwise. */
 const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument);
-/* Returns the former name of an option of `command`, which the parser accepts but the help omits, or NULL. */
-const char *gn_cli_former_option(const struct gn_cli_command *command, const struct gn_cli_option *option);
 /* These functions return the most similar command or option name, or NULL if no name is close. If `command` is NULL,
  * only the global options are considered. */
 const char *gn_cli_similar(const struct gn_cli_command *commands, const char *word);

@@ -71,8 +71,7 @@ static void parser_add_other_names(struct parser *p, const struct gn_cli_command
 {
     size_t len = p->len;
     for (size_t i = 0; command && i < p->len; i++) {
-        const char *former = gn_cli_former_option(command, p->options[i]);
-        const char *name = former ? former : find_lifetime_name(p->options[i], argc, argv);
+        const char *name = find_lifetime_name(p->options[i], argc, argv);
         if (!name)
             continue;
         GN_CHECK(len < OPTIONS_MAX);

@@ -281,20 +281,6 @@ const char *gn_cli_similar(const struct gn_cli_command *commands, const char *wo
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
-const char *gn_cli_former_option(const struct gn_cli_command *command, const struct gn_cli_option *option)
-{
-    static const struct {
-        const char *command, *option, *former;
-    } renamed[] = {
-        {"files", "down-to", "keep"}, {"folder conflicts", "choose", "keep"}, {"kv space", "storage-only", "keep"},
-        {"demo", "preserve", "keep"}, {"sim run", "failed-plan", "keep"},     {"swarm churn", "protect", "keep"},
-    };
-    for (size_t i = 0; i < GN_ARRAY_LEN(renamed); i++)
-        if (strcmp(command->name, renamed[i].command) == 0 && strcmp(option->name, renamed[i].option) == 0)
-            return renamed[i].former;
-    return NULL;
-}
-
 static const char *find_option_synonym(const struct gn_cli_command *command, const char *name)
 {
     static const char *const options[][2] = {
@@ -303,7 +289,9 @@ static const char *find_option_synonym(const struct gn_cli_command *command, con
         {"key", "network-key"},  {"secret", "network-key"}, {"settings", "config"}, {"dir", "data-dir"},
         {"datadir", "data-dir"}, {"folder", "data-dir"},    {"home", "data-dir"},   {"debug", "verbose"},
         {"silent", "quiet"},     {"dest", "output"},        {"file", "output"},     {"overwrite", "force"},
-        {"expire", "ttl"},       {"lifetime", "ttl"},       {"file", "from"},
+        {"expire", "ttl"},       {"lifetime", "ttl"},       {"file", "from"},       {"keep", "down-to"},
+        {"keep", "choose"},      {"keep", "storage-only"},  {"keep", "preserve"},   {"keep", "failed-plan"},
+        {"keep", "protect"},
     };
     for (size_t i = 0; i < GN_ARRAY_LEN(options); i++)
         if (strcmp(name, options[i][0]) == 0 && ((command && gn_cli_has_option(command->options, options[i][1])) ||

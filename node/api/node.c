@@ -1,4 +1,4 @@
-/* node/api/node.c - reports the node's status and settings, and handles reload, backup and stop requests. */
+/* node/api/node.c - reports the node's status and settings, and handles reload and stop requests. */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -6,7 +6,6 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/api/declared.h"
-#include "node/backup/backup.h"
 #include "node/doctor/nat.h"
 #include "node/folders/folders.h"
 #include "node/observe/health.h"
@@ -68,28 +67,6 @@ static void reload_settings(void *node, struct gn_api_call *call)
         n->hooks.reload(n->hooks.owner, call);
     else
         gn_api_fail(call, GN_E_UNSUPPORTED, "an embedded node has no configuration file to reload");
-}
-
-/* The copies are consistent, because every acknowledged write is already in the database files, and nothing writes
- * to those files while this function runs. */
-static void copy_databases(void *node, struct gn_api_call *call)
-{
-    struct gn_node *n = node;
-    char path[PATH_MAX];
-    const gn_time_us began = gn_os_clock_now();
-    enum gn_err err = gn_datadir_join(path, n->dir.path, GN_BACKUP_COPIES);
-    gn_folders_freeze(n->folders, true);
-    gn_spaces_checkpoint(n->spaces);
-    gn_host_flush(n->host); /* No thread may write to a file that is being copied. */
-    if (!err)
-        err = gn_backup_copy_databases(n->dir.path);
-    gn_folders_freeze(n->folders, false);
-    GN_LOG(&n->log, err ? GN_LOG_WARN : GN_LOG_INFO, "backup.copied", GN_F_ERR("err", err),
-           GN_F_U64("took_us", gn_os_clock_now() - began));
-    if (err)
-        gn_api_fail(call, err, "cannot copy the databases into the data folder");
-    else
-        gn_api_done(call, path);
 }
 
 void gn_api_node_info(void *node, struct gn_api_call *call)
@@ -178,7 +155,6 @@ const struct gn_api_ops gn_api_node_ops = {
     .node_info = gn_api_node_info,
     .config = list_settings,
     .reload = reload_settings,
-    .backup = copy_databases,
     .stop = stop_node,
     .restart = restart_node,
     .ready = is_ready,

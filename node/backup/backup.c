@@ -22,18 +22,17 @@
 #include "node/backup/snapshot.h"
 #include "node/spaces/marker.h"
 #include "node/system/os_datadir.h"
-#include "node/system/os_notify.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/private.h"
 #include "overlay/sodium_crypto.h"
 
 #define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
+#define COPIES "backup"          /* The subfolder of gn_backup_remove_copies. */
 #define IDENTITY_FILE "identity.key"
 #define SETTINGS_FILE "config.ini"
 #define STORE_FILE "store/data.mdb"
 #define OMITTED_MAX 32U /* Maximum number of foreign files in the data folder that a backup names. */
 #define NS_PER_SECOND INT64_C(1000000000)
-#define WATCHDOG_EVERY_BYTES (UINT64_C(64) << 20)
 
 static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, const char *what, const char *path,
                                const char *advice)
@@ -52,88 +51,13 @@ static enum gn_err make_parent_folders(char *path)
     return err;
 }
 
-/* ---- Copying the databases for POST /v1/backup ---- */
-
-/* Counts copied bytes and periodically resets the service manager's watchdog. The copy blocks the event loop, which
- * can last for minutes on a slow disk. */
-static void note_copied(uint64_t *copied, ssize_t n)
-{
-    const uint64_t before = *copied / WATCHDOG_EVERY_BYTES;
-    *copied += n > 0 ? (uint64_t)n : 0;
-    if (*copied / WATCHDOG_EVERY_BYTES > before)
-        (void)!gn_os_notify("WATCHDOG=1"); /* This fails harmlessly if there is no service manager. */
-}
-
-static enum gn_err copy_bytes(int to, int from)
-{
-    static const size_t piece = 1U << 20;
-    uint64_t copied = 0;
-    for (;;) {
-        ssize_t n = copy_file_range(from, NULL, to, NULL, piece, 0);
-        if (n == 0)
-            return GN_OK;
-        if (n < 0 && errno != EINTR)
-            break;
-        note_copied(&copied, n);
-    }
-    if (errno != EXDEV && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
-        return gn_err_from_errno(errno);
-    uint8_t *buffer = malloc(piece); /* copy_file_range is not supported here, so fall back to read and write. */
-    enum gn_err err = buffer ? GN_OK : GN_E_NO_MEMORY;
-    for (ssize_t n = 1; !err && n != 0;) {
-        n = read(from, buffer, piece);
-        if (n > 0)
-            err = gn_os_io_write(to, buffer, (size_t)n);
-        else if (n < 0 && errno != EINTR)
-            err = gn_err_from_errno(errno);
-        note_copied(&copied, n);
-    }
-    free(buffer);
-    return err;
-}
+/* ---- Removing scratch folders ---- */
 
 /* A subfolder of the data folder that has the same layout as the data folder. */
 struct scratch {
-    const char *folder;
     char top[PATH_MAX];
     bool only_databases;
 };
-
-static enum gn_err copy_database(void *data, const char *path, const struct gn_layout_entry *entry)
-{
-    const struct scratch *s = data;
-    char from[PATH_MAX], to[PATH_MAX];
-    if (!gn_saved_is_database(entry))
-        return GN_OK;
-    enum gn_err err = gn_datadir_join(from, s->folder, path);
-    if (!err)
-        err = gn_datadir_join(to, s->top, path);
-    if (!err)
-        err = make_parent_folders(to);
-    if (err)
-        return err;
-    const int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (in < 0)
-        return gn_err_from_errno(errno);
-    const int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    err = out < 0 ? gn_err_from_errno(errno) : copy_bytes(out, in);
-    (void)close(in);
-    if (out >= 0 && close(out) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    return err;
-}
-
-enum gn_err gn_backup_copy_databases(const char *folder)
-{
-    struct scratch s = {.folder = folder};
-    gn_backup_remove_copies(folder);
-    enum gn_err err = gn_datadir_join(s.top, folder, GN_BACKUP_COPIES);
-    if (!err)
-        err = gn_saved_each(folder, copy_database, &s);
-    if (err)
-        gn_backup_remove_copies(folder);
-    return err;
-}
 
 /* Removes the parents of `path` that are empty, except for the first `kept` bytes. Modifies `path`. */
 static void remove_empty_parents(char *path, size_t kept)
@@ -165,7 +89,7 @@ static void remove_tree(const char *folder, const char *name, bool only_database
 
 void gn_backup_remove_copies(const char *folder)
 {
-    remove_tree(folder, GN_BACKUP_COPIES, true);
+    remove_tree(folder, COPIES, true);
 }
 
 /* ---- Saving ------------------------------------------------------------------------------------------------------ */
@@ -288,21 +212,8 @@ static const char *describe_snapshot_error(enum gn_err err)
         return "the node changes them faster than the backup is written, and there is no room for the difference. Use "
                "a faster destination, or set TMPDIR to a larger disk";
     if (err == GN_E_CHANGED)
-        return "the node has overwritten them while this command was paused. Try again";
-    return err == GN_E_VERSION ? "the node runs an earlier release. Restart the node, or back up to a file"
-                               : gn_err_text(err);
-}
-
-/* A node that restarts deletes its copies. The record store always has a copy, so its absence reveals that. */
-static enum gn_err seal_copies(struct saving *s)
-{
-    char copies[PATH_MAX];
-    enum gn_err err = gn_datadir_join(copies, s->job->folder, GN_BACKUP_COPIES);
-    if (!err)
-        err = gn_snapshot_read(copies, false, seal_piece, s);
-    if (!err)
-        err = gn_datadir_join(s->path, copies, STORE_FILE);
-    return err || access(s->path, F_OK) == 0 ? err : gn_err_from_errno(errno);
+        return "the node has overwritten them, probably while this command was paused. Try again";
+    return gn_err_text(err);
 }
 
 static enum gn_err seal_databases(struct saving *s, char why[GN_BACKUP_WHY_MAX])
@@ -338,7 +249,7 @@ static enum gn_err seal_all(struct saving *s, char why[GN_BACKUP_WHY_MAX])
     if (!err)
         err = seal_settings(s);
     if (!err)
-        err = s->job->uses_copies ? seal_copies(s) : seal_databases(s, why);
+        err = seal_databases(s, why);
     if (!err)
         err = gn_saved_each(s->job->folder, seal_live_file, s);
     gn_entry_write_head(end, GN_ENTRY_END, 0);

@@ -14,12 +14,8 @@
 #include "node/backup/notice.h"
 
 #define GN_BACKUP_WHY_MAX 640U
-/* The subfolder of the data folder that receives the database copies of POST /v1/backup. */
-#define GN_BACKUP_COPIES "backup"
 
-/* Copies the databases in the data folder `folder` to its subfolder GN_BACKUP_COPIES. The databases must not be
- * written during the copy, so the node calls this on its event loop. On failure, the partial copies are removed. */
-GN_MUST_CHECK enum gn_err gn_backup_copy_databases(const char *folder);
+/* Removes the copies of the databases that an interrupted backup of 0.8.0 or earlier has left in the data folder. */
 void gn_backup_remove_copies(const char *folder);
 
 struct gn_backup_job {
@@ -31,13 +27,11 @@ struct gn_backup_job {
     const struct gn_backup_notices *notices; /* Receives everything that was left out. May be NULL. */
     bool new_identity;                       /* A restore creates an identity instead of using the saved one. */
     /* The other fields apply only to saving. */
-    bool is_running;  /* If this is false, the caller must hold the lock of the data folder. */
-    bool uses_copies; /* The databases are read from GN_BACKUP_COPIES. */
-    bool no_content;  /* The uploads and downloads in the data folder are left out. */
+    bool is_running; /* If this is false, the caller must hold the lock of the data folder. */
+    bool no_content; /* The uploads and downloads in the data folder are left out. */
 };
 
-/* Writes a backup. A new file has mode 0600, and gets its name only when it is complete. `why` describes an error.
- * Returns GN_E_VERSION if the node has written meanwhile, and is too old for a snapshot. */
+/* Writes a backup. A new file has mode 0600, and gets its name only when it is complete. `why` describes an error. */
 GN_MUST_CHECK enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job);
 /* Restores a backup into the data folder, which is created if necessary. Returns GN_E_EXISTS if the folder already
  * contains a node's identity or databases. A failed restore can be retried in the same folder. */

@@ -12,7 +12,6 @@
 
 #include "base/check.h"
 #include "base/list.h"
-#include "base/os_clock.h"
 #include "base/os_io.h"
 #include "node/backup/os_saved.h"
 #include "node/backup/spill.h"
@@ -33,9 +32,8 @@ struct source {
     char path[128];
     int fd; /* -1 after all pages have been read. */
     uint64_t size;
-    uint64_t commit;    /* The last commit whose freed pages are safe, or 0 if the file has no intact header. */
-    gn_time_us seen_at; /* A time at which `commit` was the last commit. */
-    uint8_t *pages;     /* An enum page_state for each page. */
+    uint64_t commit; /* The last commit whose freed pages are safe, or 0 if the file has no intact header. */
+    uint8_t *pages;  /* An enum page_state for each page. */
     size_t pages_len, page_bytes;
     size_t next; /* No earlier page is unread. */
 };
@@ -177,7 +175,6 @@ static enum gn_err select_pages(struct snapshot *s, struct source *f)
     struct gn_lmdb_commit commit;
     const char *why = NULL;
     bool is_foreign = false;
-    f->seen_at = gn_os_clock_now();
     if (gn_lmdb_check_commit(&commit, f->fd))
         commit = (struct gn_lmdb_commit){.page_bytes = PLAIN_PAGE};
     f->commit = commit.number;
@@ -266,14 +263,12 @@ static enum gn_err try_start(struct snapshot *s)
 /* A success also proves that all pages that have been read so far were unchanged. */
 static enum gn_err follow_source(struct snapshot *s, struct source *f)
 {
-    const gn_time_us seen_at = f->seen_at;
-    f->seen_at = gn_os_clock_now();
     if (f->fd < 0 || last_commit(f) == f->commit)
         return GN_OK;
     enum gn_err err = gn_lmdb_check_free_pages(gn_alloc_default(), f->fd, mark_freed, f);
     err = err ? err : spill_pages(s, f, PAGE_FREED);
     if (last_commit(f) != ++f->commit)
-        return gn_os_clock_now() - seen_at < GN_COMMIT_GATE_WAIT_US ? GN_E_VERSION : GN_E_CHANGED;
+        return GN_E_CHANGED;
     gn_commit_gate_hold(f->fd, f->commit + 2U, f->commit + 2U);
     return err;
 }
@@ -358,7 +353,7 @@ enum gn_err gn_snapshot_read(const char *folder, bool is_running, gn_snapshot_fn
     err = err ? err : try_start(s);
     for (unsigned i = 1; err == GN_E_CHANGED && i < ATTEMPTS_MAX; i++)
         err = try_start(s);
-    err = err == GN_E_CHANGED ? GN_E_VERSION : err ? err : pass_pieces(s, fn, data);
+    err = err ? err : pass_pieces(s, fn, data);
     GN_LIST_FOR_SAFE (n, after, &s->sources) {
         struct source *f = GN_CONTAINER_OF(n, struct source, node);
         err = err ? err : fn(data, f->path, f->size, gn_slice_str(""));

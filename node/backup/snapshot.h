@@ -24,8 +24,7 @@
 typedef enum gn_err (*gn_snapshot_fn)(void *data, const char *path, uint64_t offset, struct gn_slice bytes);
 
 /* Passes a snapshot of the data folder's databases to `fn`. The pieces are valid only if the result is GN_OK. Returns
- * GN_E_CHANGED or GN_E_FULL for the two failures above, the error of `fn`, or a file error. Returns GN_E_VERSION if
- * a commit has not waited, as in releases up to 0.4.0. */
+ * GN_E_CHANGED or GN_E_FULL for the two failures above, the error of `fn`, or a file error. */
 GN_MUST_CHECK enum gn_err gn_snapshot_read(const char *folder, bool is_running, gn_snapshot_fn fn, void *data);
 
 #endif

@@ -1045,12 +1045,6 @@ const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_sync
     return &f->settings;
 }
 
-void gn_synced_folder_freeze(struct gn_synced_folder *f, bool freeze)
-{
-    if (f->worker)
-        gn_folders_worker_freeze(f->worker, freeze);
-}
-
 struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f)
 {
     return f->space;

@@ -49,7 +49,6 @@ void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*clos
 void gn_synced_folder_hand_over(struct gn_synced_folder *f, const struct gn_id *successor);
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);
-void gn_synced_folder_freeze(struct gn_synced_folder *f, bool freeze); /* See gn_folders_freeze. */
 struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f);
 /* Applies the stored settings of an addition or a join, and finishes `call` with a struct gn_api_folder when the old
  * worker has ended. A paused or moved folder whose directory has no marker starts again with an empty database. */

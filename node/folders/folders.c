@@ -729,14 +729,6 @@ void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *
     gn_group_close(&all->group, closed, data);
 }
 
-void gn_folders_freeze(struct gn_folders *all, bool freeze)
-{
-    if (!all)
-        return;
-    GN_LIST_FOR (n, &all->slots)
-        gn_synced_folder_freeze(GN_CONTAINER_OF(n, struct slot, node)->folder, freeze);
-}
-
 enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_config *config)
 {
     struct gn_folders_settings settings;

@@ -49,10 +49,6 @@ void gn_folders_deliver(struct gn_folders *all, gn_time_us until, void (*done)(v
  * NULL. The spaces must stay open until then. */
 void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data);
 
-/* Keeps the folders' databases consistent on disk, so that they can be copied. The caller must repeat the call with
- * `freeze` false before it calls another function or returns to the event loop. `all` may be NULL. */
-void gn_folders_freeze(struct gn_folders *all, bool freeze);
-
 /* Calls `visit` for each folder, without contacting the members. `all` may be NULL. */
 void gn_folders_visit(struct gn_folders *all,
                       void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),

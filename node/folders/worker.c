@@ -307,16 +307,6 @@ static bool pick_copy(void *data, const char *path)
     return false;
 }
 
-void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze)
-{
-    if (freeze)
-        lock_worker(w);
-    if (w->db)
-        (freeze ? gn_lmdb_folder_lock : gn_lmdb_folder_unlock)(w->db);
-    if (!freeze)
-        unlock_worker(w);
-}
-
 bool gn_folders_worker_can_locate(struct gn_folders_worker *w)
 {
     lock_worker(w);

@@ -51,9 +51,6 @@ struct gn_folders_worker_view {
 };
 void gn_folders_worker_view(struct gn_folders_worker *w, struct gn_folders_worker_view *out);
 
-/* Keeps the thread from starting a transaction until the call is repeated with `freeze` false. */
-void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze);
-
 /* Implements the `locate` callback of struct gn_folder_copies. */
 bool gn_folders_worker_locate(struct gn_folders_worker *w, char path[GN_FOLDER_COPY_PATH_MAX + 1U],
                               const struct gn_merkle_hash *root, bool skips_trash, unsigned nth);

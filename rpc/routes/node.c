@@ -77,14 +77,6 @@ static void on_stop(struct gn_rpc_task *t, const void *result)
     gn_rpc_respond(t, &(bool){true});
 }
 
-static GN_JSON_TABLE(backup_json, const char *, NULL, GN_FIELD_SELF("folder"));
-
-static void on_backup(struct gn_rpc_task *t, const void *result)
-{
-    const char *folder = result;
-    gn_rpc_respond(t, &folder);
-}
-
 const struct gn_rpc_route gn_rpc_node_routes[] = {
     {GN_HTTP_GET, "/v1/node", "getNode", "Get the node's id, addresses, uptime and totals", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(node_info, gn_json_none, node_json), .on_result = on_node},
@@ -96,8 +88,6 @@ const struct gn_rpc_route gn_rpc_node_routes[] = {
     {GN_HTTP_POST, "/v1/config/reload", "reloadConfig",
      "Reload the configuration file and apply the settings that need no restart",
      GN_RPC_PLAIN(reload, gn_json_none, changes_json)},
-    {GN_HTTP_POST, "/v1/backup", "prepareBackup", "Copy the databases into the data folder for `ghostnet backup`",
-     .op = GN_RPC_OP(backup), .response = backup_json, .status = 201, .on_result = on_backup},
     {GN_HTTP_GET, "/v1/config", "getConfig", "List the current settings and the source of each value",
      GN_RPC_PLAIN(config, gn_json_none, settings_json)},
     {GN_HTTP_GET, "/v1/nat", "getNat", "Get the node's reachability and the results of the `ghostnet doctor` checks",

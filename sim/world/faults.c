@@ -24,7 +24,7 @@ static struct {
     gn_time_us stopped_at, latest; /* The times of the latest stop, and of the latest other fault. */
     gn_time_us path_changed_at[MACHINES_MAX];
     bool site_in_use[SITES_MAX];
-    gn_time_us backup_requested_at[MACHINES_MAX], backup_at[MACHINES_MAX];
+    gn_time_us backup_at[MACHINES_MAX];
     bool has_backup[MACHINES_MAX];
     enum families common_family; /* Every machine has this family, if the network has no server. Otherwise it is 0. */
 } faults;
@@ -203,35 +203,33 @@ static void run_slow_disk(struct action *a)
 }
 
 /* Copies the files that `ghostnet backup` saves. Its encryption is skipped, because it needs a second of CPU time. */
-static void copy_backup(unsigned node, const char *to, unsigned from, const char *identity_from,
-                        const char *databases_from)
+static void copy_backup(unsigned node, const char *to, unsigned from, const char *from_folder)
 {
-    static const char *const names[] = {"identity.key", "store/data.mdb", "spaces/data.mdb"};
+    static const char *const names[] = {"identity.key", "store/data.mdb", "spaces/data.mdb", "spaces/log",
+                                        "spaces/receipt"};
     char folder[DISK_PATH_MAX], target[DISK_PATH_MAX], source[DISK_PATH_MAX];
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
         nodes_path(folder, node, to);
         disk_join(target, folder, names[i]);
-        nodes_path(folder, i == 0 ? node : from, i == 0 ? identity_from : databases_from);
+        nodes_path(folder, i == 0 ? node : from, from_folder);
         disk_join(source, folder, names[i]);
         if (access(source, F_OK) == 0) /* The database of the spaces is created on first use. */
             disk_copy(target, source);
     }
 }
 
-static void on_backup(void *context, const struct response *r)
-{
-    (void)context;
-    if (r->status != 201)
-        return;
-    copy_backup(r->node, "saved", r->node, "data", "data/backup");
-    faults.backup_at[r->node] = faults.backup_requested_at[r->node];
-    faults.has_backup[r->node] = true;
-}
-
+/* A snapshot is the state that a crash would leave (node/backup/snapshot.h), and no node runs during an action. */
 static void run_backup(struct action *a)
 {
-    faults.backup_requested_at[a->args[0]] = scheduler_now();
-    client_send(&(struct call){.node = a->args[0], .on_done = on_backup}, "POST /v1/backup");
+    const unsigned node = a->args[0];
+    char saved[DISK_PATH_MAX];
+    if (!nodes_is_up(node))
+        return;
+    nodes_path(saved, node, "saved");
+    gn_os_remove_tree(saved); /* The log of an earlier backup must not remain. */
+    copy_backup(node, "saved", node, "data");
+    faults.backup_at[node] = scheduler_now();
+    faults.has_backup[node] = true;
 }
 
 static void raise_own_versions(unsigned node)
@@ -255,7 +253,7 @@ bool faults_restore(unsigned node, unsigned from)
     scheduler_run_until(scheduler_now() + GN_SECONDS(1)); /* A real restore takes at least this long. */
     nodes_path(folder, node, "data");
     gn_os_remove_tree(folder);
-    copy_backup(node, "data", from, "saved", "saved");
+    copy_backup(node, "data", from, "saved");
     raise_own_versions(node);
     for (const struct users *const *u = faults.users; *u; u++)
         if ((*u)->node_restored)

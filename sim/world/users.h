@@ -32,7 +32,7 @@ struct problem {
 
 struct users {
     const struct verb *verbs;
-    /* These three functions may be NULL. `backup_at` is the time at which the restored backup was requested. */
+    /* These three functions may be NULL. `backup_at` is the time at which the restored backup was made. */
     void (*node_started)(unsigned node);
     void (*node_restored)(unsigned node, gn_time_us backup_at);
     void (*power_lost)(unsigned node);

@@ -67,7 +67,7 @@ def holders(seed: int) -> dict[int, list[int]]:
     counts: dict[int, list[int]] = {}
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run([os.environ["GN_PROGRAM"], "-q", "sim", "run", scenario, "--seed", str(seed), "--copies", f"{folder}/copies.csv",
-                        "--copies-every", "30m", "--keep", f"{folder}/failed.plan"], stdout=subprocess.DEVNULL, check=True)
+                        "--copies-every", "30m", "--failed-plan", f"{folder}/failed.plan"], stdout=subprocess.DEVNULL, check=True)
         with open(f"{folder}/copies.csv", encoding="utf-8") as file:
             for sample in csv.DictReader(file):
                 counts.setdefault(round(float(sample["age_s"]) / 1800), []).append(int(sample["copies"]))

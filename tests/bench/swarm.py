@@ -89,7 +89,7 @@ class Bench:
         puts: list[tuple[bool, float]] = []
         gets: list[tuple[bool, float]] = []
         options = ["--nodes", str(max(1, size * CHURN_PERCENT // 100)), "--rounds", str(rounds),
-                   "--every", f"{CHURN_INTERVAL_S}s", "--keep", str(STABLE_NODES)]
+                   "--every", f"{CHURN_INTERVAL_S}s", "--protect", str(STABLE_NODES)]
         until = time.monotonic() + rounds * CHURN_INTERVAL_S
         with subprocess.Popen(self.command("churn", *options), stdout=subprocess.DEVNULL) as churn:
             try:

@@ -291,7 +291,6 @@ def every_answer_is_as_the_description_says():
         api.ask("GET", "/v1/events")  # no WebSocket: another one
         api.ask("POST", "/v1/config/reload")
         api.ask("POST", "/v1/nat/test")
-        api.ask("POST", "/v1/backup")
         api.ask("POST", "/v1/node/restart")
         node.wait_ready()
         api.ask("POST", "/v1/node/stop")

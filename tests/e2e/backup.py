@@ -60,7 +60,7 @@ class World:
         self.record = node.put(b"a record")["key"]
         space = say(node, "kv", "space", "new", "--name", "office")
         say(node, "kv", "put", "colour", "green", "--space", space)
-        say(node, "kv", "space", "export", space, "--write", "--name", "bob")
+        say(node, "kv", "space", "invite", space, "--write", "--name", "bob")
         self.fill_files()
         self.fill_folder()
 

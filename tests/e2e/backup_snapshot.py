@@ -177,7 +177,7 @@ def an_incomplete_replica_is_named_by_every_command():
         member, = swarm.start(1, env=os.environ | {"GHOSTNET_SET_SPACES_MAX": "4MiB"})
         for name in "new", "large":
             say(owner, "kv", "space", "new", "--name", name)
-        tickets = {name: say(owner, "kv", "space", "export", name) for name in ("new", "large")}
+        tickets = {name: say(owner, "kv", "space", "invite", name) for name in ("new", "large")}
         say(owner, "kv", "space", "leave", "new", "--force")
         say(owner, "kv", "import", "--space", "large", stdin="".join(f"{n}={'v' * 3000}\n" for n in range(2000)).encode())
         for ticket in tickets.values():
@@ -209,7 +209,7 @@ def a_replica_that_is_cut_off_or_rekeyed_out_is_named():
     with Swarm() as swarm:
         owner, member = swarm.start(2)
         space = say(owner, "kv", "space", "new", "--name", "data")
-        say(member, "kv", "space", "join", say(owner, "kv", "space", "export", "data", "--write"))
+        say(member, "kv", "space", "join", say(owner, "kv", "space", "invite", "data", "--write"))
 
         def expect(node, reason):
             ours, theirs = socket.socketpair()  # A socket cannot be opened as /dev/stdin.

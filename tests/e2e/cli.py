@@ -349,7 +349,7 @@ def who_joins_a_space_has_its_keys():
     for i in range(5):
         space = ask("kv", "space", "new")[0].decode().strip()
         ask("kv", "put", "menu", f"soup {i}", "--space", space)
-        ticket = ask("kv", "space", "export", space)[0].decode().strip()
+        ticket = ask("kv", "space", "invite", space)[0].decode().strip()
         given = dict(stdin=ticket.encode() + b"\n") if i % 2 else {}  # else others see it in the list of processes
         joined = ask_json("kv", "space", "join", "-" if given else ticket, node=other, **given)
         check(joined["id"] == space and joined["entries"] == 1 and joined["equal_ago_ms"] is not None, f"{joined}")
@@ -358,7 +358,7 @@ def who_joins_a_space_has_its_keys():
         check(out == f"soup {i}".encode(), f"with the ticket from stdin: {out}")
     plain("kv", "space", "join", "-", code=2, text="expected a ticket, got no input", stdin=b"\n")
     lonely = ask("kv", "space", "new")[0].decode().strip()
-    ticket = ask("kv", "space", "export", lonely)[0].decode().strip()
+    ticket = ask("kv", "space", "invite", lonely)[0].decode().strip()
     with Swarm() as apart:  # nobody answers there
         node = apart.start(1, ["--network", "apart"])[0]
         out, note = ask("kv", "space", "join", ticket, "--timeout", "300ms", node=node)
@@ -633,8 +633,9 @@ def impostor(answer):
             i.close()
 
 
-def http_answer(body, kind="application/json", status="200 OK"):
-    head = f"HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
+def http_answer(body, kind="application/json", status="200 OK", version=None):
+    server = f"Server: ghostnet/{version}\r\n" if version else ""
+    head = f"HTTP/1.1 {status}\r\n{server}Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
     return head.encode() + body
 
 
@@ -665,6 +666,48 @@ def nonsense_from_the_socket_is_an_error_not_a_crash():
         with impostor(lambda request, answer=nonsense: answer) as (folder, _):
             code = 6 if b"REFUSED" in nonsense else 1
             plain("status", "--data-dir", folder, code=code, text="")
+
+
+def run_beside_release(version, *args):
+    """Runs a command beside a node that names `version`, and has none of the optional routes. Returns the result and the requests."""
+    asked = []
+
+    def answer(request):
+        asked.append(" ".join(request.decode(errors="replace").split()[:2]))
+        if re.match(r"GET /v1/(limits|folders|gateway|replicas)", asked[-1]):
+            return http_answer(b'{"status":404,"code":"NOT_FOUND","detail":"no such resource"}', "application/problem+json", "404 Not Found", version)
+        if b"Accept: application/x-ndjson" in request:
+            return http_answer(b'{"type":"message","data":{"text":"hello"}}\n', "application/x-ndjson", version=version)
+        return http_answer(b'{"id":"x","key":"x","checks":[]}', version=version)
+
+    with impostor(answer) as (folder, _):
+        return run("--data-dir", folder, *args), asked
+
+
+def an_outdated_node_is_refused_at_its_first_response():
+    for version in "0.1.0", "0.7.0", "0.7.12":
+        for args, is_change in ((["id"], False), (["get", KEY], False), (["subscribe", "news"], False), (["put", "x"], True),
+                                (["share", __file__, "--exclude", "x"], False), (["share", __file__, "--copy", "--exclude", "x"], False)):
+            done, asked = run_beside_release(version, *args)
+            check(done.returncode == 1 and not done.stdout and f"the running node is {version}, ".encode() in done.stderr, f"{done}")
+            check((b"may have carried out" in done.stderr) == is_change and len(asked) == 1, f"{done}, after {asked}")
+    # The second path must not be sent to a node whose version is known.
+    done, asked = run_beside_release("0.7.0", "share", __file__, PROGRAM)
+    check(done.returncode == 1 and asked == ["POST /v1/storage/stat"], f"{done}, after {asked}")
+
+
+def a_supported_node_gets_no_request_for_its_version():
+    for version in "0.8.0", "0.8.1", "0.10.0", "1.0.0-rc1", None:
+        done, asked = run_beside_release(version, "put", "x")
+        check(done.returncode == 0 and len(asked) == 1 and b"Restart" not in done.stderr, f"{version}: {done}, after {asked}")
+
+
+def an_outdated_node_can_be_examined_and_stopped():
+    for args in ["status"], ["status", "--json"], ["doctor"]:
+        done, _ = run_beside_release("0.7.0", *args)
+        check(done.returncode == 0 and done.stderr.count(b"\n") == 1 and b"warning: the running node is 0.7.0" in done.stderr, f"{done}")
+    done, asked = run_beside_release("0.7.0", "stop")
+    check(done.returncode == 0 and asked[-1] == "POST /v1/node/stop", f"{done}, after {asked}")
 
 
 def a_long_list_is_asked_for_page_by_page():
@@ -964,6 +1007,8 @@ if __name__ == "__main__":
              a_value_gets_a_final_newline_only_on_a_terminal,
              colours_and_bars_only_on_a_terminal, lists_have_headings_and_fit_the_terminal, a_fetch_says_that_it_searches, a_node_that_says_nothing_is_exit_5_in_time, ctrl_c_ends_a_command_cleanly,
              nonsense_from_the_socket_is_an_error_not_a_crash, a_long_list_is_asked_for_page_by_page,
+             an_outdated_node_is_refused_at_its_first_response, a_supported_node_gets_no_request_for_its_version,
+             an_outdated_node_can_be_examined_and_stopped,
              config_check_names_every_wrong_line, config_show_tells_what_is_in_force_and_from_where,
              a_second_node_on_the_folder_is_refused_with_the_pid_of_the_first, a_node_leaves_no_core_dump_with_its_keys, a_used_port_is_named,
              a_network_key_that_cannot_be_used_is_named,

@@ -36,7 +36,7 @@ ROUTES = {
         post /v1/folders/{folder}/offers, post /v1/folders/{folder}/takeover, post /v1/offers/{offer}""",
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
-        post /v1/backup, post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,
+        post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,
         post /v1/import/parse, post /v1/exclusions/check, post /v1/nat/test, post /v1/roots, post /v1/directories, post /v1/access/remove,
         post /v1/forwards, post /v1/network/rotate-key, post /v1/tokens, post /v1/spaces/{space}/offline, post /v1/holders/{holder},
         post /v1/folders/{folder}/pause, post /v1/folders/{folder}/resume,

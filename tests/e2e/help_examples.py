@@ -127,13 +127,6 @@ def a_ticket_or_code_for_another_command_names_that_command():
         check(done.returncode == 2 and b"folder join TICKET DIR" in done.stderr, f"{done}")
 
 
-def the_help_omits_the_former_name_keep():
-    for command in ("files --keep 1GB", "folder conflicts --keep copy", "kv space --keep", "demo --keep", "sim run --keep x",
-                    "swarm churn --keep 1"):
-        done = run(*command.split(), "--help")
-        check(done.returncode == 0 and (b"--keep " not in done.stdout or b"--keep PEER" in done.stdout), f"{command}: {done}")
-
-
 def completion_offers_names():
     script = run("help", "--completion").stdout.decode()
 
@@ -164,4 +157,4 @@ def completion_offers_names():
 if __name__ == "__main__":
     main(the_short_help_fits_on_a_screen_and_its_commands_have_examples, every_example_works,
          each_action_of_kv_space_has_its_own_help, a_lifetime_has_two_names_and_abbreviations_still_work,
-         a_ticket_or_code_for_another_command_names_that_command, the_help_omits_the_former_name_keep, completion_offers_names)
+         a_ticket_or_code_for_another_command_names_that_command, completion_offers_names)

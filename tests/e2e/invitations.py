@@ -44,7 +44,7 @@ def an_invitation_admits_one_device_also_after_a_crash():
         for options in ["--dry-run"], ["--name", "bob"], ["--write", "--storage-only"]:
             fails(owner.cli("kv", "space", "invite", "team", *options), 2, "no effect")
         fails(owner.cli("kv", "space", "leave", "team", "--dry-run"), 2, "no effect")
-        fails(owner.cli("kv", "space", "export", "team", "--name", "bob"), 0, "no effect")
+        fails(owner.cli("kv", "space", "invite", "team", "--name", "bob"), 2, "no effect")
         check(output(first.cli("kv", "space", "join", invitation)) == space, "another space was joined")
         check(output(first.cli("kv", "get", "team/a")) == "1", "the name or the value is missing")
         crash(owner)

@@ -76,7 +76,7 @@ def the_longest_unused_goes_first_and_what_is_pinned_or_alone_stays():
         check(removed == [third] and alone == [second] and not enough, f"{removed} {alone} {enough}")
         wait_for("it to go", lambda: third not in files(taker))
         check(set(files(taker)) == {first, second}, "others have gone, too")
-        done = taker.cli("files", "--gc", "--keep", "0", "--force")
+        done = taker.cli("files", "--gc", "--down-to", "0", "--force")
         check(done.returncode == 0 and "removed" in str(done.stdout), f"{done}")
         wait_for("it to go", lambda: set(files(taker)) == {first})
         taker.stop()

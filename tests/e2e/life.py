@@ -68,8 +68,8 @@ def logs_end_or_follow():
         check({"ts", "level", "event"} <= set(last), f"no log line: {last}")
         with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "logs", "-f"], stdout=subprocess.PIPE, text=True) as follower:
             wait_for("the start", lambda: "node.ready" in follower.stdout.readline())
-            node.json("POST", "/v1/backup")
-            wait_for("a new line", lambda: "backup.copied" in follower.stdout.readline())
+            node.json("POST", "/v1/limits", {"name": "up", "value": "200kB"})
+            wait_for("a new line", lambda: "limit.set" in follower.stdout.readline())
             follower.send_signal(signal.SIGINT)
             check(follower.wait(10 * PATIENCE) == 0, "Ctrl-C is a failure")
 

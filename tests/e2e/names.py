@@ -30,7 +30,7 @@ def names_are_accepted_in_place_of_ids():
         check(ok(a, "kv", "get", "laptop/status") == "awake", "a peer's key is not found by the peer's name")
 
         space = ok(a, "kv", "space", "new", "--name", "team").strip()
-        ticket = ok(a, "kv", "space", "export", "team", "--write", "--name", "Bob B.").strip()
+        ticket = ok(a, "kv", "space", "invite", "team", "--write", "--name", "Bob B.").strip()
         for _ in range(2):
             check(ok(b, "kv", "space", "join", ticket, "--name", "work").strip() == space, "another space was joined")
         ok(a, "kv", "put", "team/printer/floor-2", "10.0.2.9", "--wait", "2")

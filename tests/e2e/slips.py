@@ -138,7 +138,7 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
         ok(member, "kv", "space", "name", "taken", "former")
 
         def ticket(name):
-            return ok(owner, "kv", "space", "export", ok(owner, "kv", "space", "new", "--name", name)[0], "--write")[0]
+            return ok(owner, "kv", "space", "invite", ok(owner, "kv", "space", "new", "--name", name)[0], "--write")[0]
 
         def name_of(space):
             return next(s.get("name") for s in member.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
@@ -155,7 +155,7 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
         for index, unusable in enumerate(("taken", "Bob Smith")):
             space, said = ok(member, "kv", "space", "join", ticket(f"space{index}"), "--name", unusable, "-q")
             check(name_of(space) == f"space{index}" and "is ignored" in said, said)
-        theirs = ok(member, "kv", "space", "join", ok(owner, "kv", "space", "export", ok(owner, "kv", "space", "new", "--name", "config")[0])[0])[0]
+        theirs = ok(member, "kv", "space", "join", ok(owner, "kv", "space", "invite", ok(owner, "kv", "space", "new", "--name", "config")[0])[0])[0]
         space, said = ok(member, "kv", "space", "new", "--name", "config")
         check((name_of(space), name_of(theirs)) == ("config", None) and theirs in said, said)
         for name in "config", "vault":
@@ -238,7 +238,7 @@ def text_from_peers_cannot_control_the_terminal():
         link = ok(other, "share", root)[0]
         space = ok(node, "kv", "space", "new")[0]
         ok(node, "kv", "put", key, key, "--space", space)
-        ok(node, "kv", "space", "export", space, "--write", "--name", key)
+        ok(node, "kv", "space", "invite", space, "--write", "--name", key)
         folder = ok(node, "folder", "add", root)[0]
         for args in (("ls", link), ("kv", "list", "--space", space), ("kv", "space", "writers", space), ("folder", "list"),
                      ("folder", "status", folder), ("peers", "name", key, other.id)):

@@ -74,7 +74,7 @@ check(count_actions("crash", "regions.places=Frankfurt 30%", "regions.gone=Frank
       "a region has exactly its share of the nodes")
 check(count_actions("disk", "disk.full=25%", "disk.full_for=9s") == {15}, "exactly the given share of disks becomes full")
 doc = result("run", "kv", *SMALL, *changes("churn.crash=90%", "churn.crash_at=50%", "users.put_every=30s", "overlay.replicas=2",
-                                           "pass.values_kept=99%"), "--keep", "p.plan")
+                                           "pass.values_kept=99%"), "--failed-plan", "p.plan")
 values = doc["values"]
 check(0 < values["before_crash_lost"] <= values["before_crash"] < values["acknowledged"]
       and f"of the {values['acknowledged']} values acknowledged" in doc["pass"][0]["counts"], "values_kept says which values it counts")

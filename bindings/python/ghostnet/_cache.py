@@ -70,7 +70,7 @@ class StoreGauge:
 
     def _measure(self, http: Transport) -> None:
         report = run_blocking(http.call(Request("GET", "/v1/spaces")))
-        used, room = report.get("store_used"), report.get("store_room")  # Earlier releases report neither.
+        used, room = report.get("store_used"), report.get("store_room")  # Both are null for a token that may read no space.
         self._share, self._allowance = (used / room, room / MEASURES_PER_ROOM) if used and room else (0, math.inf)
         self._measured_at = time.monotonic()
         self._has_warned &= self._share >= WARN_AGAIN_BELOW

@@ -148,6 +148,6 @@ class Holder:
                         hold._fail(errors.Unavailable("the key is no longer held, because the node does not respond", "UNREACHABLE"))
                 continue
             except errors.Error:
-                pass  # The node is alive. It is too old for heartbeats, or it reports the end of each hold itself.
+                pass  # The node is alive. It reports the end of each hold itself.
             heard = time.monotonic()
         http.close()

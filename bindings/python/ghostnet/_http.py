@@ -274,7 +274,7 @@ class Connection:
         del self._body[:end + 1]
         if "error" in line:
             raise errors.from_problem(line["error"])
-        self._has_heartbeats |= line.get("type") == "heartbeat"  # Earlier releases of the node send none.
+        self._has_heartbeats |= line.get("type") == "heartbeat"  # The node sends heartbeats only over TCP.
         return line
 
 

@@ -202,8 +202,7 @@ class SharedPeer:
         key = status.get("network_key_fingerprint") if status.get("network_key", True) else fingerprint(b"")
         running = {NETWORK: fingerprint(status["network"].encode()), NETWORK_KEY: key}
         if names := [name for name, value in running.items() if name in self._described and self._described[name][-1] != value]:
-            raise errors.Exists(f"the node that 'ghostnet run' has started in {self._data_dir} differs in these options: {', '.join(names)}"
-                                + ("" if key else ". The node is too old to compare a key, so upgrade it or omit the option"), "IN_USE")
+            raise errors.Exists(f"the node that 'ghostnet run' has started in {self._data_dir} differs in these options: {', '.join(names)}", "IN_USE")
         with contextlib.suppress(OSError):  # A user who cannot write to the folder cannot start a node there either.
             for name in (".shared-gate", ".shared-service"):
                 os.close(self._open(name))

@@ -284,7 +284,6 @@ class Transfer:
     """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting or partial.
 
     `reused` is the part of `have` that no provider had to send, and `transferred` counts the bytes that have crossed the network.
-    Both are None if the node runs 0.5.0 or an earlier release.
     """
     id: int
     root: str

@@ -137,10 +137,7 @@ static void advise_on_plan(const struct rotation *r, const json_t *plan)
 
 static int confirm_plan(const struct rotation *r, const json_t *plan)
 {
-    const json_t *obstacle = json_object_get(plan, "obstacle");
-    const char *mistake = r->force   ? NULL
-                          : obstacle ? json_string_value(obstacle)
-                                     : "the node must be restarted after its upgrade";
+    const char *mistake = r->force ? NULL : json_string_value(json_object_get(plan, "obstacle"));
     const bool is_busy = count_state(plan, "busy") > 0;
     if (r->yes && !mistake && !is_busy)
         return GN_EXIT_DONE;

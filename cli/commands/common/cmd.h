@@ -26,10 +26,13 @@ int gn_cli_storage(struct gn_cli *cli);
 int gn_cli_require_data_dir(const struct gn_cli *cli);
 /* Returns true if a node is running on the data folder. A missing node is not reported as an error. */
 bool gn_cli_has_node(struct gn_cli *cli);
+/* Prints a warning if the latest response has come from a node that most commands refuse as outdated. */
+void gn_cli_warn_of_outdated_node(const struct gn_cli *cli);
 /* Sends a request to the node that is running on the data folder, and returns an exit code. Waits for a node that is
- * still starting. If request->timeout_us is 0, the call uses --timeout, or `default_timeout` if that option is
- * missing. For a streamed response (on_line or on_bytes), `default_timeout` limits the time without any data. If
- * `body` is not NULL, *body receives the parsed JSON response, which the caller releases with json_decref. */
+ * still starting. Fails for an outdated node, except in `stop`, `status` and `doctor`. If request->timeout_us is 0, the
+ * call uses --timeout, or `default_timeout` if that option is missing. For a streamed response (on_line or on_bytes),
+ * `default_timeout` limits the time without any data. If `body` is not NULL, *body receives the parsed JSON response,
+ * which the caller releases with json_decref. */
 int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body);
 /* Works like gn_cli_request, and posts `body` as JSON. Takes `body`. A NULL body is reported as a usage error, because

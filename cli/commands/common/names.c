@@ -20,12 +20,8 @@ static int request_names(struct gn_cli *cli, json_t **response, struct gn_slice 
 {
     if (!gn_names_is_valid(name))
         return GN_EXIT_NOT_FOUND;
-    const bool allowed = cli->allow_not_found;
-    cli->allow_not_found = true; /* A node that runs an older version responds to /v1/names with 404. */
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"},
-                                    REQUEST_TIMEOUT, NULL, response);
-    cli->allow_not_found = allowed;
-    return code;
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"}, REQUEST_TIMEOUT, NULL,
+                          response);
 }
 
 static bool find_entry(char id[GN_ID_TEXT_LEN + 1], const json_t *list, struct gn_slice name, const char *kind)

@@ -74,6 +74,36 @@ static bool is_command(const struct gn_cli *cli, const char *name)
     return strcmp(cli->command->name, name) == 0;
 }
 
+/* These commands are needed to examine and to replace an outdated node. */
+static bool accepts_outdated_node(const struct gn_cli *cli)
+{
+    return is_command(cli, "stop") || is_command(cli, "status") || is_command(cli, "doctor");
+}
+
+/* The version arrives with the first response, so that the check costs no request. An outdated node can therefore
+ * carry out a command's first request. It rejects unknown fields of a body, but ignores unknown query parameters, so a
+ * command that sends a parameter which some release lacks must begin with a harmless request. */
+static int report_outdated_node(struct gn_cli *cli, const struct gn_rpc_request *request, unsigned status)
+{
+    const bool is_change = strcmp(request->method, "GET") != 0 && !request->is_query;
+    const bool was_sent = status != 0, was_rejected = status >= 400 && status < 500;
+    if (cli->bar)
+        gn_progress_end(cli->bar);
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "%s: the running node is %s, but this command needs " GN_RPC_OLDEST_NODE
+                       " or later.%s Restart the node",
+                       cli->command->name, gn_rpc_client_outdated(cli->client),
+                       is_change && was_sent && !was_rejected ? " The node may have carried out the request." : "");
+}
+
+void gn_cli_warn_of_outdated_node(const struct gn_cli *cli)
+{
+    const char *version = gn_rpc_client_outdated(cli->client);
+    if (version)
+        gn_cli_warn("the running node is %s, but most commands need " GN_RPC_OLDEST_NODE " or later. Restart the node",
+                    version);
+}
+
 /* Returns a sentence for the error message if the node continues the operation after the command exits. */
 static const char *continuation_hint(const struct gn_cli *cli)
 {
@@ -196,12 +226,17 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     if (request->timeout_us == 0)
         *(request->on_line || request->on_bytes ? &request->idle_timeout_us : &request->timeout_us) = default_timeout;
     request->interruptible = true;
+    request->refuses_outdated = !accepts_outdated_node(cli);
     enum gn_err err = call_node(cli, request, response);
     if (err == GN_E_NOT_FOUND && strcmp(request->method, "GET") == 0 && wait_for_first_join(cli))
         err = call_node(cli, request, response);
     if (err && cli->is_optional)
         return gn_cli_exit_of(err);
-    if (err == GN_E_NOT_FOUND && cli->allow_not_found)
+    const bool is_outdated = gn_rpc_client_outdated(cli->client) != NULL;
+    if (err == GN_E_VERSION && is_outdated)
+        return report_outdated_node(cli, request, response->status);
+    /* An outdated node can lack the route of a section of `status`, which is then omitted. */
+    if (err == GN_E_NOT_FOUND && (cli->allow_not_found || is_outdated))
         return GN_EXIT_NOT_FOUND;
     if (err == GN_E_INVALID && cli->allow_unknown_field && strstr(response->detail, "unknown field"))
         return GN_CLI_UNKNOWN_FIELD;

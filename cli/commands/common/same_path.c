@@ -29,7 +29,7 @@ json_t *gn_cli_with_path(json_t *body, const char *path)
     return NULL;
 }
 
-/* The node's view of a path. A node that is too old to report a permission is assumed to have it. */
+/* The node's view of a path. */
 struct view {
     bool same;   /* The node finds the same file as this command. */
     bool denied; /* The node may not examine the path. */
@@ -41,18 +41,15 @@ static int compare_with_node(struct gn_cli *cli, struct view *view, const char *
 {
     char identity[48];
     json_t *response = NULL, *body = gn_cli_with_path(json_object(), path);
-    cli->allow_not_found = true;
-    const int code =
-        gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/stat"}, GN_MINUTES(2), body, &response);
-    cli->allow_not_found = false;
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/stat", .is_query = true},
+                                 GN_MINUTES(2), body, &response);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
-    /* Accept the path if the node is too old to have this API route. */
-    view->same = code == GN_EXIT_NOT_FOUND || strcmp(gn_cli_text(response, "identity"), identity) == 0;
+    view->same = strcmp(gn_cli_text(response, "identity"), identity) == 0;
     view->denied = json_is_true(json_object_get(response, "denied"));
-    view->readable = view->same && !json_is_false(json_object_get(response, "readable"));
-    view->writable = view->same && !json_is_false(json_object_get(response, "writable"));
+    view->readable = view->same && json_is_true(json_object_get(response, "readable"));
+    view->writable = view->same && json_is_true(json_object_get(response, "writable"));
     json_decref(response);
-    return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    return code;
 }
 
 static int require_same(struct gn_cli *cli, const char *path, const struct stat *st, const char *advice)

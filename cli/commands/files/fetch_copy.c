@@ -487,11 +487,9 @@ static json_t *describe(const struct copy *c)
                              (json_int_t)c->total, "rate", 0, "providers", 0, "dropped", 0, "error");
     (void)json_object_del(c->done, "path");
     (void)json_object_update(done, c->done);
-    if (!c->done || json_object_get(c->done, "transferred")) { /* An earlier release does not count these bytes. */
-        const uint64_t reused = c->total > c->downloaded ? c->total - c->downloaded : 0;
-        (void)json_object_set_new(done, "reused", json_integer((json_int_t)reused));
-        (void)json_object_set_new(done, "transferred", json_integer((json_int_t)c->transferred));
-    }
+    const uint64_t reused = c->total > c->downloaded ? c->total - c->downloaded : 0;
+    (void)json_object_set_new(done, "reused", json_integer((json_int_t)reused));
+    (void)json_object_set_new(done, "transferred", json_integer((json_int_t)c->transferred));
     if (c->update.message[0])
         (void)json_object_set_new(done, "detail", json_string(c->update.message));
     return done;

@@ -406,10 +406,7 @@ static void print_fetched(struct gn_cli *cli, const json_t *done)
     gn_units_show_size(reused, (uint64_t)gn_cli_number(done, "reused"));
     gn_units_show_size(transferred, (uint64_t)gn_cli_number(done, "transferred"));
     (void)printf("%s\n", gn_cli_text(done, "path"));
-    if (json_object_get(done, "transferred"))
-        gn_cli_say(cli, "%s fetched and verified%s: %s reused, %s transferred", size, part, reused, transferred);
-    else /* The node runs an earlier release. */
-        gn_cli_say(cli, "%s fetched and verified%s", size, part);
+    gn_cli_say(cli, "%s fetched and verified%s: %s reused, %s transferred", size, part, reused, transferred);
     if (*gn_cli_text(done, "detail"))
         gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
 }
@@ -460,7 +457,7 @@ static const struct gn_cli_option fetch_options[] = {
     {"delete", 0, NULL,
      "with -o and --force: finally delete the entries that the folder lacks, except .env, .git and other credentials"},
     {"dry-run", 'n', NULL, "with --delete: only list the paths that would be deleted"},
-    {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
+    {"public", 0, NULL, "also look up the content id itself in the DHT; this reveals the link to the network"},
     {"standalone", 0, NULL,
      "use a temporary node instead of a running node; the following options configure that node"},
     GN_TEMP_NODE_OPTIONS,

@@ -8,7 +8,7 @@
 
 #define SHORT_ID_LEN 8U
 
-/* Returns NULL if the node is too old for the route, or the token lacks the permission. */
+/* Returns NULL if the request fails, as it does if the token lacks the permission. */
 static json_t *get_optional_list(struct gn_cli *cli, const char *route, const char *field)
 {
     json_auto_t *response = NULL;

@@ -180,16 +180,13 @@ static bool is_progressing(const json_t *folder)
            (strcmp(state, "alone") == 0 && !has_unkept_files(folder));
 }
 
-/* Finds the changes that cause no event, such as an edit through a hard link. Earlier releases lack this route. */
+/* Finds the changes that cause no event, such as an edit through a hard link. */
 static int request_scan(struct gn_cli *cli, const struct gn_cli_folder *folder)
 {
     char target[GN_ID_TEXT_LEN + 32];
     (void)snprintf(target, sizeof target, "/v1/folders/%s/scan", folder->id);
     struct gn_rpc_request request = {.method = "POST", .target = target};
-    cli->allow_not_found = true;
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, NULL);
-    cli->allow_not_found = false;
-    return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    return gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, NULL);
 }
 
 /* `*blocked_since` is the time since which another member has blocked the folder, or 0. */

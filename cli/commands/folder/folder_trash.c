@@ -182,9 +182,8 @@ static int restore_state(struct gn_cli *cli, const char *when)
         code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
-    /* A node of an earlier release refuses the two flags, so they are sent only if they are set. */
-    json_t *body = json_pack("{sIso*so*}", "at", at, "dry_run", gn_cli_value(cli, "dry-run") ? json_true() : NULL,
-                             "force", gn_cli_value(cli, "force") ? json_true() : NULL);
+    json_t *body = json_pack("{sIsbsb}", "at", at, "dry_run", gn_cli_value(cli, "dry-run") != NULL, "force",
+                             gn_cli_value(cli, "force") != NULL);
     code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(body, path ? path : ""), &answer);
     const double files = gn_cli_number(answer, "files"), skipped = gn_cli_number(answer, "skipped");
     if (!code && cli->json)

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/pasted.h"
+#include "cli/args/actions.h"
 #include "cli/args/misplaced.h"
 #include "cli/commands/access/invite.h"
 #include "cli/commands/access/members.h"
@@ -248,8 +249,8 @@ static int cmd_folder_invite(struct gn_cli *cli)
     const bool owns = gn_cli_value(cli, "owner") != NULL;
     if (owns && (writes || name || gn_cli_wants_invitation(cli)))
         return gn_cli_fail(GN_EXIT_USAGE, "--owner cannot be combined with --write, --name, --expires or --once");
-    if (name && !writes && !gn_cli_wants_invitation(cli)) /* Version 0.1.0 accepts this. */
-        gn_cli_say(cli, "warning: --name has no effect without --write");
+    if (name && !writes && !gn_cli_wants_invitation(cli))
+        return gn_cli_actions_report_unused("name", "without --write");
     int code = gn_cli_folder_target(cli, &target, &folder, "/tickets");
     if (!code && gn_cli_wants_invitation(cli))
         return gn_cli_invite(cli, folder.id, writes ? "write" : "read", name);

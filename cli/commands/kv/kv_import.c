@@ -47,7 +47,6 @@ static int fail_for_memory(const struct import *im)
 
 /* ---- Checking the file ---- */
 
-/* A node of release 0.3.0 does not report the limit, and has no large values. */
 static int read_value_limit(struct import *im, const char *space)
 {
     json_t *answer = NULL, *replica = NULL;

@@ -291,7 +291,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space_join = {
     .run = space_join,
 };
 
-/* Prints nothing for a node of an earlier release, which does not report the use. */
+/* Prints nothing if the use is unknown, as it is before the first space exists. */
 static void report_store_use(const struct gn_cli *cli, const json_t *answer)
 {
     char used[GN_UNITS_TEXT_MAX], room[GN_UNITS_TEXT_MAX];
@@ -374,15 +374,13 @@ static int request_ticket(struct gn_cli *cli, const char *space, const char *rig
 static int check_invite_options(const struct gn_cli *cli)
 {
     const bool owns = gn_cli_value(cli, "owner"), writes = gn_cli_value(cli, "write");
-    int code = GN_EXIT_DONE;
     if (owns && writes)
-        code = gn_cli_actions_report_unused(cli, "write", "together with --owner");
-    if (!code && (owns || writes) && gn_cli_value(cli, "storage-only"))
-        code =
-            gn_cli_actions_report_unused(cli, "storage-only", owns ? "together with --owner" : "together with --write");
-    if (!code && !writes && gn_cli_value(cli, "name") && !gn_cli_wants_invitation(cli))
-        code = gn_cli_actions_report_unused(cli, "name", "without --write");
-    return code;
+        return gn_cli_actions_report_unused("write", "together with --owner");
+    if ((owns || writes) && gn_cli_value(cli, "storage-only"))
+        return gn_cli_actions_report_unused("storage-only", owns ? "together with --owner" : "together with --write");
+    if (!writes && gn_cli_value(cli, "name") && !gn_cli_wants_invitation(cli))
+        return gn_cli_actions_report_unused("name", "without --write");
+    return GN_EXIT_DONE;
 }
 
 static int space_invite(struct gn_cli *cli)
@@ -492,7 +490,7 @@ static void print_revocation(struct gn_cli *cli, const json_t *report)
 
 static int space_revoke(struct gn_cli *cli)
 {
-    json_auto_t *report = NULL; /* An older node responds without a report. */
+    json_auto_t *report = NULL;
     struct gn_rpc_target path;
     char id[GN_ID_TEXT_LEN + 1], writer_id[GN_ID_TEXT_LEN + 1];
     int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
@@ -530,13 +528,12 @@ const struct gn_cli_command gn_cli_cmd_kv_space_revoke = {
     .run = space_revoke,
 };
 
-/* `left` is NULL if the node runs an earlier release. */
 static void report_unsent(const struct gn_cli *cli, const json_t *left, bool is_decrypted)
 {
     char path[PATH_MAX];
     const double writes = gn_cli_number(left, "writes"), conflicts = gn_cli_number(left, "conflicts");
     gn_cli_sanitize(path, sizeof path, gn_cli_text(left, "file"));
-    if (left && cli->json)
+    if (cli->json)
         gn_cli_print_json(left);
     if (*path)
         gn_cli_warn("%.0f write%s and %.0f conflict%s may exist on no other member, and were saved in %s", writes,

@@ -57,7 +57,6 @@ struct publisher {
     struct gn_cli *cli;
     struct gn_rpc_target target;
     size_t messages, message_max;
-    bool sends_singly; /* The node is an earlier release, which accepts one message in a request. */
     double neighbours; /* The result of the previous message. */
     double evicted;    /* The topic's count of evicted messages in that result. */
     double lost;       /* The growth of that count since the first message. */
@@ -116,7 +115,7 @@ static size_t length_of_line(const char *text, size_t len)
     return len > 1U && text[len - 2U] == '\r' ? len - 2U : len - 1U;
 }
 
-/* Publishes `count` lines with one request, or sets `sends_singly` if the node refuses the request as a whole. */
+/* Publishes `count` lines with one request. */
 static int publish_together(struct publisher *p, struct gn_slice lines, size_t count)
 {
     json_auto_t *result = NULL;
@@ -139,9 +138,8 @@ static int publish_together(struct publisher *p, struct gn_slice lines, size_t c
         return gn_cli_fail(code, "publish: %s. Lines %zu to %zu may have been published", response.detail,
                            p->messages + 1U, p->messages + count);
     const size_t failed = strncmp(response.detail, "line ", 5) == 0 ? strtoul(response.detail + 5, &reason, 10) : 0;
-    p->sends_singly = failed == 0;
-    if (p->sends_singly)
-        return GN_EXIT_DONE;
+    if (failed == 0) /* The node has refused the request as a whole. */
+        return gn_cli_fail(code, "publish: %s", response.detail);
     count_published(p, p->neighbours, failed - 1U);
     return gn_cli_fail(code, "publish%s", reason);
 }
@@ -152,8 +150,7 @@ static int publish_text(struct publisher *p, struct gn_slice text)
     int code = GN_EXIT_DONE;
     while (!code && text.len > 0) {
         size_t count = 0, len = 0;
-        for (struct gn_slice rest = text; p->messages > 0 && !p->sends_singly && count < LINES_MAX && rest.len > 0;
-             count++) {
+        for (struct gn_slice rest = text; p->messages > 0 && count < LINES_MAX && rest.len > 0; count++) {
             (void)gn_api_take_line(&rest);
             if (text.len - rest.len > LINES_BYTES)
                 break;
@@ -161,7 +158,7 @@ static int publish_text(struct publisher *p, struct gn_slice text)
         }
         code = count > 1U ? publish_together(p, gn_slice_of(text.data, len), count)
                           : publish_message(p, gn_api_take_line(&text));
-        if (count > 1U && !p->sends_singly)
+        if (count > 1U)
             text = gn_slice_of(text.data + len, text.len - len);
         (void)fflush(stdout);
     }

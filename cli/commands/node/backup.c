@@ -218,33 +218,13 @@ static const char *why_replica_is_incomplete(struct gn_cli *cli, const json_t *r
     return is_out_of_sync(json_object_get(replica, "members")) ? "it is not in sync with any other member" : NULL;
 }
 
-/* A busy node of an earlier release must copy its databases. The lock keeps a second backup away from those copies. */
-static int save_from_copies(struct gn_cli *cli, struct gn_backup_job job)
-{
-    char why[GN_BACKUP_WHY_MAX];
-    const int folder = open(cli->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int code = folder < 0 || flock(folder, LOCK_EX) != 0
-                   ? gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", cli->data_dir, strerror(errno))
-                   : gn_cli_requestf(cli, NULL, GN_SECONDS(120), "POST", "/v1/backup");
-    if (!code) {
-        job.uses_copies = true;
-        code = exit_code_of(gn_backup_save(why, &job), why);
-        gn_backup_remove_copies(cli->data_dir);
-    }
-    if (folder >= 0)
-        (void)close(folder);
-    return code;
-}
-
 /* The states are requested first, so that a first sync that ends after the snapshot does not count. */
 static int save_running(struct gn_cli *cli, json_t *report, bool *lacks_keys, const struct gn_backup_job *job)
 {
     char why[GN_BACKUP_WHY_MAX];
     json_auto_t *response = NULL;
-    cli->allow_not_found = true; /* The first releases lack this route. */
     const int code = gn_cli_requestf(cli, &response, GN_SECONDS(120), "GET", "/v1/replicas");
-    cli->allow_not_found = false;
-    if (code && code != GN_EXIT_NOT_FOUND)
+    if (code)
         return code;
     const json_t *replicas = json_object_get(response, "replicas");
     for (size_t i = 0; i < json_array_size(replicas); i++) {
@@ -255,8 +235,7 @@ static int save_running(struct gn_cli *cli, json_t *report, bool *lacks_keys, co
         if (json_is_true(json_object_get(r, "default")))
             (void)json_object_set_new(space, "default", json_true());
     }
-    const enum gn_err err = gn_backup_save(why, job);
-    return err == GN_E_VERSION && !job->has_fd ? save_from_copies(cli, *job) : exit_code_of(err, why);
+    return exit_code_of(gn_backup_save(why, job), why);
 }
 
 static int check_identity(const struct gn_cli *cli)

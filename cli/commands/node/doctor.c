@@ -145,8 +145,10 @@ static int cmd_doctor(struct gn_cli *cli)
         return examine_machine(cli);
     int code =
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(10), NULL, &nat);
-    if (!code)
+    if (!code) {
+        gn_cli_warn_of_outdated_node(cli);
         run_network_tests(cli, &nat);
+    }
     if (!code && !cli->json)
         gn_cli_folder_insert_names(cli, json_object_get(nat, "checks"), "text");
     if (!code && !print_report(cli, nat))

@@ -6,7 +6,6 @@
 json_t *gn_cli_gateway(struct gn_cli *cli)
 {
     json_t *gateway = NULL;
-    cli->allow_not_found = true; /* Older nodes do not have this route. */
     const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/gateway"},
                                     GN_SECONDS(5), NULL, &gateway);
     if (!code && *gn_cli_text(gateway, "url"))

@@ -171,15 +171,13 @@ const struct gn_cli_command gn_cli_cmd_stop = {
     .run = cmd_stop,
 };
 
-/* Prints the clock line of `status`. Prints nothing for an older node that does not report its clock. */
+/* Prints the clock line of `status`. */
 static void print_clock(const json_t *clock)
 {
     char by[GN_UNITS_TEXT_MAX];
     const char *state = gn_cli_text(clock, "state");
     double ahead = gn_cli_number(clock, "ahead_s"), peers = gn_cli_number(clock, "peers");
     gn_units_show_duration(by, GN_SECONDS(ahead < 0 ? -ahead : ahead));
-    if (!clock)
-        return;
     if (strcmp(state, "right") == 0)
         (void)printf("clock        correct (agrees with %.0f peer%s)\n", peers, gn_cli_plural(peers));
     else if (ahead == 0)
@@ -190,7 +188,7 @@ static void print_clock(const json_t *clock)
                      gn_cli_plural(peers));
 }
 
-/* Prints nothing for an older node, which does not report whether it has a key. */
+/* `status` also accepts an outdated node, which may have a key without reporting it. */
 static void print_network_key(const json_t *has_key)
 {
     if (has_key)
@@ -198,8 +196,7 @@ static void print_network_key(const json_t *has_key)
                                                                 : "none; any node can join this network");
 }
 
-/* Prints how peers can reach the node, and advice on improving its reachability. */
-/* Prints nothing if Mainline is off, or if the node is too old to report it. */
+/* Prints nothing if Mainline is off. */
 static void print_mainline(const json_t *mainline)
 {
     char traffic[GN_UNITS_TEXT_MAX];
@@ -218,6 +215,7 @@ static void print_mainline(const json_t *mainline)
         (void)printf("             -> %s\n", problem);
 }
 
+/* Prints how peers can reach the node, and advice on improving its reachability. */
 static void print_reachability(const json_t *nat)
 {
     static const char *const words[][2] = {
@@ -269,7 +267,6 @@ static void print_folders(struct gn_cli *cli)
 {
     json_t *answer = NULL, *folder = NULL;
     size_t i = 0;
-    cli->allow_not_found = true; /* Older nodes have no synced folders. */
     (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/folders"}, GN_SECONDS(5), NULL,
                          &answer);
     const json_t *folders = json_object_get(answer, "folders");
@@ -292,7 +289,7 @@ static void print_folders(struct gn_cli *cli)
     json_decref(answer);
 }
 
-/* Prints one line for each problem of the DHT or the topics. Older nodes do not report any. */
+/* Prints one line for each problem of the DHT or the topics. */
 static void print_health(const json_t *health)
 {
     const double shrunk = gn_cli_number(health, "shrunk_percent"), records = gn_cli_number(health, "under_replicated");
@@ -332,13 +329,14 @@ static int cmd_status(struct gn_cli *cli)
     json_t *info = NULL, *nat = NULL, *limits = NULL;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
                               &info);
+    if (!code)
+        gn_cli_warn_of_outdated_node(cli);
     if (!code && gn_cli_value(cli, "ready"))
         code = require_ready(info);
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
     if (!code && !cli->json) {
-        cli->allow_not_found = true; /* Older nodes do not have the API route for limits, so a 404 is not an error. */
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
                               NULL, &limits);
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;

@@ -46,7 +46,7 @@ struct pipe {
     /* State for copying data from the node to stdout. */
     uv_work_t writer;
     bool writing, fin_received, output_closed;
-    bool must_confirm; /* The node waits to learn that all data has been written. An earlier release does not ask. */
+    bool must_confirm; /* The node has asked whether all data has been written, and accepts no earlier answer. */
     /* `queued` holds data that is waiting for stdout. `flight` holds the data that the worker thread is currently
      * writing. */
     struct gn_buffer queued, flight;
@@ -264,10 +264,9 @@ static void on_open(struct gn_uv_ws *ws)
 
 static void on_refused(void *app, enum gn_err err, unsigned status, const char *why)
 {
-    (void)err;
+    (void)err, (void)status;
     finish(app);
-    fail(app, GN_EXIT_FAILED, "the node did not open the stream: ",
-         status == 404 ? "the running node is too old for streams. Restart it" : why);
+    fail(app, GN_EXIT_FAILED, "the node did not open the stream: ", why);
 }
 
 /* Starts the URL of a route on the node's Unix socket. */

@@ -67,9 +67,7 @@ static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, cons
     json_int_t ttl = 0;
     if (parse_ttl(cli, &ttl))
         return GN_EXIT_USAGE;
-    /* A node of an earlier release refuses the field "once", so that field is sent only if it is true. */
-    json_t *body = json_pack("{s:s, s:I, s:o*}", "name", name, "ttl_s", ttl, "once",
-                             gn_cli_value(cli, "once") ? json_true() : NULL);
+    json_t *body = json_pack("{s:s, s:I, s:b}", "name", name, "ttl_s", ttl, "once", gn_cli_value(cli, "once") != NULL);
     access_target(&target, service, "/tickets");
     const int code =
         gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, &response);

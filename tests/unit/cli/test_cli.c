@@ -141,9 +141,15 @@ static void a_line_ends_with_the_code_and_the_hint(void **state)
         {"kv space", 2, "expected ACTION"},
         {"kv space revoke team", 2, "expected SPACE WRITER"},
         {"kv space --name join new", 4, "no node is running"},
-        {"kv space -q --erase list", 4, "no node is running"},
-        {"kv space -q export team --keep --write", 4, "no node is running"},
-        {"kv space invite team --keep --write", 2, "no effect together with --write"},
+        {"kv space -q --erase list", 2, "--erase has no effect on 'kv space list'"},
+        {"kv space export team", 2, "unknown action 'export'. Did you mean 'invite'?"},
+        {"kv space invite team --storage-only --write", 2, "no effect together with --write"},
+        {"folder invite Notes --name bob", 2, "--name has no effect without --write"},
+        {"kv space invite team --keep", 2, "Did you mean '--storage-only'?"},
+        {"files --gc --keep 1GB", 2, "Did you mean '--down-to'?"},
+        {"folder conflicts a --keep copy", 2, "Did you mean '--choose'?"},
+        {"demo --keep", 2, "Did you mean '--preserve'?"},
+        {"swarm churn --keep 2", 2, "Did you mean '--protect'?"},
         {"kv space --dry-run leave team", 2, "no effect on 'kv space leave'"},
         {"kv space lsit", 2, "Did you mean 'list'?"},
         {"kv space frobnicate", 2,
@@ -472,35 +478,6 @@ static void names_from_elsewhere_cannot_drive_the_terminal(void **state)
 }
 
 /* Replaces the function of a command, and prints the options that the parser has passed to that command. */
-static int print_options(struct gn_cli *cli)
-{
-    for (const struct gn_cli_option *o = cli->command->options; o->name; o++)
-        if (gn_cli_value(cli, o->name))
-            printf("%s=%s", o->name, gn_cli_value(cli, o->name));
-    return 0;
-}
-
-static void the_former_name_keep_sets_the_renamed_option(void **state)
-{
-    static const char *const rows[][2] = {
-        {"files --gc --keep 1GB", "down-to=1GB"},
-        {"folder conflicts a --keep copy", "choose=copy"},
-        {"kv space invite team --keep", "storage-only="},
-        {"demo --keep", "preserve="},
-        {"swarm churn --keep 2", "protect=2"},
-    };
-    static struct said s;
-    (void)state;
-    for (struct gn_cli_command *c = table.commands; c->name; c++)
-        c->run = c->run ? print_options : NULL;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        run(&s, rows[i][0]);
-        assert_string_equal(s.err, "");
-        assert_non_null(strstr(s.out, rows[i][1]));
-    }
-    gn_cli_table_init(&table, NULL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -512,7 +489,6 @@ int main(void)
         cmocka_unit_test(help_man_page_and_completion_name_every_option),
         cmocka_unit_test(lines_of_a_man_page_do_not_begin_with_what_roff_would_obey),
         cmocka_unit_test(commands_of_two_tables_become_one),
-        cmocka_unit_test(the_former_name_keep_sets_the_renamed_option),
         cmocka_unit_test(a_listing_fits_the_terminal),
         cmocka_unit_test(the_bar_fits_the_width_and_tells_the_share),
         cmocka_unit_test(names_from_elsewhere_cannot_drive_the_terminal),

@@ -4,9 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
@@ -30,10 +28,9 @@ struct fixture {
     uint8_t store[STORE_LEN];
 };
 
-static enum gn_err save_backup(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder, bool uses_copies)
+static enum gn_err save_backup(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder)
 {
-    return gn_backup_save(
-        why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret, .uses_copies = uses_copies});
+    return gn_backup_save(why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret});
 }
 
 static enum gn_err restore_backup(char why[GN_BACKUP_WHY_MAX], const char *folder, const char *file,
@@ -97,7 +94,7 @@ static int save_folder(void **state)
     assert_int_equal(gn_datadir_join(settings, f->dir, "settings.ini"), GN_OK);
     assert_int_equal(gn_datadir_note_settings(&d, settings), GN_OK);
     gn_datadir_close(&d);
-    assert_int_equal(save_backup(why, f->file, f->from, false), GN_OK);
+    assert_int_equal(save_backup(why, f->file, f->from), GN_OK);
     *state = f;
     return 0;
 }
@@ -188,21 +185,11 @@ static void a_backup_never_replaces_a_file(void **state)
 {
     const struct fixture *f = *state;
     char why[GN_BACKUP_WHY_MAX];
-    assert_int_equal(save_backup(why, f->file, f->from, false), GN_E_EXISTS);
+    assert_int_equal(save_backup(why, f->file, f->from), GN_E_EXISTS);
     assert_true(exists(f->dir, "node.backup"));
 }
 
 /* A node that starts again removes the copies that it made for a backup. */
-static void copies_that_have_gone_make_no_backup(void **state)
-{
-    const struct fixture *f = *state;
-    char why[GN_BACKUP_WHY_MAX], file[PATH_MAX];
-    assert_int_equal(gn_datadir_join(file, f->dir, "half.backup"), GN_OK);
-    assert_int_equal(save_backup(why, file, f->from, true), GN_E_NOT_FOUND);
-    assert_non_null(strstr(why, "store/data.mdb"));
-    assert_false(exists(f->dir, "half.backup"));
-}
-
 static void a_moved_node_does_not_start(void **state)
 {
     const struct fixture *f = *state;
@@ -214,26 +201,6 @@ static void a_moved_node_does_not_start(void **state)
     gn_datadir_close(&d);
     assert_int_equal(gn_datadir_open(&d, why, folder), GN_E_REFUSED);
     assert_non_null(strstr(why, "moved"));
-}
-
-static void a_long_copy_is_not_taken_for_a_hanging_node(void **state)
-{
-    const struct fixture *f = *state;
-    struct sockaddr_un manager = {.sun_family = AF_UNIX};
-    char folder[PATH_MAX], path[PATH_MAX], heard[32] = "";
-    int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
-    (void)snprintf(manager.sun_path, sizeof manager.sun_path, "%s/manager", f->dir);
-    assert_int_equal(bind(fd, (const struct sockaddr *)&manager, sizeof manager), 0);
-    assert_int_equal(gn_datadir_join(folder, f->dir, "large"), GN_OK);
-    write_file(folder, "store/data.mdb", "", 0);
-    assert_int_equal(gn_datadir_join(path, folder, "store/data.mdb"), GN_OK);
-    assert_int_equal(truncate(path, 65 << 20), 0);
-    assert_int_equal(setenv("NOTIFY_SOCKET", manager.sun_path, 1), 0);
-    assert_int_equal(gn_backup_copy_databases(folder), GN_OK);
-    assert_int_equal(unsetenv("NOTIFY_SOCKET"), 0);
-    assert_int_equal(recv(fd, heard, sizeof heard - 1, MSG_DONTWAIT), 10);
-    assert_string_equal(heard, "WATCHDOG=1");
-    (void)close(fd);
 }
 
 /* However the stream is cut into pieces, the same files come out. */
@@ -381,9 +348,7 @@ int main(void)
         cmocka_unit_test(another_passphrase_restores_nothing),
         cmocka_unit_test(a_changed_or_cut_file_restores_nothing),
         cmocka_unit_test(a_backup_never_replaces_a_file),
-        cmocka_unit_test(copies_that_have_gone_make_no_backup),
         cmocka_unit_test(a_moved_node_does_not_start),
-        cmocka_unit_test(a_long_copy_is_not_taken_for_a_hanging_node),
         cmocka_unit_test(entries_are_the_same_in_pieces_of_any_size),
         cmocka_unit_test(a_backup_cannot_name_a_path_outside_the_layout),
         cmocka_unit_test(backups_of_formats_1_and_2_are_restored),
