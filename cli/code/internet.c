@@ -13,12 +13,9 @@
 #include "node/config/edit.h"
 #include "node/mainline/mainline.h"
 #include "node/system/os_datadir.h"
-#include "storage/store/lmdb_store.h"
-#include "storage/store/store.h"
 
 /* Time for which the LAN and a forwarded port can still succeed after Mainline has failed. */
 #define BLOCKED_GRACE GN_SECONDS(3)
-#define OLD_STORE_MAX ((size_t)32 << 20U) /* The contacts in a larger store are ignored. */
 
 int gn_internet_enable(struct gn_config *settings, const struct gn_cli *cli, const struct gn_config *user)
 {
@@ -34,41 +31,13 @@ int gn_internet_enable(struct gn_config *settings, const struct gn_cli *cli, con
     return GN_EXIT_DONE;
 }
 
-/* Release 0.2.0 saves its contacts only in its store. This function opens a copy in the temporary node's folder,
- * because the user's node may be running or starting. */
-static void load_old_contacts(const struct gn_node *node, const char *data_dir)
-{
-    char original[PATH_MAX], folder[PATH_MAX], copy[PATH_MAX], why[GN_LMDB_STORE_WHY_MAX];
-    const struct gn_lmdb_store_options options = {.path = folder, .no_sync = true};
-    struct gn_store *store = NULL;
-    uint8_t *bytes = NULL;
-    size_t len = 0;
-    if (gn_datadir_join(original, data_dir, "store/data.mdb") ||
-        gn_datadir_join(folder, node->dir.path, "contacts.part") || gn_datadir_join(copy, folder, "data.mdb") ||
-        gn_os_file_read(gn_alloc_default(), &bytes, &len, original, OLD_STORE_MAX))
-        return;
-    if (!gn_os_file_mkdirs(folder, 0700) && !gn_os_file_write(copy, bytes, len, 0600) &&
-        !gn_lmdb_store_open(&store, why, gn_alloc_default(), &options)) {
-        gn_node_mainline_load_store(node->mainline, store);
-        gn_store_close(store);
-    }
-    (void)unlink(copy);
-    (void)rmdir(folder);
-    gn_alloc_free(gn_alloc_default(), bytes);
-}
-
 void gn_internet_load_contacts(const struct gn_node *node, const struct gn_cli *cli)
 {
-    struct gn_node_mainline_status status;
     char cache[PATH_MAX];
     if (node->mainline && gn_datadir_cache(cache) == GN_OK)
         gn_node_mainline_load(node->mainline, cache);
-    if (!node->mainline || !cli->data_dir[0])
-        return;
-    gn_node_mainline_load(node->mainline, cli->data_dir);
-    gn_node_mainline_status(node->mainline, &status);
-    if (status.meeting.mainline.nodes == 0)
-        load_old_contacts(node, cli->data_dir);
+    if (node->mainline && cli->data_dir[0])
+        gn_node_mainline_load(node->mainline, cli->data_dir);
 }
 
 void gn_internet_save_contacts(const struct gn_node *node)
@@ -100,14 +69,11 @@ static void warn_host(struct gn_internet_search *s, const struct gn_node_mainlin
     }
 }
 
-/* Whoever knows the topic can overwrite the code's items in Mainline. Only the node of --via receives the topic,
- * unless release 0.2.0 on the other side has already given it to the volunteers. */
+/* Whoever knows the topic can overwrite the code's items in Mainline, so no node of the DHT receives the topic. */
 static void choose_dht_keys(struct gn_rendezvous *r, const struct gn_meeting_status *meeting, const struct gn_cli *cli)
 {
-    const struct gn_id *topic = &gn_rendezvous_status(r)->topic, alias = gn_meeting_alias(topic);
+    const struct gn_id alias = gn_meeting_alias(&gn_rendezvous_status(r)->topic);
     const bool has_via = gn_cli_value(cli, "via") != NULL;
-    const bool uses_topic = meeting->is_topic_public || (has_via && !meeting->has_contacted_volunteers);
-    gn_rendezvous_set_key(r, GN_RENDEZVOUS_TOPIC, uses_topic ? topic : NULL);
     gn_rendezvous_set_key(r, GN_RENDEZVOUS_ALIAS, has_via || meeting->needs_dht ? &alias : NULL);
     gn_rendezvous_set_key(r, GN_RENDEZVOUS_WAKEUP, &meeting->wakeup);
 }

@@ -77,8 +77,6 @@ static void fail_attempt(struct delivery *d, enum gn_err err, const char *reason
         fail_offer_call(d, err, reason, true);
 }
 
-static void send_offer_message(struct delivery *d);
-
 static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
 {
     struct delivery *d = delivery;
@@ -87,10 +85,7 @@ static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice rep
     const struct gn_invitation *invitation = gn_issuer_find(d->node->issuer, gn_slice_str(d->offer.id));
     const uint32_t lifetime_s = gn_folder_offer_lifetime_s(&d->offer);
     (void)stream;
-    if ((!err || err == GN_E_UNSUPPORTED) && status == GN_OFFER_FAILED && !gn_id_is_zero(&d->offer.lineage.previous)) {
-        d->offer.lineage = (struct gn_api_folder_lineage){0}; /* Releases up to 0.4.0 reject a lineage. */
-        send_offer_message(d);
-    } else if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED) {
+    if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED) {
         fail_attempt(d, GN_E_REFUSED, "the device is busy, or its release is too old for offers");
     } else if (err) {
         fail_attempt(d, GN_E_UNREACHABLE, "the device cannot be reached");

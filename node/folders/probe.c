@@ -458,10 +458,8 @@ static void admit_probe(void *owner, struct gn_link_stream *stream, struct gn_sl
     gn_link_abort(stream, GN_LINK_BAD_REQUEST);
 }
 
-static const struct gn_link_protocol protocol = {.kind = GN_LINK_FOLDER_STATE,
-                                                 .message_max = GN_PROBE_REPORT_BYTES,
-                                                 .message_min = GN_PROBE_REPORT_MIN,
-                                                 .admit = admit_probe};
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_FOLDER_STATE, .message_max = GN_PROBE_REPORT_BYTES, .admit = admit_probe};
 
 /* ---- Life cycle ---- */
 

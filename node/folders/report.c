@@ -5,6 +5,9 @@
 #include "base/hash.h"
 
 #define SEAL_KEY_BYTES 32U
+#define STATE_AT (GN_PROBE_PROOF_BYTES + 8U)
+#define CAUSE_AT (STATE_AT + 1U)
+#define FLAGS_AT (STATE_AT + 2U)
 #define FLAG_SCAN 1U
 #define FLAG_DEPARTING 2U
 #define FLAG_ESTABLISHED 4U
@@ -22,29 +25,24 @@ void gn_probe_report_encode(uint8_t out[GN_PROBE_REPORT_BYTES], const struct gn_
 {
     make_proof(out, parties);
     gn_store_u64(out + GN_PROBE_PROOF_BYTES, report->mark);
-    out[GN_PROBE_PROOF_BYTES + 8U] = (uint8_t)report->state;
-    out[GN_PROBE_REPORT_MIN] = (uint8_t)report->cause;
-    out[GN_PROBE_REPORT_MIN + 1U] =
-        (uint8_t)((report->wants_scan ? FLAG_SCAN : 0) | (report->is_departing ? FLAG_DEPARTING : 0) |
-                  (report->is_established ? FLAG_ESTABLISHED : 0));
+    out[STATE_AT] = (uint8_t)report->state;
+    out[CAUSE_AT] = (uint8_t)report->cause;
+    out[FLAGS_AT] = (uint8_t)((report->wants_scan ? FLAG_SCAN : 0) | (report->is_departing ? FLAG_DEPARTING : 0) |
+                              (report->is_established ? FLAG_ESTABLISHED : 0));
 }
 
 bool gn_probe_report_decode(struct gn_probe_report *out, const struct gn_probe_parties *parties, struct gn_slice bytes)
 {
     uint8_t proof[GN_PROBE_PROOF_BYTES];
-    if (bytes.len < GN_PROBE_REPORT_MIN || bytes.len > GN_PROBE_REPORT_BYTES)
+    if (bytes.len != GN_PROBE_REPORT_BYTES)
         return false;
-    const uint8_t state = bytes.data[GN_PROBE_PROOF_BYTES + 8U];
+    const uint8_t state = bytes.data[STATE_AT], cause = bytes.data[CAUSE_AT], flags = bytes.data[FLAGS_AT];
     make_proof(proof, parties);
     *out = (struct gn_probe_report){.mark = gn_load_u64(bytes.data + GN_PROBE_PROOF_BYTES),
                                     .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING,
-                                    .lacks_cause = bytes.len < GN_PROBE_REPORT_BYTES};
-    if (!out->lacks_cause) {
-        const uint8_t cause = bytes.data[GN_PROBE_REPORT_MIN], flags = bytes.data[GN_PROBE_REPORT_MIN + 1U];
-        out->cause = cause < GN_FOLDERS_CAUSES ? cause : GN_FOLDERS_CAUSE_UNKNOWN;
-        out->wants_scan = (flags & FLAG_SCAN) != 0;
-        out->is_departing = (flags & FLAG_DEPARTING) != 0;
-        out->is_established = (flags & FLAG_ESTABLISHED) != 0;
-    }
+                                    .cause = cause < GN_FOLDERS_CAUSES ? cause : GN_FOLDERS_CAUSE_UNKNOWN,
+                                    .is_departing = (flags & FLAG_DEPARTING) != 0,
+                                    .is_established = (flags & FLAG_ESTABLISHED) != 0,
+                                    .wants_scan = (flags & FLAG_SCAN) != 0};
     return gn_hash_equal(proof, bytes.data, sizeof proof);
 }

@@ -13,15 +13,14 @@
 #include "node/folders/state.h"
 
 #define GN_PROBE_PROOF_BYTES 32U
-#define GN_PROBE_REPORT_MIN (GN_PROBE_PROOF_BYTES + 8U + 1U) /* The proof, the mark and the state. */
-#define GN_PROBE_REPORT_BYTES (GN_PROBE_REPORT_MIN + 2U)     /* Earlier releases omit the cause and the flags. */
+/* The proof is followed by the mark, the state, the cause and the flags. */
+#define GN_PROBE_REPORT_BYTES (GN_PROBE_PROOF_BYTES + 8U + 3U)
 
 /* A member's own state, which does not depend on the other members. */
 struct gn_probe_report {
     uint64_t mark;
     enum gn_folders_state state;
     enum gn_folders_cause cause;
-    bool lacks_cause;    /* The sender runs 0.1.0, which does not report its own ignore rules. */
     bool is_departing;   /* The sender is stopping, and its files will be deleted. */
     bool is_established; /* The sender has finished its first download. */
     bool wants_scan;     /* In a request, asks the receiver to scan the directories that it cannot watch. */

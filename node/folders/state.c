@@ -146,7 +146,7 @@ static void count_current_report(struct gn_probe_summary *summary, const struct 
             summary->lacking++;
     } else if (!has_same_index || gn_folders_state_is_busy(report->state)) {
         wait_for_member(summary, member);
-    } else if (keeps_all_paths(report) && !report->lacks_cause) {
+    } else if (keeps_all_paths(report)) {
         summary->complete++;
     }
 }

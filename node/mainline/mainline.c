@@ -357,22 +357,18 @@ static bool copy_target(void *out, const struct gn_store_record *record)
     return true;
 }
 
-/* Reports a lookup that finds no provider. An alias represents the topic that a host of release 0.2.0 has stored here,
- * which is the next key in the store. */
+/* Reports a lookup that finds no provider. An alias has no mailbox, so its lookup can wake no host. */
 static void on_providers_read(void *owner, const struct gn_id *key)
 {
     struct gn_node_mainline *m = owner;
     struct gn_store_scan scan = {.next = {.kind = GN_STORE_PROVIDER, .target = *key}};
     struct gn_id next = {{0}};
+    const struct gn_id alias = gn_meeting_alias(key);
 
-    if (!m->is_volunteer || gn_store_scan(m->config.store, &scan, 1, copy_target, &next) || gn_id_eq(&next, key))
+    if (!m->is_volunteer || gn_id_eq(key, &alias))
         return;
-    const struct gn_id key_alias = gn_meeting_alias(key), next_alias = gn_meeting_alias(&next);
-
-    if (!gn_id_eq(key, &key_alias))
+    if (gn_store_scan(m->config.store, &scan, 1, copy_target, &next) == GN_OK && !gn_id_eq(&next, key))
         gn_meeting_count_lookup(m->meeting, key);
-    else if (gn_id_eq(key, &next_alias))
-        gn_meeting_count_lookup(m->meeting, &next);
 }
 
 static bool find_open_hole(void *owner, struct gn_addr *out, const struct gn_id *peer)
@@ -491,7 +487,7 @@ void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder)
     gn_alloc_free(gn_alloc_default(), bytes);
 }
 
-void gn_node_mainline_load_store(struct gn_node_mainline *m, struct gn_store *store)
+static void load_from_store(struct gn_node_mainline *m, struct gn_store *store)
 {
     struct gn_slice saved;
 
@@ -559,7 +555,7 @@ static void start_mainline(struct gn_node_mainline *m)
     for (size_t i = 0; i < gn_config_len(c->settings, GN_CONF_MAINLINE_BOOTSTRAP); i++)
         gn_mainline_hosts_add(&m->hosts, gn_config_text_at(c->settings, GN_CONF_MAINLINE_BOOTSTRAP, i));
     select_families(m);
-    gn_node_mainline_load_store(m, c->store);
+    load_from_store(m, c->store);
     if (*gn_config_text(c->settings, GN_CONF_NETWORK_KEY) && c->role == GN_MEETING_NODE) {
         gn_presence_init(&m->presence, c->host, &m->group, m->is_declared);
         gn_topics_set_members(c->topics, list_present_members, m);

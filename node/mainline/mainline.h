@@ -52,8 +52,6 @@ GN_MUST_CHECK enum gn_err gn_node_mainline_new(struct gn_node_mainline **out,
  * errors, because the bootstrap hosts can replace that file. */
 void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder);
 void gn_node_mainline_save(const struct gn_node_mainline *m, const char *folder);
-/* Adds the Mainline nodes that a node has saved in `store`, and ignores errors. */
-void gn_node_mainline_load_store(struct gn_node_mainline *m, struct gn_store *store);
 /* Works like gn_meeting_renew. `m` may be NULL. */
 void gn_node_mainline_renew(struct gn_node_mainline *m, const struct gn_id *peer);
 /* Starts a test, unless a test is running. Fails like gn_selftest_start. */

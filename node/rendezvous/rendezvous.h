@@ -29,7 +29,7 @@ struct gn_rendezvous_config {
 
 /* The keys that a host announces in the DHT, and that a guest looks up. */
 enum gn_rendezvous_key {
-    GN_RENDEZVOUS_TOPIC, /* A short code always uses its topic. A long code uses no key at first. */
+    GN_RENDEZVOUS_TOPIC, /* Only a short code uses its topic. */
     /* Volunteers know the remaining keys, so the nodes that a guest finds there get a guarded handshake. */
     GN_RENDEZVOUS_ALIAS,
     GN_RENDEZVOUS_WAKEUP,

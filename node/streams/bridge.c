@@ -130,7 +130,7 @@ static void free_bridge(struct gn_bridge *b)
         all->batched = NULL;
         gn_buffer_fini(&all->batch, all->alloc);
     }
-    if (b->err && b->inbound && b->open && b->request.framed)
+    if (b->err && b->inbound && b->open)
         memcpy(all->nonces[all->nonces_added++ % GN_BRIDGES_NONCES], b->request.nonce, GN_SERVICE_NONCE_BYTES);
     all->counters.failed += b->err != GN_OK;
     all->counters.completed += b->err == GN_OK;
@@ -178,16 +178,15 @@ static void write_header(struct gn_bridge *b, size_t len)
 {
     uint8_t header[GN_SERVICE_HEADER_BYTES];
     gn_link_service_frame(header, (uint32_t)len);
-    if (b->request.framed)
-        write_or_queue(b, gn_slice_of(header, sizeof header));
+    write_or_queue(b, gn_slice_of(header, sizeof header));
 }
 
 /* Returns true if both directions have ended, but the target has not acknowledged all data. The confirmation must wait,
  * because the target can still reset the connection. The kernel counts FIN as one byte. */
 static bool awaits_target(const struct gn_bridge *b)
 {
-    return b->inbound && b->request.framed && b->link && b->outgoing == GN_BRIDGE_SOURCE_ENDED &&
-           b->incoming == GN_BRIDGE_FINISHED && b->ops->unflushed && b->ops->unflushed(b->end) > 1U;
+    return b->inbound && b->link && b->outgoing == GN_BRIDGE_SOURCE_ENDED && b->incoming == GN_BRIDGE_FINISHED &&
+           b->ops->unflushed && b->ops->unflushed(b->end) > 1U;
 }
 
 /* Writes the queued bytes, and then FIN if it is due. */
@@ -205,7 +204,7 @@ static void flush_link(struct gn_bridge *b)
         b->finished_at = gn_os_clock_now();
         schedule_tick(b->all);
     }
-    if (!waits && b->outgoing == GN_BRIDGE_SOURCE_ENDED && (b->incoming == GN_BRIDGE_FINISHED || !b->request.framed) &&
+    if (!waits && b->outgoing == GN_BRIDGE_SOURCE_ENDED && b->incoming == GN_BRIDGE_FINISHED &&
         write_link(b, gn_slice_str(""), true))
         finish_flow(&b->outgoing);
 }
@@ -285,7 +284,7 @@ static void handle_response(struct gn_bridge *b, uint8_t status)
     else if (status == GN_SERVICE_REPEATED)
         end_bridge(b, GN_E_IO, "the connection to the peer was lost while the stream was opening");
     else
-        end_bridge(b, GN_E_UNSUPPORTED, "the peer uses a different version of the stream protocol");
+        end_bridge(b, GN_E_UNSUPPORTED, "the peer uses a different version of the stream protocol. Upgrade both nodes");
 }
 
 static void deliver_or_queue(struct gn_bridge *b, struct gn_slice data)
@@ -351,13 +350,7 @@ static void receive_data(struct gn_bridge *b, struct gn_slice data, bool fin)
 {
     if (b->ended || b->declined)
         return;
-    if (b->request.framed) {
-        receive_frames(b, data, fin);
-    } else {
-        receive_payload(b, data, !fin && data.len >= FULL_PACKET_MIN);
-        if (fin)
-            end_source(&b->incoming);
-    }
+    receive_frames(b, data, fin);
     finish_if_drained(b);
 }
 
@@ -368,10 +361,6 @@ static void on_link_data(void *user, struct gn_slice data, bool fin)
         receive_data(b, data, fin);
     } else if (data.len == 0) {
         end_bridge(b, GN_E_MALFORMED, "the peer ended the stream without a response");
-    } else if (data.data[0] == GN_SERVICE_UNSUPPORTED && b->request.framed) {
-        b->request.framed = false; /* The peer runs an earlier release. */
-        gn_link_drop(b->link, GN_LINK_INTERNAL);
-        redial(b);
     } else {
         handle_response(b, data.data[0]);
         receive_data(b, gn_slice_of(data.data + 1, data.len - 1), fin);
@@ -397,26 +386,23 @@ static void fail_peer(struct gn_bridge *b, enum gn_err err, const char *why)
 }
 
 /* Returns true if the request may be sent again after its connection has ended with `err`. The peer may have
- * restarted. If it has not, it recognizes the nonce of a framed request, so that no data reaches the target twice. */
+ * restarted. If it has not, it recognizes the nonce of the request, so that no data reaches the target twice. */
 static bool may_redial(const struct gn_bridge *b, enum gn_err err)
 {
     return !b->inbound && !b->open && !b->ended && (err == GN_E_CLOSED || err == GN_E_TIMEOUT) &&
-           (b->request.framed || b->sent == 0) && b->redials < REDIALS_MAX;
+           b->redials < REDIALS_MAX;
 }
 
 static void on_link_closed(void *user, enum gn_err err)
 {
     struct gn_bridge *b = user;
     const uint64_t code = gn_link_peer_code(b->link);
-    const bool delivered =
-        b->request.framed ? b->confirmed
-                          : !err && b->open && b->outgoing != GN_BRIDGE_FLOWING && b->incoming != GN_BRIDGE_FLOWING;
     b->link = NULL;
     if (b->all->batched == b)
         flush_batch(b->all);
-    if (delivered && b->incoming == GN_BRIDGE_FINISHED)
+    if (b->confirmed && b->incoming == GN_BRIDGE_FINISHED)
         end_bridge(b, GN_OK, "complete");
-    else if (delivered && !b->failure)
+    else if (b->confirmed && !b->failure)
         finish_if_drained(b);
     else if (may_redial(b, err))
         redial(b);
@@ -512,10 +498,9 @@ static const struct gn_link_stream_ops link_ops = {
  * another. */
 static bool is_ending(const struct gn_bridge *b)
 {
-    return b->inbound && (b->ended ||
-                          (b->outgoing != GN_BRIDGE_FLOWING && b->incoming == GN_BRIDGE_FINISHED &&
-                           (b->confirmed || !b->request.framed)) ||
-                          (b->link && b->incoming == GN_BRIDGE_FLOWING && gn_link_is_over(b->link)));
+    return b->inbound &&
+           (b->ended || (b->outgoing != GN_BRIDGE_FLOWING && b->incoming == GN_BRIDGE_FINISHED && b->confirmed) ||
+            (b->link && b->incoming == GN_BRIDGE_FLOWING && gn_link_is_over(b->link)));
 }
 
 /* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind can
@@ -613,7 +598,6 @@ static enum gn_err new_dial(struct gn_bridges *all, struct gn_bridge **out, cons
     memcpy((*out)->hints, remote->hints, sizeof remote->hints);
     (*out)->hints_len = remote->hints_len;
     (void)snprintf(request->name, sizeof request->name, "%s", remote->name);
-    request->framed = true;
     randombytes_buf(request->nonce, sizeof request->nonce);
     if (remote->has_key)
         gn_link_service_prove(request, remote->key, &all->self, &remote->peer);
@@ -642,7 +626,7 @@ static bool was_admitted(const struct gn_bridges *all, const uint8_t nonce[GN_SE
 {
     GN_LIST_FOR (n, &all->list) {
         const struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
-        if (b->inbound && b->request.framed && memcmp(b->request.nonce, nonce, GN_SERVICE_NONCE_BYTES) == 0)
+        if (b->inbound && memcmp(b->request.nonce, nonce, GN_SERVICE_NONCE_BYTES) == 0)
             return true;
     }
     for (size_t i = 0; i < all->nonces_added && i < GN_BRIDGES_NONCES; i++)
@@ -654,7 +638,7 @@ static bool was_admitted(const struct gn_bridges *all, const uint8_t nonce[GN_SE
 enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, struct gn_link_stream *link,
                              const struct gn_service_request *request, const struct gn_bridge_observer *owner)
 {
-    if (request->framed && was_admitted(all, request->nonce))
+    if (was_admitted(all, request->nonce))
         return GN_E_EXISTS;
     if (!gn_bridges_has_capacity(all, &gn_link_peer(link)->id, request->name, true))
         return GN_E_FULL;

@@ -1,9 +1,8 @@
 /* node/streams/bridge.h - a bridge copies bytes between a stream to a peer and a local endpoint, such as a socket.
  *
  * Each direction ends separately. A bridge succeeds only if both directions have finished, the local endpoint has
- * accepted all bytes, and the peer has confirmed the same of its endpoint. A peer of an earlier release only
- * acknowledges the bytes. Any other outcome aborts both sides. When one side fails, the bridge first delivers the
- * data that this side has already sent, as TCP does before a reset.
+ * accepted all bytes, and the peer has confirmed the same of its endpoint. Any other outcome aborts both sides. When
+ * one side fails, the bridge first delivers the data that this side has already sent, as TCP does before a reset.
  *
  * The peer gets flow control credit only for bytes that the local endpoint has accepted, and the local endpoint
  * sends only while the stream has buffer space. QUIC's windows therefore bound the memory of a bridge.

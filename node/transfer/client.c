@@ -51,7 +51,7 @@ static struct gn_slice decode_replies(struct gn_transfer_client *c, struct gn_sl
             c->err = receive_offer_reply(c, &data);
         } else if (c->is_extended) {
             c->err = receive_frame(c, &data);
-        } else {
+        } else { /* The peer has declined frames. The parser decides whether to accept that. */
             c->err = c->parser->parse(c, data, false);
             data.len = 0;
         }

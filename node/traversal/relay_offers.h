@@ -23,7 +23,7 @@ void gn_relay_offers_fini(struct gn_relay_offers *o);
 /* Sets the flag in this node's replies if the node relays and has a public address. */
 void gn_relay_offers_advertise(const struct gn_relay_offers *o, bool is_relaying);
 /* Fills `out` with live peers that have set the flag, and returns their number. Unless `is_spare` is set, the list also
- * has all live peers at public addresses, because relays up to release 0.4.0 set no flag. */
+ * has all live peers at public addresses, because a relay can omit its flag. */
 size_t gn_relay_offers_list(const struct gn_relay_offers *o, struct gn_contact *out, size_t cap, bool is_spare);
 
 #endif

@@ -499,7 +499,7 @@ static bool has_only_refused(const struct gn_fetch_provider *p)
     if (p->may_report || p->delivered || p->want_dropped)
         return false;
     if (p->state == GN_FETCH_P_DROPPED)
-        return p->reason == GN_FETCH_NOT_FOUND || p->reason == GN_FETCH_UNREACHABLE;
+        return p->reason == GN_FETCH_NOT_FOUND || p->reason == GN_FETCH_UNREACHABLE || p->reason == GN_FETCH_OUTDATED;
     return p->state == GN_FETCH_P_IDLE && has_never_responded(p);
 }
 
@@ -976,6 +976,9 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
     switch (why) {
     case GN_FETCH_F_LIE:
         drop_provider(f, p, GN_FETCH_LIED, now);
+        return;
+    case GN_FETCH_F_OUTDATED:
+        drop_provider(f, p, GN_FETCH_OUTDATED, now);
         return;
     case GN_FETCH_F_NOT_HERE:
         if (at)

@@ -100,7 +100,7 @@ enum gn_fetch_act_type {
     GN_FETCH_PAGE,
     GN_FETCH_FILE_DONE, /* Every range of `file` has arrived, and the file's number is no longer valid. */
 };
-enum gn_fetch_reason { GN_FETCH_LIED, GN_FETCH_STALLED, GN_FETCH_NOT_FOUND, GN_FETCH_UNREACHABLE };
+enum gn_fetch_reason { GN_FETCH_LIED, GN_FETCH_STALLED, GN_FETCH_NOT_FOUND, GN_FETCH_UNREACHABLE, GN_FETCH_OUTDATED };
 
 struct gn_fetch_act {
     enum gn_fetch_act_type type;
@@ -124,6 +124,8 @@ enum gn_fetch_failure {
     GN_FETCH_F_OURS,
     /* The provider redirected this node to another downloader, to which it has already sent this range. */
     GN_FETCH_F_ELSEWHERE,
+    /* The provider runs an unsupported release. It is dropped, but may be added again, because it may be upgraded. */
+    GN_FETCH_F_OUTDATED,
 };
 
 struct gn_fetch_stats {

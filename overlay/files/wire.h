@@ -20,7 +20,7 @@
  * hashes, lowest first, and the hashes of all leaves in the group.
  *
  * A RANGE request far beyond the end of a manifest asks for the folder's progress map, which has two bits for each
- * entry. A provider that is not downloading the folder replies BAD_RANGE, and so does every earlier release.
+ * entry. A provider that is not downloading the folder replies BAD_RANGE.
  */
 #ifndef GN_OVERLAY_FILES_WIRE_H
 #define GN_OVERLAY_FILES_WIRE_H

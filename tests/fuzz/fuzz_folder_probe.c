@@ -5,6 +5,8 @@
 #include "node/folders/report.h"
 #include "tests/support/fuzz.h"
 
+#define STATE_AT (GN_PROBE_PROOF_BYTES + 8U)
+
 static const uint8_t seal_key[32] = {1}, other_key[32] = {2};
 static const struct gn_id sender = {{3}}, receiver = {{4}};
 static const struct gn_probe_parties parties = {seal_key, &sender, &receiver};
@@ -15,11 +17,10 @@ static bool check_message(struct gn_slice message)
     uint8_t again[GN_PROBE_REPORT_BYTES];
     if (!gn_probe_report_decode(&report, &parties, message))
         return false;
-    const uint8_t state = message.data[GN_PROBE_REPORT_MIN - 1U];
+    const uint8_t state = message.data[STATE_AT];
     GN_CHECK(report.state == (state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING));
-    GN_CHECK(report.lacks_cause == (message.len < GN_PROBE_REPORT_BYTES));
     gn_probe_report_encode(again, &parties, &report);
-    GN_CHECK(report.cause < GN_FOLDERS_CAUSES && memcmp(again, message.data, GN_PROBE_REPORT_MIN - 1U) == 0);
+    GN_CHECK(report.cause < GN_FOLDERS_CAUSES && memcmp(again, message.data, STATE_AT) == 0);
     /* A message is invalid in another folder, and when it is reflected to its sender. */
     GN_CHECK(!gn_probe_report_decode(&report, &(struct gn_probe_parties){other_key, &sender, &receiver}, message));
     GN_CHECK(!gn_probe_report_decode(&report, &(struct gn_probe_parties){seal_key, &receiver, &sender}, message));
@@ -36,8 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gn_probe_report_encode(message, &parties, &(struct gn_probe_report){0});
     for (size_t i = 0; i < len; i++)
         message[i] ^= data[i];
-    const bool is_valid =
-        len >= GN_PROBE_REPORT_MIN && len <= GN_PROBE_REPORT_BYTES && memcmp(data, zeros, sizeof zeros) == 0;
+    const bool is_valid = len == GN_PROBE_REPORT_BYTES && memcmp(data, zeros, sizeof zeros) == 0;
     GN_CHECK(check_message(gn_slice_of(message, len)) == is_valid);
     return 0;
 }

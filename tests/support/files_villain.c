@@ -49,12 +49,12 @@ static void append(struct stream *s, const void *data, size_t len)
 static void say(struct stream *s, const void *data, size_t len)
 {
     const size_t start = s->out_len;
-    const bool is_framed = s->villain->how >= VILLAIN_COMPRESSING;
+    const bool is_framed = s->villain->how != VILLAIN_UNFRAMED;
     uint8_t header[GN_FRAMES_HEADER];
     gn_frames_write_header(header, len, len);
     append(s, header, is_framed && len > 0 ? sizeof header : 0);
     append(s, data, len);
-    if (is_framed && len > 0)
+    if (s->villain->how >= VILLAIN_COMPRESSING && len > 0)
         s->out_len = start + gn_frames_compress(s->out + start, s->out_len - start, &(struct gn_frames_cuts){0}, NULL);
 }
 
@@ -63,7 +63,7 @@ static void answer_offer(struct stream *s)
     uint8_t refusal[GN_FILE_WIRE_REPLY];
     gn_file_wire_reply_write(
         refusal, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_INFO, .status = GN_FILE_WIRE_NOT_FOUND});
-    append(s, s->villain->how >= VILLAIN_COMPRESSING ? (const uint8_t *)GN_FRAMES_ACCEPT : refusal, sizeof refusal);
+    append(s, s->villain->how != VILLAIN_UNFRAMED ? (const uint8_t *)GN_FRAMES_ACCEPT : refusal, sizeof refusal);
 }
 
 static void send_bad_frame(struct stream *s, size_t content_len)
@@ -220,8 +220,10 @@ static void *on_accept(void *owner, struct gn_link_stream *stream, const struct 
                        const struct gn_link_stream_ops **out)
 {
     struct villain *v = owner;
-    struct stream *s = calloc(1, sizeof *s);
     (void)peer;
+    if (++v->streams_opened <= v->rejected_first)
+        return NULL;
+    struct stream *s = calloc(1, sizeof *s);
     GN_CHECK(s != NULL);
     s->villain = v;
     s->stream = stream;

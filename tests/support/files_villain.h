@@ -22,7 +22,8 @@ enum villainy {
     VILLAIN_LATE_INFO,    /* replies to INFO only when a request for a range has followed it */
     VILLAIN_TRICKLING,    /* Announces a long reply to INFO, whose bytes only villain_trickle sends. */
     VILLAIN_EAGER,        /* answers what was not asked */
-    /* The following providers accept the offer of frames. */
+    VILLAIN_UNFRAMED,     /* Declines the offer of frames, and is otherwise honest. */
+    /* The following providers compress their frames. */
     VILLAIN_COMPRESSING,  /* Compresses all replies correctly. */
     VILLAIN_FALSE_SUMS,   /* Sends the checksum of a leaf of zeros for every leaf. */
     VILLAIN_SILENT_SUMS,  /* Stops responding at the first request for checksums. */
@@ -43,13 +44,15 @@ struct villain {
     unsigned held_until;      /* After the first range, no reply is sent until this many ranges have been requested. */
     uint32_t refused;         /* Bit N refuses request N + 1 with BUSY, and the last bit also all later requests. */
     unsigned honest_requests; /* VILLAIN_WRONG_BYTE starts to lie after this many ranges. */
+    unsigned rejected_first;  /* This many streams are rejected, as by a provider that cannot accept a stream. */
+    unsigned streams_opened;  /* This includes the rejected streams. */
 };
 
 /* Serves the file at `path` on node i's links. */
 void villain_start(struct villain *v, struct world *w, unsigned i, const char *path, enum villainy how);
 /* Returns true if flow control is holding back some of the replies. */
 bool villain_has_unsent(const struct villain *v);
-/* Sends one byte on each stream that has had a request. */
+/* Sends a frame of one byte on each stream that has had a request. */
 void villain_trickle(struct villain *v);
 void villain_stop(struct villain *v);
 

@@ -28,7 +28,7 @@ enum gn_service_status {
     GN_SERVICE_DENIED = 1, /* The service does not exist, or the caller has no access to it. */
     GN_SERVICE_UNREACHABLE = 2,
     GN_SERVICE_BUSY = 3,
-    GN_SERVICE_UNSUPPORTED = 4, /* The request is malformed, or has an unknown version or flag. */
+    GN_SERVICE_UNSUPPORTED = 4, /* The request is malformed, or has an unsupported version or flags. */
     GN_SERVICE_REPEATED = 5,    /* The node has already admitted a request with this nonce. */
 };
 
@@ -37,13 +37,11 @@ struct gn_service_request {
     bool has_proof;
     /* A MAC that proves that the caller knows the secret key of an access ticket. */
     uint8_t proof[GN_SERVICE_PROOF_BYTES];
-    /* If true, the data is sent in frames, and an empty frame ends a direction. FIN then confirms that the other
-     * direction has been delivered. If false, the data is raw, and FIN ends a direction. */
-    bool framed;
-    uint8_t nonce[GN_SERVICE_NONCE_BYTES]; /* Identifies a framed request that the caller sends more than once. */
+    uint8_t nonce[GN_SERVICE_NONCE_BYTES]; /* Identifies a request that the caller sends more than once. */
 };
 
-/* The state of a frame decoder. A zeroed struct expects the first frame. */
+/* The data is sent in frames, and an empty frame ends a direction. FIN then confirms that the other direction has been
+ * delivered. This is the state of a frame decoder. A zeroed struct expects the first frame. */
 struct gn_service_frames {
     uint32_t left;      /* The payload bytes that remain in the current frame, or the part of a header so far. */
     uint8_t header_len; /* Number of bytes that have arrived of an incomplete header. */
@@ -55,7 +53,7 @@ bool gn_link_service_is_name(struct gn_slice name);
 /* Encodes a request, whose name must be valid, and returns its length. */
 size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct gn_service_request *request);
 /* Decodes the request at the start of `data`, and sets `*len` to its length. Returns GN_E_AGAIN if more bytes are
- * needed, GN_E_VERSION for an unknown version or flag, and GN_E_MALFORMED for an invalid name. */
+ * needed, GN_E_VERSION for an unsupported version or flags, and GN_E_MALFORMED for an invalid name. */
 GN_MUST_CHECK enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data);
 /* Returns the length of the request at the start of `data`, 0 if more bytes are needed, or data.len if it is invalid.
  */

@@ -32,7 +32,7 @@
 #define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
 
 /* This pause is longer than the 30 s for which a router remembers an unsolicited packet. It is needed if the host opens
- * no spare port, because it runs release 0.2.0 or because a router has two uplinks. */
+ * no spare port, because a router has two uplinks. */
 #define QUIET_PAUSE GN_SECONDS(35)
 
 static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), QUIET_PAUSE,
@@ -329,7 +329,6 @@ static bool merge_requests(struct gn_meeting_call *c, struct gn_slice item)
 
     if (gn_meeting_mailbox_decode(&box, item, &c->mailbox_slot.keys))
         return false;
-    c->status.is_topic_public |= box.len == 0;
     for (size_t i = 0; i < box.len; i++) {
         if (memcmp(box.requests[i].bytes, c->request.bytes, sizeof c->request.bytes) == 0)
             has_own = true;
@@ -414,9 +413,6 @@ static void request_probes(struct gn_meeting_call *c)
         .caller = env->self.id, .endpoint = env->endpoint, .will_repeat = c->status.is_code};
 
     GN_CHECK(c->state == READING && c->has_mailbox);
-    /* A host of release 0.2.0 uses only the first address, so the uplinks alternate. */
-    if (c->tries % 2U == 1U)
-        request.endpoint = gn_meeting_endpoint_swapped(&env->endpoint);
     gn_rng_bytes(env->rng, request.secret, sizeof request.secret);
     c->request.time = env->wall;
     if (gn_meeting_request_seal(&c->request, &request, &c->record.id, &env->self, env->rng)) {
@@ -517,8 +513,6 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
         tick_waiting(c);
     if (may_send)
         poll_record(c);
-    if (c->status.is_code && !c->has_record && c->failures > 0)
-        poll_mailbox(c); /* A volunteer may report a host of release 0.2.0 (wakeup.h). */
     return next;
 }
 

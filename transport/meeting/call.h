@@ -20,7 +20,6 @@ struct gn_meeting_call_status {
     struct gn_id peer; /* The peer's id. For a code, it is zero until the record has been found. */
     bool is_code;
     bool has_requested;   /* A request has been stored in the mailbox. */
-    bool is_topic_public; /* A volunteer has written to the mailbox, and so knows the topic. */
     unsigned families;    /* The IP versions of the peer's record, as bits of enum gn_meeting_family. */
     gn_time_us found_at;  /* When the record of a code was first found. */
     bool is_searching;    /* The call is running a port search. */

@@ -48,8 +48,8 @@ void gn_meeting_slot_put(const struct gn_meeting_slot *slot, const struct gn_mee
                          bool cas)
 {
     /* A node silently ignores a value with an equal number, so concurrent writers need random low bits. `cas` needs a
-     * number below 2^31, so a shared item counts from the first use of its key. A record counts from 1970 as in release
-     * 0.2.0, because its readers ignore lower numbers. */
+     * number below 2^31, so a shared item counts from the first use of its key. A record counts from 1970, because
+     * its readers ignore a number below the last one that they have seen. */
     const uint64_t age = env->wall + GN_MEETING_SKEW_S - slot->day * GN_MEETING_DAY_S;
     const uint64_t seq =
         (cas ? (age & 0x1ffffU) << 14U : (env->wall & 0xffffffffffU) << 16U) | gn_rng_below(env->rng, 1U << 14U);

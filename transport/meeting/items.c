@@ -161,17 +161,6 @@ bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn
            a->may_search == b->may_search;
 }
 
-struct gn_meeting_endpoint gn_meeting_endpoint_swapped(const struct gn_meeting_endpoint *e)
-{
-    struct gn_meeting_endpoint swapped = *e;
-
-    if (e->second.family != GN_ADDR_NONE && !e->is_mixed) {
-        swapped.v4 = e->second;
-        swapped.second = e->v4;
-    }
-    return swapped;
-}
-
 unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e)
 {
     return (e->v4.family != GN_ADDR_NONE ? GN_MEETING_IPV4 : 0U) |

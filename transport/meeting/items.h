@@ -91,15 +91,12 @@ struct gn_meeting_member_list {
 void gn_meeting_derive_keys(struct gn_meeting_keys *out, enum gn_meeting_kind kind, const uint8_t net_id[16],
                             const struct gn_id *topic, uint64_t day);
 /* Volunteers receive the next two keys instead of a code's topic, which does not follow from them. */
-/* Returns the DHT key under which the host announces itself. The key is the first half of the topic, so that a
- * volunteer can match it with the topic that a host of release 0.2.0 has announced. */
+/* Returns the DHT key under which the host announces itself. The key is the first half of the topic. */
 struct gn_id gn_meeting_alias(const struct gn_id *topic);
 /* Returns the topic of the mailbox that wakes the host if the host has exactly these `families`. */
 struct gn_id gn_meeting_wakeup_topic(const struct gn_id *topic, unsigned families);
 /* Returns the bits of enum gn_meeting_family in which the endpoint has a public address. */
 unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e);
-/* Returns the endpoint with its second uplink first, or unchanged unless it has two uplinks of the same kind. */
-struct gn_meeting_endpoint gn_meeting_endpoint_swapped(const struct gn_meeting_endpoint *e);
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b);
 bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e);
 /* Returns true if the records differ at most in their expiry. */

@@ -22,7 +22,6 @@
 #define RETRY_MIN GN_SECONDS(2)
 #define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
 #define RELAY_AFTER GN_SECONDS(8)      /* Most port searches have succeeded this long after the request was read. */
-#define SWAP_AFTER GN_SECONDS(4)       /* Without a port search, probes have succeeded by then. */
 #define OUTAGE_POLLS 3U                /* This many failed polls in a row count as an outage. */
 /* Storing nodes can have different versions of a mailbox. A version that appears this soon after a request, or after a
  * pause of the polls, may be old, and does not show that the caller is still waiting. */
@@ -62,8 +61,6 @@ struct gn_meeting_listener {
     gn_time_us requested_at; /* When that request was read, or when the polls resumed after a later pause. */
     gn_time_us read_at;      /* The time of the latest response about a mailbox. */
     bool may_have_quit;      /* The caller has promised to write again, and has not done so yet. */
-    bool may_swap;           /* The request is the first one from a guest of release 0.2.0. */
-    bool is_swapped;         /* The record lists the second uplink first. */
     unsigned failed_polls;   /* Number of consecutive polls without a response. */
     gn_wall_s twin_until;    /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
@@ -95,7 +92,6 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     l->status.requests++;
     l->status.obstacle = NULL;
     l->may_have_quit = request->will_repeat && (is_first || l->may_have_quit);
-    l->may_swap = is_first && l->is_code && !request->will_repeat;
     l->latest = a;
     l->requested_at = env->now;
     l->reusable_at[at] = gn_time_add(env->now, GN_MINUTES(1));
@@ -139,7 +135,6 @@ static void read_requests(struct day *d, const struct gn_mainline_item *item)
 
     if (gn_meeting_mailbox_decode(&box, item->value, &d->mailbox.keys))
         return;
-    l->status.is_topic_public |= box.len == 0;
     if (item->seq > d->newest_seq) {
         d->newest_seq = item->seq;
         l->may_have_quit &= gn_time_sub(l->env->now, l->requested_at) < CATCH_UP;
@@ -209,21 +204,6 @@ static void poll_wakeup(struct day *d)
 }
 
 /* ---- The record ---- */
-
-static struct gn_meeting_endpoint listed_endpoint(const struct gn_meeting_listener *l)
-{
-    return l->is_swapped ? gn_meeting_endpoint_swapped(&l->env->endpoint) : l->env->endpoint;
-}
-
-/* A guest of release 0.2.0 opens its router only for the first address, and calls again if that address changes. */
-static void swap_uplinks_if_due(struct gn_meeting_listener *l)
-{
-    if (!l->may_swap || gn_time_sub(l->env->now, l->requested_at) < SWAP_AFTER)
-        return;
-    l->may_swap = false;
-    if (!l->latest->is_open && !gn_punch_attempt_searches(&l->latest->schedule.plan))
-        l->is_swapped = !l->is_swapped;
-}
 
 /* The lookup before a put returns the stored record. If that record is newer than this node's previous one, a copy of
  * this node has signed it. */
@@ -303,7 +283,7 @@ static void build_record(struct gn_meeting_record *out, const struct gn_meeting_
                                                           : is_polling(l) ? POLL_S
                                                                           : 0U),
                                       .seeks_relay = env->node.seeks_relay && env->endpoint.ports_vary,
-                                      .endpoint = listed_endpoint(l),
+                                      .endpoint = env->endpoint,
                                       .candidates = *own};
     out->candidates.addrs_len = 0;
     if (!env->endpoint.ports_vary)
@@ -408,7 +388,6 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
 
 gn_time_us gn_meeting_listener_tick(struct gn_meeting_listener *l)
 {
-    swap_uplinks_if_due(l);
     gn_time_us next = tick_day(l, 0);
 
     next = gn_time_min(next, tick_day(l, 1));
@@ -435,11 +414,11 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
 {
     struct gn_meeting_listener_status status = l->status;
     const struct day *d = &l->days[l->env->wall / GN_MEETING_DAY_S % 2U];
-    const struct gn_meeting_endpoint listed = listed_endpoint(l);
+    const struct gn_meeting_endpoint *own = &l->env->endpoint;
 
-    status.is_published =
-        d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&listed) &&
-        gn_meeting_endpoint_eq(&d->published.endpoint, &listed) && (l->failed_polls == 0 || !is_polling(l));
+    status.is_published = d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(own) &&
+                          gn_meeting_endpoint_eq(&d->published.endpoint, own) &&
+                          (l->failed_polls == 0 || !is_polling(l));
     status.is_polling = is_polling(l);
     if (l->latest && !l->latest->is_open) {
         const char *obstacle = gn_meeting_attempt_obstacle(&l->env->endpoint, &l->latest->endpoint);

@@ -14,7 +14,6 @@ struct gn_meeting_listener_status {
     bool is_polling;
     bool needs_relay;     /* Hole punching has not reached the latest caller. */
     bool is_woken;        /* A volunteer has reported a caller that cannot reach the mailbox. */
-    bool is_topic_public; /* A volunteer has written to the mailbox, and so knows the topic. */
     bool cannot_publish;  /* A put has failed, and no record has been stored so far. */
     unsigned outages;     /* Number of times that Mainline has responded again after an outage. */
     uint64_t requests;    /* Number of requests that the listener has acted on. */

@@ -156,7 +156,7 @@ static bool needs_dht(const struct gn_meeting *m)
 
     if (m->listener) {
         const struct gn_meeting_listener_status host = gn_meeting_listener_status(m->listener);
-        return host.is_woken || host.is_topic_public || (host.cannot_publish && age >= PUT_FAILS_AFTER);
+        return host.is_woken || (host.cannot_publish && age >= PUT_FAILS_AFTER);
     }
     const struct gn_meeting_call_status guest = gn_meeting_call_status(m->calls[0]);
 
@@ -363,13 +363,11 @@ void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out
                                       .volunteers = m->volunteers.found,
                                       .lacks_volunteers = m->volunteers.has_searched && m->volunteers.found == 0,
                                       .needs_dht = needs_dht(m),
-                                      .has_contacted_volunteers = m->volunteers.known_next > 0,
                                       .is_volunteer = m->volunteers.is_announced};
     if (m->listener)
         out->listener = gn_meeting_listener_status(m->listener);
     else
         out->code = gn_meeting_call_status(m->calls[0]);
-    out->is_topic_public = out->listener.is_topic_public || out->code.is_topic_public;
     if (!m->listener && out->needs_dht)
         out->wakeup = choose_wakeup(m, &out->code);
 }

@@ -48,10 +48,8 @@ struct gn_meeting_status {
     size_t volunteers;                  /* Number of volunteers that the latest lookup has found. */
     bool lacks_volunteers;              /* That lookup has ended without a result. */
     bool needs_dht;                     /* Mainline cannot bring the two sides of the code together. */
-    bool is_topic_public;               /* A volunteer has shown that it knows the code's topic. */
-    bool has_contacted_volunteers;
-    struct gn_id wakeup; /* The key that a guest looks up in the DHT to wake its host, or zero. */
-    bool is_volunteer;   /* This node is announced as a volunteer. */
+    struct gn_id wakeup;                /* The key that a guest looks up in the DHT to wake its host, or zero. */
+    bool is_volunteer;                  /* This node is announced as a volunteer. */
 };
 
 /* Returns GN_E_NO_MEMORY on failure. */

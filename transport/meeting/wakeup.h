@@ -3,9 +3,6 @@
  * Mainline has a separate DHT for each IP version. A guest that cannot reach the host's mailbox repeatedly asks the
  * volunteers for providers of a wake-up topic (items.h). A volunteer then stores an empty mailbox for that topic in
  * both DHTs, which makes the host announce itself to the volunteers.
- *
- * Release 0.2.0 sends the code's own topic to the volunteers. An empty mailbox for that topic shows the other side that
- * the topic is no longer secret, so that side uses the topic too.
  */
 #ifndef GN_TRANSPORT_MEETING_WAKEUP_H
 #define GN_TRANSPORT_MEETING_WAKEUP_H

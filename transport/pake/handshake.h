@@ -63,7 +63,7 @@ bool gn_handshake_derive_guest_key(struct gn_handshake_party *party);
  * are valid until the next call. The caller must erase `h` when the handshake is no longer needed. */
 struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_party *party, const struct gn_id *peer);
 /* Works like gn_handshake_start for the guest of a long code, but the host must first prove the guest key. A false host
- * therefore neither learns the channel nor uses a guess. A host of release 0.2.0 refuses this handshake. */
+ * therefore neither learns the channel nor uses a guess. */
 struct gn_slice gn_handshake_start_guarded(struct gn_handshake *h, struct gn_handshake_party *party,
                                            const struct gn_id *peer);
 /* Consumes bytes from `*data` up to the end of one message, and returns the bytes to send. Consumes nothing in a final

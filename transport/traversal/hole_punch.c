@@ -261,10 +261,8 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
     const struct gn_circuit *circuit = gn_circuits_get(a->hole_punch->config.env->circuits, &a->name);
     const enum gn_nat_candidates_variation here = rank_nat(&own, circuit && gn_addr_is_private(&circuit->relay.addr)),
                                            there = rank_nat(peer, gn_addr_is_private(&a->seen));
-    const bool are_known =
-        a->own_port != GN_NAT_CANDIDATES_PORT_UNKNOWN && a->peer_port != GN_NAT_CANDIDATES_PORT_UNKNOWN;
-    const bool can_search = a->search && peer->search && (are_known || peer->turn > 0) &&
-                            here != GN_NAT_CANDIDATES_UNSEEN && there != GN_NAT_CANDIDATES_UNSEEN;
+    const bool can_search = a->search && peer->search && peer->turn > 0 && here != GN_NAT_CANDIDATES_UNSEEN &&
+                            there != GN_NAT_CANDIDATES_UNSEEN;
 
     if (can_search && here != there)
         return here > there ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;

@@ -60,7 +60,7 @@ struct slot {
     gn_time_us since;
     gn_time_us renew_at;
     struct gn_addr seen;        /* This node's address as the relay sees it. */
-    struct gn_addr public_addr; /* The address that the relay has sent. Releases up to 0.4.0 send none. */
+    struct gn_addr public_addr; /* The address that the relay has sent. */
     uint64_t cookie;            /* Identifies the latest probe to `public_addr`. */
     unsigned probes;
     gn_time_us probe_at;

@@ -37,10 +37,6 @@ struct gn_files_eviction {
     /* The following fields describe the search for a peer that has the item to be evicted. */
     bool reading;
     unsigned searches; /* Number of provider lookups in flight. */
-    /* True if the item's content id is already public in the DHT, so it may be sent to providers that run earlier
-     * releases. */
-    bool is_public;
-    bool reveal; /* The current provider runs an earlier release, and needs the content id in its requests. */
     struct gn_job work;
     enum gn_err work_err;
     struct gn_id *contents; /* The sorted ids of the item to be evicted and, for a folder, of its files. */
@@ -241,10 +237,6 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
         request_promises(k);
     } else if (ev->type == GN_FILES_CHANNEL_LOST) {
         k->channel = NULL;
-        k->reveal = ev->too_old && k->is_public;
-        /* If the provider needs the content id in its requests, step back so that the same provider is dialled
-         * again. */
-        k->provider -= k->reveal;
         try_next_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev)) ||
                (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
@@ -260,16 +252,12 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
 
 static void try_next_provider(struct gn_files_eviction *k)
 {
-    const bool reveal = k->reveal;
-    k->reveal = false;
     k->requested = k->confirmed = 0;
     while (++k->provider <= k->providers_len) {
         k->received_at = gn_os_clock_now();
         k->promised_from = gn_os_clock_boot();
         if (gn_files_channel_new(&k->channel, k->channels, &k->providers[k->provider - 1U], (uint32_t)k->provider,
                                  on_channel_event, k) == GN_OK) {
-            if (reveal)
-                gn_files_channel_reveal(k->channel);
             if (gn_files_channel_up(k->channel))
                 request_promises(k);
             return;
@@ -307,11 +295,12 @@ static void search_providers(struct gn_files_eviction *k)
     struct gn_command command = {.type = GN_CMD_GET_PROVIDERS};
     const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
     gn_discovery_key(&command.target, &k->id);
-    k->is_public = (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
+    const bool is_public =
+        (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
     k->providers_len = 0;
     k->searches = !is_held_back(k) && gn_files_op(k->env, &command, on_provider_record, k) == GN_OK;
     command.target = k->id;
-    if (k->searches > 0 && k->is_public)
+    if (k->searches > 0 && is_public)
         k->searches += gn_files_op(k->env, &command, on_provider_record, k) == GN_OK;
     if (k->searches == 0)
         decide_candidate(k, GN_FILES_ONLY_HERE);

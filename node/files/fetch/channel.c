@@ -135,7 +135,7 @@ struct gn_files_channel {
     /* `up` is true once the connection is established. `closed` is true once gn_files_channel_close has been called. */
     bool up, closed;
     bool has_offered; /* True once the offer of frames has been sent. */
-    bool reveal;      /* True if requests carry the content id itself instead of its hash (the discovery key). */
+    bool is_outdated; /* True if the provider has declined that offer. */
     uint64_t backlog; /* Received bytes that wait for worker threads. */
     enum step step;
     struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX]; /* The storage of client.pending. */
@@ -814,7 +814,9 @@ static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
     if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
         gn_link_abort(c->client.link, GN_LINK_INTERNAL);
     send_channel_event(
-        c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_READ, .err = err, .moving = moving, .idle = idle});
+        c,
+        (struct gn_files_channel_event){
+            .type = GN_FILES_CHANNEL_READ, .err = err, .moving = moving, .idle = idle, .is_outdated = c->is_outdated});
 }
 
 /* Parses the buffered reply to the prefetch request like any other reply. The data is skipped if the download has
@@ -849,16 +851,12 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
     const struct gn_file_wire_request r = {
         .op = e->op, .flags = flags, .content = *content, .first = e->first, .count = e->count};
     replay_prefetched(c);
-    if (c->client.pending.len == (c->reveal ? GN_FILE_WIRE_PENDING_MAX : GN_FILE_WIRE_BLIND_PENDING_MAX))
+    if (c->client.pending.len == GN_FILE_WIRE_BLIND_PENDING_MAX)
         return GN_E_FULL;
-    if (c->reveal)
-        gn_file_wire_request_write(bytes, &r);
-    else
-        gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->client.link)->id);
-    const size_t len = c->reveal ? GN_FILE_WIRE_REQUEST : GN_FILE_WIRE_BLIND;
-    enum gn_err err = c->reveal || c->has_offered ? GN_OK : send_offer(c);
+    gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->client.link)->id);
+    enum gn_err err = c->has_offered ? GN_OK : send_offer(c);
     if (!err)
-        err = gn_link_write(c->client.link, gn_slice_of(bytes, len), false);
+        err = gn_link_write(c->client.link, gn_slice_of(bytes, sizeof bytes), false);
     if (err)
         return err;
     struct expect sent = *e;
@@ -874,8 +872,7 @@ enum gn_err gn_files_channel_query(struct gn_files_channel *c, uint32_t file, co
 
 enum gn_err gn_files_channel_query_blocks(struct gn_files_channel *c, uint32_t file, const struct gn_id *content)
 {
-    return send_request(c, &(struct expect){.op = GN_FILE_WIRE_OP_INFO, .file = file}, content,
-                        c->reveal ? 0U : GN_FILE_WIRE_IN_BLOCKS);
+    return send_request(c, &(struct expect){.op = GN_FILE_WIRE_OP_INFO, .file = file}, content, GN_FILE_WIRE_IN_BLOCKS);
 }
 
 enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file, const struct gn_id *content)
@@ -903,9 +900,8 @@ void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *c
     const size_t cap = GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF_MAX + (size_t)e.count * GN_MERKLE_LEAF;
     if (e.count == 0 || c->client.pending.len != 1U || c->all->prefetch_bytes + cap > PREFETCH_ALL)
         return;
-    unsigned flags = GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal)
-        flags |= GN_FILE_WIRE_IN_BLOCKS | (leaves > block ? GN_FILE_WIRE_MAY_REFER : 0U);
+    const unsigned flags =
+        GN_FILE_WIRE_WANT_PROOF | GN_FILE_WIRE_IN_BLOCKS | (leaves > block ? GN_FILE_WIRE_MAY_REFER : 0U);
     uint8_t *bytes = gn_alloc_resize(c->all->env->alloc, NULL, cap);
     if (!bytes || send_request(c, &e, content, (uint8_t)flags)) {
         gn_alloc_free(c->all->env->alloc, bytes);
@@ -930,15 +926,9 @@ static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expec
     return GN_OK;
 }
 
-static bool is_offer_open(const struct gn_files_channel *c)
-{
-    return !c->reveal && (!c->has_offered || c->client.is_negotiating);
-}
-
 static bool is_worth_searching(struct gn_files_channel *c, const struct gn_files_part *g)
 {
-    return (c->client.is_extended || is_offer_open(c)) && c->sums_refusals < SUMS_REFUSALS_MAX &&
-           !gn_files_part_is_awaited(g) &&
+    return c->sums_refusals < SUMS_REFUSALS_MAX && !gn_files_part_is_awaited(g) &&
            gn_files_part_target(g)->length >= gn_link_info_min_rtt(c->client.link) * SEARCH_RATE &&
            gn_os_delta_backoff_allows(&c->backoff);
 }
@@ -985,7 +975,7 @@ static void find_gaps(struct gaps *out, const struct gn_blob_part *part, uint64_
 
 static size_t gaps_allowed(const struct gn_files_channel *c)
 {
-    const bool has_space = !c->reveal && !c->prefetch.bytes && c->client.pending.len < GAPS_PENDING_MAX;
+    const bool has_space = !c->prefetch.bytes && c->client.pending.len < GAPS_PENDING_MAX;
     return has_space ? GAPS_PENDING_MAX - c->client.pending.len : 1U;
 }
 
@@ -1004,7 +994,7 @@ static enum gn_err request_gaps(struct gn_files_channel *c, const struct gn_file
     const bool has_proof = gn_files_part_proof(g, e.first) ||
                            (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
     unsigned flags = has_proof && size < leaves && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && !e.tail && gn_files_part_pass(g) != GN_FILES_PASS_PROBE && gn_files_part_config(g)->spreads)
+    if (!e.tail && gn_files_part_pass(g) != GN_FILES_PASS_PROBE && gn_files_part_config(g)->spreads)
         flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = e.first / GN_MERKLE_GROUP_LEAVES};
     if (c->prefetch.bytes)
@@ -1031,7 +1021,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
     const bool is_search = gn_files_part_pass(g) == GN_FILES_PASS_SEARCH;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end || (is_search && !is_worth_searching(c, g)))
         return GN_E_EXISTS;
-    /* On a new stream, a search first requests one leaf. The reply shows whether the provider has checksums. */
+    /* On a new stream, a search first requests one leaf. An outdated provider would reset the stream at
+     * a request for checksums, and could then not be told from a busy one. */
     if (is_search && c->client.is_extended) {
         *bytes = (end - start) * SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
@@ -1055,17 +1046,20 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
 
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)
 {
-    *out = (struct gn_fetch_path){.rtt = gn_link_rtt(c->client.link),
-                                  .pto = gn_link_pto(c->client.link),
-                                  .requests_max = c->reveal ? GN_FETCH_REQUESTS_MAX : GN_FETCH_REQUESTS_MOST};
+    *out = (struct gn_fetch_path){
+        .rtt = gn_link_rtt(c->client.link), .pto = gn_link_pto(c->client.link), .requests_max = GN_FETCH_REQUESTS_MOST};
 }
 
 /* ---- the stream ---- */
 
 static enum gn_err parse_replies(struct gn_transfer_client *client, struct gn_slice data, bool was_compressed)
 {
+    struct gn_files_channel *c = GN_CONTAINER_OF(client, struct gn_files_channel, client);
     (void)was_compressed;
-    return receive_bytes(GN_CONTAINER_OF(client, struct gn_files_channel, client), data);
+    if (client->is_extended)
+        return receive_bytes(c, data);
+    c->is_outdated = c->has_offered; /* Without the offer, no request has been sent either. */
+    return c->is_outdated ? GN_E_VERSION : GN_E_MALFORMED;
 }
 
 static bool is_backlog_full(struct gn_transfer_client *client)
@@ -1121,10 +1115,10 @@ static void on_channel_closed(void *user, enum gn_err err)
 {
     struct gn_files_channel *c = user;
     struct range *r = c->range;
-    const bool too_old = !c->reveal && gn_link_was_bad_request(c->client.link);
+    const bool was_rejected = !c->client.is_extended && gn_link_was_bad_request(c->client.link);
     if (!c->closed)
-        send_channel_event(
-            c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
+        send_channel_event(c, (struct gn_files_channel_event){
+                                  .type = GN_FILES_CHANNEL_LOST, .err = err, .was_rejected = was_rejected});
     c->range = NULL;
     if (r && c->buf && c->buf->len >= GN_MERKLE_LEAF) {
         /* Keep the complete leaves in the buffer, because downloading them again would take long on a slow
@@ -1172,11 +1166,6 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
     gn_group_hold(all->env->group);
     *out = c;
     return GN_OK;
-}
-
-void gn_files_channel_reveal(struct gn_files_channel *c)
-{
-    c->reveal = true;
 }
 
 void gn_files_channel_close(struct gn_files_channel *c)

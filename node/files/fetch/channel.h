@@ -40,9 +40,12 @@ struct gn_files_channel_event {
     enum gn_err err;
     bool moving, idle, ended;
     bool tail; /* For GN_FILES_CHANNEL_RANGE: the request has omitted some missing leaves of the range. */
-    /* For GN_FILES_CHANNEL_LOST: true if the provider runs an earlier release that needs the content id itself in
-     * requests. */
-    bool too_old;
+    /* For GN_FILES_CHANNEL_READ with an error: the provider has declined the offer of frames, which every supported
+     * release accepts. */
+    bool is_outdated;
+    /* For GN_FILES_CHANNEL_LOST: the provider has reset the stream as a bad request before accepting that offer. A
+     * current provider does the same if it cannot accept the stream. */
+    bool was_rejected;
     uint8_t op, status; /* The operation and the status of a reply, as defined in overlay/files/wire.h. */
     const struct gn_file_wire_info *info;
     struct gn_slice map;
@@ -62,10 +65,6 @@ void gn_files_channels_free(struct gn_files_channels *all); /* Frees the shared 
 GN_MUST_CHECK enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_channels *all,
                                                const struct gn_contact *peer, uint32_t provider, gn_files_channel_fn fn,
                                                void *owner);
-/* Makes later requests carry the content id itself, as providers of earlier releases require. Call it only for a
- * provider that is known to have the id. By default, requests carry only a hash of the id
- * (overlay/files/discovery.h). */
-void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes the stream. Only RANGE events for data that has already arrived, and the FREED event, can follow. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);

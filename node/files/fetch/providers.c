@@ -22,6 +22,8 @@
 #define PEER_SHOWN 8       /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
 #define PASS_STEPS_MAX 32U /* These steps cover the longest list that an honest holder stores. */
 #define PASS_PAUSE GN_MINUTES(5)
+/* A provider that cannot accept a stream rejects it too, so only this many rejections in a row explain a stall. */
+#define REJECTIONS_REPORTED 4U
 
 _Static_assert(GN_PROVIDER_BATCH <= GN_FETCH_PAGE_PROVIDERS, "a step of a pass must fit into the scheduler's table");
 
@@ -29,6 +31,8 @@ _Static_assert(GN_PROVIDER_BATCH <= GN_FETCH_PAGE_PROVIDERS, "a step of a pass m
 enum stall {
     STALL_NONE,
     STALL_OFFLINE,
+    STALL_REJECTING,
+    STALL_OUTDATED,
     STALL_BUSY,
     STALL_PARTIAL,
     STALL_SILENT,
@@ -44,7 +48,8 @@ struct provider {
     struct gn_files_channel *channel; /* The channel to the provider, or NULL if the provider is not connected. */
     /* True if the ghost: link names the provider, or if the provider has proved that it knows the content id. */
     bool knows_id;
-    bool too_old; /* True if the provider runs an earlier release that needs the content id itself in requests. */
+    bool is_outdated;    /* True if the provider's latest reply has shown that it runs an unsupported release. */
+    unsigned rejections; /* Number of streams in a row that the provider has rejected without a reply. */
     gn_time_us prove_by; /* Deadline for the proof that the provider knows the id, or 0 if no proof is pending. */
     enum stall stall;
     uint32_t stall_file; /* The scheduler's number of the file that `stall` applies to, or UINT32_MAX for all files. */
@@ -86,6 +91,10 @@ static void note_stall(struct gn_files_providers *all, uint32_t provider, enum s
 /* Returns the reason why `p` sends nothing. A reason for a file that is no longer open is ignored. */
 static enum stall current_stall(const struct gn_files_providers *all, const struct provider *p)
 {
+    if (p->is_outdated)
+        return STALL_OUTDATED;
+    if (p->rejections >= REJECTIONS_REPORTED)
+        return STALL_REJECTING;
     if (p->channel && !gn_files_channel_up(p->channel))
         return STALL_OFFLINE;
     if (p->stall == STALL_NONE && p->channel && gn_files_channel_owes_data(p->channel))
@@ -129,6 +138,9 @@ static const struct {
     const char *before, *after, *advice;
 } stall_texts[] = {
     [STALL_OFFLINE] = {"cannot be reached, and no other known peer has ", "", NULL},
+    [STALL_REJECTING] = {"rejects every request for ", "", "the peer serves no files, or needs an upgrade"},
+    [STALL_OUTDATED] = {"runs a release before 0.8.0, and cannot send ", "",
+                        "the download continues when the peer is upgraded"},
     [STALL_BUSY] = {"is too busy to send ", "", "the download continues automatically"},
     [STALL_PARTIAL] = {"has only a part of ", "", "the download continues when the peer has received more"},
     [STALL_SILENT] = {"has stopped sending ", "", "the download continues when the peer responds"},
@@ -141,15 +153,16 @@ static const struct {
 bool gn_files_providers_are_exhausted(const struct gn_files_providers *all)
 {
     const enum stall why = find_culprit(all).why;
-    return all->searches == 0 && (why <= STALL_OFFLINE || why == STALL_GONE || why == STALL_CHANGED);
+    return all->searches == 0 && (why <= STALL_OUTDATED || why == STALL_GONE || why == STALL_CHANGED);
 }
 
 bool gn_files_providers_may_deliver(const struct gn_files_providers *all, gn_time_us waited)
 {
     for (uint32_t i = 0; waited < GN_FILES_PROVIDERS_PATIENCE && i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &all->table[i];
-        if (p->used && (p->stall == STALL_BUSY || p->stall == STALL_SILENT ||
-                        (p->channel && gn_files_channel_up(p->channel) && gn_files_channel_owes(p->channel))))
+        if (p->used && !p->is_outdated &&
+            (p->stall == STALL_BUSY || p->stall == STALL_SILENT ||
+             (p->channel && gn_files_channel_up(p->channel) && gn_files_channel_owes(p->channel))))
             return true;
     }
     return false;
@@ -183,12 +196,9 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
         return;
     if (b.why == STALL_NONE) {
         const bool alone = gn_overlay_peers_len(gn_host_overlay(all->config.env->host)) == 0;
-        (void)snprintf(
-            out, GN_FILES_DETAIL, "no known peer has %s: %s", name,
-            alone ? "this node has no peers. Run 'ghostnet doctor' to find the cause"
-            : all->config.link->is_public
-                ? "the download continues when a node shares it"
-                : "the download continues when a node shares it. If only older nodes have it, use 'fetch --public'");
+        (void)snprintf(out, GN_FILES_DETAIL, "no known peer has %s: %s", name,
+                       alone ? "this node has no peers. Run 'ghostnet doctor' to find the cause"
+                             : "the download continues when a node shares it");
         return;
     }
     gn_id_print(peer, b.peer);
@@ -466,9 +476,13 @@ static void note_refusal(struct gn_files_providers *all, const struct gn_files_c
 static void note_read(struct gn_files_providers *all, const struct gn_files_channel_event *ev)
 {
     const gn_time_us now = gn_os_clock_now();
+    all->table[ev->provider].rejections = 0;
+    all->table[ev->provider].is_outdated = ev->is_outdated;
     if (ev->moving)
         note_stall(all, ev->provider, STALL_NONE, UINT32_MAX);
-    if (ev->err && all->fetch) {
+    if (ev->is_outdated && all->fetch) {
+        gn_fetch_failed(all->fetch, ev->provider, UINT32_MAX, 0, GN_FETCH_F_OUTDATED, now);
+    } else if (ev->err && all->fetch) {
         GN_LOG(all->config.env->log, GN_LOG_WARN, "files.reply.bad",
                GN_F_ID("peer", gn_fetch_provider_id(all->fetch, ev->provider)), GN_F_ERR("err", ev->err));
         if (gn_err_class(ev->err) == GN_ERR_CLASS_PEER)
@@ -482,12 +496,7 @@ static void lose_channel(struct gn_files_providers *all, const struct gn_files_c
     const bool was_up = gn_files_channel_up(p->channel);
     p->channel = NULL;
     p->prove_by = 0;
-    if (ev->too_old && p->knows_id && all->fetch) {
-        /* Earlier releases announce every content id in the DHT, so this id is already public. */
-        p->too_old = all->exposed = true;
-        gn_fetch_reconnect(all->fetch, ev->provider);
-        return;
-    }
+    p->rejections = ev->was_rejected ? p->rejections + 1U : 0;
     if (!was_up)
         note_stall(all, ev->provider, STALL_OFFLINE, UINT32_MAX);
     if (!all->fetch)
@@ -549,8 +558,6 @@ void gn_files_providers_connect(struct gn_files_providers *all, uint32_t provide
     }
     all->channels++;
     all->channels_of[provider]++;
-    if (p->too_old)
-        gn_files_channel_reveal(p->channel);
     if (gn_files_channel_up(p->channel))
         start_using_provider(all, provider);
 }

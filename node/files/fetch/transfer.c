@@ -1148,7 +1148,7 @@ static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act
 
 static void note_dropped(struct gn_files_transfer *t, const struct gn_fetch_act *act)
 {
-    static const char *const reasons[] = {"lied", "stalled", "not_found", "unreachable"};
+    static const char *const reasons[] = {"lied", "stalled", "not_found", "unreachable", "outdated"};
     gn_files_providers_dropped(t->providers, act->provider, act->reason);
     t->dropped += act->reason == GN_FETCH_LIED || act->reason == GN_FETCH_STALLED;
     GN_LOG(t->shared->env->log, GN_LOG_INFO, "files.provider.dropped",

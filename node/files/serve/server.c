@@ -714,8 +714,8 @@ static enum gn_link_code queue_request(struct gn_transfer_stream *base, const ui
     const bool blind = bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
     if (blind && bytes[1] == GN_FILE_WIRE_OP_INFO && gn_transfer_stream_accept_offer(base, bytes + 4))
         return GN_LINK_DONE;
-    /* If the queue is full and the request has a hashed content id, send BUSY. BAD_REQUEST would make the peer assume
-     * that this node runs an earlier release. */
+    /* A full queue of blind requests is reported as BUSY. After BAD_REQUEST, a downloader of 0.8.0 would send requests
+     * of version 1, which reveal the content id. */
     if (base->queue.len >= (blind ? GN_FILE_WIRE_BLIND_PENDING_MAX : GN_FILE_WIRE_PENDING_MAX))
         return blind ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST;
     if (read_request(stream_of(base), &r, bytes))

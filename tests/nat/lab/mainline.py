@@ -5,7 +5,6 @@ Without a NAME, all checks run, which takes about 20 minutes."""
 import argparse
 import base64
 import concurrent.futures
-import json
 import os
 import pathlib
 import shutil
@@ -83,21 +82,6 @@ def add_second_uplink(homes: Homes, used: str = "", other: str = "") -> None:
     check(homes.lab.popen("ra", "nft", rules).wait() == 0, "nft has rejected the rules")
 
 
-def a_receiver_of_release_0_2_0_reaches_the_second_uplink_of_a_sender() -> str | None:
-    if not os.environ.get("GN_OLD_PROGRAM"):
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-    with Homes("portres/portres", nodes=32) as homes:
-        add_second_uplink(homes)
-        for _ in range(4):  # The sender can elect either uplink as its first one.
-            alice, bob = homes.machine("a"), homes.machine("b")
-            bob.program = os.environ["GN_OLD_PROGRAM"]
-            sender, code = alice.host("send", "--internet", "--text", "hello")
-            time.sleep(5)  # The user passes the code on.
-            check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
-            alice.ends(sender)
-    return None
-
-
 def a_home_with_two_uplinks_connects_through_either_of_them() -> str:
     """Each case names the kind of the uplink that leads to the peer, the kind of the other uplink, and the peer's router."""
     def run(case: str) -> str:
@@ -122,49 +106,7 @@ def lookups_pass_through_aria2_nodes() -> str:
         return f"{len(responders)} aria2 nodes responded"
 
 
-def codes_and_nodes_of_release_0_2_0_meet_in_both_directions() -> str:
-    old = os.environ.get("GN_OLD_PROGRAM")
-    if not old:
-        return "SKIPPED: GN_OLD_PROGRAM is not set"
-
-    def run(case: str) -> str:
-        pair, old_host = case.split(", old ")
-        needs_relay = pair == "symmetric/symmetric"
-        with Homes(pair, pubs=int(needs_relay), nodes=24, aria2=2) as homes:
-            if needs_relay:
-                volunteer = homes.node("pub1", "--public", "volunteer")
-                wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
-            alice, bob = (homes.machine(host, "mainline = on\n") for host in "ab")
-            (alice if old_host == "a" else bob).program = old
-            sender, code = alice.host("send", "--internet", "--text", "hello")
-            check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
-            alice.ends(sender)
-            if "symmetric" in pair:
-                return "by code"
-            start_node(bob)
-            bob.run("connect", start_node(alice), "--timeout", "45s")
-            return "by code and by id"
-    return for_all([f"{pair}, old {host}" for pair in ("portres/clash", "portres/symmetric", "symmetric/symmetric") for host in "ab"], run)
-
-
-def meet_at_old_volunteer(homes: Homes, ipv6_host: str, old_host: str) -> str:
-    """Only the upgraded side passes --via."""
-    volunteer, machines = homes.machine("pub1", "public = volunteer\n"), {host: homes.machine(host) for host in "ab"}
-    volunteer.program = machines[old_host].program = os.environ["GN_OLD_PROGRAM"]
-    start_node(volunteer)
-    time.sleep(20)  # The volunteer announces itself.
-    addresses = json.loads(volunteer.run("status", "--json"))["external"]
-    via = {host: ("--via", next(a for a in addresses if a.startswith("[") == (host == ipv6_host))) for host in "ab" if host != old_host}
-    sender, code = machines["a"].host("send", "--internet", "--text", "hello", *via.get("a", ()))
-    time.sleep(10)  # The user passes the code on.
-    check(machines["b"].run("receive", code, "--yes", *via.get("b", ())).strip() == "hello", "the text differs")
-    machines["a"].ends(sender)
-    return "with --via"
-
-
 def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
-    old = os.environ.get("GN_OLD_PROGRAM")
-
     def run(case: str) -> str:
         with Homes("portres/portres", pubs=1, nodes=24, ipv6=True) as homes:
             # A libtorrent node has one store for both IP versions. Among millions of nodes, none is near a key in both.
@@ -173,22 +115,17 @@ def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
             for host in ipv6_host, "pub1":
                 add_ipv6(homes.lab, host)
             ip(homes.lab, ipv6_host, "addr flush dev eth0 to 0.0.0.0/0")
-            if "old volunteer" in case:
-                return meet_at_old_volunteer(homes, ipv6_host, "a" if "old sender" in case else "b")
             volunteer = homes.node("pub1", "--public", "volunteer", kind=DefaultNode)
             wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
             alice, bob = homes.machine("a"), homes.machine("b")
-            if "old" in case:
-                (alice if "old sender" in case else bob).program = old
             sender, code = alice.host("send", "--internet", "--text", "hello")
             time.sleep(10)  # The user passes the code on.
-            check("old sender" in case or not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a waiting sender")
+            check(not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a waiting sender")
             began = time.monotonic()
             check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
             alice.ends(sender)
             return f"{time.monotonic() - began:.1f} s"
-    releases = ("new", "old sender", "old receiver", "old sender, old volunteer", "old receiver, old volunteer") if old else ("new",)
-    return for_all([f"IPv6 {side}, {release}" for side in ("receiver", "sender") for release in releases], run)
+    return for_all(["IPv6 receiver", "IPv6 sender"], run)
 
 
 def a_sender_seeks_a_relay_only_while_its_receiver_waits() -> str:
@@ -245,7 +182,6 @@ def a_neighbour_does_not_introduce_a_sender_to_volunteers() -> None:
         time.sleep(20)
         check(volunteer.json("GET", "/v1/node")["connections"] == 1, "the volunteer sees a waiting sender")
         far, near = homes.machine("b"), homes.machine("a")
-        near.program = os.environ.get("GN_OLD_PROGRAM", near.program)
         for receiver, (machine, sender, code) in zip((far, near), senders):
             check(receiver.run("receive", code, "--yes").strip() == "hello", "the text differs")
             machine.ends(sender)
@@ -611,8 +547,7 @@ if __name__ == "__main__":
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
          a_volunteer_never_sees_a_sender_that_was_offline, a_home_with_two_uplinks_connects_through_either_of_them,
          a_neighbour_does_not_introduce_a_sender_to_volunteers, a_finished_send_does_not_make_a_put_succeed,
-         a_receiver_of_release_0_2_0_reaches_the_second_uplink_of_a_sender,
-         lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
+         lookups_pass_through_aria2_nodes,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
          a_punched_hole_does_not_make_a_member_public, members_join_through_a_public_member,

@@ -172,7 +172,7 @@ static uint64_t fetch_from_poser(const struct gn_id *root)
     return a.id;
 }
 
-static void a_posing_provider_that_claims_to_be_old_learns_no_content_id(void **state)
+static void a_posing_provider_that_resets_its_stream_learns_no_content_id(void **state)
 {
     struct gn_id key, *ids = NULL;
     size_t len = 0;
@@ -182,7 +182,7 @@ static void a_posing_provider_that_claims_to_be_old_learns_no_content_id(void **
     assert_int_equal(len, MEMBERS + 1U);
     const uint64_t transfer = fetch_from_poser(&root);
     const size_t first_len = posing.len;
-    gn_link_abort(posing.stream, GN_LINK_BAD_REQUEST); /* An earlier release reacts like this. */
+    gn_link_abort(posing.stream, GN_LINK_BAD_REQUEST);
     posing.skip = first_len;
     assert_true(world_run_until(&w, has_blind_request, &posing));
     assert_int_equal(posing.bytes[first_len], GN_FILE_WIRE_BLIND_VERSION);
@@ -274,7 +274,7 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
-        T(a_posing_provider_that_claims_to_be_old_learns_no_content_id),
+        T(a_posing_provider_that_resets_its_stream_learns_no_content_id),
         T(neither_the_discovery_key_nor_another_nodes_proof_is_served),
         T(public_content_is_announced_under_its_id),
         T(a_start_replaces_the_announcement_of_an_earlier_release),

@@ -1,5 +1,6 @@
 /* tests/unit/node/test_files_swarm.c - several providers: honest, lying, silent, leaving. */
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -110,6 +111,75 @@ static void an_honest_stranger_is_used(void **state)
     assert_true(world_same(src, dst));
     assert_int_equal(a.dropped, 0);
     assert_int_equal(villain.requests, BLOCKS); /* each block once */
+}
+
+/* Returns true if the transfer `a.id` gives `text` as a part of the reason for its stall. */
+static bool is_stalled_with(void *text)
+{
+    static struct world_answer t;
+    return world_transfer(&w, 1, &t, a.id) == GN_OK && strstr(t.detail, text) != NULL;
+}
+
+static void fetch_from_villain_alone(void)
+{
+    static const unsigned peers[] = {2};
+    link_to(&villain.entry.id, peers, 1);
+    assert_int_equal(world_fetch(&w, 1, &a, uri, dst), GN_OK);
+}
+
+static void a_provider_without_frames_is_called_outdated_until_its_upgrade(void **state)
+{
+    static char reason[] = "runs a release before 0.8.0";
+    (void)state;
+    start_villain(VILLAIN_UNFRAMED);
+    fetch_from_villain_alone();
+    assert_true(world_run_until(&w, is_stalled_with, reason));
+    assert_int_equal(villain.requests, 0);
+    villain.how = VILLAIN_HONEST;
+    assert_int_equal(world_wait(&w, 1, &a, a.id), GN_OK);
+    assert_true(world_same(src, dst));
+}
+
+static void a_provider_without_frames_does_not_hinder_another_provider(void **state)
+{
+    (void)state;
+    fetch_beside(VILLAIN_UNFRAMED);
+    assert_int_equal(a.dropped, 0);
+}
+
+static bool has_second_stream(void *unused)
+{
+    static char outdated[] = "0.8.0", rejecting[] = "upgrade";
+    (void)unused;
+    assert_false(is_stalled_with(outdated) || is_stalled_with(rejecting));
+    return villain.streams_opened > 1U;
+}
+
+/* The villain aborts at a request of version 1, so this also shows that a reset does not reveal the content id. */
+static void a_provider_that_rejects_one_stream_is_used_and_is_not_called_outdated(void **state)
+{
+    (void)state;
+    start_villain(VILLAIN_HONEST);
+    villain.rejected_first = 1;
+    fetch_from_villain_alone();
+    assert_true(world_run_until(&w, has_second_stream, NULL));
+    assert_int_equal(world_wait(&w, 1, &a, a.id), GN_OK);
+    assert_true(world_same(src, dst));
+    assert_int_equal(a.dropped, 0);
+    assert_int_equal(villain.streams_opened, 2);
+}
+
+static void a_provider_that_rejects_every_stream_is_reported_and_is_tried_again(void **state)
+{
+    static char reason[] = "rejects every request";
+    (void)state;
+    start_villain(VILLAIN_HONEST);
+    villain.rejected_first = UINT_MAX;
+    fetch_from_villain_alone();
+    assert_true(world_run_until(&w, is_stalled_with, reason));
+    villain.rejected_first = 0;
+    assert_int_equal(world_wait(&w, 1, &a, a.id), GN_OK);
+    assert_true(world_same(src, dst));
 }
 
 static void add_size_hint(uint64_t size)
@@ -585,6 +655,10 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
         T(an_honest_stranger_is_used),
+        T(a_provider_without_frames_is_called_outdated_until_its_upgrade),
+        T(a_provider_without_frames_does_not_hinder_another_provider),
+        T(a_provider_that_rejects_one_stream_is_used_and_is_not_called_outdated),
+        T(a_provider_that_rejects_every_stream_is_reported_and_is_tried_again),
         T(the_first_block_is_requested_before_the_info_reply_and_only_once),
         T(a_wrong_size_hint_does_not_affect_the_download),
         T(a_prefetched_block_is_verified_before_it_is_written),

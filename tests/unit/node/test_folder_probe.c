@@ -1,4 +1,4 @@
-/* tests/unit/node/test_folder_probe.c - a node responds to the state probes of this release and of earlier releases. */
+/* tests/unit/node/test_folder_probe.c - a node responds to the state probes of its folders. */
 #include "node/folders/probe.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -66,7 +66,7 @@ static size_t probe_with(size_t len)
     return response.len;
 }
 
-static void the_shorter_probe_of_an_earlier_release_gets_a_response(void **state)
+static void only_a_complete_probe_for_a_known_folder_gets_a_response(void **state)
 {
     static const struct gn_probe_owner owner = {
         .report = report_synced, .refuses = refuses_nobody, .changed = ignore, .scan = ignore};
@@ -78,8 +78,7 @@ static void the_shorter_probe_of_an_earlier_release_gets_a_response(void **state
     struct gn_probe_server *server = gn_probe_server_new(sw.w.nodes[0].host, gn_alloc_default());
     struct gn_probes *probes = gn_probes_new(server, spaces_parts(&sw, 0, &made.space.id).members, seal_key, &owner);
     assert_int_equal(probe_with(GN_PROBE_REPORT_BYTES), GN_PROBE_REPORT_BYTES);
-    assert_int_equal(probe_with(GN_PROBE_REPORT_MIN), GN_PROBE_REPORT_BYTES);
-    assert_int_equal(probe_with(GN_PROBE_REPORT_MIN - 1U), 0);
+    assert_int_equal(probe_with(GN_PROBE_REPORT_BYTES - 1U), 0);
     gn_probes_free(probes);
     assert_true(probe_with(GN_PROBE_REPORT_BYTES) == 0 && was_refused);
     gn_probe_server_stop(server);
@@ -90,6 +89,6 @@ static void the_shorter_probe_of_an_earlier_release_gets_a_response(void **state
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_shorter_probe_of_an_earlier_release_gets_a_response)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_complete_probe_for_a_known_folder_gets_a_response)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -62,7 +62,6 @@ static void only_a_current_and_equal_report_makes_a_folder_synced(void **state)
         {{0}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCED, 1, 1},
         {{.cause = GN_FOLDERS_CAUSE_PARTIAL}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCED, 1, 0},
         {{.cause = GN_FOLDERS_CAUSE_LOCAL_RULES}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCED, 1, 0},
-        {{.lacks_cause = true}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCED, 1, 0},
         {{.mark = 1}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCING, 1, 0},
         {{.state = GN_FOLDERS_SCANNING}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_SYNCING, 1, 0},
         {{.state = GN_FOLDERS_PAUSED}, GN_FOLDERS_MEMBER_CURRENT, GN_FOLDERS_BLOCKED, 1, 0},

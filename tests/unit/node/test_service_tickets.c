@@ -139,9 +139,22 @@ static void invitations_of_format_1_load_and_other_values_are_refused(void **sta
     gn_store_close(list.store);
 }
 
+static void a_request_without_frames_is_unsupported(void **state)
+{
+    struct gn_service_request request = {.name = "ssh"};
+    uint8_t bytes[GN_SERVICE_REQUEST_MAX];
+    size_t len = 0;
+    (void)state;
+    const struct gn_slice encoded = gn_slice_of(bytes, gn_link_service_encode(bytes, &request));
+    assert_int_equal(gn_link_service_decode(&request, &len, encoded), GN_OK);
+    bytes[1] = 0; /* The flags. */
+    assert_int_equal(gn_link_service_decode(&request, &len, encoded), GN_E_VERSION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_without_frames_is_unsupported),
         cmocka_unit_test(a_proof_is_valid_only_for_its_key_nodes_and_service),
         cmocka_unit_test(format_1_loads_and_other_values_are_refused),
         cmocka_unit_test(expired_tickets_make_room_in_a_full_table),

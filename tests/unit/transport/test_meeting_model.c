@@ -195,7 +195,6 @@ static void a_volunteer_can_wake_only_a_host_without_a_common_ip_version(void **
         pass_with_volunteer(GN_MINUTES(1));
         assert_int_equal(status_of(host).needs_dht, !can_meet);
         assert_int_equal(status_of(host).listener.requests > 0, can_meet);
-        assert_false(status_of(host).is_topic_public || status_of(caller).is_topic_public);
     }
 }
 
@@ -221,18 +220,6 @@ static void a_host_seeks_no_relay_for_a_guest_that_has_left_during_its_absence(v
         }
         assert_true(status_of(host).listener.requests > 0);
     }
-}
-
-static void both_sides_notice_that_a_volunteer_knows_the_topic(void **state)
-{
-    (void)state;
-    open_net(1);
-    start(volunteer, GN_MEETING_NODE, BOTH_FAMILIES);
-    start(host, GN_MEETING_HOST, GN_MEETING_IPV4);
-    start(caller, GN_MEETING_GUEST, GN_MEETING_IPV6);
-    for (pass(GN_SECONDS(15)); net.now < START + GN_SECONDS(35); pass(GN_SECONDS(1)))
-        gn_meeting_count_lookup(volunteer->meeting, &code);
-    assert_true(status_of(host).is_topic_public && status_of(caller).is_topic_public);
 }
 
 static void wakeups_stay_within_the_allowance_of_a_volunteer(void **state)
@@ -363,7 +350,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_volunteer_can_wake_only_a_host_without_a_common_ip_version),
         cmocka_unit_test(a_host_seeks_no_relay_for_a_guest_that_has_left_during_its_absence),
-        cmocka_unit_test(both_sides_notice_that_a_volunteer_knows_the_topic),
         cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
         cmocka_unit_test(a_node_with_both_ip_versions_reads_an_ipv6_request_while_its_caller_waits),

@@ -1,7 +1,7 @@
 /* transport/nat/relay/tunnel_proof.h - the challenge with which a tunnel's client proves the network key.
  *
  * The query that opens a tunnel may have been recorded. A response to the exit's random challenge is valid for only one
- * tunnel. Both messages start with a zero byte, so neither is a datagram, and releases up to 0.4.0 ignore a challenge.
+ * tunnel. Both messages start with a zero byte, so neither is a datagram.
  */
 #ifndef GN_TRANSPORT_NAT_RELAY_TUNNEL_PROOF_H
 #define GN_TRANSPORT_NAT_RELAY_TUNNEL_PROOF_H
