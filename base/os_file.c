@@ -74,22 +74,41 @@ enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t
     return GN_OK;
 }
 
-enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path,
-                                 size_t max_len)
+enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
+                                 char why[GN_OS_FILE_WHY_MAX], const char *path, size_t max_len)
 {
+    struct gn_plain_error fault = {0};
     /* UTF-16 needs two bytes for each ASCII character, and two for the byte order mark. */
     enum gn_err err = gn_os_file_read(alloc, data, len, path, 2U * max_len + 2U);
 
-    if (err == GN_OK && gn_plain_text(alloc, data, len) != GN_OK) {
-        err = GN_E_MALFORMED;
+    if (err == GN_OK) {
+        err = gn_plain_lines(alloc, data, len, &fault);
     }
     if (err == GN_OK && *len > max_len) {
         err = GN_E_LIMIT;
     }
-    if (err != GN_OK) {
-        gn_alloc_free(alloc, *data);
-        *data = NULL;
-        *len = 0;
+    if (err == GN_OK) {
+        return GN_OK;
+    }
+    if (fault.cause) {
+        (void)snprintf(why, GN_OS_FILE_WHY_MAX, "line %u: %s", fault.line, fault.cause);
+    } else {
+        (void)snprintf(why, GN_OS_FILE_WHY_MAX, "%s", gn_err_text(err));
+    }
+    gn_alloc_free(alloc, *data);
+    *data = NULL;
+    *len = 0;
+    return err;
+}
+
+enum gn_err gn_os_file_read_pasted(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
+                                   char why[GN_OS_FILE_WHY_MAX], const char *path, size_t max_len)
+{
+    const enum gn_err err = gn_os_file_read_text(alloc, data, len, why, path, max_len);
+
+    if (err == GN_OK) {
+        *len = gn_plain_simplify(*data, *len);
+        (*data)[*len] = '\0';
     }
     return err;
 }

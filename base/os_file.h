@@ -13,17 +13,22 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
+#define GN_OS_FILE_WHY_MAX 160U
+
 /* Reads the entire file at `path` into a new buffer `*data`, which the caller frees with gn_alloc_free. The contents
  * are followed by a NUL that `*len` does not count. Returns GN_E_LIMIT if the file is longer than `max_len`, and
  * GN_E_INVALID if it is not a regular file. It can also return GN_E_NO_MEMORY. After an error, `*data` is NULL and
  * `*len` is 0. */
 GN_MUST_CHECK enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path,
                                           size_t max_len);
-/* Works like gn_os_file_read, for a text file that any editor may have saved. Converts the text to UTF-8 without a
- * byte order mark, and normalizes line endings and Unicode spaces. `max_len` applies to the converted text. Returns
- * GN_E_MALFORMED if the file contains invalid UTF-16. */
+/* Works like gn_os_file_read, and decodes the file with gn_plain_lines. `max_len` applies to the decoded text. Returns
+ * GN_E_MALFORMED if the file is not text. After any error, `why` has a message without the path. */
 GN_MUST_CHECK enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
-                                               const char *path, size_t max_len);
+                                               char why[GN_OS_FILE_WHY_MAX], const char *path, size_t max_len);
+/* Works like gn_os_file_read_text, for PEM and for tickets, which people paste from pages and mails. Also applies
+ * gn_plain_simplify. */
+GN_MUST_CHECK enum gn_err gn_os_file_read_pasted(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
+                                                 char why[GN_OS_FILE_WHY_MAX], const char *path, size_t max_len);
 /* Replaces the file at `path` atomically and durably, so that a crash leaves either the complete old file or the
  * complete new file. The file gets exactly `mode`, regardless of the umask. Returns GN_E_LIMIT if the path is too
  * long. After an error, the old file is unchanged, unless only the final sync of the folder has failed. */

@@ -297,7 +297,7 @@ enum gn_err gn_pasted_link(char *out, size_t *len, size_t cap, const char *schem
     if (text.len > 0) {
         memcpy(out, text.data, text.len);
     }
-    out[gn_plain_bytes((uint8_t *)out, text.len)] = '\0';
+    out[gn_plain_simplify((uint8_t *)out, text.len)] = '\0';
     char *begin = next_word(out), *after_scheme = NULL;
     for (char *word = begin; *word != '\0' && !after_scheme; word = next_word(word + strspn(word, letters))) {
         after_scheme = skip_scheme(word, scheme); /* The link may be preceded by other words. */

@@ -1,178 +1,213 @@
-/* base/plain.c - converts UTF-16 to UTF-8, and normalizes line endings and spaces. */
+/* base/plain.c - decodes text with libunistring, and finds Unicode's spaces and invisible characters. */
 #include "base/plain.h"
 
-#include <stdbool.h>
 #include <string.h>
+#include <unistr.h>
 
-#include "base/utf8.h"
+#include "base/check.h"
 
-/* ---- Decoding UTF-16 ---- */
+#define UTF8_MARK "\xef\xbb\xbf"
+#define UTF16_LITTLE_MARK "\xff\xfe"
+#define UTF16_BIG_MARK "\xfe\xff"
+#define CTRL_Z 0x1aU /* The command `copy` of Windows appends this byte to a text file. */
 
-struct utf16 {
-    const uint8_t *data;
-    size_t len;  /* Length of `data` in bytes. */
-    size_t at;   /* Read position, which starts after the byte order mark. */
-    size_t high; /* Offset of the high byte in a code unit: 0 for big-endian, 1 for little-endian. */
-};
+/* ---- Decoding ---- */
 
-static bool is_ascii_unit(const uint8_t *data, size_t high)
+static bool has_mark(const uint8_t *data, size_t len, const char *mark)
 {
-    return data[high] == 0 && data[1U - high] != 0 && data[1U - high] < 0x80;
+    return len >= strlen(mark) && memcmp(data, mark, strlen(mark)) == 0;
 }
 
-/* Returns true if `data` is UTF-16. Without a byte order mark, UTF-16 is recognized by the zero bytes of two leading
- * ASCII characters. */
-static bool find_utf16(struct utf16 *u, const uint8_t *data, size_t len)
+/* Reports a fault at the offset `at` of `text`. */
+static enum gn_err fail_at(struct gn_plain_error *e, const uint8_t *text, size_t at, const char *cause)
 {
-    *u = (struct utf16){.data = data, .len = len};
-    if (len < 2) {
-        return false;
+    *e = (struct gn_plain_error){.line = 1, .cause = cause};
+    for (size_t i = 0; i < at; i++) {
+        const bool continues_crlf = text[i] == '\n' && i > 0 && text[i - 1U] == '\r';
+        e->line += (text[i] == '\r' || text[i] == '\n') && !continues_crlf;
     }
-    bool little = data[0] == 0xff && data[1] == 0xfe, big = data[0] == 0xfe && data[1] == 0xff;
-    u->at = little || big ? 2U : 0;
-    u->high = little || (!big && is_ascii_unit(data, 1)) ? 1U : 0;
-    return little || big || (len >= 4 && is_ascii_unit(data, u->high) && is_ascii_unit(data + 2, u->high));
+    return GN_E_MALFORMED;
 }
 
-static uint32_t read_code_unit(struct utf16 *u)
+/* Replaces UTF-16 that starts with a byte order mark with UTF-8, which keeps the mark.
+ *
+ * u16_to_u8 only computes. u8_conv_from_encoding would load a module of iconv, which a static program cannot do. */
+static enum gn_err convert_utf16(const struct gn_alloc *alloc, uint8_t **data, size_t *len, struct gn_plain_error *e)
 {
-    uint32_t unit = (uint32_t)u->data[u->at + u->high] << 8U | u->data[u->at + 1U - u->high];
+    const size_t count = *len / 2U;
+    const size_t high = has_mark(*data, *len, UTF16_BIG_MARK) ? 0 : 1U;
+    uint16_t *units = (uint16_t *)(void *)*data;
 
-    u->at += 2U;
-    return unit;
-}
-
-static size_t put_utf8(uint8_t *out, uint32_t c)
-{
-    static const uint8_t marks[5] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t n = c < 0x80U ? 1U : c < 0x800U ? 2U : c < 0x10000U ? 3U : 4U;
-
-    for (size_t i = n; i > 1; i--) {
-        out[i - 1U] = (uint8_t)(0x80U | (c & 0x3fU));
-        c >>= 6U;
+    for (size_t i = 0; i < count; i++) { /* The library expects the machine's byte order. */
+        const uint8_t *pair = *data + 2U * i;
+        units[i] = (uint16_t)((unsigned)pair[high] << 8U | pair[1U - high]);
     }
-    out[0] = (uint8_t)(marks[n] | c);
-    return n;
+    /* The units before a fault are converted too, so that the fault's line can be counted. */
+    const uint16_t *fault = u16_check(units, count);
+    const size_t valid = fault ? (size_t)(fault - units) : count;
+    const bool is_complete = 2U * valid == *len;
+
+    /* A unit needs at most three bytes, so the library allocates no buffer of its own. */
+    uint8_t *text = gn_alloc_zeroed(alloc, valid + 1U, 3);
+    if (!text) {
+        return GN_E_NO_MEMORY;
+    }
+    *len = 3U * valid;
+    const uint8_t *result = u16_to_u8(units, valid, text, len);
+    GN_CHECK(result == text);
+    gn_alloc_free(alloc, *data);
+    *data = text;
+    return is_complete ? GN_OK : fail_at(e, text, *len, "the line contains invalid UTF-16. Save the file as UTF-8");
 }
 
-/* Converts the text to UTF-8 in a new buffer `*out`. Each code unit needs at most three bytes. */
-static enum gn_err decode_utf16(struct utf16 *u, const struct gn_alloc *alloc, uint8_t **out, size_t *out_len)
+enum gn_err gn_plain_decode(const struct gn_alloc *alloc, uint8_t **data, size_t *len, struct gn_plain_error *e)
 {
-    uint8_t *text = gn_alloc_zeroed(alloc, u->len / 2U * 3U + 1U, 1);
-    enum gn_err err = !text ? GN_E_NO_MEMORY : u->len % 2U != 0 ? GN_E_INVALID : GN_OK;
-    size_t len = 0;
-
-    while (err == GN_OK && u->at < u->len) {
-        uint32_t c = read_code_unit(u);
-        if ((c & 0xfc00U) == 0xd800U) { /* A high surrogate must be followed by a low surrogate. */
-            uint32_t next = u->at < u->len ? read_code_unit(u) : 0;
-            err = (next & 0xfc00U) == 0xdc00U ? GN_OK : GN_E_INVALID;
-            c = 0x10000U + ((c & 0x3ffU) << 10U) + (next & 0x3ffU);
-        } else if ((c & 0xfc00U) == 0xdc00U) {
-            err = GN_E_INVALID;
+    if (has_mark(*data, *len, UTF16_LITTLE_MARK) || has_mark(*data, *len, UTF16_BIG_MARK)) {
+        const enum gn_err err = convert_utf16(alloc, data, len, e);
+        if (err) {
+            return err;
         }
-        len += err == GN_OK ? put_utf8(text + len, c) : 0;
     }
-    if (err != GN_OK) {
-        gn_alloc_free(alloc, text);
-        return err;
+    uint8_t *text = *data;
+    const uint8_t *nul = memchr(text, 0, *len);
+    if (nul) {
+        return fail_at(e, text, (size_t)(nul - text),
+                       "expected text, got a NUL byte, as in UTF-16 without a byte order mark. Save the file as UTF-8");
     }
-    *out = text;
-    *out_len = len;
+    if (has_mark(text, *len, UTF8_MARK)) {
+        *len -= strlen(UTF8_MARK);
+        memmove(text, text + strlen(UTF8_MARK), *len);
+    }
+    if (*len > 0 && text[*len - 1U] == CTRL_Z) {
+        (*len)--;
+    }
+    text[*len] = '\0';
     return GN_OK;
 }
 
-/* ---- Normalizing line endings and spaces ---- */
-
-/* Returns the replacement for a multi-byte character: '\n', ' ', 0 to delete the character, or -1 to keep it. */
-static int plain_character(const uint8_t *c, size_t len)
+enum gn_err gn_plain_lines(const struct gn_alloc *alloc, uint8_t **data, size_t *len, struct gn_plain_error *e)
 {
-    if (len == 2 && c[0] == 0xc2U) {
-        return c[1] == 0xa0U ? ' ' : c[1] == 0xadU ? 0 : -1;
+    const enum gn_err err = gn_plain_decode(alloc, data, len, e);
+    if (err) {
+        return err;
     }
-    if (len != 3) {
-        return -1;
+    uint8_t *to = *data;
+    for (const uint8_t *at = *data; *at != '\0'; at++) {
+        if (*at != '\r') {
+            *to++ = *at;
+        } else if (at[1] != '\n') {
+            *to++ = '\n';
+        }
     }
-    uint32_t code = (c[0] & 0x0fU) << 12U | (c[1] & 0x3fU) << 6U | (c[2] & 0x3fU);
-    if (code == 0x2028U || code == 0x2029U) {
-        return '\n';
-    }
-    if ((code >= 0x2000U && code <= 0x200aU) || code == 0x1680U || code == 0x202fU || code == 0x205fU ||
-        code == 0x3000U) {
-        return ' ';
-    }
-    bool direction = code == 0x200eU || code == 0x200fU || (code >= 0x202aU && code <= 0x202eU) ||
-                     (code >= 0x2066U && code <= 0x2069U);
-    return direction || code == 0x200bU || code == 0x2060U || code == 0xfeffU ? 0 : -1;
+    *to = '\0';
+    *len = (size_t)(to - *data);
+    return GN_OK;
 }
 
-/* Normalizes `text` in place and returns its new length. If `characters` is false, multi-byte characters are kept,
- * except for a leading byte order mark or other invisible character. */
-static size_t convert(uint8_t *text, size_t len, bool characters)
+/* ---- Spaces ---- */
+
+static enum gn_plain_kind kind_of(uint32_t code)
+{
+    /* The zero-width joiner and non-joiner are absent, because they are part of words and of emoji. */
+    static const struct {
+        uint32_t first, last;
+        enum gn_plain_kind kind;
+    } ranges[] = {
+        {'\t', '\t', GN_PLAIN_SPACE},         {'\n', '\n', GN_PLAIN_BREAK},     {'\r', '\r', GN_PLAIN_BREAK},
+        {' ', ' ', GN_PLAIN_SPACE},           {0x00a0, 0x00a0, GN_PLAIN_SPACE}, {0x00ad, 0x00ad, GN_PLAIN_INVISIBLE},
+        {0x1680, 0x1680, GN_PLAIN_SPACE},     {0x2000, 0x200a, GN_PLAIN_SPACE}, {0x200b, 0x200b, GN_PLAIN_INVISIBLE},
+        {0x200e, 0x200f, GN_PLAIN_INVISIBLE}, {0x2028, 0x2029, GN_PLAIN_BREAK}, {0x202a, 0x202e, GN_PLAIN_INVISIBLE},
+        {0x202f, 0x202f, GN_PLAIN_SPACE},     {0x205f, 0x205f, GN_PLAIN_SPACE}, {0x2060, 0x2060, GN_PLAIN_INVISIBLE},
+        {0x2066, 0x2069, GN_PLAIN_INVISIBLE}, {0x3000, 0x3000, GN_PLAIN_SPACE}, {0xfeff, 0xfeff, GN_PLAIN_INVISIBLE},
+    };
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(ranges) && code >= ranges[i].first; i++) {
+        if (code <= ranges[i].last) {
+            return ranges[i].kind;
+        }
+    }
+    return GN_PLAIN_VISIBLE;
+}
+
+struct gn_plain_char gn_plain_char_at(struct gn_slice text, size_t at)
+{
+    GN_CHECK(at < text.len);
+    ucs4_t code = text.data[at];
+
+    if (code > ' ' && code < 0x80U) { /* Nearly every byte of a large table takes this path. */
+        return (struct gn_plain_char){.kind = GN_PLAIN_VISIBLE, .len = 1};
+    }
+    const int len = u8_mbtoucr(&code, text.data + at, text.len - at);
+    if (len < 0) {
+        return (struct gn_plain_char){.kind = GN_PLAIN_VISIBLE, .len = 1};
+    }
+    return (struct gn_plain_char){.kind = kind_of(code), .len = (size_t)len};
+}
+
+struct gn_slice gn_plain_trim(struct gn_slice text)
+{
+    size_t start = text.len, end = text.len;
+
+    for (size_t at = 0; at < text.len;) {
+        const struct gn_plain_char c = gn_plain_char_at(text, at);
+        if (c.kind == GN_PLAIN_VISIBLE) {
+            start = start == text.len ? at : start;
+            end = at + c.len;
+        }
+        at += c.len;
+    }
+    return text.len > 0 ? gn_slice_of(text.data + start, end - start) : text;
+}
+
+struct gn_slice gn_plain_word(struct gn_slice *rest)
+{
+    bool has_begun = false;
+    size_t at = 0;
+
+    if (rest->len == 0) {
+        return *rest;
+    }
+    while (at < rest->len) {
+        const struct gn_plain_char c = gn_plain_char_at(*rest, at);
+        if (has_begun && (c.kind == GN_PLAIN_SPACE || c.kind == GN_PLAIN_BREAK)) {
+            break;
+        }
+        has_begun |= c.kind == GN_PLAIN_VISIBLE;
+        at += c.len;
+    }
+    const struct gn_slice word = gn_plain_trim(gn_slice_of(rest->data, at));
+    *rest = gn_slice_of(rest->data + at, rest->len - at);
+    return word;
+}
+
+bool gn_plain_has_hidden(struct gn_slice text)
+{
+    for (size_t at = 0; at < text.len;) {
+        const struct gn_plain_char c = gn_plain_char_at(text, at);
+        if (c.len > 1 && c.kind != GN_PLAIN_VISIBLE) {
+            return true;
+        }
+        at += c.len;
+    }
+    return false;
+}
+
+size_t gn_plain_simplify(uint8_t *text, size_t len)
 {
     size_t to = 0;
 
     for (size_t at = 0; at < len;) {
-        size_t n = text[at] < 0x80U ? 1U : gn_utf8_char_len(text + at, len - at);
-        int plain = n > 1 && (characters || at == 0) ? plain_character(text + at, n) : -1;
-        plain = !characters && plain != 0 ? -1 : plain;
-        n = n == 0 ? 1U : n;
-        if (text[at] == '\r') {
-            n += at + 1U < len && text[at + 1U] == '\n' ? 1U : 0;
-            plain = '\n';
+        const struct gn_plain_char c = gn_plain_char_at(gn_slice_of(text, len), at);
+        const bool starts_crlf = text[at] == '\r' && at + 1U < len && text[at + 1U] == '\n';
+        if (c.kind == GN_PLAIN_VISIBLE || text[at] == '\t') {
+            memmove(text + to, text + at, c.len);
+            to += c.len;
+        } else if (c.kind == GN_PLAIN_SPACE) {
+            text[to++] = ' ';
+        } else if (c.kind == GN_PLAIN_BREAK && !starts_crlf) {
+            text[to++] = '\n';
         }
-        if (plain < 0) {
-            memmove(text + to, text + at, n);
-            to += n;
-        } else if (plain > 0) {
-            text[to++] = (uint8_t)plain;
-        }
-        at += n;
+        at += c.len;
     }
-    return to > 0 && text[to - 1U] == 0x1aU ? to - 1U : to;
-}
-
-size_t gn_plain_bytes(uint8_t *text, size_t len)
-{
-    return convert(text, len, true);
-}
-
-static enum gn_err make_utf8(const struct gn_alloc *alloc, uint8_t **data, size_t *len)
-{
-    struct utf16 u;
-    uint8_t *text = NULL;
-    size_t text_len = 0;
-
-    if (!find_utf16(&u, *data, *len)) {
-        return GN_OK;
-    }
-    enum gn_err err = decode_utf16(&u, alloc, &text, &text_len);
-    if (err == GN_OK) {
-        gn_alloc_free(alloc, *data);
-        *data = text;
-        *len = text_len;
-    }
-    return err;
-}
-
-enum gn_err gn_plain_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len)
-{
-    enum gn_err err = make_utf8(alloc, data, len);
-
-    if (err == GN_OK) {
-        *len = convert(*data, *len, true);
-        (*data)[*len] = '\0';
-    }
-    return err;
-}
-
-enum gn_err gn_plain_lines(const struct gn_alloc *alloc, uint8_t **data, size_t *len)
-{
-    enum gn_err err = make_utf8(alloc, data, len);
-
-    if (err == GN_OK) {
-        *len = convert(*data, *len, false);
-        (*data)[*len] = '\0';
-    }
-    return err;
+    return to;
 }

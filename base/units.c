@@ -1,4 +1,4 @@
-/* base/units.c - parses and formats durations and sizes. */
+/* base/units.c - parses and formats durations, sizes and rates. */
 #include "base/units.h"
 
 #include <inttypes.h>
@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/plain.h"
 
 struct unit {
     const char *name;
@@ -50,6 +51,17 @@ static const struct unit size_words[] = {
     {"kb", 1000},
     {"b byte bytes", 1},
 };
+/* The prefixes of bits are powers of 1000, as providers use them. */
+static const struct unit bit_words[] = {
+    {"tbit tbits terabit terabits", UINT64_C(1000000000000)},
+    {"gbit gbits gigabit gigabits", 1000000000},
+    {"mbit mbits megabit megabits", 1000000},
+    {"kbit kbits kilobit kilobits", 1000},
+    {"gibit", UINT64_C(1) << 30},
+    {"mibit", UINT64_C(1) << 20},
+    {"kibit", UINT64_C(1) << 10},
+    {"bit bits", 1},
+};
 
 /* Maximum number of decimal places. With more, the fraction times the largest unit could overflow 64 bits. */
 #define PLACES_MAX 6U
@@ -66,17 +78,11 @@ static char lower_letter(char c)
 static void skip_whitespace(struct text *t)
 {
     while (t->at < t->end) {
-        size_t left = (size_t)(t->end - t->at);
-        if (*t->at == ' ' || *t->at == '\t' || *t->at == '\r' || *t->at == '\n') {
-            t->at++;
-        } else if (left >= 2 && memcmp(t->at, "\xc2\xa0", 2) == 0) {
-            /* U+00A0, a no-break space, as pasted from web pages. */
-            t->at += 2;
-        } else if (left >= 3 && memcmp(t->at, "\xe2\x80\xaf", 3) == 0) { /* U+202F, a narrow no-break space. */
-            t->at += 3;
-        } else {
+        const struct gn_plain_char c = gn_plain_char_at(gn_slice_of(t->at, (size_t)(t->end - t->at)), 0);
+        if (c.kind == GN_PLAIN_VISIBLE) {
             return;
         }
+        t->at += c.len;
     }
 }
 
@@ -243,6 +249,78 @@ enum gn_err gn_units_parse_size(uint64_t *out, const char *text, size_t len)
         *out = sum;
     }
     return err;
+}
+
+/* Consumes "/s" and returns true, if the text continues with it. */
+static bool skip_per_second(struct text *t)
+{
+    if (t->end - t->at < 2 || t->at[0] != '/' || lower_letter(t->at[1]) != 's') {
+        return false;
+    }
+    t->at += 2;
+    return true;
+}
+
+/* Consumes a unit of bits, or a unit of bytes per second. Returns its size in bits, or 0 if the unit is unknown. */
+static uint64_t read_rate_unit(struct text *t)
+{
+    struct text word = read_unit_word(t);
+    const bool has_ps = word.end - word.at > 2 && memcmp(word.end - 2, "ps", 2) == 0;
+
+    skip_whitespace(t);
+    const bool is_per_second = has_ps || skip_per_second(t);
+    word.end -= has_ps ? 2 : 0;
+
+    const uint64_t bits = find_unit(bit_words, GN_ARRAY_LEN(bit_words), word);
+    if (bits > 0) {
+        return bits;
+    }
+    const uint64_t bytes = find_unit(size_words, GN_ARRAY_LEN(size_words), word);
+    if (!is_per_second || bytes == 0) {
+        return 0;
+    }
+    if (word.end[-1] != 'b') {
+        return 8U * bytes;
+    }
+    /* A small 'b' means bits in "mbps" and in "Mb/s". People who write "mb/s" ignore the case, and may mean either. */
+    return has_ps || word.at[0] < 'a' ? bytes : 0;
+}
+
+enum gn_err gn_units_parse_rate(uint64_t *bits, const char *text, size_t len)
+{
+    struct text t = {text, text + len};
+    struct amount a;
+    uint64_t sum = 0;
+
+    /* A size is parsed as a size, so that it has the same value and the same limits in both roles. */
+    enum gn_err err = gn_units_parse_size(&sum, text, len);
+    if (err == GN_E_LIMIT || sum > UINT64_MAX / 8U) {
+        return GN_E_LIMIT;
+    }
+    if (err == GN_OK) {
+        *bits = 8U * sum;
+        return GN_OK;
+    }
+    skip_whitespace(&t);
+    if (!read_number(&a, &t)) {
+        return GN_E_INVALID;
+    }
+    skip_whitespace(&t);
+    a.unit = read_rate_unit(&t);
+    skip_whitespace(&t);
+    if (a.unit == 0 || t.at != t.end || (a.unit <= 8U && a.scale > 1)) {
+        return GN_E_INVALID;
+    }
+    err = add_amount(&sum, &a, UINT64_MAX);
+    if (err != GN_OK) {
+        return err;
+    }
+    /* Such a rate would be rounded down to 0 bytes, which means no limit. */
+    if (sum < 8U && (a.whole > 0 || a.part > 0)) {
+        return GN_E_INVALID;
+    }
+    *bits = sum;
+    return GN_OK;
 }
 
 /* ---- Formatting ---- */

@@ -1,4 +1,4 @@
-/* base/units.h - parses and formats durations such as "30s" and sizes such as "64KiB". All functions are
+/* base/units.h - parses and formats durations such as "30s", sizes such as "64KiB", and rates. All functions are
  * thread-safe. */
 #ifndef GN_BASE_UNITS_H
 #define GN_BASE_UNITS_H
@@ -12,6 +12,12 @@
 #include "base/time.h"
 
 #define GN_UNITS_TEXT_MAX 48U
+
+/* Parses `len` characters as a rate, and stores it in bits per second. A rate is a size as for gn_units_parse_size, or
+ * a number of bits such as "2.5Mbit". Either may be followed by "/s". "Mbps" and "Mb/s" are megabits, and "MBps" is
+ * megabytes. Returns GN_E_INVALID for any other text, including "mb/s", which could mean either, and for a rate between
+ * 0 and one byte per second. Returns GN_E_LIMIT if the result exceeds UINT64_MAX. */
+GN_MUST_CHECK enum gn_err gn_units_parse_rate(uint64_t *bits, const char *text, size_t len);
 
 /* Formats a duration exactly, in the largest unit that divides it. Parsing the text gives the same value. */
 void gn_units_print_duration(char out[GN_UNITS_TEXT_MAX], gn_time_us d);

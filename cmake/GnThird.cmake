@@ -41,6 +41,15 @@ gn_third(gn_brotli libbrotlidec>=1.0.9 libbrotlienc>=1.0.9)
 gn_third(gn_zstd libzstd>=1.5.4)
 gn_third(gn_psl libpsl>=0.21)
 
+# libunistring, on which GnuTLS and libpsl also depend, has no pkg-config file.
+gn_third(gn_unistring)
+find_path(GN_UNISTRING_INCLUDE unistr.h REQUIRED)
+find_library(GN_UNISTRING_LIBRARY unistring REQUIRED)
+target_include_directories(gn_unistring SYSTEM INTERFACE ${GN_UNISTRING_INCLUDE})
+target_link_libraries(gn_unistring INTERFACE ${GN_UNISTRING_LIBRARY})
+cmake_path(GET GN_UNISTRING_LIBRARY PARENT_PATH folder)
+list(APPEND GN_LINKS -L${folder} -lunistring)
+
 # Only the node needs the remaining libraries.
 if(NOT GN_NODE)
     foreach(target gn_lmdb gn_jansson gn_qrencode gn_portmap gn_msgpack)

@@ -398,7 +398,8 @@ static enum gn_err read_tunnel_listener(struct gn_node *n, struct gn_traversal_c
 /* Reads "USER:PASSWORD" for the TURN server from `file`. The caller must wipe and free *text, even after an error. */
 static enum gn_err read_login(struct gn_traversal_config *out, uint8_t **text, size_t *len, const char *file)
 {
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), text, len, file, LOGIN_FILE_MAX);
+    char cause[GN_OS_FILE_WHY_MAX];
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), text, len, cause, file, LOGIN_FILE_MAX);
     if (err)
         return err;
     const uint8_t *colon = *len > 0 ? memchr(*text, ':', *len) : NULL;

@@ -25,7 +25,7 @@ make_sysroot() {
     sysroot=$(sysroot_of "$1")
     state=$sysroot.apt
     log=$(log_of "sysroot-$1")
-    for package in $(packages_for build) libunistring-dev; do # Only a static link needs the last package.
+    for package in $(packages_for build); do
         [[ $package != libmsgpack-dev || -z $sysroot_suite ]] || package=libmsgpack-c-dev
         [[ $package != *-dev ]] || libraries+=("$package")
     done

@@ -111,7 +111,7 @@ static int read_old_file(struct edit *e, const struct gn_cli *cli)
     if (!err)
         err = gn_datadir_settings(e->path, cli->data_dir);
     if (!err)
-        err = gn_os_file_read_text(gn_alloc_default(), &e->old_text, &e->old_len, e->path, FILE_MAX);
+        err = gn_os_file_read(gn_alloc_default(), &e->old_text, &e->old_len, e->path, FILE_MAX);
     if (!err)
         err = gn_config_read_text(&e->old, e->path, e->old_text, e->old_len, stderr);
     return err && err != GN_E_NOT_FOUND ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", e->path, gn_err_text(err))

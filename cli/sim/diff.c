@@ -32,14 +32,15 @@ static int load_digest(struct side *s, struct gn_slice text)
 
 static int load_side(const struct gn_cli *cli, struct side *s)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, s->path, GN_DIGEST_BYTES_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, s->path, GN_DIGEST_BYTES_MAX);
     int code = -1;
 
     if (err != GN_OK) {
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s", s->path,
-                           gn_err_text(err));
+                           why);
     }
     s->is_plan = len >= strlen(GN_PLAN_TEXT_MAGIC) && memcmp(text, GN_PLAN_TEXT_MAGIC, strlen(GN_PLAN_TEXT_MAGIC)) == 0;
     if (!s->is_plan) {

@@ -226,16 +226,16 @@ static int choose_program(const struct gn_cli *cli, char program[GN_PLAN_PATH_MA
 
 int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     struct gn_text_error e = {0};
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_PLAN_PARSE_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, path, GN_PLAN_PARSE_MAX);
 
     gn_plan_init(out, gn_alloc_default());
     if (err != GN_OK) {
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED,
-                           "cannot read the plan %s: %s. `sim run --record FILE` writes a plan", path,
-                           gn_err_text(err));
+                           "cannot read the plan %s: %s. `sim run --record FILE` writes a plan", path, why);
     }
     err = gn_plan_parse(out, &e, gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);

@@ -233,12 +233,8 @@ static void name_setting(char out[GN_STUDY_LABEL_MAX], const struct gn_study *s,
  * dimension, or NULL if the value is not a number. */
 static const char *parse_quantity(double *out, const char *text)
 {
-    static const struct {
-        const char *unit, *base;
-        double factor;
-    } multiples[] = {{"Mbit", "kbit", 1e3}, {"Gbit", "kbit", 1e6}};
     gn_time_us duration = 0;
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, bits = 0;
     char *unit = NULL;
 
     *out = strtod(text, &unit);
@@ -250,11 +246,9 @@ static const char *parse_quantity(double *out, const char *text)
         *out = (double)bytes;
         return "";
     }
-    for (size_t i = 0; i < GN_ARRAY_LEN(multiples); i++) {
-        if (strcmp(unit, multiples[i].unit) == 0 && *out >= 0 && *out <= NUMBER_MAX) {
-            *out *= multiples[i].factor;
-            return multiples[i].base;
-        }
+    if (gn_units_parse_rate(&bits, text, strlen(text)) == GN_OK) {
+        *out = (double)bits / 1e3;
+        return "kbit";
     }
     if (strncmp(unit, "%/", 2) == 0) {
         const char period[] = {'1', unit[2]}; /* The first letter suffices, since "1m" is a minute. */

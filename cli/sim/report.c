@@ -43,10 +43,11 @@ static int open_file(struct gn_cli_sim_report *r, const char *path)
 
 static int read_baseline(struct gn_cli_sim_report *r, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     json_error_t error;
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, BASELINE_BYTES_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, path, BASELINE_BYTES_MAX);
 
     if (err == GN_E_LIMIT) {
         return gn_cli_fail(GN_EXIT_FAILED,
@@ -56,7 +57,7 @@ static int read_baseline(struct gn_cli_sim_report *r, const char *path)
     if (err != GN_OK) {
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED,
                            "cannot read the baseline %s: %s. `sim run --report FILE.json` writes a baseline", path,
-                           gn_err_text(err));
+                           why);
     }
     r->baseline = json_loadb((const char *)text, len, JSON_REJECT_DUPLICATES, &error);
     gn_alloc_free(gn_alloc_default(), text);

@@ -20,10 +20,13 @@
 
 #define MATRIX_MAX ((size_t)32 << 20U)
 
-static int fail_unreadable(const char *path, enum gn_err err, const char *what)
+static int fail_unreadable(const char *path, enum gn_err err, const char *why, const char *what)
 {
-    return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s. %s", path,
-                       gn_err_text(err), what);
+    if (err == GN_E_MALFORMED) { /* The message already has advice. */
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, why);
+    }
+    return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s. %s", path, why,
+                       what);
 }
 
 static int fail_scenario_text(int code, const char *path, const struct gn_text_error *e)
@@ -45,13 +48,14 @@ static void describe_source(struct gn_cli_sim_source *out, const char *path, con
 
 static int load_matrix(struct gn_latency_matrix *out, struct gn_cli_sim_source *source, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     struct gn_text_error e = {0};
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, MATRIX_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, path, MATRIX_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "Expected a CSV table of round-trip times in milliseconds");
+        return fail_unreadable(path, err, why, "Expected a CSV table of round-trip times in milliseconds");
     }
     describe_source(source, path, "csv", gn_slice_of(text, len));
     err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
@@ -68,13 +72,14 @@ int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
 
 static int load_trace(struct gn_churn_trace *out, struct gn_cli_sim_source *source, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     struct gn_text_error e = {0};
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_CLI_SIM_SOURCE_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, path, GN_CLI_SIM_SOURCE_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err,
+        return fail_unreadable(path, err, why,
                                "Expected a table of events or sessions, or an availability trace in the .avt format");
     }
     describe_source(source, path, "csv", gn_slice_of(text, len));
@@ -104,9 +109,10 @@ static int load_program(const struct gn_cli *cli, struct gn_cli_sim_input *in, c
         return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid program '%s': expected space, folder, files, team or FILE.py",
                            scenario, program);
     }
-    int code = resolve_scenario_path(path, scenario, program)
-                   ? gn_program_resolve(cli, program, path)
-                   : fail_unreadable(scenario, GN_E_LIMIT, "The path of the program is too long");
+    int code =
+        resolve_scenario_path(path, scenario, program)
+            ? gn_program_resolve(cli, program, path)
+            : fail_unreadable(scenario, GN_E_LIMIT, gn_err_text(GN_E_LIMIT), "The path of the program is too long");
     return code < 0 ? gn_program_identify(in, gn_cli_value(cli, "out")) : code;
 }
 
@@ -116,17 +122,17 @@ static int load_named(const struct gn_cli *cli, struct gn_cli_sim_input *in, con
     int code = load_program(cli, in, scenario);
 
     if (code < 0 && in->scenario.latency_file[0] != '\0') {
-        code =
-            resolve_scenario_path(path, scenario, in->scenario.latency_file)
-                ? load_matrix(&in->matrix, &in->matrix_source, path)
-                : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
+        code = resolve_scenario_path(path, scenario, in->scenario.latency_file)
+                   ? load_matrix(&in->matrix, &in->matrix_source, path)
+                   : fail_unreadable(scenario, GN_E_LIMIT, gn_err_text(GN_E_LIMIT),
+                                     "The path of a file that the scenario refers to is too long");
         code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
     if (code < 0 && in->scenario.trace_file[0] != '\0') {
-        code =
-            resolve_scenario_path(path, scenario, in->scenario.trace_file)
-                ? load_trace(&in->trace, &in->trace_source, path)
-                : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
+        code = resolve_scenario_path(path, scenario, in->scenario.trace_file)
+                   ? load_trace(&in->trace, &in->trace_source, path)
+                   : fail_unreadable(scenario, GN_E_LIMIT, gn_err_text(GN_E_LIMIT),
+                                     "The path of a file that the scenario refers to is too long");
         code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
     return code;
@@ -277,12 +283,13 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
 
 static int load_file(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_SCENARIO_TEXT_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, why, path, GN_SCENARIO_TEXT_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "`sim show churn` prints an example scenario");
+        return fail_unreadable(path, err, why, "`sim show churn` prints an example scenario");
     }
     int code = gn_cli_sim_check_outputs(cli, path);
     code = code < 0 ? load_text(cli, in, path, gn_slice_of(text, len)) : code;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/plain.h"
 #include "base/units.h"
 #include "sim/engine/draw.h"
 #include "sim/models/spaces/trial.h"
@@ -70,7 +71,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
 const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *change)
 {
     static const char *const settings[] = {"scenario.nodes", "scenario.duration", "network.fidelity"};
-    struct gn_slice name = gn_text_trim(gn_slice_of(change, strcspn(change, "=")));
+    struct gn_slice name = gn_plain_trim(gn_slice_of(change, strcspn(change, "=")));
 
     for (size_t i = 0; i < GN_ARRAY_LEN(settings); i++) {
         const char *option = strchr(settings[i], '.') + 1;

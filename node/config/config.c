@@ -363,8 +363,8 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
     [GN_CONF_RELAY_RATE] = {.section = "nat",
                             .name = "relay-rate",
                             .flag = "relay-rate",
-                            .metavar = "SIZE",
-                            .type = GN_CONF_SIZE,
+                            .metavar = "RATE",
+                            .type = GN_CONF_RATE,
                             .default_text = "1MiB",
                             .max = TIB,
                             .help = "maximum bytes per second to relay for all peers together; 0 means no limit"},
@@ -415,25 +415,25 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
                                .help = "default limits: normal, or gentle for home routers and mobile connections"},
     [GN_CONF_LIMIT_UP] = {.section = "limits",
                           .name = "up",
-                          .type = GN_CONF_SIZE,
+                          .type = GN_CONF_RATE,
                           .default_text = "0",
                           .max = TIB,
                           .help = "maximum bytes per second to send; 0 means no limit"},
     [GN_CONF_LIMIT_DOWN] = {.section = "limits",
                             .name = "down",
-                            .type = GN_CONF_SIZE,
+                            .type = GN_CONF_RATE,
                             .default_text = "0",
                             .max = TIB,
                             .help = "maximum bytes per second to receive; 0 means no limit"},
     [GN_CONF_LIMIT_PEER_UP] = {.section = "limits",
                                .name = "peer-up",
-                               .type = GN_CONF_SIZE,
+                               .type = GN_CONF_RATE,
                                .default_text = "0",
                                .max = TIB,
                                .help = "maximum bytes per second to send to each peer; 0 means no limit"},
     [GN_CONF_LIMIT_PEER_DOWN] = {.section = "limits",
                                  .name = "peer-down",
-                                 .type = GN_CONF_SIZE,
+                                 .type = GN_CONF_RATE,
                                  .default_text = "0",
                                  .max = TIB,
                                  .help = "maximum bytes per second to receive from each peer; 0 means no limit"},
@@ -558,7 +558,7 @@ static void show_range(char min[GN_UNITS_TEXT_MAX], char max[GN_UNITS_TEXT_MAX],
     if (row->type == GN_CONF_DURATION) {
         gn_units_print_duration(min, row->min);
         gn_units_print_duration(max, row->max);
-    } else if (row->type == GN_CONF_SIZE) {
+    } else if (row->type == GN_CONF_SIZE || row->type == GN_CONF_RATE) {
         gn_units_print_size(min, row->min);
         gn_units_print_size(max, row->max);
     } else {
@@ -578,9 +578,10 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
         [GN_CONF_PEER] = "ID@HOST:PORT or HOST:PORT",
         [GN_CONF_DURATION] = "duration",
         [GN_CONF_SIZE] = "size",
+        [GN_CONF_RATE] = "rate",
         [GN_CONF_COUNT] = "number",
         [GN_CONF_BOOL] = "yes|no",
-        [GN_CONF_SCHEDULE] = "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE",
+        [GN_CONF_SCHEDULE] = "[DAY[-DAY] ]HH:MM-HH:MM up=RATE down=RATE",
         [GN_CONF_SERVICE] = "NAME TARGET, then allow=PEER, ticket or anyone",
         [GN_CONF_PORT] = "PORT PEER SERVICE or PORT file:PATH",
     };
@@ -589,7 +590,8 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
         (void)snprintf(out, GN_CONF_WHY_MAX, "%s", row->choices);
     } else if (row->type == GN_CONF_BOOL && strcmp(row->default_text, "off") == 0) {
         (void)snprintf(out, GN_CONF_WHY_MAX, "on|off");
-    } else if (row->type == GN_CONF_DURATION || row->type == GN_CONF_SIZE || row->type == GN_CONF_COUNT) {
+    } else if (row->type == GN_CONF_DURATION || row->type == GN_CONF_SIZE || row->type == GN_CONF_RATE ||
+               row->type == GN_CONF_COUNT) {
         show_range(min, max, row);
         (void)snprintf(out, GN_CONF_WHY_MAX, "%s from %s to %s", words[row->type], min, max);
     } else {
@@ -635,6 +637,12 @@ static enum gn_err parse_number(uint64_t *out, const struct gn_config_row *row, 
 {
     if (row->type == GN_CONF_SIZE)
         return gn_units_parse_size(out, text, strlen(text));
+    if (row->type == GN_CONF_RATE) {
+        uint64_t bits = 0;
+        const enum gn_err err = gn_units_parse_rate(&bits, text, strlen(text));
+        *out = bits / 8U;
+        return err;
+    }
     if (row->type == GN_CONF_DURATION)
         return gn_units_parse_duration(out, text, strlen(text));
     size_t digits = strspn(text, "0123456789");
@@ -646,12 +654,16 @@ static enum gn_err parse_number(uint64_t *out, const struct gn_config_row *row, 
 
 static enum gn_err check_number(char why[GN_CONF_WHY_MAX], const struct gn_config_row *row, const char *text)
 {
+    static const char *const examples[] = {
+        [GN_CONF_SIZE] = "a size such as 64MiB",
+        [GN_CONF_RATE] = "a rate such as 2.5MB/s or 20Mbit/s",
+        [GN_CONF_DURATION] = "a duration such as 30s or 2h",
+        [GN_CONF_COUNT] = "a whole number",
+    };
     uint64_t n = 0;
+    GN_CHECK((size_t)row->type < GN_ARRAY_LEN(examples) && examples[row->type]);
     if (parse_number(&n, row, text))
-        return reject_value(why, text,
-                            row->type == GN_CONF_SIZE       ? "a size such as 64MiB"
-                            : row->type == GN_CONF_DURATION ? "a duration such as 30s or 2h"
-                                                            : "a whole number");
+        return reject_value(why, text, examples[row->type]);
     if (n >= row->min && n <= row->max)
         return GN_OK;
     char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
@@ -740,6 +752,7 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
                              : reject_value(why, text, "ID@HOST:PORT or HOST:PORT, with an IPv6 address in brackets");
     case GN_CONF_DURATION:
     case GN_CONF_SIZE:
+    case GN_CONF_RATE:
     case GN_CONF_COUNT:
         return check_number(why, row, text);
     case GN_CONF_BOOL:

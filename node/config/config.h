@@ -98,6 +98,7 @@ enum gn_config_type {
     GN_CONF_PEER,   /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
     GN_CONF_DURATION,
     GN_CONF_SIZE,
+    GN_CONF_RATE, /* The number is in bytes per second. */
     GN_CONF_COUNT,
     GN_CONF_BOOL,     /* One of yes, no, true, false, on, off, 1 and 0. */
     GN_CONF_SCHEDULE, /* The value is a time period with rate limits, as defined in node/config/schedule.h. */

@@ -111,9 +111,10 @@ static enum gn_err normalise(struct editor *e)
         return GN_E_NO_MEMORY;
     if (e->original)
         memcpy(copy, e->original, len);
-    enum gn_err err = gn_plain_lines(gn_alloc_default(), &copy, &len);
-    if (!err && memchr(copy, 0, len)) {
-        (void)snprintf(e->cause, sizeof e->cause, "expected text, got a NUL byte");
+    struct gn_plain_error fault = {0};
+    enum gn_err err = gn_plain_lines(gn_alloc_default(), &copy, &len, &fault);
+    if (err == GN_E_MALFORMED) {
+        (void)snprintf(e->cause, sizeof e->cause, "line %u: %s", fault.line, fault.cause);
         err = GN_E_INVALID;
     }
     e->text = err ? NULL : strndup((const char *)copy, len);

@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/edit_distance.h"
+#include "base/ini.h"
 #include "base/plain.h"
 #include "base/utf8.h"
 
@@ -36,25 +37,6 @@ static void report_line(struct parser *r, const char *what, const char *detail)
 {
     r->error_count++;
     (void)fprintf(r->errors, "%s:%u: %s%s\n", r->path, r->line, what, detail);
-}
-
-static bool is_blank(char c)
-{
-    return c == ' ' || c == '\t';
-}
-
-static char *skip_blanks(char *s)
-{
-    while (is_blank(*s))
-        s++;
-    return s;
-}
-
-static void trim_end(char *begin)
-{
-    size_t len = strlen(begin);
-    while (len > 0 && is_blank(begin[len - 1]))
-        begin[--len] = '\0';
 }
 
 /* ---- Paths ----------------------------------------------------------------------------------------------------- */
@@ -112,56 +94,6 @@ static void set_value(struct parser *r, enum gn_config_key key, const char *text
     }
 }
 
-/* Returns the closing quote that matches the opening quote at `s`, or NULL if `s` does not start with a quote. */
-static const char *closing_quote(const char *s, size_t *opening_len)
-{
-    static const char *const marks[][2] = {
-        {"\"", "\""},
-        {"'", "'"},
-        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* Word processors and web pages produce typographic quotes. */
-        {"\xe2\x80\x9e", "\xe2\x80\x9c"},
-        {"\xe2\x80\x98", "\xe2\x80\x99"},
-    };
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++) {
-        *opening_len = strlen(marks[i][0]);
-        if (strncmp(s, marks[i][0], *opening_len) == 0)
-            return marks[i][1];
-    }
-    return NULL;
-}
-
-static bool starts_comment(const char *begin, const char *s)
-{
-    return (*s == '#' || *s == ';') && (s == begin || is_blank(s[-1]));
-}
-
-/* Copies the next value from *rest to `out`. The value is either quoted text or everything up to a comment. Returns
- * false if there is no value, or after reporting an error. */
-static bool parse_value(struct parser *r, char out[VALUE_LEN_MAX], char **rest)
-{
-    size_t opening = 0;
-    char *s = skip_blanks(*rest);
-    const char *begin = s, *mark = closing_quote(s, &opening);
-    if (mark) {
-        char *end = strstr(s + opening, mark);
-        if (!end) {
-            report_line(r, "missing closing quotation mark", "");
-            return false;
-        }
-        (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(end - s - (ptrdiff_t)opening), s + opening);
-        *rest = end + strlen(mark);
-        return true;
-    }
-    if (*s == '\0' || starts_comment(*rest, s))
-        return false;
-    while (*s && !starts_comment(begin, s))
-        s++;
-    (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(s - begin), begin);
-    trim_end(out);
-    *rest = s;
-    return true;
-}
-
 /* Returns true for a repeatable address setting, where users often put several values on one line by mistake. */
 static bool is_address_row(const struct gn_config_row *row)
 {
@@ -181,28 +113,44 @@ static void notify_observer(const struct parser *r, enum gn_config_key key, cons
         r->observer->on_line(r->observer->data, &(struct gn_config_line){key, r->line, value, has_name});
 }
 
-static void read_value(struct parser *r, enum gn_config_key key, char *rest, bool has_name)
+/* Returns a message if `value`, whose text is `text`, is probably not what its author meant. Otherwise returns NULL. */
+static const char *find_slip(enum gn_config_key key, const struct gn_ini_value *value, const char *text)
 {
     const struct gn_config_row *row = gn_config_row(key);
-    char text[VALUE_LEN_MAX] = "";
-    const unsigned error_count = r->error_count;
-    size_t opening = 0;
-    const bool quoted = closing_quote(skip_blanks(rest), &opening) != NULL;
-    const bool given = parse_value(r, text, &rest);
+    const bool is_bare = value->quotes == GN_INI_BARE;
+    if (value->quotes == GN_INI_TRAILING)
+        return ": unexpected text after the closing quotation mark. Write one value per line";
+    if (is_address_row(row) && strpbrk(text, " \t,"))
+        return ": expected one value per line. Repeat the setting for each value";
+    /* Such a character would lead to another host or to another network, although the name looks right. */
+    if (is_address_row(row) && gn_plain_has_hidden(value->text))
+        return ": the address contains an unusual space or an invisible character. Type the address again";
+    if (key == GN_CONF_NETWORK && is_bare && gn_plain_has_hidden(value->text))
+        return ": the name contains an unusual space or an invisible character. Type the name again, or put it in "
+               "quotes to keep that character";
+    if (row->type == GN_CONF_TEXT && is_bare && looks_like_foreign_syntax(text))
+        return ": the value appears to include a comment or a variable. Start a comment with '#', or put the value in "
+               "quotes";
+    return NULL;
+}
+
+static void read_value(struct parser *r, enum gn_config_key key, struct gn_ini_value value, bool has_name)
+{
+    const struct gn_config_row *row = gn_config_row(key);
+    char text[VALUE_LEN_MAX];
+    (void)snprintf(text, sizeof text, "%.*s", (int)value.text.len, (const char *)value.text.data);
     notify_observer(r, key, text, has_name);
-    rest = skip_blanks(rest);
-    if (r->error_count == error_count && *rest && *rest != '#' && *rest != ';')
-        report_line(r, row->name, ": unexpected text after the closing quotation mark. Write one value per line");
-    else if (r->error_count == error_count && is_address_row(row) && strpbrk(text, " \t,"))
-        report_line(r, row->name, ": expected one value per line. Repeat the setting for each value");
-    else if (r->error_count == error_count && row->type == GN_CONF_TEXT && !quoted && looks_like_foreign_syntax(text))
-        report_line(r, row->name,
-                    ": the value appears to include a comment or a variable. Start a comment with '#', or put the "
-                    "value in quotes");
-    else if (r->error_count == error_count && (given || !row->repeatable))
+
+    const char *slip = find_slip(key, &value, text);
+    const bool awaits_values = row->repeatable && value.written.len == 0;
+    if (value.quotes == GN_INI_UNCLOSED)
+        report_line(r, "missing closing quotation mark", "");
+    else if (slip)
+        report_line(r, row->name, slip);
+    else if (!awaits_values)
         set_value(r, key, text);
     r->last = row->repeatable ? key : GN_CONF_KEYS;
-    r->valueless_line = row->repeatable && !given && r->error_count == error_count ? r->line : 0;
+    r->valueless_line = awaits_values ? r->line : 0;
 }
 
 /* Ends the continuation lines of a repeatable setting, and reports an error if the setting got no value. */
@@ -304,28 +252,17 @@ static enum gn_config_key find_setting(struct parser *r, const char *name)
 
 /* ---- Lines ----------------------------------------------------------------------------------------------------- */
 
-static void read_section(struct parser *r, char *s)
+static void read_section(struct parser *r, struct gn_slice name)
 {
-    char *end = strchr(s, ']');
-    r->section[0] = '\0';
-    if (end) {
-        *end = '\0';
-        s = skip_blanks(s + 1);
-        trim_end(s);
-        (void)snprintf(r->section, sizeof r->section, "%.64s", s);
-        for (char *c = r->section; *c; c++)
-            *c = (char)tolower((unsigned char)*c);
-        end = skip_blanks(end + 1);
-    }
-    if (!end || (*end && *end != '#' && *end != ';'))
-        report_line(r, "expected [section] or name = value", "");
+    (void)snprintf(r->section, sizeof r->section, "%.*s", (int)name.len, (const char *)name.data);
+    for (char *c = r->section; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
 }
 
-static void read_setting(struct parser *r, char *name, char *sign)
+static void read_setting(struct parser *r, const struct gn_ini_line *line)
 {
-    char label[160];
-    *sign = '\0';
-    trim_end(name);
+    char label[160], name[VALUE_LEN_MAX];
+    (void)snprintf(name, sizeof name, "%.*s", (int)line->name.len, (const char *)line->name.data);
     enum gn_config_key key = find_setting(r, name);
     if (key == GN_CONF_KEYS && r->observer && r->observer->on_unknown)
         r->observer->on_unknown(r->observer->data, r->section, name, r->line);
@@ -339,30 +276,24 @@ static void read_setting(struct parser *r, char *name, char *sign)
         return;
     }
     v->line = r->line;
-    read_value(r, key, sign + 1, true);
+    read_value(r, key, line->value, true);
 }
 
-static void read_line(struct parser *r, char *line, size_t len)
+static void read_line(struct parser *r, const struct gn_ini_line *line)
 {
-    char *s = skip_blanks(line);
-    char *sign = strpbrk(s, "=:");
-    if (strlen(line) < len) {
-        report_line(r, "expected text, got a NUL byte", "");
+    if (line->kind == GN_INI_EMPTY)
         return;
-    }
-    if (*s == '\0' || *s == '#' || *s == ';')
-        return;
-    if (s > line && r->last != GN_CONF_KEYS && !strchr(s, '=')) {
-        read_value(r, r->last, s, false);
+    if (line->may_continue && r->last != GN_CONF_KEYS) {
+        read_value(r, r->last, gn_ini_value_of(line->whole), false);
         return;
     }
     end_values(r);
-    if (*s == '[')
-        read_section(r, s);
-    else if (!sign || sign == s)
-        report_line(r, "expected [section] or name = value", "");
+    if (line->kind == GN_INI_SECTION)
+        read_section(r, line->name);
+    else if (line->kind == GN_INI_SETTING)
+        read_setting(r, line);
     else
-        read_setting(r, s, sign);
+        report_line(r, "expected [section] or name = value", "");
 }
 
 /* ---- The file -------------------------------------------------------------------------------------------------- */
@@ -383,16 +314,17 @@ static enum gn_err read_all(uint8_t **text, size_t *len, const char *path)
 /* Parses `text` and frees it. The buffer must have space for a NUL byte after `len` bytes. */
 static enum gn_err read_lines(struct parser *r, uint8_t *text, size_t len)
 {
-    enum gn_err err = gn_plain_text(gn_alloc_default(), &text, &len);
-    if (err == GN_E_INVALID)
-        report_line(r, "the file contains invalid UTF-16. Save it as UTF-8", "");
-    for (char *line = (char *)text, *end = line + len; !err && line < end;) {
-        char *next = memchr(line, '\n', (size_t)(end - line));
-        next = next ? next : end;
-        *next = '\0';
+    struct gn_plain_error fault = {0};
+    struct gn_ini_line line;
+    enum gn_err err = gn_plain_lines(gn_alloc_default(), &text, &len, &fault);
+    if (err == GN_E_MALFORMED) {
+        r->line = fault.line;
+        report_line(r, fault.cause, "");
+        err = GN_E_INVALID;
+    }
+    for (struct gn_slice rest = gn_slice_of(text, len); !err && gn_ini_next(&line, &rest);) {
         r->line++;
-        read_line(r, line, (size_t)(next - line));
-        line = next + 1;
+        read_line(r, &line);
     }
     end_values(r);
     gn_alloc_free(gn_alloc_default(), text);

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ini.h"
+#include "base/plain.h"
 #include "node/config/file.h"
 
 #define LINES_MAX 1024U
@@ -92,20 +94,22 @@ static void plan(struct rewrite *r, void *data)
     }
 }
 
-static bool starts_section(const char *line, const char *section)
+static bool starts_section(const struct gn_ini_line *line, const char *section)
 {
-    const size_t len = strlen(section);
-    line += strspn(line, " \t");
-    if (*line != '[')
-        return false;
-    line += 1 + strspn(line + 1, " \t");
-    return strncasecmp(line, section, len) == 0 && line[len + strspn(line + len, " \t")] == ']';
+    return line->kind == GN_INI_SECTION && line->name.len == strlen(section) &&
+           strncasecmp((const char *)line->name.data, section, line->name.len) == 0;
+}
+
+static void print_slice(FILE *out, const char *before, struct gn_slice text, const char *after)
+{
+    (void)fprintf(out, "%s%.*s%s", before, (int)text.len, (const char *)text.data, after);
 }
 
 static void print_value(FILE *out, const char *value)
 {
     const bool plain = *value && !strchr(" \"'=>$%", *value) && (*value & 0x80) == 0 && !strpbrk(value, "#;*") &&
-                       value[strlen(value) - 1U] != ' ' && !strstr(value, " //") && !strstr(value, " --");
+                       !*gn_ini_mark_for(value) && !gn_plain_has_hidden(gn_slice_str(value)) && !strstr(value, " //") &&
+                       !strstr(value, " --");
     const char *mark = plain ? "" : strchr(value, '"') ? "'" : "\"";
     (void)fprintf(out, "%s%s%s", mark, value, mark);
 }
@@ -119,45 +123,34 @@ static void print_remaining_values(struct rewrite *r)
     }
 }
 
-/* Returns the end of the value at `start`, before the whitespace and the comment that may follow it. */
-static const char *value_end(const char *start)
-{
-    const char *quote = *start == '"' || *start == '\'' ? memchr(start + 1, *start, strcspn(start + 1, "\n")) : NULL;
-    const char *end = start;
-    if (quote)
-        return quote + 1;
-    while (*end && *end != '\n' && !(strchr("#;", *end) && (end == start || end[-1] == ' ' || end[-1] == '\t')))
-        end++;
-    while (end > start && (end[-1] == ' ' || end[-1] == '\t'))
-        end--;
-    return end;
-}
-
 /* Keeps, replaces or removes the value of a line. The spelling of the name and a trailing comment are kept. */
-static void print_line(struct rewrite *r, const char *text, const struct line *line)
+static void print_line(struct rewrite *r, const struct gn_ini_line *parsed, const struct line *line)
 {
-    const char *start = line->has_name ? text + strcspn(text, "=:") + 1 : text;
-    start += strspn(start, " \t");
-    const char *end = value_end(start), *comment = end + strspn(end, " \t");
+    const struct gn_slice whole = parsed->whole;
+    const struct gn_ini_value old = line->has_name ? parsed->value : gn_ini_value_of(whole);
+    const struct gn_slice before = gn_slice_of(whole.data, (size_t)(old.written.data - whole.data));
+    const struct gn_slice after =
+        gn_slice_of(old.written.data + old.written.len, whole.len - before.len - old.written.len);
     const bool is_list_head = !*line->value && gn_config_row(r->change->key)->repeatable;
     if (!line->stays && (is_list_head || r->printed == r->added_len || r->change->comments_out)) {
         if (r->change->comments_out)
-            (void)fprintf(r->out, "# %.*s\n", (int)strcspn(text, "\n"), text);
-        else if (*comment == '#' || *comment == ';')
-            (void)fprintf(r->out, "%.*s\n", (int)strcspn(comment, "\n"), comment);
+            print_slice(r->out, "# ", whole, "\n");
+        else if (old.comment.len > 0)
+            print_slice(r->out, "", old.comment, "\n");
         r->can_continue = r->can_continue && !line->has_name;
         return;
     }
     const char *value = line->stays ? line->value : r->added[r->printed++];
     if (line->has_name || (r->can_continue && !strchr(value, '=')))
-        (void)fprintf(r->out, "%.*s", (int)(start - text), text);
+        print_slice(r->out, "", before, "");
     else
         (void)fprintf(r->out, "%s = ", gn_config_row(r->change->key)->name);
     if (line->stays)
-        (void)fprintf(r->out, "%.*s", (int)(end - start), start);
+        print_slice(r->out, "", old.written, "");
     else
         print_value(r->out, value);
-    (void)fprintf(r->out, "%s%.*s\n", *end == '#' || *end == ';' ? " " : "", (int)strcspn(end, "\n"), end);
+    const bool touches_comment = old.comment.len > 0 && old.comment.data == after.data;
+    print_slice(r->out, touches_comment ? " " : "", after, "\n");
     r->can_continue = true;
 }
 
@@ -167,16 +160,15 @@ static void print_file(struct rewrite *r, const char *text)
     const char *section = gn_config_row(r->change->key)->section;
     size_t next = 0;
     unsigned number = 1;
-    for (const char *line = text; *line; number++) {
-        const size_t len = strcspn(line, "\n");
+    struct gn_ini_line line;
+    for (struct gn_slice rest = gn_slice_str(text); gn_ini_next(&line, &rest); number++) {
         const bool is_setting = next < r->old.len && r->old.at[next].number == number;
         if (is_setting)
-            print_line(r, line, &r->old.at[next++]);
+            print_line(r, &line, &r->old.at[next++]);
         else
-            (void)fprintf(r->out, "%.*s\n", (int)len, line);
-        if (r->old.len > 0 ? is_setting && next == r->old.len : starts_section(line, section))
+            print_slice(r->out, "", line.whole, "\n");
+        if (r->old.len > 0 ? is_setting && next == r->old.len : starts_section(&line, section))
             print_remaining_values(r);
-        line += len + (line[len] == '\n');
     }
     if (r->printed < r->added_len)
         (void)fprintf(r->out, "%s[%s]\n", *text ? "\n" : "", section);
@@ -248,17 +240,15 @@ enum gn_err gn_config_remove_unknown(char **out, const char *text, const char *n
     if (err || r.len == 0)
         return err ? err : GN_E_NOT_FOUND;
     FILE *file = open_memstream(out, &out_len);
-    for (const char *line = text; file && *line; number++) {
-        const size_t len = strcspn(line, "\n"), indent = strspn(line, " \t");
-        const bool is_comment = indent == len || line[indent] == '#' || line[indent] == ';';
+    struct gn_ini_line line;
+    for (struct gn_slice rest = gn_slice_str(text); file && gn_ini_next(&line, &rest); number++) {
+        const bool is_comment = line.kind == GN_INI_EMPTY;
         const bool is_named = next < r.len && r.numbers[next] == number;
         next += is_named;
         /* Indented values are removed with their name, because they would otherwise join the preceding setting. */
-        removes =
-            is_named || (removes && (is_comment || (indent > 0 && line[indent] != '[' && !memchr(line, '=', len))));
+        removes = is_named || (removes && (is_comment || (line.may_continue && line.kind != GN_INI_SECTION)));
         if (!removes || is_comment)
-            (void)fprintf(file, "%.*s\n", (int)len, line);
-        line += len + (line[len] == '\n');
+            print_slice(file, "", line.whole, "\n");
     }
     return file && fclose(file) == 0 ? GN_OK : GN_E_NO_MEMORY;
 }

@@ -18,8 +18,8 @@ static enum gn_err saved_limits_path(char out[GN_CONF_PATH_MAX], char why[GN_CON
 static bool is_limit_setting(enum gn_config_key key)
 {
     const struct gn_config_row *row = gn_config_row(key);
-    return key == GN_CONF_CONNECTIONS_MAX ||
-           (strcmp(row->section, "limits") == 0 && (row->type == GN_CONF_SIZE || row->type == GN_CONF_COUNT));
+    const bool is_number = row->type == GN_CONF_SIZE || row->type == GN_CONF_RATE || row->type == GN_CONF_COUNT;
+    return key == GN_CONF_CONNECTIONS_MAX || (strcmp(row->section, "limits") == 0 && is_number);
 }
 
 static enum gn_err parse_saved_limits(struct gn_config *saved, char why[GN_CONF_EDIT_WHY_MAX], const char *path)

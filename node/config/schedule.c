@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/plain.h"
 #include "base/units.h"
 
 #define DAY_MINUTES 1440U
@@ -11,10 +12,22 @@
 /* Finds the next whitespace-separated word in `text`, and returns the position after that word. */
 static const char *next_word(const char **word, size_t *len, const char *text)
 {
-    text += strspn(text, " \t");
-    *word = text;
-    *len = strcspn(text, " \t");
-    return text + *len;
+    struct gn_slice rest = gn_slice_str(text);
+    const struct gn_slice found = gn_plain_word(&rest);
+    *word = (const char *)found.data;
+    *len = found.len;
+    return (const char *)rest.data;
+}
+
+/* Returns the end of the words at `text` that have no '='. They belong to the preceding rate, as in "up=20 Mbit/s". */
+static const char *skip_unit(const char *text)
+{
+    const char *word;
+    size_t len;
+    for (const char *end = next_word(&word, &len, text); len > 0 && !memchr(word, '=', len);
+         end = next_word(&word, &len, text))
+        text = end;
+    return text;
 }
 
 static int find_day(const char *text, size_t len)
@@ -60,7 +73,10 @@ static bool read_rate(struct gn_schedule_slot *slot, const char *text, size_t le
         if (len <= n || strncmp(text, names[direction], n) != 0 || slot->given[direction])
             continue;
         slot->given[direction] = true;
-        return gn_units_parse_size(&slot->rate[direction], text + n, len - n) == GN_OK;
+        uint64_t bits = 0;
+        const enum gn_err err = gn_units_parse_rate(&bits, text + n, len - n);
+        slot->rate[direction] = bits / 8U;
+        return err == GN_OK;
     }
     return false;
 }
@@ -79,9 +95,11 @@ enum gn_err gn_schedule_parse(struct gn_schedule_slot *out, const char *text)
     if (len != 11 || word[5] != '-' || !read_clock(&out->from, word, 5) || !read_clock(&out->to, word + 6, 5) ||
         out->from == out->to)
         return GN_E_INVALID;
-    for (text = next_word(&word, &len, text); len > 0; text = next_word(&word, &len, text))
-        if (!read_rate(out, word, len))
+    for (text = next_word(&word, &len, text); len > 0; text = next_word(&word, &len, text)) {
+        text = skip_unit(text);
+        if (!read_rate(out, word, (size_t)(text - word)))
             return GN_E_INVALID;
+    }
     return out->given[GN_BUDGET_UP] || out->given[GN_BUDGET_DOWN] ? GN_OK : GN_E_INVALID;
 }
 

@@ -8,6 +8,7 @@
 #include "base/base32.h"
 #include "base/contact.h"
 #include "base/os_file.h"
+#include "base/plain.h"
 #include "base/utf8.h"
 
 #define SHOWN_MAX 64U /* Maximum number of bytes of invalid input that an error message quotes. */
@@ -47,9 +48,10 @@ static bool strip_prefix(struct gn_slice *text, const char *prefix)
 /* Returns the next word of `*line`, and advances `*line` past it. Returns an empty slice at the end of the line. */
 static struct gn_slice next_word(const char **line)
 {
-    const char *start = *line + strspn(*line, " \t");
-    *line = start + strcspn(start, " \t");
-    return gn_slice_of(start, (size_t)(*line - start));
+    struct gn_slice rest = gn_slice_str(*line);
+    const struct gn_slice word = gn_plain_word(&rest);
+    *line = (const char *)rest.data;
+    return word;
 }
 
 /* ---- Names, addresses and access ---- */
@@ -251,12 +253,14 @@ enum gn_err gn_spec_remote(struct gn_service_remote *out, char why[GN_SPEC_WHY_M
 
 enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_WHY_MAX], const char *path)
 {
+    char cause[GN_OS_FILE_WHY_MAX];
     uint8_t *data = NULL;
     size_t len = 0;
-    const enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &data, &len, path, (size_t)2 * GN_SPEC_TICKET_MAX);
+    const enum gn_err err =
+        gn_os_file_read_pasted(gn_alloc_default(), &data, &len, cause, path, (size_t)2 * GN_SPEC_TICKET_MAX);
     if (err) {
-        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot read a ticket from %.150s: %s", path,
-                       err == GN_E_LIMIT ? "the file is larger than the limit of 1 KiB" : gn_err_text(err));
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot read a ticket from %.110s: %.115s", path,
+                       err == GN_E_LIMIT ? "the file is larger than the limit of 1 KiB" : cause);
         return err;
     }
     const char *text = (const char *)data + strspn((const char *)data, " \t\n");

@@ -222,12 +222,17 @@ static const char *describe_pem_error(const char *text, bool key)
 
 static enum gn_err check_pem(char why[GN_WHY_MAX], const char *path, bool key)
 {
+    char cause[GN_OS_FILE_WHY_MAX];
     const char *flag = key ? "--api-key" : "--api-cert";
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, PEM_MAX);
+    enum gn_err err = gn_os_file_read_pasted(gn_alloc_default(), &text, &len, cause, path, PEM_MAX);
+    if (err == GN_E_MALFORMED) { /* The file is binary, as DER is. */
+        (void)snprintf(why, GN_WHY_MAX, "%s %.300s: %s", flag, path, describe_pem_error("", key));
+        return GN_E_INVALID;
+    }
     if (err) {
-        (void)snprintf(why, GN_WHY_MAX, "cannot read %s %.300s: %s", flag, path, gn_err_text(err));
+        (void)snprintf(why, GN_WHY_MAX, "cannot read %s %.300s: %s", flag, path, cause);
         return err;
     }
     const char *wrong = describe_pem_error((const char *)text, key);
@@ -306,15 +311,18 @@ static enum gn_err check_record(char why[GN_WHY_MAX], const char *path)
 
 static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
 {
+    char cause[GN_OS_FILE_WHY_MAX];
     uint8_t *text = NULL;
     size_t len = 0;
     if (!*path)
         return GN_OK;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, SECRET_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, cause, path, SECRET_MAX);
     const bool malformed = !err && !memchr(text, ':', len + 1U);
     if (text)
         sodium_memzero(text, len);
     gn_alloc_free(gn_alloc_default(), text);
+    if (err == GN_E_MALFORMED)
+        return reject_value(why, "--turn-login", path, cause);
     if (malformed)
         return reject_value(why, "--turn-login", path, "expected a file with one line, USER:PASSWORD");
     return err ? gn_why_fail(why, err, "cannot read the TURN credentials from", gn_secret_file_shown_path(path), NULL)

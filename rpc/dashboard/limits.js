@@ -39,7 +39,7 @@ function editor(limit, keep, onChanged) {
   const value = h("input", { type: "text", autocomplete: "off", spellcheck: "false", size: 8, value: exact(limit), placeholder: "no limit", "aria-label": `New limit: ${name}` });
   const save = h("button", { class: "quiet", "aria-label": `Set ${name}` }, "Set");
   return h("form", { class: "actions limit", onsubmit: act(save, async () => {
-    const wanted = value.value.replaceAll(" ", "") || "0";
+    const wanted = value.value.trim() || "0";
     const result = await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted, save: keep.checked }).catch((error) => {
       if (!error.message.startsWith("cannot save")) throw error;
       throw new Error(`${error.message}. To change the limit until the node stops, turn off “Save changes”`);
@@ -83,7 +83,7 @@ export default {
       if (!environment) fixed.replaceChildren(environmentSection(environment = await loadEnvironment()));
       show(await api.get("/v1/limits"));
     }
-    main.append(h("h1", {}, "Limits"), h("div", {}, h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit."),
+    main.append(h("h1", {}, "Limits"), h("div", {}, h("p", {}, "Enter a rate such as 200kB or 20 Mbit/s, or a size such as 50GB, or leave a field empty for no limit."),
       h("label", { class: "entry" }, keep, h("span", {}, "Save changes, so that they survive a restart"))),
       table.element, idle, fixed);
     load().catch((error) => toast(error.message, true));

@@ -17,7 +17,6 @@
 /* The punctuation that an exported value can have without quotes. Earlier releases used the same set for keys. */
 #define UNQUOTED "_./:@,+-"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define NO_BREAK_SPACE "\xc2\xa0"
 
 static enum gn_err reject(struct gn_kv_file *f, const char *problem)
 {
@@ -35,20 +34,29 @@ static bool has_prefix(const uint8_t *at, const uint8_t *end, const char *prefix
     return (size_t)(end - at) >= strlen(prefix) && memcmp(at, prefix, strlen(prefix)) == 0;
 }
 
+static struct gn_plain_char char_at(const uint8_t *at, const uint8_t *end)
+{
+    return gn_plain_char_at(gn_slice_of(at, (size_t)(end - at)), 0);
+}
+
 static uint8_t *skip_spaces(uint8_t *at, const uint8_t *end)
 {
-    while (at < end && (*at == ' ' || *at == '\t' || has_prefix(at, end, NO_BREAK_SPACE)))
-        at += *at < 0x80U ? 1 : 2;
+    while (at < end && char_at(at, end).kind == GN_PLAIN_SPACE)
+        at += char_at(at, end).len;
     return at;
 }
 
 /* Returns the text from `start` up to `end`, without trailing spaces. */
 static struct gn_slice trim_end(const uint8_t *start, const uint8_t *end)
 {
-    while (end > start &&
-           (end[-1] == ' ' || end[-1] == '\t' || (end - start > 1 && has_prefix(end - 2, end, NO_BREAK_SPACE))))
-        end -= end[-1] < 0x80U ? 1 : 2;
-    return gn_slice_of(start, (size_t)(end - start));
+    size_t len = 0;
+    for (const uint8_t *at = start; at < end;) {
+        const struct gn_plain_char c = char_at(at, end);
+        at += c.len;
+        if (c.kind != GN_PLAIN_SPACE)
+            len = (size_t)(at - start);
+    }
+    return gn_slice_of(start, len);
 }
 
 static uint8_t *line_end(const struct gn_kv_file *f)
@@ -144,14 +152,6 @@ static const char *foreign_syntax(struct gn_slice key)
     return NULL;
 }
 
-static bool has_invisible_character(struct gn_slice key)
-{
-    uint8_t copy[256];
-    const size_t len = key.len < sizeof copy ? key.len : sizeof copy;
-    memcpy(copy, key.data, len);
-    return gn_plain_bytes(copy, len) != len;
-}
-
 static enum gn_err check_plain_key(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_table)
 {
     /* A key that an earlier release exported without quotes must never be refused. */
@@ -165,7 +165,7 @@ static enum gn_err check_plain_key(struct gn_kv_file *f, struct gn_kv_file_item 
             "the key includes the comma, because CSV is not supported. Put the key in quotes if that is intended";
     else if (!is_table && ends_with_operator(out->key))
         out->warning = "the key includes the sign before '=', because '+=', ':=' and '?=' are not supported";
-    else if (has_invisible_character(out->key))
+    else if (gn_plain_has_hidden(out->key))
         out->warning = "the key contains an invisible character or an unusual space";
     return GN_OK;
 }
@@ -241,12 +241,12 @@ static uint8_t *skip_shell_word(uint8_t *start, const uint8_t *end)
 static uint8_t *find_separator(const struct gn_kv_file *f, uint8_t *at)
 {
     uint8_t *sign = skip_spaces(at, f->end);
-    const bool is_tab = at < f->end && *at == '\t';
+    uint8_t *tab = memchr(at, '\t', (size_t)(sign - at)); /* Spaces can stand between a closing quote and the tab. */
     /* In a table, a value can start with '='. */
-    if (is_tab && f->separator == '\t' && f->mode == GN_KV_FILE_STRICT && !has_prefix(sign, f->end, "= ") &&
+    if (tab && f->separator == '\t' && f->mode == GN_KV_FILE_STRICT && !has_prefix(sign, f->end, "= ") &&
         !has_prefix(sign, f->end, "=\t"))
-        return at;
-    return has_prefix(sign, f->end, "=") ? sign : is_tab ? at : NULL;
+        return tab;
+    return has_prefix(sign, f->end, "=") ? sign : tab;
 }
 
 /* Parses the key, and moves to its separator. */

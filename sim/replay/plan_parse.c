@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/hex.h"
+#include "base/plain.h"
 #include "sim/replay/plan_text.h"
 #include "sim/run/action.h"
 #include "sim/testbed/cities.h"
@@ -137,7 +138,7 @@ static enum gn_err read_text(struct in *in, char *out, size_t cap, struct gn_sli
 
 static enum gn_err read_escaped(struct in *in, char out[GN_PLAN_PATH_MAX], const char *name)
 {
-    struct gn_slice text = gn_text_trim(in->line);
+    struct gn_slice text = gn_plain_trim(in->line);
     size_t len = 0;
 
     for (size_t i = 0; i < text.len; i++) {
@@ -283,7 +284,7 @@ static enum gn_err read_group_details(struct in *in, struct gn_plan_head *head, 
     enum gn_err err = read_name(in, name);
 
     if (err == GN_OK && gn_text_is(*name, "place")) {
-        err = read_number(in, &location, gn_text_trim(in->line), "place", (uint64_t[2]){1, GN_CITIES});
+        err = read_number(in, &location, gn_plain_trim(in->line), "place", (uint64_t[2]){1, GN_CITIES});
         head->population.locations[group] = (uint32_t)location;
         err = err == GN_OK ? read_name(in, name) : err;
     }

@@ -8,7 +8,9 @@
 
 #include "base/check.h"
 #include "base/edit_distance.h"
+#include "base/ini.h"
 #include "base/minmax.h"
+#include "base/plain.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "overlay/msg/record.h"
@@ -67,7 +69,7 @@ static bool parse_percent(uint64_t *out, struct gn_slice v, unsigned places)
         return false;
     }
     v.len--;
-    return gn_text_decimal(out, gn_text_trim(v), places) == GN_OK;
+    return gn_text_decimal(out, gn_plain_trim(v), places) == GN_OK;
 }
 
 /* Removes `suffix` from the end of `v`. Returns false if `v` does not end with it. */
@@ -93,25 +95,20 @@ static bool parse_u32(void *to, uint64_t x, const struct gn_param *k)
     return true;
 }
 
-/* Parses a bit rate such as "512kbit", "20Mbit" or "1Gbit". "0" means no limit. */
+/* Parses a rate, and rounds it to kbit/s. "0" means no limit. */
 static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
 {
-    static const struct {
-        const char *unit;
-        uint64_t kbit;
-    } units[] = {{"kbit", 1}, {"Mbit", 1000}, {"Gbit", 1000000}};
-    uint64_t x = 0;
+    uint64_t bits = 0, number = 0;
 
-    if (gn_text_is(v, "0")) {
-        return parse_u32(to, 0, k);
+    /* A number without a unit would be bytes, although every rate of a scenario is printed in bits. */
+    if (gn_text_decimal(&number, v, 0) == GN_OK && number > 0) {
+        return false;
     }
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strip_suffix(&v, units[i].unit)) {
-            return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_TESTBED_KBIT_MAX &&
-                   parse_u32(to, x * units[i].kbit, k);
-        }
+    if (gn_units_parse_rate(&bits, (const char *)v.data, v.len) != GN_OK) {
+        return false;
     }
-    return false;
+    const uint64_t kbit = bits / 1000U + (bits % 1000U >= 500U);
+    return (kbit > 0 || bits == 0) && parse_u32(to, kbit, k);
 }
 
 /* Parses a churn rate such as "20%/h", and stores the exponential session length with which nodes leave that often. */
@@ -129,7 +126,7 @@ static bool parse_turnover(struct gn_distribution *to, struct gn_slice v)
         return false;
     }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (gn_text_is_keyword(gn_text_trim(v), units[i].name)) {
+        if (gn_text_is_keyword(gn_plain_trim(v), units[i].name)) {
             *to = (struct gn_distribution){.kind = ppm > 0 ? GN_DISTRIBUTION_EXPONENTIAL : GN_DISTRIBUTION_NEVER,
                                            .scale = ppm > 0 ? units[i].span * 1000U / ppm * 1000U : 0};
             return ppm == 0 || (to->scale >= TURN_LEAST && to->scale <= GN_DISTRIBUTION_SCALE_MAX);
@@ -228,9 +225,10 @@ static uint32_t find_city(struct gn_slice name)
     if (is_site(name) && gn_text_decimal(&row, gn_slice_of(name.data + 4, name.len - 4U), 0) == GN_OK) {
         return row >= 1 && row <= GN_CITIES ? (uint32_t)row - 1U : GN_CITIES;
     }
-    for (size_t i = 0; i < name.len && len < sizeof joined; i++) {
-        joined[len] = name.data[i];
-        len += name.data[i] != ' ';
+    for (struct gn_slice word; gn_text_word(&word, &name) && len < sizeof joined;) {
+        const size_t fitting = (size_t)gn_min(word.len, sizeof joined - len);
+        memcpy(joined + len, word.data, fitting);
+        len += fitting;
     }
     while (city < GN_CITIES && !gn_text_is_keyword(gn_slice_of(joined, len), gn_cities_names[city])) {
         city++;
@@ -281,16 +279,15 @@ static bool parse_location(struct reader *r, uint32_t *out, struct gn_slice name
 static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
     uint64_t percent = 0;
-    size_t at = piece.len;
+    struct gn_slice share = piece;
 
-    while (at > 0 && piece.data[at - 1U] != ' ' && piece.data[at - 1U] != '\t') {
-        at--;
+    for (struct gn_slice word, rest = piece; gn_text_word(&word, &rest);) {
+        share = word;
     }
-    if (at == 0) {
+    if (share.data == piece.data) {
         return false;
     }
-    const struct gn_slice name = gn_text_trim(gn_slice_of(piece.data, at)),
-                          share = gn_slice_of(piece.data + at, piece.len - at);
+    const struct gn_slice name = gn_plain_trim(gn_slice_of(piece.data, (size_t)(share.data - piece.data)));
     if (find_city(name) == GN_CITIES) {
         (void)snprintf(r->cause, sizeof r->cause, "unknown city '%.*s'; ", (int)(name.len < 40 ? name.len : 40),
                        (const char *)name.data);
@@ -477,16 +474,15 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
 
 /* ---- Lines ---- */
 
-static enum gn_err read_section(struct reader *r, struct gn_slice line)
+static enum gn_err read_section(struct reader *r, struct gn_slice name)
 {
-    struct gn_slice name = gn_slice_of(line.data + 1, line.len >= 2U ? line.len - 2U : 0);
     char all[GN_TEXT_WHY_MAX] = "";
     size_t len = 0;
 
     r->section = NULL;
     for (size_t i = 0; i < gn_params_len && !gn_params_is_own(&gn_params[i]); i++) {
         const char *section = gn_params[i].section;
-        if (line.data[line.len - 1U] == ']' && gn_text_is_keyword(name, section)) {
+        if (gn_text_is_keyword(name, section)) {
             r->section = section;
             /* A [topic] section selects the model, unless `like` has already selected it. */
             r->s->is_topic |= strcmp(section, "topic") == 0 && r->line != BY_CHANGE && r->given[LIKE_PARAM] == 0;
@@ -497,8 +493,8 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
             len += n > 0 ? (size_t)n : 0;
         }
     }
-    return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown section '%.*s': expected one of %s, [group NAME]",
-                        (int)(line.len < 40 ? line.len : 40), (const char *)line.data, all);
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown section '[%.*s]': expected one of %s, [group NAME]",
+                        (int)(name.len < 40 ? name.len : 40), (const char *)name.data, all);
 }
 
 /* Reports an unknown setting, and lists the settings of the current section. */
@@ -551,6 +547,12 @@ static bool is_set_twice(const struct reader *r, unsigned given)
     return given != 0 && (given == BY_CHANGE || r->line != BY_CHANGE);
 }
 
+/* Returns true for a setting that can contain a path, whose bytes need not be UTF-8. */
+static bool may_have_path(const struct gn_param *k)
+{
+    return k->shape == GN_PARAM_LATENCY || (k->shape == GN_PARAM_TEXT && strcmp(k->name, "line") != 0);
+}
+
 static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
 {
     const struct gn_param *k = &gn_params[i];
@@ -563,6 +565,10 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
     if (replaced && k->shape != GN_PARAM_LIKE) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' replaces the earlier '%s', which would have no effect",
                             k->name, replaced);
+    }
+    if (!may_have_path(k) && !gn_utf8_is_valid(value.data, value.len)) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "the value of '%s' is not valid UTF-8. Save the file as UTF-8",
+                            k->name);
     }
     r->given[i] = r->line;
     if (!parse_param_value(r, k, value)) {
@@ -579,13 +585,13 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
     return GN_OK;
 }
 
-/* Returns true, and stores the name, if the line has the form "[group NAME]". */
-static bool is_group_header(struct gn_slice *name, struct gn_slice line)
+/* Returns true, and stores the group's name, if the name of a section has the form "group NAME". */
+static bool is_group_section(struct gn_slice *name, struct gn_slice section)
 {
-    struct gn_slice word, rest = gn_slice_of(line.data + 1, line.len - 1U);
-    const bool found = strip_suffix(&rest, "]") && gn_text_word(&word, &rest) && gn_text_is_keyword(word, "group");
+    struct gn_slice word;
+    const bool found = gn_text_word(&word, &section) && gn_text_is_keyword(word, "group");
 
-    *name = gn_text_trim(rest);
+    *name = gn_plain_trim(section);
     return found;
 }
 
@@ -615,24 +621,25 @@ static enum gn_err add_group(struct reader *r, struct gn_slice name)
     return GN_OK;
 }
 
-static enum gn_err read_line(struct reader *r, struct gn_slice line)
+/* Returns the value of a setting. Text that only starts with a quotation mark, such as a list of quoted arguments, is
+ * kept as it is. */
+static struct gn_slice value_of(const struct gn_ini_line *line)
 {
-    struct gn_slice name, value, rest = line;
+    return gn_plain_trim(line->value.text);
+}
 
-    if (line.len == 0) {
-        return GN_OK;
+/* Splits a change of the form "name=value", which has no comment. Returns false if the '=' is missing. */
+static bool split_change(struct gn_slice *name, struct gn_slice *value, struct gn_slice change)
+{
+    if (!gn_text_piece(name, &change, '=') || !change.data) {
+        return false;
     }
-    if (line.data[0] == '[') {
-        r->is_in_group = is_group_header(&name, line);
-        return r->is_in_group ? add_group(r, name) : read_section(r, line);
-    }
-    if (r->is_in_group) {
-        return GN_OK;
-    }
-    if (!gn_text_piece(&name, &rest, '=') || !rest.data) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected '[section]' or 'name = value'");
-    }
-    value = gn_text_unquote(gn_text_trim(rest));
+    *value = gn_text_unquote(gn_plain_trim(change));
+    return true;
+}
+
+static enum gn_err read_setting(struct reader *r, struct gn_slice name, struct gn_slice value)
+{
     if (!r->section) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "a [section] must come before the first setting");
     }
@@ -644,18 +651,34 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
     return fail_unknown_param(r, name);
 }
 
+static enum gn_err read_line(struct reader *r, const struct gn_ini_line *line)
+{
+    struct gn_slice name;
+
+    if (line->kind == GN_INI_SECTION) {
+        r->is_in_group = is_group_section(&name, line->name);
+        return r->is_in_group ? add_group(r, name) : read_section(r, line->name);
+    }
+    if (line->kind == GN_INI_EMPTY || r->is_in_group) {
+        return GN_OK;
+    }
+    if (line->kind != GN_INI_SETTING) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected '[section]' or 'name = value'");
+    }
+    return read_setting(r, line->name, value_of(line));
+}
+
 /* Applies one change of the form "section.name=value". */
 static enum gn_err read_change(struct reader *r, const char *change)
 {
-    const char *dot = strchr(change, '.'), *equals = strchr(change, '=');
-    struct gn_slice name, setting;
-    char header[48];
+    struct gn_slice section, name, value, setting;
 
-    if (!dot || !equals || equals < dot || dot[1] == '[') {
+    if (!split_change(&setting, &value, gn_slice_str(change)) || !gn_text_piece(&section, &setting, '.') ||
+        !setting.data) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "expected SECTION.NAME=VALUE, like network.loss=1%%, but got '%.40s'", change);
     }
-    if (is_group_change(&name, &setting, change)) {
+    if (is_group_change(&name, &(struct gn_slice){0}, change)) {
         return gn_group_find(r->s, name) < r->s->groups_len
                    ? GN_OK
                    : gn_text_fail(
@@ -663,10 +686,8 @@ static enum gn_err read_change(struct reader *r, const char *change)
                          "unknown group in '%.60s': expected group.NAME.SETTING=VALUE with a group of the scenario",
                          change);
     }
-    r->is_in_group = false;
-    (void)snprintf(header, sizeof header, "[%.*s]", (int)(dot - change < 40 ? dot - change : 40), change);
-    enum gn_err err = read_section(r, gn_slice_str(header));
-    return err == GN_OK ? read_line(r, gn_slice_str(dot + 1)) : err;
+    const enum gn_err err = read_section(r, section);
+    return err == GN_OK ? read_setting(r, gn_plain_trim(setting), value) : err;
 }
 
 /* ---- Settings without an effect ---- */
@@ -1043,16 +1064,16 @@ static enum gn_err read_group_param(struct reader *r, size_t i, struct gn_slice 
     return err;
 }
 
-/* Parses a line of the form "nodes = value" or "section.name = value". */
-static enum gn_err read_group_line(struct reader *r, struct gn_slice line)
+static enum gn_err fail_group_line(const struct reader *r)
 {
-    struct gn_slice key;
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected 'nodes = value' or 'section.name = value'");
+}
+
+/* Parses a setting of a group, whose `key` is "nodes" or has the form "section.name". */
+static enum gn_err read_group_setting(struct reader *r, struct gn_slice key, struct gn_slice value)
+{
     char all[GN_TEXT_WHY_MAX] = "", name[GN_PARAMS_NAME_MAX];
 
-    if (!gn_text_piece(&key, &line, '=') || !line.data) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected 'nodes = value' or 'section.name = value'");
-    }
-    struct gn_slice value = gn_text_unquote(gn_text_trim(line));
     if (gn_text_is_keyword(key, "nodes")) {
         return read_group_size(r, value);
     }
@@ -1064,7 +1085,7 @@ static enum gn_err read_group_line(struct reader *r, struct gn_slice line)
         if (!gn_text_same(section, known) || !gn_scenario_is_per_group(&gn_params[i])) {
             continue;
         }
-        if (gn_text_same(gn_text_trim(rest), known_rest)) {
+        if (gn_text_same(gn_plain_trim(rest), known_rest)) {
             return read_group_param(r, i, value);
         }
         (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", all[0] ? ", " : "one of ", name);
@@ -1079,21 +1100,24 @@ static enum gn_err read_group_line(struct reader *r, struct gn_slice line)
 /* Parses the lines and the changes that belong to r->group. */
 static enum gn_err read_group_lines(struct reader *r, struct gn_slice text, const struct gn_scenario_changes *changes)
 {
-    struct gn_slice line, name;
+    struct gn_ini_line line;
+    struct gn_slice name, change, value;
     enum gn_err err = GN_OK;
 
-    while (err == GN_OK && gn_text_line(&line, &text)) {
+    while (err == GN_OK && gn_ini_next(&line, &text)) {
         r->line++;
-        if (line.len > 0 && line.data[0] == '[') {
+        if (line.kind == GN_INI_SECTION) {
             r->is_in_group = r->line == r->group->line;
-        } else if (line.len > 0 && r->is_in_group) {
-            err = read_group_line(r, line);
+        } else if (r->is_in_group && line.kind == GN_INI_SETTING) {
+            err = read_group_setting(r, line.name, value_of(&line));
+        } else if (r->is_in_group && line.kind == GN_INI_OTHER) {
+            err = fail_group_line(r);
         }
     }
     r->line = BY_CHANGE;
     for (size_t i = 0; err == GN_OK && i < changes->len; i++) {
-        if (is_group_change(&name, &line, changes->list[i]) && gn_text_is_keyword(name, r->group->name)) {
-            err = read_group_line(r, line);
+        if (is_group_change(&name, &change, changes->list[i]) && gn_text_is_keyword(name, r->group->name)) {
+            err = split_change(&name, &value, change) ? read_group_setting(r, name, value) : fail_group_line(r);
         }
     }
     return err == GN_OK && r->size_given == 0 ? gn_text_fail(r->e, GN_E_INVALID, 0, "the setting 'nodes' is missing")
@@ -1281,7 +1305,8 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
                                       struct gn_scenario_changes *changes)
 {
     struct reader r = {.s = out, .e = e};
-    struct gn_slice line, rest = text;
+    struct gn_ini_line line;
+    struct gn_slice rest = text;
     enum gn_err err = GN_OK;
 
     GN_CHECK(gn_params_len <= PARAMS_MAX);
@@ -1291,9 +1316,9 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
         return gn_text_fail(e, GN_E_LIMIT, 0, "the scenario is longer than the maximum of %u bytes",
                             GN_SCENARIO_TEXT_MAX);
     }
-    while (err == GN_OK && gn_text_line(&line, &rest)) {
+    while (err == GN_OK && gn_ini_next(&line, &rest)) {
         r.line++;
-        err = read_line(&r, line);
+        err = read_line(&r, &line);
     }
     if (err != GN_OK) {
         return err;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ini.h"
 #include "base/units.h"
 #include "sim/scenario/group.h"
 #include "sim/scenario/params.h"
@@ -234,6 +235,13 @@ static bool is_waived(const struct gn_scenario *s, const struct gn_param *k)
     return k->shape == GN_PARAM_SHARE && u32_of(gn_params_at(s, k)) == GN_SCENARIO_WAIVED;
 }
 
+static void put_setting(struct printer *p, const char *name, const char *value)
+{
+    const char *mark = gn_ini_mark_for(value);
+
+    put(p, "%s = %s%s%s\n", name, mark, value, mark);
+}
+
 /* Prints a group's size, and the settings that the group does not inherit. */
 static void put_group(struct printer *p, const struct gn_scenario *s, const struct gn_scenario_group *g)
 {
@@ -255,7 +263,7 @@ static void put_group(struct printer *p, const struct gn_scenario *s, const stru
         gn_scenario_print_param(one, &members, k);
         gn_scenario_print_param(other, &inherited, k);
         if (gn_scenario_is_per_group(k) && (strcmp(one, other) != 0 || is_waived(&members, k))) {
-            put(p, "%s = %s\n", gn_params_name_in_group(name, k), one);
+            put_setting(p, gn_params_name_in_group(name, k), one);
         }
     }
 }
@@ -281,7 +289,7 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
             put(&p, "%s[%s]\n", p.section ? "\n" : "", k->section);
             p.section = k->section;
         }
-        put(&p, "%s = %s\n", k->name, one);
+        put_setting(&p, k->name, one);
     }
     for (uint32_t i = 0; i < s->groups_len; i++) {
         put_group(&p, s, &s->groups[i]);

@@ -2,6 +2,7 @@
  * sorted by time. */
 #include "sim/scenario/trace.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,8 @@
 #include "sim/text/csv.h"
 
 #define TIME_MAX (UINT64_C(1) << 62U)
+/* As a Unix time in seconds, this is after the year 5000. In milliseconds, it is in 1973. */
+#define UNIX_TIME_MAX GN_SECONDS(UINT64_C(100000000000))
 #define UNUSED_SLOTS_MAX 10000U
 #define COLUMNS_MAX 64U /* Maximum number of header columns that are searched for known column names. */
 
@@ -34,6 +37,7 @@ struct reader {
     struct gn_csv table;
     enum format format;
     bool has_header;
+    unsigned columns; /* Number of cells in the first row. */
     /* Indexes of the columns that hold the node, the start time and the end time in a table of sessions. */
     unsigned node_column, start_column, end_column;
     struct row *rows;
@@ -152,7 +156,20 @@ static enum format format_of_row(const struct reader *r, const struct gn_slice *
     return has_end ? AVT : EVENTS;
 }
 
-static void detect_format(struct reader *r, struct gn_slice line)
+/* Returns true if a first row has neither a time in its first two cells, nor the word of an event. */
+static bool is_title(const struct reader *r, const struct gn_slice *cells, unsigned len)
+{
+    gn_time_us unused = 0;
+
+    for (unsigned i = 0; i < len; i++) {
+        if ((i < 2U && read_time(r, &unused, cells[i])) || (i == 2U && find_word(cells[i], act_words) >= 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum gn_err detect_format(struct reader *r, struct gn_slice line)
 {
     struct gn_slice cells[COLUMNS_MAX];
     unsigned len = 0;
@@ -160,6 +177,7 @@ static void detect_format(struct reader *r, struct gn_slice line)
     while (len < COLUMNS_MAX && gn_csv_cell(&r->table, &cells[len], &line)) {
         len++;
     }
+    r->columns = len < COLUMNS_MAX ? len : UINT_MAX;
     r->start_column = 1;
     r->end_column = 2;
     r->has_header = true;
@@ -167,10 +185,16 @@ static void detect_format(struct reader *r, struct gn_slice line)
         r->format = EVENTS;
     } else if (read_sessions_header(r, cells, len)) {
         r->format = SESSIONS;
+    } else if (is_title(r, cells, len)) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "the first row looks like a title, or like a header with unknown names. Start a title with "
+                            "'#'. A header has the columns node, start and end, or time, node and event, with times "
+                            "in seconds");
     } else {
         r->format = format_of_row(r, cells, len);
         r->has_header = false;
     }
+    return GN_OK;
 }
 
 /* ---- Rows ---- */
@@ -188,8 +212,17 @@ static enum gn_err add_row(struct reader *r, struct gn_slice name, gn_time_us at
     return GN_OK;
 }
 
+static enum gn_err fail_milliseconds(const struct reader *r)
+{
+    return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                        "the time looks like a Unix time in milliseconds or a smaller unit: expected times in seconds");
+}
+
 static enum gn_err add_session(struct reader *r, struct gn_slice name, gn_time_us start, gn_time_us end)
 {
+    if (start >= UNIX_TIME_MAX) {
+        return fail_milliseconds(r);
+    }
     if (end < start) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "a session ends before it starts");
     }
@@ -202,9 +235,12 @@ static enum gn_err read_event(struct reader *r, struct gn_slice rest)
     struct gn_slice time, name, act, more;
     gn_time_us at = 0;
 
-    if (!gn_csv_cell(&r->table, &time, &rest) || !read_time(r, &at, time) || at > GN_DISTRIBUTION_MOST ||
-        !gn_csv_cell(&r->table, &name, &rest) || name.len == 0 || !gn_csv_cell(&r->table, &act, &rest) ||
-        find_word(act, act_words) < 0 || gn_csv_cell(&r->table, &more, &rest)) {
+    const bool has_time = gn_csv_cell(&r->table, &time, &rest) && read_time(r, &at, time);
+    if (has_time && at >= UNIX_TIME_MAX) {
+        return fail_milliseconds(r);
+    }
+    if (!has_time || at > GN_DISTRIBUTION_MOST || !gn_csv_cell(&r->table, &name, &rest) || name.len == 0 ||
+        !gn_csv_cell(&r->table, &act, &rest) || find_word(act, act_words) < 0 || gn_csv_cell(&r->table, &more, &rest)) {
         return gn_text_fail(
             r->e, GN_E_INVALID, r->table.line,
             "expected a time in seconds, a node number or name, and up, new, crash or leave%s",
@@ -227,6 +263,13 @@ static enum gn_err read_session(struct reader *r, struct gn_slice rest)
         name = len == r->node_column ? cell : name;
         first = len == r->start_column ? cell : first;
         last = len == r->end_column ? cell : last;
+    }
+    /* Decimal commas between commas, or an unnamed column of row numbers, would shift the cells. */
+    if (r->has_header && len > r->columns) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "the row has %u cells, but the header has %u. Name every column, and put a cell in quotes "
+                            "if it contains the separator or a decimal comma",
+                            len, r->columns);
     }
     bool is_open = is_open_end(last);
     if (name.len == 0 || !read_time(r, &start, first) || (!is_open && !read_time(r, &end, last)) ||
@@ -423,9 +466,9 @@ enum gn_err gn_churn_trace_parse(struct gn_churn_trace *out, struct gn_text_erro
     enum gn_err err = gn_csv_begin(&r.table, e, text, ' ');
     for (bool first = true; err == GN_OK && gn_csv_line(&r.table, &line); first = false) {
         if (first) {
-            detect_format(&r, line);
+            err = detect_format(&r, line);
         }
-        if (!first || !r.has_header) {
+        if (err == GN_OK && (!first || !r.has_header)) {
             err = r.format == EVENTS     ? read_event(&r, line)
                   : r.format == SESSIONS ? read_session(&r, line)
                                          : read_avt_line(&r, line);

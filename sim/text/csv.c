@@ -3,37 +3,40 @@
 
 #include <string.h>
 
+#include "base/plain.h"
+#include "base/utf8.h"
+
 #define NUMBER_MAX 64U /* Maximum length of a number in characters. */
 
 /* ---- Lines and cells ---- */
 
-static bool is_blank(uint8_t c)
+/* Returns true if the character at the offset `at` separates two cells. */
+static bool is_separator(char separator, struct gn_slice line, size_t at)
 {
-    return c == ' ' || c == '\t' || c == '\r';
-}
-
-static bool is_end_of_cell(char separator, uint8_t c)
-{
-    return separator == ' ' ? is_blank(c) : c == (uint8_t)separator;
-}
-
-static bool begins_comment(char separator, struct gn_slice line, size_t i)
-{
-    const bool mark = line.data[i] == '#' || (line.data[i] == ';' && separator != ';');
-    const bool apart = i == 0 || line.data[i - 1U] == ' ' || (line.data[i - 1U] == '\t' && separator != '\t');
-
-    return mark && apart;
+    if (separator == ' ') {
+        return gn_plain_char_at(line, at).kind == GN_PLAIN_SPACE;
+    }
+    return line.data[at] == (uint8_t)separator;
 }
 
 static struct gn_slice cut_comment(char separator, struct gn_slice line)
 {
-    bool quoted = false;
+    bool quoted = false, is_apart = true;
 
-    for (size_t i = 0; i < line.len; i++) {
-        quoted = quoted != (line.data[i] == '"');
-        if (!quoted && begins_comment(separator, line, i)) {
-            line.len = i;
+    for (size_t at = 0; at < line.len;) {
+        const struct gn_plain_char c = gn_plain_char_at(line, at);
+        const uint8_t byte = line.data[at];
+        /* French typography puts a no-break space before a semicolon, so only an ASCII space makes it a comment. */
+        const bool is_after_ascii = at == 0 || line.data[at - 1U] < 0x80U;
+        const bool is_mark = byte == '#' || (byte == ';' && separator != ';' && is_after_ascii);
+        if (is_mark && is_apart && !quoted) {
+            return gn_slice_of(line.data, at);
         }
+        quoted = quoted != (byte == '"');
+        if (c.kind != GN_PLAIN_INVISIBLE) {
+            is_apart = c.kind == GN_PLAIN_SPACE && !(byte == '\t' && separator == '\t');
+        }
+        at += c.len;
     }
     return line;
 }
@@ -41,16 +44,20 @@ static struct gn_slice cut_comment(char separator, struct gn_slice line)
 /* Removes the trailing empty cells that spreadsheets add to a line. */
 static struct gn_slice cut_empty_cells(char separator, struct gn_slice line)
 {
+    bool has_content = false, quoted = false;
     size_t len = 0;
 
-    for (size_t i = 0; i < line.len; i++) {
-        if (!is_blank(line.data[i]) && line.data[i] != '"' && !is_end_of_cell(separator, line.data[i])) {
-            len = i + 1U;
+    for (size_t at = 0; at < line.len;) {
+        const struct gn_plain_char c = gn_plain_char_at(line, at);
+        if (line.data[at] == '"') {
+            quoted = !quoted;
+        } else if (is_separator(separator, line, at)) {
+            has_content = has_content && quoted;
+        } else if (c.kind == GN_PLAIN_VISIBLE) {
+            has_content = true;
         }
-    }
-    while (len > 0 && len < line.len && !is_end_of_cell(separator, line.data[len]) &&
-           (line.data[len] == '"' || is_blank(line.data[len]))) {
-        len++; /* Keep the closing quote and spaces of the last non-empty cell. */
+        at += c.len;
+        len = has_content ? at : len;
     }
     return gn_slice_of(line.data, len);
 }
@@ -72,18 +79,20 @@ static bool next_cell(char separator, struct gn_slice *cell, struct gn_slice *li
     size_t len = 0;
     bool quoted = false;
 
-    if (separator == ' ') {
-        *line = gn_text_trim(*line);
+    while (separator == ' ' && line->len > 0 && gn_plain_char_at(*line, 0).kind != GN_PLAIN_VISIBLE) {
+        const size_t skipped = gn_plain_char_at(*line, 0).len;
+        *line = gn_slice_of(line->data + skipped, line->len - skipped);
     }
     if (line->len == 0) {
         return false;
     }
-    while (len < line->len && (quoted || !is_end_of_cell(separator, line->data[len]))) {
+    while (len < line->len && (quoted || !is_separator(separator, *line, len))) {
         quoted = quoted != (line->data[len] == '"');
-        len++;
+        len += gn_plain_char_at(*line, len).len;
     }
-    *cell = gn_text_unquote(gn_text_trim(gn_slice_of(line->data, len)));
-    *line = len < line->len ? gn_slice_of(line->data + len + 1U, line->len - len - 1U) : gn_slice_of(NULL, 0);
+    *cell = gn_text_unquote(gn_plain_trim(gn_slice_of(line->data, len)));
+    len += len < line->len ? gn_plain_char_at(*line, len).len : 0;
+    *line = gn_slice_of(line->data + len, line->len - len);
     return true;
 }
 
@@ -167,6 +176,10 @@ struct marks {
     /* For the period and the comma: the first line on which the character could be either a decimal mark or a
      * thousands separator, or 0. */
     unsigned unclear[2];
+    /* For the period and the comma: the first line on which a number contains the character, or 0. */
+    unsigned seen[2];
+    /* The first line on which the numbers so far have proved both decimal marks, or 0. */
+    unsigned mixed;
 };
 
 static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
@@ -177,6 +190,9 @@ static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
     if (!f.is_number || !f.last) {
         return;
     }
+    for (unsigned i = 0; i < 2U; i++) {
+        m->seen[i] = m->seen[i] == 0 && f.counts[i] > 0 ? line : m->seen[i];
+    }
     if (f.counts[0] > 0 && f.counts[1] > 0) {
         m->decimal[comma] = true;
     } else if (f.counts[comma] > 1) { /* A repeated mark, as in 1.234.567, must be a thousands separator. */
@@ -186,8 +202,12 @@ static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
     } else if (m->unclear[comma] == 0) {
         m->unclear[comma] = line;
     }
+    if (m->mixed == 0 && m->decimal[0] && m->decimal[1]) {
+        m->mixed = line;
+    }
 }
 
+/* Checks the text of all cells, and determines the decimal mark. */
 static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
 {
     struct gn_csv lines = *t;
@@ -195,12 +215,21 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
     struct marks m = {0};
 
     while (gn_csv_line(&lines, &line)) {
+        /* In another encoding, a no-break space could turn one name into two different names. */
+        if (!gn_utf8_is_valid(line.data, line.len)) {
+            return gn_text_fail(e, GN_E_INVALID, lines.line, "the line is not valid UTF-8. Save the file as UTF-8");
+        }
         while (gn_csv_cell(t, &cell, &line)) {
             note_marks(&m, cell, lines.line);
         }
     }
-    if (m.decimal[0] && m.decimal[1]) {
-        return gn_text_fail(e, GN_E_INVALID, 0, "the file mixes decimal points and decimal commas");
+    if (m.mixed > 0) {
+        return gn_text_fail(e, GN_E_INVALID, m.mixed, "the file mixes decimal points and decimal commas");
+    }
+    if (m.decimal[1] && m.seen[0] > 0 && m.seen[1] > 0) {
+        return gn_text_fail(e, GN_E_INVALID, m.seen[0],
+                            "ambiguous number: the file has decimal commas, so a period could be a thousands separator "
+                            "or a decimal point. Write the numbers without thousands separators");
     }
     t->decimal = m.decimal[1] ? ',' : '.';
     /* If cells are separated by commas or spaces, a period is taken to be the decimal mark. */
@@ -272,6 +301,63 @@ static bool separates_numbers(char separator, struct gn_slice line, bool strict)
     return numbers > 0 && (!strict || others == 0);
 }
 
+/* Returns true if splitting the line at `separator` gives a number and two further cells, as in "10,alice,crash". */
+static bool separates_event(char separator, struct gn_slice line)
+{
+    struct gn_slice cell;
+
+    return next_cell(separator, &cell, &line) && classify_number(cell).is_number &&
+           next_cell(separator, &cell, &line) && next_cell(separator, &cell, &line);
+}
+
+/* Returns true if a cell between tabs is a comment, or has spaces that separate further cells, as in "0 3600". */
+static bool is_more_than_a_cell(struct gn_slice cell)
+{
+    struct gn_slice word;
+    bool is_after_number = false;
+
+    if (cell.len > 0 && (cell.data[0] == '#' || cell.data[0] == ';')) {
+        return true;
+    }
+    while (gn_text_word(&word, &cell)) {
+        if (is_after_number) {
+            return true;
+        }
+        is_after_number = classify_number(word).is_number;
+    }
+    return false;
+}
+
+/* Returns true if each tab ends one cell, as in the text of a spreadsheet, whose cells can be empty or have spaces.
+ * All rows then have the same number of tabs. Tabs that only align a typed table leave empty cells in the first row, or
+ * differ between the rows. */
+static bool is_tab_separated(struct gn_slice text)
+{
+    size_t columns = 0;
+
+    for (const uint8_t *end; text.len > 0; text = gn_slice_of(end, text.len - (size_t)(end - text.data))) {
+        const uint8_t *newline = memchr(text.data, '\n', text.len);
+        end = newline ? newline + 1 : text.data + text.len;
+        struct gn_slice row = gn_slice_of(text.data, (size_t)(end - text.data)), cell;
+        if (gn_plain_trim(cut_comment(' ', row)).len == 0) {
+            continue;
+        }
+        bool is_after_empty = false;
+        size_t len = 0;
+        for (; gn_text_piece(&cell, &row, '\t'); len++) {
+            if (is_more_than_a_cell(gn_text_unquote(cell)) || (columns == 0 && is_after_empty && cell.len > 0)) {
+                return false;
+            }
+            is_after_empty = cell.len == 0;
+        }
+        if (len < 3U || (columns > 0 && len != columns)) {
+            return false;
+        }
+        columns = len;
+    }
+    return columns > 0;
+}
+
 /* Returns the separator of the first line that can be split into numbers. Spaces are tried before commas, because a
  * comma may be part of a number. */
 static char find_separator(struct gn_slice text, char standard, bool strict)
@@ -281,7 +367,7 @@ static char find_separator(struct gn_slice text, char standard, bool strict)
 
     while (next_line(&text, standard, &line)) { /* Text after " ;" is still treated as a comment here. */
         for (const char *s = others; *s; s++) {
-            if (separates_numbers(*s, line, strict)) {
+            if (separates_numbers(*s, line, strict) || (standard == ' ' && separates_event(*s, line))) {
                 return *s;
             }
         }
@@ -308,7 +394,7 @@ enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_sl
 {
     *t = (struct gn_csv){.rest = text};
     if (!parse_separator_hint(t)) {
-        t->separator = find_separator(text, separator, true);
+        t->separator = separator == ' ' && is_tab_separated(text) ? '\t' : find_separator(text, separator, true);
         t->separator = t->separator ? t->separator : find_separator(text, separator, false);
     }
     return find_decimal(t, e);

@@ -1,7 +1,7 @@
 /* sim/text/csv.h - reads tables as spreadsheets, numpy and R export them.
  *
  * Cells may be quoted, and may be separated by commas, semicolons, tabs or spaces. Numbers may use a decimal point
- * or a decimal comma. The text must already be normalized (base/plain.h), and cells point into it. A '#' at the
+ * or a decimal comma. The text must have LF line endings (see gn_plain_lines), and cells point into it. A '#' at the
  * start of a line or after a space starts a comment. So does ';', unless it is the separator.
  */
 #ifndef GN_SIM_TEXT_CSV_H
@@ -22,7 +22,8 @@ struct gn_csv {
 };
 
 /* Detects the format of `text` and starts reading it. `separator` is the default, either ',' or ' '. Returns
- * GN_E_INVALID and fills `e` if decimal points and commas are mixed, or if a number such as "1,234" is ambiguous. */
+ * GN_E_INVALID and fills `e` if a cell is not UTF-8, if the numbers have both decimal commas and periods, or if a
+ * number such as "1,234" is ambiguous. */
 GN_MUST_CHECK enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_slice text, char separator);
 /* Reads the next line that has a non-empty cell. Returns false at the end of the text. */
 bool gn_csv_line(struct gn_csv *t, struct gn_slice *line);

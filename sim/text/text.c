@@ -5,28 +5,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/plain.h"
+
 static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-struct gn_slice gn_text_trim(struct gn_slice s)
-{
-    while (s.len > 0 && is_space(s.data[0])) {
-        s.data++;
-        s.len--;
-    }
-    while (s.len > 0 && is_space(s.data[s.len - 1U])) {
-        s.len--;
-    }
-    return s;
 }
 
 struct gn_slice gn_text_unquote(struct gn_slice s)
 {
     const bool quoted = s.len >= 2 && (s.data[0] == '"' || s.data[0] == '\'') && s.data[s.len - 1U] == s.data[0];
 
-    return quoted ? gn_text_trim(gn_slice_of(s.data + 1, s.len - 2U)) : s;
+    return quoted ? gn_plain_trim(gn_slice_of(s.data + 1, s.len - 2U)) : s;
 }
 
 static struct gn_slice without_comment(struct gn_slice s)
@@ -59,7 +49,7 @@ bool gn_text_line(struct gn_slice *line, struct gn_slice *rest)
     if (rest->len == 0) {
         return false;
     }
-    *line = gn_text_trim(without_comment(next_piece(rest, '\n')));
+    *line = gn_plain_trim(without_comment(next_piece(rest, '\n')));
     return true;
 }
 
@@ -69,7 +59,7 @@ bool gn_text_piece(struct gn_slice *piece, struct gn_slice *rest, char separator
         return false;
     }
     if (rest->len > 0) {
-        *piece = gn_text_trim(next_piece(rest, separator));
+        *piece = gn_plain_trim(next_piece(rest, separator));
     } else { /* The text is used up, so the last piece is empty. */
         *piece = *rest;
         rest->data = NULL;
@@ -79,12 +69,7 @@ bool gn_text_piece(struct gn_slice *piece, struct gn_slice *rest, char separator
 
 bool gn_text_word(struct gn_slice *word, struct gn_slice *rest)
 {
-    *rest = gn_text_trim(*rest);
-    *word = *rest;
-    for (word->len = 0; word->len < rest->len && !is_space(rest->data[word->len]); word->len++) {
-    }
-    rest->data = word->len > 0 ? rest->data + word->len : NULL;
-    rest->len -= word->len;
+    *word = gn_plain_word(rest);
     return word->len > 0;
 }
 

@@ -20,8 +20,6 @@ struct gn_text_error {
 /* Removes the next line from `rest` and returns it trimmed and without its comment. A comment starts with '#' or ';'
  * at the start of the line or after whitespace. Returns false at the end of the text. */
 bool gn_text_line(struct gn_slice *line, struct gn_slice *rest);
-/* Returns `s` without leading and trailing whitespace. */
-struct gn_slice gn_text_trim(struct gn_slice s);
 /* Returns `s` without a surrounding pair of single or double quotes. */
 struct gn_slice gn_text_unquote(struct gn_slice s);
 /* Removes the next whitespace-separated word from `rest`. Returns false if no word is left. */

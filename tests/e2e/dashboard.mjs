@@ -351,7 +351,7 @@ async function aLimitIsSetAndLifted() {
   await button("Set Upload rate").click();
   await row("total for all peers").getByText("195 KiB/s").waitFor();
   assert.equal(await focused(), "Set Upload rate");
-  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
+  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200 kB$/m);
   await row("New peers").getByText("Set by the environment").waitFor();
   await page.getByLabel("Save changes").uncheck();
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
@@ -361,7 +361,7 @@ async function aLimitIsSetAndLifted() {
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("");
   await button("Set Upload rate").click();
   await row("total for all peers").getByText("none").waitFor();
-  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
+  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200 kB$/m);
 }
 
 async function aTokenIsCreatedAndRevoked() {

@@ -246,7 +246,7 @@ def what_is_no_limit_is_refused_with_the_reason():
     with Swarm() as swarm:
         (node,) = swarm.start(1)
         done = node.cli("limits", "up=fast")
-        check(done.returncode == 2 and "expected a size such as" in str(done.stderr), f"{done}")
+        check(done.returncode == 2 and "expected a rate such as" in str(done.stderr), f"{done}")
         done = node.cli("limits", "sideways=1")
         check(done.returncode == 3 and "no such limit" in str(done.stderr), f"{done}")
         check("up           none" in str(node.cli("limits").stdout), "a wrong value was taken")

@@ -119,7 +119,11 @@ static void check_units(const char *text, size_t len)
         gn_units_show_duration(printed, d);
         GN_CHECK(printed[0] != '\0');
     }
+    uint64_t bits = 0;
+    const enum gn_err rate_err = gn_units_parse_rate(&bits, text, len);
+    GN_CHECK(bits == 0 || (rate_err == GN_OK && bits >= 8U));
     if (gn_units_parse_size(&n, text, len) == GN_OK) {
+        GN_CHECK(n > UINT64_MAX / 8U ? rate_err == GN_E_LIMIT : rate_err == GN_OK && bits == 8U * n);
         gn_units_print_size(printed, n);
         GN_CHECK(gn_units_parse_size(&n_again, printed, strlen(printed)) == GN_OK && n_again == n);
         gn_units_show_size(printed, n);

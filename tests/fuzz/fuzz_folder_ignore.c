@@ -6,6 +6,21 @@
 #include "overlay/folder/scan/ignore.h"
 #include "tests/support/fuzz.h"
 
+/* A line that is written again is read as the same line. */
+static void check_lines(struct gn_slice text)
+{
+    while (text.len > 0) {
+        struct gn_buffer copy = {0};
+        const struct gn_slice line = gn_folder_ignore_next_line(&text);
+        const bool has_second_mark = line.len >= 3U && memcmp(line.data, "\xef\xbb\xbf", 3) == 0;
+        if (!has_second_mark && gn_folder_ignore_append_line(&copy, NULL, line)) {
+            struct gn_slice rest = gn_slice_of(copy.data, copy.len);
+            GN_CHECK(gn_slice_eq(gn_folder_ignore_next_line(&rest), line) && rest.len == 0);
+        }
+        gn_buffer_fini(&copy, NULL);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size > 0 ? memchr(data, '\n', size < 256U ? size : 256U) : NULL;
@@ -15,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct gn_slice rules = gn_slice_of(end + 1, size - path.len - 1U);
     const bool is_dir = size % 2U == 0, matches = gn_folder_ignore_match(rules, path, is_dir);
     struct gn_folder_ignore parsed = {0};
-    if (gn_folder_ignore_parse(&parsed, NULL, rules) == GN_OK) {
+    if (gn_folder_ignore_parse(&parsed, &(struct gn_plain_error){0}, NULL, rules) == GN_OK) {
         bool ignored = gn_folder_ignore_judge(&parsed, path, is_dir) == GN_FOLDER_IGNORED;
         for (size_t i = 0; i < path.len; i++)
             ignored |= path.data[i] == '/' &&
@@ -27,6 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         GN_CHECK(gn_folder_ignore_faults(&parsed, 3, NULL, NULL) <= 3U);
         (void)gn_folder_ignore_is_anchored_in(&parsed, path);
     }
+    check_lines(rules);
     gn_folder_ignore_fini(&parsed, NULL);
     return 0;
 }

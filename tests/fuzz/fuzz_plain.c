@@ -29,12 +29,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 0) {
         memcpy(text, data, size);
     }
-    if (gn_plain_text(alloc, &text, &len) == GN_OK) {
-        GN_CHECK(text[len] == '\0' && len <= size / 2U * 3U + 1U);
+    struct gn_plain_error e = {0};
+    const enum gn_err err = gn_plain_lines(alloc, &text, &len, &e);
+    if (err == GN_OK) {
+        GN_CHECK(strlen((const char *)text) == len && len <= size / 2U * 3U + 1U);
         GN_CHECK(!memchr(text, '\r', len + 1U));
         GN_CHECK(!is_plain(data, size) || (len == size && (size == 0 || memcmp(text, data, size) == 0)));
-    } else {
-        GN_CHECK(len == size && !is_plain(data, size));
+        const struct gn_slice trimmed = gn_plain_trim(gn_slice_of(text, len));
+        GN_CHECK(gn_plain_trim(trimmed).len == trimmed.len);
+        GN_CHECK(gn_plain_simplify(text, len) <= len);
+    } else if (err != GN_E_NO_MEMORY) {
+        GN_CHECK(err == GN_E_MALFORMED && e.cause && e.line >= 1 && e.line <= size && !is_plain(data, size));
     }
     gn_alloc_free(alloc, text);
     return 0;

@@ -18,11 +18,12 @@
 enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
                             const char *key_path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     uint8_t *chain = NULL, *key = NULL;
     size_t chain_len = 0, key_len = 0;
-    enum gn_err err = gn_os_file_read_text(alloc, &chain, &chain_len, chain_path, PEM_MAX);
+    enum gn_err err = gn_os_file_read_pasted(alloc, &chain, &chain_len, why, chain_path, PEM_MAX);
     if (!err)
-        err = gn_os_file_read_text(alloc, &key, &key_len, key_path, PEM_MAX);
+        err = gn_os_file_read_pasted(alloc, &key, &key_len, why, key_path, PEM_MAX);
     if (!err)
         err = gn_tls_cert_read(out, alloc, gn_slice_of(chain, chain_len), gn_slice_of(key, key_len));
     gn_alloc_free(alloc, chain);
@@ -41,9 +42,10 @@ static bool is_missing(const char *path)
 
 static bool may_write_chain(const struct gn_alloc *alloc, const char *path)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     uint8_t *pem = NULL;
     size_t len = 0;
-    const enum gn_err err = gn_os_file_read_text(alloc, &pem, &len, path, PEM_MAX);
+    const enum gn_err err = gn_os_file_read_pasted(alloc, &pem, &len, why, path, PEM_MAX);
     const bool may_write =
         err ? err == GN_E_NOT_FOUND && is_missing(path) : gn_tls_cert_is_generated((const char *)pem);
     gn_alloc_free(alloc, pem);
@@ -55,9 +57,10 @@ static bool may_write_chain(const struct gn_alloc *alloc, const char *path)
 static enum gn_err make_cert_files(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
                                    const char *key_path, const char *const *names, size_t names_len)
 {
+    char why[GN_OS_FILE_WHY_MAX];
     struct gn_tls_cert_template t = {.names = names, .names_len = names_len, .now = gn_os_clock_wall(), .days = DAYS};
     uint8_t *key = NULL;
-    enum gn_err err = gn_os_file_read_text(alloc, &key, &t.key.len, key_path, PEM_MAX);
+    enum gn_err err = gn_os_file_read_pasted(alloc, &key, &t.key.len, why, key_path, PEM_MAX);
     const bool needs_key = err == GN_E_NOT_FOUND && is_missing(key_path);
     t.key.data = key;
     if (!err || needs_key)

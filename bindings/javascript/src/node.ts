@@ -13,6 +13,13 @@ import { BaseClient, type FetchOptions, type File, type ShareOptions, type Share
 import { Denied, Invalid } from "./errors.js";
 import { type HttpRequest, type HttpResponse, parseUrl, type Transport } from "./transport.js";
 
+// Reads a file in UTF-8, or in UTF-16 if it starts with that encoding's byte order mark.
+async function readText(path: string): Promise<string> {
+  const bytes = await readFile(path);
+  const marks: Record<string, string> = { fffe: "utf-16le", feff: "utf-16be" };
+  return new TextDecoder(marks[bytes.toString("hex", 0, 2)] ?? "utf-8", { fatal: true }).decode(bytes);
+}
+
 export * from "./exports.js";
 
 export interface ClientOptions {
@@ -100,7 +107,7 @@ export class Client extends BaseClient {
     const given = listPatterns(exclude);
     const patterns = { // A node that does not know these fields rejects them, so they are sent only if they are given.
       ...(given.length > 0 ? { exclude: given } : {}),
-      ...(excludeFrom === undefined ? {} : { exclude_text: new TextDecoder("utf-8", { fatal: true }).decode(await readFile(excludeFrom)) }),
+      ...(excludeFrom === undefined ? {} : { exclude_text: await readText(excludeFrom) }),
     };
     const hasPatterns = Object.keys(patterns).length > 0;
     const hidesName = hasPatterns && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.

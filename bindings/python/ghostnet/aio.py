@@ -57,8 +57,9 @@ def _exclude_fields(path: Path, exclude: str | Iterable[str] | None, exclude_fro
     """Returns only the given fields, because a node that does not know a field rejects the request."""
     fields: dict[str, Any] = {"exclude": patterns} if (patterns := _patterns(exclude)) else {}
     if exclude_from is not None:
-        with open(exclude_from, encoding="utf-8") as file:
-            fields["exclude_text"] = file.read()
+        with open(exclude_from, "rb") as file:  # Text mode would change a carriage return that belongs to a pattern.
+            data = file.read()
+        fields["exclude_text"] = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8")
     if fields and os.path.basename(os.fspath(path).rstrip("/")) in (".", ".."):  # The folder's own name is then not matched.
         fields["path"] = _path_fields(path)["path"] + "/."
     if fields:
@@ -822,7 +823,7 @@ class Client:
         Omitted and unreadable entries cause a UserWarning, and are counted in the result's `omitted` and `unreadable`.
         `symlinks` is "safe" (the default, which keeps the links that stay inside the folder), "keep", "follow" or "skip".
         `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
-        `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a UTF-8 file with further patterns.
+        `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a text file with further patterns.
         A pattern in `exclude` that matches nothing causes a UserWarning, and is listed in the result's `unmatched`.
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.

@@ -508,16 +508,20 @@ int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
     const int why = in ? read_stream(text, len, in) : errno;
     if (in && in != stdin)
         (void)fclose(in);
-    if (!why && gn_plain_lines(gn_alloc_default(), text, len) == GN_OK)
+    struct gn_plain_error fault = {0};
+    if (!why && gn_plain_lines(gn_alloc_default(), text, len, &fault) == GN_OK)
         return GN_EXIT_DONE;
     free(*text);
     *text = NULL;
     *len = 0;
+    if (fault.cause)
+        return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: %s", strcmp(path, "-") == 0 ? "stdin" : path, fault.line,
+                           fault.cause);
     if (why && why != ENOMEM)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why));
-    return gn_cli_fail(GN_EXIT_USAGE, "cannot read %s: %s", path,
-                       why ? "the file is too large for this machine's memory. Split it into smaller files"
-                           : "the file contains invalid UTF-16. Save it as UTF-8");
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "cannot read %s: the file is too large for this machine's memory. Split it into smaller files",
+                       path);
 }
 
 unsigned long long gn_cli_whole_seconds(gn_time_us us)

@@ -8,14 +8,24 @@
 #include "base/os_file.h"
 #include "base/path.h"
 #include "base/plain.h"
+#include "overlay/folder/scan/ignore.h"
 
 #define SHOWN_MAX 256U
 
 static bool append_line(struct gn_cli_exclude *x, struct gn_slice line)
 {
-    const struct gn_alloc *alloc = gn_alloc_default();
-    return (line.len == 0 || gn_buffer_append(&x->text, alloc, line.data, line.len)) &&
-           gn_buffer_append(&x->text, alloc, "\n", 1);
+    return gn_folder_ignore_append_line(&x->text, gn_alloc_default(), line);
+}
+
+/* Comments are omitted, because they need not be UTF-8, which the request to the node must be. */
+static bool append_patterns(struct gn_cli_exclude *x, struct gn_slice text)
+{
+    bool is_appended = true;
+    while (is_appended && text.len > 0) {
+        const struct gn_slice line = gn_folder_ignore_next_line(&text);
+        is_appended = append_line(x, gn_folder_ignore_is_comment(line) ? gn_slice_of(line.data, 0) : line);
+    }
+    return is_appended;
 }
 
 /* Each file is checked alone, so that a fault's line number refers to that file. */
@@ -28,15 +38,19 @@ static int read_pattern_file(struct gn_cli_exclude *x, const char *path)
     size_t len = 0;
     int code = GN_EXIT_DONE;
     gn_cli_sanitize(shown, sizeof shown, path);
-    const enum gn_err err = gn_os_file_read(alloc, &text, &len, path, GN_FILES_EXCLUDE_BYTES);
-    if (err || gn_plain_lines(alloc, &text, &len))
+    struct gn_plain_error fault = {0};
+    enum gn_err err = gn_os_file_read(alloc, &text, &len, path, GN_FILES_EXCLUDE_BYTES);
+    if (!err)
+        err = gn_plain_decode(alloc, &text, &len, &fault);
+    if (fault.cause)
+        code = gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude-from %s: line %u: %s", shown, fault.line, fault.cause);
+    else if (err)
         code = gn_cli_fail(GN_EXIT_USAGE, "cannot read --exclude-from %s: %s", shown,
-                           !err || err == GN_E_INVALID || err == GN_E_LIMIT
-                               ? "expected a regular text file of at most 32 KiB"
-                               : gn_err_text(err));
+                           err == GN_E_INVALID || err == GN_E_LIMIT ? "expected a regular text file of at most 32 KiB"
+                                                                    : gn_err_text(err));
     else if (gn_files_exclude_new(&alone, problem, alloc, gn_slice_of(text, len), NULL, 0))
         code = gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude-from %s: %s", shown, problem);
-    else if (!append_line(x, gn_slice_of(text, len)))
+    else if (!append_patterns(x, gn_slice_of(text, len)))
         code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     gn_files_exclude_release(alone);
     gn_alloc_free(alloc, text);

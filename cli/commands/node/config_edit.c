@@ -155,7 +155,8 @@ void gn_cli_config_warn_of_slip(const struct gn_cli *cli, enum gn_config_key key
     struct gn_service_spec spec;
     const struct gn_config_row *row = gn_config_row(key);
     const size_t digits = strspn(value, "0123456789");
-    if (row->type == GN_CONF_SIZE && !value[digits] && digits <= SLIP_DIGITS_MAX && strspn(value, "0") < digits)
+    const bool counts_bytes = row->type == GN_CONF_SIZE || row->type == GN_CONF_RATE;
+    if (counts_bytes && !value[digits] && digits <= SLIP_DIGITS_MAX && strspn(value, "0") < digits)
         gn_cli_say(cli, "warning: '%s = %s' has no unit, so it means %s bytes. For megabytes, write %sMB", row->name,
                    value, value, value);
     if (key == GN_CONF_EXPOSE && gn_spec_service_line(&spec, why, value, NULL) == GN_OK &&

@@ -16,7 +16,8 @@
 #define PATTERN_SHOWN 80U
 
 struct exclude_part {
-    struct gn_folder_ignore given, rules; /* The input as it is, and with rsync's lines translated. */
+    struct gn_folder_ignore rules; /* The input, with rsync's lines translated. */
+    struct gn_buffer given;        /* A single pattern as it was given, followed by a NUL. */
     bool has_matched, is_from_rsync;
 };
 
@@ -71,8 +72,7 @@ static bool translate_line(struct gn_buffer *out, struct exclude_fault *fault, c
         /* rsync matches a pattern without a leading slash at any depth, and has no negations or comments there. */
         start = line.data[0] == '/' ? "" : "**/";
     }
-    return gn_buffer_append(out, alloc, start, strlen(start)) && gn_buffer_append(out, alloc, line.data, line.len) &&
-           gn_buffer_append(out, alloc, "\n", 1);
+    return gn_buffer_append(out, alloc, start, strlen(start)) && gn_folder_ignore_append_line(out, alloc, line);
 }
 
 /* Parses `input` into the zeroed `part`. Sets `fault` for the first line that cannot be translated. */
@@ -80,18 +80,32 @@ static enum gn_err parse_rules(struct exclude_part *part, struct exclude_fault *
                                struct gn_slice input)
 {
     struct gn_buffer text = {0};
-    enum gn_err err = gn_folder_ignore_parse(&part->given, alloc, input);
-    const char *rest = part->given.text ? (const char *)part->given.text : "";
-    for (fault->line = 0; !err && !fault->text && *rest; fault->line++) {
-        const size_t len = strcspn(rest, "\n");
-        part->is_from_rsync |= has_prefix(gn_slice_of(rest, len), "- /");
-        err = translate_line(&text, fault, alloc, gn_slice_of(rest, len)) ? GN_OK : GN_E_NO_MEMORY;
-        rest += len + (rest[len] == '\n');
+    struct gn_plain_error undecodable = {0};
+    enum gn_err err = GN_OK;
+    for (fault->line = 0; !err && !fault->text && input.len > 0; fault->line++) {
+        const struct gn_slice line = gn_folder_ignore_next_line(&input);
+        part->is_from_rsync |= has_prefix(line, "- /");
+        err = translate_line(&text, fault, alloc, line) ? GN_OK : GN_E_NO_MEMORY;
     }
     if (!err)
-        err = gn_folder_ignore_parse(&part->rules, alloc, gn_slice_of(text.data, text.len));
+        err = gn_folder_ignore_parse(&part->rules, &undecodable, alloc, gn_slice_of(text.data, text.len));
+    if (err == GN_E_MALFORMED)
+        *fault = (struct exclude_fault){.line = undecodable.line, .text = "has a NUL byte: expected text in UTF-8"};
     gn_buffer_fini(&text, alloc);
     return err;
+}
+
+static enum gn_err keep_given(struct exclude_part *part, const struct gn_alloc *alloc, struct gn_slice pattern)
+{
+    const bool is_kept = gn_buffer_append(&part->given, alloc, pattern.data, pattern.len) &&
+                         gn_buffer_append(&part->given, alloc, "", 1);
+    return is_kept ? GN_OK : GN_E_NO_MEMORY;
+}
+
+static bool is_one_line(struct gn_slice input)
+{
+    struct gn_slice rest = input;
+    return input.len == 0 || gn_folder_ignore_next_line(&rest).len == input.len;
 }
 
 static enum gn_err parse_part(struct gn_files_exclude *x, char problem[GN_FILES_EXCLUDE_PROBLEM], struct gn_slice input)
@@ -103,15 +117,12 @@ static enum gn_err parse_part(struct gn_files_exclude *x, char problem[GN_FILES_
     const enum gn_err err = parse_rules(part, &fault, x->alloc, input);
     if (err == GN_E_NO_MEMORY)
         return err;
-    if (err)
-        fault = (struct exclude_fault){.line = 1, .text = "is not text"};
-    else if (is_single && rules->patterns.len == 0)
+    if (is_single && !err && rules->patterns.len == 0)
         fault.text = "is empty or a comment. Write a leading '#' as '\\#'";
-    else if (is_single &&
-             (memchr(input.data, '\n', input.len) || !gn_slice_eq(input, gn_slice_str((const char *)part->given.text))))
-        fault.text = "has a line break, a byte order mark or a control character";
+    else if (is_single && !is_one_line(input))
+        fault.text = "has a line break or a byte order mark";
     else if (!fault.text && gn_folder_ignore_faults(rules, 1, keep_fault, &fault) == 0)
-        return GN_OK;
+        return is_single ? keep_given(part, x->alloc, input) : GN_OK;
     if (is_single)
         (void)snprintf(problem, GN_FILES_EXCLUDE_PROBLEM, "the pattern '%.*s' %s",
                        (int)gn_utf8_cut(input.data, input.len, PATTERN_SHOWN), (const char *)input.data, fault.text);
@@ -163,7 +174,7 @@ void gn_files_exclude_release(struct gn_files_exclude *x)
     if (!x || --x->references > 0)
         return;
     for (size_t i = 0; i < x->len; i++) {
-        gn_folder_ignore_fini(&x->parts[i].given, x->alloc);
+        gn_buffer_fini(&x->parts[i].given, x->alloc);
         gn_folder_ignore_fini(&x->parts[i].rules, x->alloc);
     }
     gn_alloc_free(x->alloc, x);
@@ -403,7 +414,7 @@ size_t gn_files_exclude_unmatched(const struct gn_files_exclude *x, struct gn_sl
     size_t len = 0;
     for (size_t i = 1; x && i < x->len; i++) {
         if (!x->parts[i].has_matched)
-            out[len++] = gn_slice_str((const char *)x->parts[i].given.text);
+            out[len++] = gn_slice_str((const char *)x->parts[i].given.data);
     }
     return len;
 }

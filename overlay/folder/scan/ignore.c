@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/plain.h"
+#include "base/utf8.h"
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define INCLUDE "#include "
 
 struct pattern {
     struct gn_slice line; /* The line without a leading '!'. */
@@ -64,15 +67,18 @@ static uint8_t literal(struct gn_slice p, size_t *at)
     return p.data[(*at)++];
 }
 
-/* Matches `c` against the bracket expression at the start of `p`. Returns its length, or 0 for no match. */
-static size_t match_bracket(struct gn_slice p, uint8_t c)
+/* Returns the length of the bracket expression at the start of `p`, or 0 if its ']' is missing. Sets `*matches` to true
+ * if the expression matches `c`. */
+static size_t read_bracket(struct gn_slice p, uint8_t c, bool *matches)
 {
     const bool negated = p.len > 1U && (p.data[1] == '!' || p.data[1] == '^');
     const size_t first = negated ? 2U : 1U;
     bool hit = false;
     for (size_t at = first; at < p.len;) {
-        if (p.data[at] == ']' && at > first)
-            return hit != negated ? at + 1U : 0;
+        if (p.data[at] == ']' && at > first) {
+            *matches = hit != negated;
+            return at + 1U;
+        }
         const size_t named = match_named_class(skip(p, at), c, &hit);
         at += named;
         if (named > 0)
@@ -91,8 +97,11 @@ static size_t match_bracket(struct gn_slice p, uint8_t c)
 /* Matches `c` against the first element of `p`, which is not '*'. Returns the element's length, or 0 for no match. */
 static size_t match_byte(struct gn_slice p, uint8_t c)
 {
-    if (p.data[0] == '[')
-        return match_bracket(p, c);
+    if (p.data[0] == '[') {
+        bool matches = false;
+        const size_t len = read_bracket(p, c, &matches);
+        return matches ? len : 0;
+    }
     if (p.data[0] == '\\')
         return p.len > 1U && p.data[1] == c ? 2U : 0;
     return p.data[0] == '?' || p.data[0] == c ? 1U : 0;
@@ -119,13 +128,46 @@ static bool match_name(struct gn_slice p, struct gn_slice name)
     return at == p.len;
 }
 
+/* Removes the first component from the pattern `*p`, and returns it. A slash in brackets, as in "[^/]", separates no
+ * components. */
+static struct gn_slice split_pattern(struct gn_slice *p)
+{
+    size_t len = 0;
+    bool may_have_bracket = true; /* After a '[' without a ']', searching again would take quadratic time. */
+    while (len < p->len && p->data[len] != '/' && !starts_with(skip(*p, len), "\\/")) {
+        size_t bracket = 0;
+        if (p->data[len] == '[' && may_have_bracket) {
+            bracket = read_bracket(skip(*p, len), 0, &(bool){false});
+            may_have_bracket = bracket > 0;
+        }
+        if (bracket > 0)
+            len += bracket;
+        else
+            (void)literal(*p, &len);
+    }
+    const struct gn_slice part = gn_slice_of(p->data, len);
+    if (len < p->len)
+        (void)literal(*p, &len); /* The slash may be escaped. */
+    *p = skip(*p, len);
+    return part;
+}
+
+/* Returns true for the component "**". Git reads further stars in the same way. */
+static bool is_any_path(struct gn_slice part)
+{
+    size_t stars = 0;
+    while (stars < part.len && part.data[stars] == '*')
+        stars++;
+    return stars >= 2U && stars == part.len;
+}
+
 /* Works like match_name, with components in place of bytes and "**" in place of '*'. */
 static bool match_components(struct gn_slice p, struct gn_slice path)
 {
     struct gn_slice after_star = {0}, star_end = {0};
     while (path.len > 0) {
-        const struct gn_slice part = split(&p, '/');
-        if (gn_slice_eq(part, gn_slice_str("**"))) {
+        const struct gn_slice part = split_pattern(&p);
+        if (is_any_path(part)) {
             if (p.len == 0)
                 return true;
             after_star = p;
@@ -141,10 +183,52 @@ static bool match_components(struct gn_slice p, struct gn_slice path)
     return p.len == 0;
 }
 
+/* ---- Lines ---- */
+
+struct gn_slice gn_folder_ignore_next_line(struct gn_slice *text)
+{
+    GN_CHECK(text->len > 0);
+    if (starts_with(*text, BYTE_ORDER_MARK)) /* Each of several concatenated files can have one. */
+        *text = skip(*text, strlen(BYTE_ORDER_MARK));
+    size_t len = 0, ending = 0;
+    while (len < text->len && ending == 0) {
+        size_t returns = 0;
+        while (len + returns < text->len && text->data[len + returns] == '\r')
+            returns++;
+        const struct gn_slice after = skip(*text, len + returns);
+        if (starts_with(after, "\n")) {
+            ending = returns > 0 ? 2U : 1U;
+            len += returns + 1U - ending;
+        } else if (returns == 0 || starts_with(after, "]")) {
+            len += returns + 1U;
+        } else {
+            ending = 1;
+        }
+    }
+    const struct gn_slice line = gn_slice_of(text->data, len);
+    *text = skip(*text, len + ending);
+    return line;
+}
+
+bool gn_folder_ignore_append_line(struct gn_buffer *out, const struct gn_alloc *alloc, struct gn_slice line)
+{
+    const char *ending = line.len > 0 && line.data[line.len - 1U] == '\r' ? "\r\n" : "\n";
+    return (line.len == 0 || gn_buffer_append(out, alloc, line.data, line.len)) &&
+           gn_buffer_append(out, alloc, ending, strlen(ending));
+}
+
+bool gn_folder_ignore_is_comment(struct gn_slice line)
+{
+    if (!starts_with(line, INCLUDE))
+        return starts_with(line, "#");
+    /* Several words are a sentence, and not the name of a file. */
+    struct gn_slice rest = skip(line, strlen(INCLUDE));
+    const struct gn_slice first = gn_plain_word(&rest);
+    return first.len == 0 || gn_plain_word(&rest).len > 0;
+}
+
 static struct gn_slice trim_line(struct gn_slice line)
 {
-    if (line.len > 0 && line.data[line.len - 1U] == '\r')
-        line.len--;
     size_t keep = 0;
     for (size_t at = 0; at < line.len;) {
         const bool space = line.data[at] == ' ';
@@ -158,9 +242,9 @@ static struct gn_slice trim_line(struct gn_slice line)
 static bool next_pattern(struct gn_slice *text, struct pattern *p)
 {
     while (text->len > 0) {
-        const struct gn_slice line = trim_line(split(text, '\n'));
+        const struct gn_slice line = trim_line(gn_folder_ignore_next_line(text));
         p->number++;
-        if (line.len == 0 || (line.data[0] == '#' && !starts_with(line, "#include ")))
+        if (line.len == 0 || gn_folder_ignore_is_comment(line))
             continue;
         p->negated = line.data[0] == '!';
         p->glob = p->line = skip(line, p->negated ? 1U : 0U);
@@ -195,8 +279,6 @@ static bool match_entry(struct gn_slice rules, struct gn_slice path, bool is_dir
     const struct gn_slice name = last_component(path);
     struct pattern p = {.number = 0};
     bool ignored = false;
-    if (starts_with(rules, "\xef\xbb\xbf")) /* A byte order mark. */
-        rules = skip(rules, 3);
     while (name.len > 0 && next_pattern(&rules, &p)) {
         if (p.negated == ignored && match_pattern(&p, path, name, is_dir))
             ignored = !p.negated;
@@ -232,9 +314,13 @@ static uint64_t letter_of(uint8_t c)
     return UINT64_C(1) << ((unsigned)(c >= 'a' ? c - 'a' : c >= 'A' ? c - 'A' + 26 : c + 4) & 63U);
 }
 
-/* Returns the literal bytes of a name's pattern. The bytes of bracket expressions and between them are skipped. */
-static uint64_t required_letters(struct gn_slice name)
+/* Returns the literal bytes of a pattern's last component. The bytes of bracket expressions and between them are
+ * skipped. */
+static uint64_t required_letters(struct gn_slice glob)
 {
+    struct gn_slice name = glob;
+    while (glob.len > 0)
+        name = split_pattern(&glob);
     uint64_t letters = 0;
     size_t bracket_end = name.len;
     while (bracket_end > 0 && name.data[bracket_end - 1U] != ']')
@@ -271,7 +357,7 @@ static bool has_bad_escape(struct gn_slice s)
 static const char *find_fault(const struct pattern *p)
 {
     const struct gn_slice s = p->line;
-    if (starts_with(s, "(?") || starts_with(s, "#include "))
+    if (starts_with(s, "(?") || starts_with(s, INCLUDE))
         return "uses syntax of Syncthing, such as (?d), (?i) or #include, which is not supported";
     if (p->glob.len == 0 || contains(s, "//") || starts_with(s, "./") || starts_with(s, "../") || contains(s, "/./") ||
         contains(s, "/../"))
@@ -282,14 +368,25 @@ static const char *find_fault(const struct pattern *p)
         return "has a backslash, which is an escape. Separate directories with '/'";
     if (contains(s, "{") && contains(s, ",") && contains(s, "}"))
         return "has braces, which match only themselves. Write one line for each alternative";
-    if (contains(s, " #") || contains(s, "\t#"))
+    /* Common templates have exceptions with a comment. Such a line matches nothing, so it cannot reveal a file. */
+    if (!p->negated && (contains(s, " #") || contains(s, "\t#")))
         return "has a comment after the pattern, which counts as part of the pattern";
     if (s.data[0] == ' ' || s.data[0] == '\t' || s.data[s.len - 1U] == '\t')
         return "starts with a space or has a tab, which counts as part of the pattern";
+    if (!gn_utf8_is_valid(s.data, s.len))
+        return "is not valid UTF-8. Save the file as UTF-8";
+    /* The rule for the icon files of macOS is the only usual pattern that ends with a carriage return. */
+    if (s.data[s.len - 1U] == '\r')
+        return contains(s, "Icon\r") ? NULL : "ends with a second carriage return, which counts as part of the pattern";
+    const struct gn_slice trimmed = gn_plain_trim(s);
+    const size_t before = (size_t)(trimmed.data - s.data);
+    if (gn_plain_has_hidden(gn_slice_of(s.data, before)) || gn_plain_has_hidden(skip(s, before + trimmed.len)))
+        return "starts or ends with an unusual space or an invisible character, which counts as part of the pattern";
     return NULL;
 }
 
-enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, const struct gn_alloc *alloc, struct gn_slice file)
+enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, struct gn_plain_error *e, const struct gn_alloc *alloc,
+                                   struct gn_slice file)
 {
     size_t len = file.len;
     GN_CHECK(!out->text && out->patterns.len == 0);
@@ -299,12 +396,12 @@ enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, const struct gn
     if (!out->text)
         return GN_E_NO_MEMORY;
     memcpy(out->text, file.data, len);
-    const enum gn_err err = gn_plain_lines(alloc, &out->text, &len);
-    if (err != GN_OK || memchr(out->text, 0, len))
-        return err == GN_E_NO_MEMORY ? err : GN_E_MALFORMED;
+    const enum gn_err err = gn_plain_decode(alloc, &out->text, &len, e);
+    if (err != GN_OK)
+        return err;
     struct gn_slice text = gn_slice_of(out->text, len);
     for (struct pattern p = {.number = 0}; next_pattern(&text, &p);) {
-        p.letters = required_letters(last_component(p.glob));
+        p.letters = required_letters(p.glob);
         p.fault = find_fault(&p);
         if (!gn_buffer_append(&out->patterns, alloc, &p, sizeof p))
             return GN_E_NO_MEMORY;
@@ -348,8 +445,8 @@ bool gn_folder_ignore_is_anchored_in(const struct gn_folder_ignore *rules, struc
         struct gn_slice rest = patterns_of(rules)[i].glob;
         if (!patterns_of(rules)[i].anchored)
             continue;
-        const struct gn_slice first = split(&rest, '/');
-        const bool is_any_name = gn_slice_eq(first, gn_slice_str("**")) && rest.len > 0 && !contains(rest, "/");
+        const struct gn_slice first = split_pattern(&rest);
+        const bool is_any_name = is_any_path(first) && rest.len > 0 && !contains(rest, "/");
         if (!is_any_name && match_name(first, top))
             return true;
     }

@@ -12,9 +12,21 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "base/plain.h"
 #include "base/slice.h"
 
 #define GN_FOLDER_IGNORE_MAX 65536U /* Maximum size of a file with rules. */
+
+/* Removes the next line from `*text`, which must not be empty, and returns the line without its ending and without a
+ * byte order mark. A line ends with LF, CR LF or CR. As in git, a CR belongs to the pattern if it stands before a CR LF
+ * or before a ']', which is how the rules for macOS name the file "Icon" with a CR. */
+struct gn_slice gn_folder_ignore_next_line(struct gn_slice *text);
+/* Appends `line` and an ending to `out`, so that gn_folder_ignore_next_line returns the same line. Returns false if
+ * there is no memory. */
+GN_MUST_CHECK bool gn_folder_ignore_append_line(struct gn_buffer *out, const struct gn_alloc *alloc,
+                                                struct gn_slice line);
+/* Returns true if `line` is a comment. Syncthing's "#include FILE" is none, because its patterns would be missed. */
+bool gn_folder_ignore_is_comment(struct gn_slice line);
 
 /* Returns true if `rules` match `path` or one of its parent directories. Each call parses the rules again. */
 bool gn_folder_ignore_match(struct gn_slice rules, struct gn_slice path, bool is_dir);
@@ -38,10 +50,10 @@ struct gn_folder_match {
 /* Receives a line number, which starts at 1, and a static clause that explains the fault. */
 typedef void (*gn_folder_ignore_fault_fn)(void *data, unsigned line, const char *fault);
 
-/* Parses a file in UTF-8 or UTF-16 into the zeroed `out`. Returns GN_E_MALFORMED if the file is not text, or
- * GN_E_NO_MEMORY. Call gn_folder_ignore_fini after any result. */
-GN_MUST_CHECK enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, const struct gn_alloc *alloc,
-                                                 struct gn_slice file);
+/* Decodes a file with gn_plain_decode, and parses it into the zeroed `out`. Returns GN_E_MALFORMED and fills `e` if the
+ * file is not text, or GN_E_NO_MEMORY. Call gn_folder_ignore_fini after any result. */
+GN_MUST_CHECK enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, struct gn_plain_error *e,
+                                                 const struct gn_alloc *alloc, struct gn_slice file);
 void gn_folder_ignore_fini(struct gn_folder_ignore *rules, const struct gn_alloc *alloc);
 /* Matches the relative `path` itself. The caller has already checked the path's parents. */
 enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir);

@@ -75,7 +75,7 @@ static void find_unknown_selections(struct gn_folder_rules *r)
 #define REFUSALS(file) \
     { \
         file " cannot be read", file " is larger than the limit of 64 KiB", file " is not a regular file", \
-            file " is not text in UTF-8 or UTF-16" \
+            file " has a NUL byte or invalid UTF-16, or lacks the byte order mark of UTF-16" \
     }
 
 static void refuse(struct gn_folder_rules *r, size_t file, enum gn_err err)
@@ -205,10 +205,13 @@ static bool parse_files(struct gn_folder_rules *r, const struct reading *reading
     for (size_t i = 0; i < reading->len; i++) {
         struct gn_folder_rule_file *file = &r->files[r->files_len++];
         (void)snprintf(file->path, sizeof file->path, "%s", reading->paths[i]);
-        const enum gn_err err = gn_folder_ignore_parse(&file->rules, r->tree->store->alloc, reading->texts[i]);
+        struct gn_plain_error fault = {0};
+        const enum gn_err err = gn_folder_ignore_parse(&file->rules, &fault, r->tree->store->alloc, reading->texts[i]);
         if (err != GN_OK) {
             refuse(r, i, err);
+            r->undecodable = (struct gn_folder_undecodable){.file = i, .line = fault.line};
             drop_files(r);
+            r->notices = fault.line > 0 ? 1U : 0U;
             return false;
         }
     }
@@ -221,6 +224,9 @@ void gn_folder_rules_update(struct gn_folder_rules *r)
     struct reading reading = {.len = 0};
     r->state = GN_FOLDER_RULES_UNREADABLE;
     r->refusal = NULL;
+    if (r->undecodable.line > 0) /* The rules have been dropped, so this was the only notice. */
+        r->notices = 0;
+    r->undecodable.line = 0;
     r->error = GN_OK;
     r->expected[0] = '\0';
     read_files(r, &reading);
@@ -331,6 +337,12 @@ size_t gn_folder_rules_list_notices(const struct gn_folder_rules *r, size_t max,
         count += unknown & 1U ? 1U : 0U;
         if ((unknown & 1U) && fn)
             fn(data, &(struct gn_folder_problem){.path = only, .reason = GN_FOLDER_NO_SUCH_PATH});
+    }
+    if (r->undecodable.line > 0 && count < max) {
+        count++;
+        if (fn)
+            list_fault(&(struct listing){fn, data, r->files[r->undecodable.file].path}, r->undecodable.line,
+                       "is not text. Save the file as UTF-8");
     }
     for (size_t i = 0; i < r->files_len && count < max; i++) {
         struct listing l = {fn, data, r->files[i].path};

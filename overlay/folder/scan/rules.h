@@ -27,6 +27,12 @@ struct gn_folder_rule_file {
     struct gn_folder_ignore rules;
 };
 
+/* The place at which a file with rules is not text. */
+struct gn_folder_undecodable {
+    size_t file;   /* An index into `files`, whose path stays valid after the rules have been dropped. */
+    unsigned line; /* 0 if every file is text. */
+};
+
 struct gn_folder_rules {
     struct gn_folder_index *index;
     struct gn_folder_tree *tree;
@@ -35,6 +41,7 @@ struct gn_folder_rules {
     enum gn_folder_rules_state state;
     const char *refusal; /* A static sentence that explains GN_FOLDER_RULES_UNREADABLE. */
     enum gn_err error;
+    struct gn_folder_undecodable undecodable;
     char expected[GN_FOLDER_NAME_MAX + 1U]; /* The file that causes GN_FOLDER_RULES_EXPECTED. */
     bool expected_exists;                   /* The disk has another version of that file. */
     bool expected_failed;                   /* The last attempt to install that file has failed. */

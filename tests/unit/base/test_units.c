@@ -245,6 +245,49 @@ static void people_see_rounded_values(void **state)
     shown_size(UINT64_MAX, "16777216 TiB");
 }
 
+static void rates_are_read_as_sizes_or_as_providers_write_them(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t bits;
+    } rates[] = {
+        {"0", 0},
+        {"100", 800},
+        {"2.5MB", 20000000},
+        {"2.5mb", 20000000},
+        {"1M", 8388608},
+        {"1.5 KiB/s", 12288},
+        {"2.5 MB/s", 20000000},
+        {"2.5MBps", 20000000},
+        {"512kbit", 512000},
+        {"2.5Mbit", 2500000},
+        {"20 Mbit/s", 20000000},
+        {"20\xc2\xa0MBit/s", 20000000},
+        {"20Mbps", 20000000},
+        {"20 mbps", 20000000},
+        {"20 Mb/s", 20000000},
+        {"1Gbit", 1000000000},
+        {"9600bps", 9600},
+        {"0kbit", 0},
+        {"100 B/s", 800},
+    };
+    static const char *const wrong[] = {"",         "Mbit",      "20Mb",    "20mb/s", "20MBPS",
+                                        "20Mbit/h", "20Mbps/s",  "2,5Mbit", "20/s",   "20ps",
+                                        "7bit",     "0.001kbit", "-1Mbit",  "1 5MB",  "1.5B/s"};
+    uint64_t bits = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
+        assert_int_equal(gn_units_parse_rate(&bits, rates[i].text, strlen(rates[i].text)), GN_OK);
+        assert_int_equal(bits, rates[i].bits);
+    }
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+        assert_int_equal(gn_units_parse_rate(&bits, wrong[i], strlen(wrong[i])), GN_E_INVALID);
+    }
+    assert_int_equal(gn_units_parse_rate(&bits, "9000000TB", 9), GN_E_LIMIT);
+    assert_int_equal(gn_units_parse_rate(&bits, "90000000Tbit", 12), GN_E_LIMIT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +295,7 @@ int main(void)
         cmocka_unit_test(wrong_durations_are_refused_and_leave_the_output_alone),
         cmocka_unit_test(sizes_with_each_unit),
         cmocka_unit_test(wrong_sizes_are_refused),
+        cmocka_unit_test(rates_are_read_as_sizes_or_as_providers_write_them),
         cmocka_unit_test(printed_values_parse_back_exactly),
         cmocka_unit_test(values_print_in_the_largest_unit_that_divides),
         cmocka_unit_test(people_see_rounded_values),

@@ -130,7 +130,8 @@ static void every_default_is_valid_for_its_own_setting(void **state)
         for (size_t i = 0; i < gn_config_len(&c, key); i++)
             assert_int_equal(gn_config_set(&again, why, key, gn_config_text_at(&c, key, i), GN_CONF_FROM_FILE), GN_OK);
         gn_config_fini(&again);
-        if (row->type == GN_CONF_SIZE || row->type == GN_CONF_DURATION || row->type == GN_CONF_COUNT)
+        if (row->type == GN_CONF_SIZE || row->type == GN_CONF_RATE || row->type == GN_CONF_DURATION ||
+            row->type == GN_CONF_COUNT)
             assert_in_range(gn_config_number(&c, key), row->min, row->max);
         if (row->type == GN_CONF_BOOL)
             (void)gn_config_bool(&c, key);

@@ -11,7 +11,7 @@ static bool ignores(const char *rules, const char *path)
     const bool is_dir = path[strlen(path) - 1U] == '/';
     const struct gn_slice name = gn_slice_of(path, strlen(path) - (is_dir ? 1U : 0U));
     struct gn_folder_ignore parsed = {0};
-    assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, gn_slice_str(rules)), GN_OK);
+    assert_int_equal(gn_folder_ignore_parse(&parsed, &(struct gn_plain_error){0}, NULL, gn_slice_str(rules)), GN_OK);
     bool ignored = gn_folder_ignore_judge(&parsed, name, is_dir) == GN_FOLDER_IGNORED;
     for (size_t i = 0; i < name.len; i++)
         ignored |= path[i] == '/' && gn_folder_ignore_judge(&parsed, gn_slice_of(path, i), true) == GN_FOLDER_IGNORED;
@@ -85,21 +85,39 @@ static void utf16_is_read_and_other_binary_data_is_refused(void **state)
     (void)state;
     for (size_t i = 0; i < 3U; i++) {
         struct gn_folder_ignore parsed = {0};
-        assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, files[i]), i < 2U ? GN_OK : GN_E_MALFORMED);
+        assert_int_equal(gn_folder_ignore_parse(&parsed, &(struct gn_plain_error){0}, NULL, files[i]),
+                         i < 2U ? GN_OK : GN_E_MALFORMED);
         assert_true(i == 2U || gn_folder_ignore_judge(&parsed, gn_slice_str("k"), false) == GN_FOLDER_IGNORED);
         gn_folder_ignore_fini(&parsed, NULL);
     }
 }
 
+static void a_carriage_return_ends_a_line_unless_it_names_the_icon_file(void **state)
+{
+    (void)state;
+    assert_true(ignores("Icon\r\r\n", "Icon\r"));
+    assert_false(ignores("Icon\r\r\n", "Icon"));
+    assert_true(ignores("Icon[\r]\n", "Icon\r"));
+    assert_false(ignores("Icon[\r]\n", "Icon"));
+    assert_true(ignores("a\rb\r\rc\r\r", "b"));
+    assert_true(ignores("a\rb\r\rc\r\r", "c"));
+    assert_true(ignores("a\rb\rappended\n", "b"));
+    assert_true(ignores("a\r\n\xef\xbb\xbfsecond\r\n", "second"));
+}
+
 static void patterns_without_the_intended_effect_are_counted(void **state)
 {
-    static const char *const files[] = {"(?d)a\n!(?i)a\n#include x\n./a\na//b\n[a\nd\\key\n*.{a,b}\na # b\n a\n/",
-                                        "# a\n\\#a\n[Bb]in/\n!/a/**/b\na\\ b\n\\[a\n.a\n{x}"};
+    static const char *const files[] = {
+        "(?d)a\n!(?i)a\n#include x\n./a\na//b\n[a\nd\\key\n*.{a,b}\na # b\n a\n/\n"
+        "key\r\r\nkey\xc2\xa0\n\xe3\x80\x80key\ncaf\xe9",
+        "# a\n\\#a\n[Bb]in/\n!/a/**/b\na\\ b\n\\[a\n.a\n{x}\n"
+        "Icon\r\r\nIcon[\r]\n#include the models\n!*.svg # wanted\n# caf\xe9\nx\xc2\xa0y"};
     (void)state;
     for (size_t i = 0; i < 2U; i++) {
         struct gn_folder_ignore parsed = {0};
-        assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, gn_slice_str(files[i])), GN_OK);
-        assert_int_equal(gn_folder_ignore_faults(&parsed, 100, NULL, NULL), i ? 0 : 11);
+        assert_int_equal(gn_folder_ignore_parse(&parsed, &(struct gn_plain_error){0}, NULL, gn_slice_str(files[i])),
+                         GN_OK);
+        assert_int_equal(gn_folder_ignore_faults(&parsed, 100, NULL, NULL), i ? 0 : 15);
         gn_folder_ignore_fini(&parsed, NULL);
     }
 }
@@ -110,6 +128,7 @@ int main(void)
         cmocka_unit_test(each_kind_of_pattern_matches_one_path_and_not_another),
         cmocka_unit_test(many_wildcards_do_not_cause_backtracking),
         cmocka_unit_test(utf16_is_read_and_other_binary_data_is_refused),
+        cmocka_unit_test(a_carriage_return_ends_a_line_unless_it_names_the_icon_file),
         cmocka_unit_test(patterns_without_the_intended_effect_are_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

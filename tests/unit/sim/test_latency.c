@@ -160,7 +160,7 @@ static void bad_matrices_are_refused_with_their_line(void **state)
         {",a,b\na,0,1\nc,1,0\n", GN_E_INVALID, 3, "'c' has no column"},
         {",a,b\nc,0,1\na,1,0\n", GN_E_INVALID, 3, "'a' matches a column"},
         {",a,b\na,0,1\na,1,0\n", GN_E_INVALID, 3, "two rows named 'a'"},
-        {"0;1,5\n1.5;0\n", GN_E_INVALID, 0, "decimal comma"},
+        {"0;1,5\n1.5;0\n", GN_E_INVALID, 2, "decimal comma"},
         {"0;1,234\n1,234;0\n", GN_E_INVALID, 1, "ambiguous number"},
         {"0;1.234\n1.234;0\n", GN_E_INVALID, 1, "ambiguous number"},
     };

@@ -137,8 +137,8 @@ static void what_is_wrong_is_told_with_its_line_and_what_is_allowed(void **state
         const char *why;
     } bad[] = {
         {"[weather]\n", 1, "[scenario], [users], [network], [churn], [partition], [nat], [clock], [disk]"},
-        {"[nat\n", 1, "unknown section"},
-        {"[\n", 1, "unknown section"},
+        {"[nat\n", 1, "expected '[section]'"},
+        {"[\n", 1, "expected '[section]'"},
         {"nodes = 5\n", 1, "a [section] must come before"},
         {"[network]\nloss\n", 2, "name = value"},
         {"[network]\n\nlos = 1%\n", 3, "[network] has no setting 'los': expected one of latency, jitter, loss"},
