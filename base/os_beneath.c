@@ -163,6 +163,14 @@ static bool lacks_openat2(int error)
     return error == ENOSYS || error == EPERM || error == EINVAL;
 }
 
+bool gn_os_beneath_can_follow_links(void)
+{
+    /* A kernel that has the call refuses this descriptor with EBADF, and reads no disk. */
+    const int fd = open_in_kernel(-1, ".", O_PATH, (struct gn_os_beneath_policy){.follows_inner_links = true});
+    GN_CHECK(fd < 0);
+    return !lacks_openat2(errno);
+}
+
 int gn_os_beneath_open_dir(int root, const char *path, int access, struct gn_os_beneath_policy policy)
 {
     GN_CHECK(access == O_RDONLY || access == O_PATH);

@@ -25,6 +25,8 @@ struct gn_os_beneath_policy {
     bool enters_mounts;
 };
 
+/* Returns false if openat2 is unavailable, so that every policy refuses every symbolic link. Does not block. */
+bool gn_os_beneath_can_follow_links(void);
 /* Opens the directory `path`. `access` is O_RDONLY, or O_PATH if the result serves only as the base of other paths. */
 int gn_os_beneath_open_dir(int root, const char *path, int access, struct gn_os_beneath_policy policy);
 /* Opens the directory that contains `path` with O_PATH, and points `*name` at the last component of `path`, or at "."

@@ -80,6 +80,14 @@ static enum gn_err open_error(int error, bool beneath)
     return error == ENOTDIR ? GN_E_EXISTS : gn_err_from_errno(error);
 }
 
+const char *gn_blob_folder_link_refusal(void)
+{
+    if (!gn_os_beneath_can_follow_links())
+        return "its path has a symbolic link, and this system lacks openat2 (Linux 5.6), which is needed to follow "
+               "links safely";
+    return "a symbolic link in its path points outside the target folder, is absolute, or forms a loop";
+}
+
 /* Creates a folder and its missing parents like `mkdir -p`, and follows symbolic links. */
 static bool make_folder_path(char *path)
 {

@@ -21,6 +21,8 @@
  * symbolic link leads out of the root folder, and GN_E_EXISTS if a component is not a folder. Other errors are
  * system errors such as GN_E_NOT_FOUND or GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool make);
+/* Returns the cause of GN_E_REFUSED from gn_blob_folder_open, as a phrase for a message. Does not block. */
+const char *gn_blob_folder_link_refusal(void);
 /* Opens the file at the relative `path` under the folder `root` with the open(2) `flags`. A new file gets mode 0600.
  * The last component must not be a symbolic link. Returns the errors of gn_blob_folder_open. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_open_file(int *fd, const char *root, const char *path, int flags);

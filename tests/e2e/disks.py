@@ -355,6 +355,44 @@ def no_link_leads_a_fetch_out_of_its_folder():
         check(os.path.exists(os.path.join(target, "elsewhere/deep/file")), "the file is not where the link leads")
 
 
+NO_OPENAT2 = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <sys/syscall.h>
+typedef long call(long, long, long, long, long, long, long);
+long syscall(long number, long a, long b, long c, long d, long e, long f) {
+    if (number != SYS_openat2)
+        return ((call *)dlsym(RTLD_NEXT, "syscall"))(number, a, b, c, d, e, f);
+    errno = ENOSYS;
+    return -1;
+}
+"""
+
+
+@extended
+def the_refusal_of_a_link_names_its_cause():
+    with Swarm() as swarm:
+        old_kernel, why = preloaded(swarm.dir, NO_OPENAT2)
+        if not old_kernel:
+            return f"SKIPPED: {why}"
+        giver, taker = swarm.start(2)
+        old_taker, = swarm.start(1, env=old_kernel)
+        source = pathlib.Path(swarm.dir, "source")
+        (source / "a").mkdir(parents=True)
+        (source / "a/file").write_text("file")
+        link, _ = link_of(giver, source)
+        target = pathlib.Path(swarm.dir, "target")
+        (target / "inner").mkdir(parents=True)
+        for node, leads_to, cause in (old_taker, "inner", b"lacks openat2"), (taker, target / "inner", b"is absolute"):
+            (target / "a").symlink_to(leads_to)
+            done = fetch(node, link, target)
+            check(done.returncode != 0 and cause in done.stderr, f"{done}")
+            check(os.listdir(target / "inner") == [], "the refused link was followed")
+            (target / "a").unlink()
+        check(fetch(old_taker, link, target).returncode == 0 and (target / "a/file").read_text() == "file", "the fetch without a link")
+
+
 @extended
 def modes_and_holes_are_kept():
     with Swarm() as swarm:
@@ -436,4 +474,4 @@ if __name__ == "__main__":
          a_file_system_without_links_and_modes_will_do, a_name_that_a_disk_cannot_have_is_named,
          a_disk_that_numbers_its_files_anew_is_served_again, a_disk_without_links_gets_every_file_and_the_commands_fail,
          a_disk_that_does_not_tell_its_free_room_will_do, names_of_any_bytes_arrive_as_they_were, no_link_leads_a_fetch_out_of_its_folder,
-         modes_and_holes_are_kept, who_may_read_a_file_of_a_folder_is_kept)
+         the_refusal_of_a_link_names_its_cause, modes_and_holes_are_kept, who_may_read_a_file_of_a_folder_is_kept)

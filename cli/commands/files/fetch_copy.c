@@ -22,6 +22,7 @@
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
 #include "overlay/files/manifest_path.h"
+#include "storage/blob/os_blob_folder.h"
 
 #define ATTEMPTS_MAX 3U
 #define NAMED_FILES_MAX 2048U /* If more files are missing, the whole folder is downloaded. */
@@ -73,7 +74,7 @@ static int fail_target(struct copy *c, const char *path, enum gn_err err)
     else if (err == GN_E_INVALID)
         why = "a file or folder of another type is in the way";
     else if (err == GN_E_REFUSED)
-        why = "a symbolic link leads out of the target folder";
+        why = gn_blob_folder_link_refusal();
     else if (err == GN_E_LOCKED)
         why = "another command is writing the same file";
     else if (err == GN_E_LIMIT)

@@ -4,6 +4,7 @@
 #include "base/name.h"
 #include "base/utf8.h"
 #include "node/files/fetch/os_part.h"
+#include "storage/blob/os_blob_folder.h"
 
 #define RATE_EVERY GN_MS(500)
 #define NAME_SHOWN 100U
@@ -92,7 +93,7 @@ bool gn_files_status_part_error(char out[GN_FILES_DETAIL], const struct gn_files
         (void)snprintf(out, GN_FILES_DETAIL, "cannot write %.160s: %s", target,
                        gn_files_part_is_guarded(g)
                            ? "the node protects the files in its data folder. Choose another path"
-                           : "a symbolic link in its path points outside the target folder");
+                           : gn_blob_folder_link_refusal());
     else if (err == GN_E_INVALID)
         (void)snprintf(out, GN_FILES_DETAIL, "cannot create %.160s: the file system does not allow this name", target);
     else if (err == GN_E_EXISTS)

@@ -99,6 +99,7 @@ static void check_links(struct gn_os_beneath_policy policy, int access)
                                           "chain", "returning", "absolute", "dangling", "proc"};
     static const char *const inner[] = {"in/sub", "d/back"};
     const bool follows = policy.follows_inner_links && has_openat2();
+    assert_int_equal(gn_os_beneath_can_follow_links(), has_openat2());
     for (size_t i = 0; i < GN_ARRAY_LEN(leaving); i++)
         assert_int_equal(error_of(gn_os_beneath_open_dir(root, leaving[i], access, policy)), follows ? EXDEV : ELOOP);
     for (size_t i = 0; i < GN_ARRAY_LEN(inner); i++) {
