@@ -423,6 +423,11 @@ static enum gn_err disk_exchange(void *ctx, const char *a, const char *b)
     return gn_os_tree_exchange(&((struct gn_folders_disk *)ctx)->tree, a, b);
 }
 
+static enum gn_err disk_replace(void *ctx, const char *from, const char *to)
+{
+    return gn_os_tree_replace(&((struct gn_folders_disk *)ctx)->tree, from, to);
+}
+
 static enum gn_err remove_path(struct gn_folders_disk *d, const char *path, int flags)
 {
     const char *name = NULL;
@@ -490,6 +495,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .inherit_attributes = disk_inherit_attributes,
                                    .rename = disk_rename,
                                    .exchange = disk_exchange,
+                                   .replace = disk_replace,
                                    .remove_dir = disk_remove_dir,
                                    .remove_file = disk_remove_file,
                                    .sync = disk_sync};

@@ -127,6 +127,8 @@ struct gn_folder_disk {
     enum gn_err (*rename)(void *ctx, const char *from, const char *to);
     /* Swaps two paths like RENAME_EXCHANGE. Returns GN_E_UNSUPPORTED if the file system cannot do that. */
     enum gn_err (*exchange)(void *ctx, const char *a, const char *b);
+    /* Renames the file `from` over the file `to`. The engine calls this only for paths inside GN_FOLDER_OWN_DIR. */
+    enum gn_err (*replace)(void *ctx, const char *from, const char *to);
     /* Works like rmdir. Returns GN_E_EXISTS if the directory is not empty. */
     enum gn_err (*remove_dir)(void *ctx, const char *path);
     /* Works like unlink. The engine calls this only for paths inside GN_FOLDER_OWN_DIR. */

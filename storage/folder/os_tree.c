@@ -174,6 +174,20 @@ enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char 
     return error ? gn_os_tree_error(error) : GN_OK;
 }
 
+enum gn_err gn_os_tree_replace(struct gn_os_tree *t, const char *from, const char *to)
+{
+    struct move m;
+    if (!is_in_own_dir(t, to))
+        return GN_E_INVALID;
+    enum gn_err err = open_parents(t, &m, from, to);
+    if (err)
+        return err;
+    if (renameat(m.from_dir, m.from, m.to_dir, m.to) != 0)
+        err = gn_os_tree_error(errno);
+    close_parents(&m);
+    return err;
+}
+
 static enum gn_err sync_nearest(struct gn_os_tree *t, const char *path)
 {
     char nearest[PATH_MAX];

@@ -47,6 +47,8 @@ struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path);
 GN_MUST_CHECK enum gn_err gn_os_tree_rename(struct gn_os_tree *t, const char *from, const char *to);
 /* Swaps two paths atomically. Returns GN_E_UNSUPPORTED if the file system cannot do that. */
 GN_MUST_CHECK enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char *b);
+/* Renames `from` over `to`. Returns GN_E_INVALID unless `to` is under `own_dir`, so no user's file is overwritten. */
+GN_MUST_CHECK enum gn_err gn_os_tree_replace(struct gn_os_tree *t, const char *from, const char *to);
 /* Makes each path durable, or its nearest parent if the path cannot be opened. */
 GN_MUST_CHECK enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *const *paths, size_t len);
 

@@ -44,9 +44,9 @@ class Member:
             raise Failure(f"{e} on node {self.node.index}: {self.status()}") from None
 
 
-def start(swarm, *rights):
+def start(swarm, *rights, env=None):
     """Returns the owner of a new folder, and one member for each of `rights`."""
-    members = [Member(node, f"{node.dir}-files") for node in swarm.start(1 + len(rights))]
+    members = [Member(node, f"{node.dir}-files") for node in swarm.start(1 + len(rights), env=env)]
     members[0].root.mkdir()
     members[0].id = members[0].folder("add")
     for member, right in zip(members[1:], rights):

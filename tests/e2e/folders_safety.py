@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from disks import enter_namespace
 from folders import Member, say, settle, start, tree
+from libdays import preloaded
 from libswarm import Swarm, check, extended, main, wait_for
 
 
@@ -168,6 +169,35 @@ def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
         a.node.start().wait_ready()
         check(json.loads(a.folder("set", "trash-size=default", "--json")) == {"trash_age_s": 604800, "trash_size": 10 << 30, "only": []}, "the settings")
         a.reach("synced")
+        a.folder("restore", "offer")
+        check(settle(a, b)["offer"][0] == b"public", "the restored link")
+        swarm.drain()
+
+
+
+NO_RENAME_FLAGS = """
+#include <errno.h>
+int renameat2(int from_dir, const char *from, int to_dir, const char *to, unsigned flags) { errno = EINVAL; return -1; }
+"""
+
+
+@extended
+def the_trash_keeps_a_hard_link_as_it_was_without_rename_flags():
+    """NFS and many FUSE file systems have hard links, but cannot exchange two names."""
+    with Swarm() as swarm:
+        env, why = preloaded(swarm.dir, NO_RENAME_FLAGS)
+        if not env:
+            return f"SKIPPED: {why}"
+        a, b = start(swarm, "write", env=env)
+        original = pathlib.Path(swarm.dir, "original")
+        original.write_text("public")
+        os.link(original, a.root / "offer")
+        b.reach("synced")
+        settle(a, b)
+        (b.root / "offer").unlink()
+        settle(b, a)
+        wait_for("the copy", lambda: original.stat().st_nlink == 1)
+        original.write_text("secret")
         a.folder("restore", "offer")
         check(settle(a, b)["offer"][0] == b"public", "the restored link")
         swarm.drain()
@@ -565,6 +595,7 @@ if __name__ == "__main__":
         received_files_keep_local_permissions_and_follow_their_directory,
         the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
         the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
+        the_trash_keeps_a_hard_link_as_it_was_without_rename_flags,
         a_download_takes_the_space_of_the_trash_only_if_it_then_fits,
         git_at_the_root_neither_commits_nor_cleans_the_trash,
         conflicts_are_shown_and_either_side_can_be_kept,

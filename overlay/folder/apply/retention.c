@@ -87,7 +87,7 @@ static void detach(struct gn_folder_retention *r, struct gn_folder_trash_entry *
     if (disk->copy(disk->ctx, e->slot, detached) == GN_OK &&
         gn_folder_tree_set_attributes(tree, detached, e->slot, e->stat.mode, e->stat.mtime_ns) == GN_OK &&
         gn_folder_tree_hash(tree, detached, &root, &st) == GN_OK && memcmp(&root, &e->content.root, sizeof root) == 0 &&
-        disk->sync(disk->ctx, &detached, 1) == GN_OK && disk->exchange(disk->ctx, detached, e->slot) == GN_OK) {
+        disk->sync(disk->ctx, &detached, 1) == GN_OK && disk->replace(disk->ctx, detached, e->slot) == GN_OK) {
         gn_folder_tree_touch_parent(tree, e->slot);
         e->linked = false;
         (void)gn_folder_tree_stat(tree, e->slot, &e->stat);

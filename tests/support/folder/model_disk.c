@@ -146,12 +146,17 @@ static void unlink_inode(struct gn_fdisk *d, const struct gn_fdisk_inode *inode)
     put(d, key_for(d, 'e', inode->parent, gn_slice_str(inode->name)), NULL, 0);
 }
 
-static enum gn_err delete_inode(struct gn_fdisk *d, const struct gn_fdisk_inode *inode)
+static void forget_inode(struct gn_fdisk *d, const struct gn_fdisk_inode *inode)
 {
     unlink_inode(d, inode);
     put(d, inode_key(d, 'i', inode->stat.inode), NULL, 0);
     put(d, inode_key(d, 'u', inode->stat.inode), NULL, 0);
     (void)gn_map_remove(&d->watched, &inode->stat.inode);
+}
+
+static enum gn_err delete_inode(struct gn_fdisk *d, const struct gn_fdisk_inode *inode)
+{
+    forget_inode(d, inode);
     return end_operation(d);
 }
 
@@ -487,6 +492,20 @@ static enum gn_err disk_exchange(void *ctx, const char *first, const char *secon
     return end_operation(d);
 }
 
+static enum gn_err disk_replace(void *ctx, const char *from, const char *to)
+{
+    struct place a, b;
+    enum gn_err err = start_on(ctx, "replace", to, GN_FOLDER_FILE, &b);
+    if (err == GN_OK)
+        err = resolve(ctx, from, &a);
+    if (err != GN_OK || !a.exists)
+        return err != GN_OK ? err : GN_E_NOT_FOUND;
+    forget_inode(ctx, &b.inode);
+    unlink_inode(ctx, &a.inode);
+    link_inode(ctx, &a.inode, b.parent, b.name);
+    return end_operation(ctx);
+}
+
 static enum gn_err disk_remove_dir(void *ctx, const char *path)
 {
     struct place p;
@@ -545,6 +564,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .inherit_attributes = disk_inherit_attributes,
                                    .rename = disk_rename,
                                    .exchange = disk_exchange,
+                                   .replace = disk_replace,
                                    .remove_dir = disk_remove_dir,
                                    .remove_file = disk_remove_file,
                                    .sync = disk_sync};

@@ -35,6 +35,7 @@ static void check_confinement(void)
     assert_int_equal(gn_os_tree_open(&tree, &fd, "up", O_RDONLY), GN_E_INVALID);
     assert_int_equal(gn_os_tree_open(&tree, &fd, "in", O_RDONLY | O_DIRECTORY), GN_E_NOT_FOUND);
     assert_int_equal(gn_os_tree_rename(&tree, "b", "up/b"), GN_E_NOT_FOUND);
+    assert_int_equal(gn_os_tree_replace(&tree, "b", "d/a"), GN_E_INVALID); /* "d/a" is a user's file. */
     assert_int_equal(gn_os_tree_rename(&tree, "b", "d/a"), GN_E_EXISTS);
     assert_int_equal(gn_os_tree_rename(&tree, "b", "d/b"), GN_OK);
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "d/b"), GN_OK);
