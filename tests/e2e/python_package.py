@@ -165,7 +165,7 @@ async def use_two_nodes(folder, one, two):
     album.mkdir()
     for name in ("a.txt", "b.jpg"):
         (album / name).write_text(f"this is {name}")
-    pathlib.Path(path + ".rules").write_text("*.txt\n")
+    pathlib.Path(path + ".rules").write_text("Icon[\r]\r\n*.txt\r\n", encoding="utf-16")
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         empty = await one.share(album, exclude=["b.*", "c"], exclude_from=path + ".rules")

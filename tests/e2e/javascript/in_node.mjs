@@ -18,7 +18,8 @@ await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).
 assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
 assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));
 mkdirSync("site");
-for (const name of ["rules", "site/.env", "site/a.log", "site/page"]) writeFileSync(name, "*.log");
+for (const name of ["site/.env", "site/a.log", "site/page"]) writeFileSync(name, "*.log");
+writeFileSync("rules", "\ufeff*.log\r\n", "utf16le");
 const site = await node.share("site/.", { exclude: [".env", "site"], excludeFrom: "rules" });
 assert.deepEqual([site.size, site.unmatched], [5, ["site"]]);
 for (const exclude of [new Set(["/site/a.log"]), "*.log"]) assert.equal((await node.share("site", { exclude, all: true })).size, 10);
