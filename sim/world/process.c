@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_child.h"
 #include "base/os_remove.h"
 #include "sim/run/whole.h"
 #include "sim/world/nodes.h"
@@ -66,13 +67,44 @@ static double seconds_of(struct timeval t)
     return (double)t.tv_sec + (double)t.tv_usec / 1e6;
 }
 
+/* Returns the CPU time of all children that this process has reaped. */
+static double cpu_seconds_of_children(void)
+{
+    struct rusage usage;
+    GN_CHECK(getrusage(RUSAGE_CHILDREN, &usage) == 0);
+    return seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
+}
+
+struct launch {
+    struct outcome *outcome;
+    uint64_t seed;
+    enum verbosity verbosity;
+    const char *folder;
+    void (*run)(void *context);
+    void *context;
+};
+
+static int run_world(void *data)
+{
+    const struct launch *launch = data;
+    prepare_process(launch->verbosity);
+    scheduler_init(launch->outcome, launch->verbosity >= TRACE);
+    machine_init_all(launch->seed);
+    network_init(launch->seed, sockets_deliver);
+    network_trace_packets(launch->verbosity == PACKETS);
+    nodes_init(launch->folder, launch->verbosity >= DEBUG);
+    launch->run(launch->context);
+    abort(); /* A run ends its process in world_pass or world_fail. */
+}
+
 double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbosity, void (*run)(void *context),
                    void *context)
 {
     char folder[DISK_PATH_MAX];
-    struct rusage usage;
+    struct launch launch = {outcome, seed, verbosity, folder, run, context};
+    struct gn_os_child *child;
+    struct gn_os_child_exit exit;
     sigset_t stops, previous;
-    int status = 0;
     *outcome = (struct outcome){.finished = false};
     if (!create_folder(folder, outcome))
         return 0;
@@ -84,21 +116,15 @@ double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbos
     sigprocmask(SIG_BLOCK, &stops, &previous);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     fflush(NULL);
-    const pid_t child = fork();
-    if (child == 0) {
-        sigprocmask(SIG_SETMASK, &previous, NULL);
-        prepare_process(verbosity);
-        scheduler_init(outcome, verbosity >= TRACE);
-        machine_init_all(seed);
-        network_init(seed, sockets_deliver);
-        network_trace_packets(verbosity == PACKETS);
-        nodes_init(folder, verbosity >= DEBUG);
-        run(context);
-        abort();
-    }
-    GN_CHECK(child > 0 && wait4(child, &status, 0, &usage) == child);
+
+    const double cpu_seconds_before = cpu_seconds_of_children();
+    GN_CHECK(gn_os_child_start(&child, &(struct gn_os_child_config){.run = run_world, .data = &launch}) == GN_OK);
+    GN_CHECK(gn_os_child_finish(child, &exit, GN_TIME_NEVER) == GN_OK);
+    gn_os_child_free(child);
+    const double cpu_seconds = cpu_seconds_of_children() - cpu_seconds_before;
     while (wait(NULL) > 0) { /* The user's programs end when the child has ended. */
     }
+
     if (keeps_folder)
         fprintf(stderr, "ghostnet: the machines' folders are kept in %s\n", folder);
     else
@@ -107,9 +133,9 @@ double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbos
     if (!outcome->finished) {
         snprintf(outcome->invariant, sizeof outcome->invariant, "crash");
         snprintf(outcome->detail, sizeof outcome->detail, "the process died: %s",
-                 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it exited by itself");
+                 exit.signal ? strsignal(exit.signal) : "it exited by itself");
     }
-    return seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
+    return cpu_seconds;
 }
 
 void *process_share(size_t size)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_child.h"
 #include "base/map.h"
 #include "base/os_remove.h"
 #include "sim/world/nodes.h"
@@ -303,21 +304,29 @@ static void on_turn(struct event *e)
         results_add_event(GN_WHOLE_STATE, node, "exit", "");
 }
 
+struct launcher {
+    int fd;
+    uint32_t hash_seed;
+    char **environment;
+};
+
 /* The launcher leads a process group, which it kills when its socket is closed. Python starts only when the first order
  * has arrived, because the start costs more than a short run. */
-static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environment)
+static int become_launcher(void *data)
 {
+    const struct launcher *launcher = data;
+    const int fd = launcher->fd;
     const struct gn_plan_workload *w = &programs.head->workload;
     char own[PATH_MAX] = "", script[PATH_MAX + 32], folder[DISK_PATH_MAX], seed[16];
     for (unsigned i = 0; i < LAUNCHERS && programs.launchers[i] > 0; i++)
         close(programs.launchers[i]);
     if (recv(fd, &(char){0}, 1, MSG_PEEK) <= 0)
-        _exit(EXIT_SUCCESS);
+        return EXIT_SUCCESS;
     GN_CHECK(readlink("/proc/self/exe", own, sizeof own - 1) > 0);
     snprintf(script, sizeof script, "%.*s/workloads/launcher.py", (int)(strrchr(own, '/') - own), own);
     nodes_path(folder, SEED_NODE, "..");
-    environ = environment;
-    snprintf(seed, sizeof seed, "%u", (unsigned)hash_seed);
+    environ = launcher->environment;
+    snprintf(seed, sizeof seed, "%u", (unsigned)launcher->hash_seed);
     setenv("PYTHONHASHSEED", seed, 1);
     setenv("TZ", "UTC0", 1);
     unsetenv("PYTHONOPTIMIZE"); /* This variable would remove the program's assert statements. */
@@ -326,7 +335,16 @@ static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environ
     personality(ADDR_NO_RANDOMIZE); /* Python hashes None and many objects by address. A container may refuse this. */
     if (setpgid(0, 0) == 0 && dup2(fd, STDIN_FILENO) == STDIN_FILENO)
         execlp("python3", "python3", "-B", script, folder, w->program, w->arguments, (char *)NULL);
-    _exit(EXIT_FAILURE);
+    return EXIT_FAILURE;
+}
+
+static void start_launcher(struct launcher *launcher)
+{
+    /* The launcher must survive a crash of the run, in order to kill its programs. */
+    const struct gn_os_child_config config = {.run = become_launcher, .data = launcher, .outlives_parent = true};
+    struct gn_os_child *child;
+    GN_CHECK(gn_os_child_start(&child, &config) == GN_OK);
+    gn_os_child_detach(child);
 }
 
 void programs_init(const struct gn_plan_head *head, char **environment, program_fault_fn on_fault)
@@ -345,8 +363,7 @@ void programs_init(const struct gn_plan_head *head, char **environment, program_
     for (unsigned i = 0; i < LAUNCHERS; i++) {
         open_pair(ends);
         programs.launchers[i] = ends[0];
-        if (fork() == 0)
-            become_launcher(ends[1], (uint32_t)(head->seed * LAUNCHERS + i), environment);
+        start_launcher(&(struct launcher){ends[1], (uint32_t)(head->seed * LAUNCHERS + i), environment});
         close(ends[1]);
     }
 }
