@@ -1,21 +1,21 @@
 # shellcheck shell=bash
-# chart-kubernetes.sh - upgrades a release of the 0.3.0 chart, adds the optional values, and then updates through `helm template`.
-# release: 4259abb4
+# chart-kubernetes.sh - upgrades a release of the 0.8.0 chart, adds the optional values, and then updates through `helm template`.
+# release: 3b2186c2
 # shellcheck source=libhelm.sh
 . /run/source/tests/cluster/libhelm.sh
 
 count=3
 prepare_fleet $count
 import_image /run/release/ghostnet ghostnet:released
-git -C /run/source archive --prefix released/ "4259abb4:$chart" | tar -x
+git -C /run/source archive --prefix released/ "3b2186c2:$chart" | tar -x
 /run/release/ghostnet secrets -q keys
 logged kubectl create secret generic ghostnet --from-file=keys
-logged helm install ghostnet ./released --wait --set image=ghostnet:released,imagePullPolicy=Never,podMonitor=false
+logged helm install ghostnet ./released --wait --set image=ghostnet:released
 logged on "$owner" kv put -q fleet/colour blue --wait $count
 before=$(print_ids)
 start_client /run/engine/hosts keys/api.token
 expect_service "the released chart"
-refuses "cannot both remove pods" deploy 2
+refuses "cannot both remove pods" deploy 2 --set image=ghostnet:2
 logged helm upgrade ghostnet "$chart" --reuse-values --wait --set image=ghostnet:2
 logged kubectl rollout status statefulset/ghostnet
 expect_service "the upgrade with the released values"

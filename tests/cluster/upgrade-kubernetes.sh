@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.2.0, whose space was joined by hand.
-# release: 485aae22
+# upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.8.0, whose space was joined by hand.
+# release: 3b2186c2
 # shellcheck source=libhelm.sh
 . /run/source/tests/cluster/libhelm.sh
 
@@ -20,10 +20,10 @@ write_until_stopped() {
 count=3
 owner=pod/ghostnet-0 manifest=packaging/kubernetes/ghostnet.yaml
 prepare_fleet $count
-import_image /run/release/ghostnet ghostnet:released ghostnet run --no-mdns --no-portmap
+import_image /run/release/ghostnet ghostnet:released
 ghostnet secrets -q keys network
 kubectl create secret generic ghostnet --from-file=keys >>/var/log/deploy.log
-git -C /run/source show 485aae22:$manifest | apply ghostnet:released
+git -C /run/source show 3b2186c2:$manifest | apply ghostnet:released
 on $owner kv space new -q --name fleet >>/var/log/deploy.log
 for node in pod/ghostnet-{1,2}; do
     on $owner kv space invite -q fleet --write | on "$node" kv space join -q - >>/var/log/deploy.log

@@ -1,4 +1,4 @@
-"""Nodes of an earlier release and of this release exchange compressible, sparse and shifted files, and compressible keys, in both directions.
+"""Nodes of the last release and of this release exchange compressible, sparse and shifted files, and compressible keys, in both directions.
 
 usage: contents.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
@@ -37,13 +37,8 @@ def start_node(swarm: Swarm, program: str) -> Node:
         node: Node = swarm.start(1)[0]
     finally:
         libswarm.PROGRAM = NEW
-    if program == NEW or old_has_command("limits"):
-        say(node, "limits", "up=6MB")
+    say(node, "limits", "up=6MB")
     return node
-
-
-def old_has_command(name: str) -> bool:
-    return subprocess.run([OLD, "help", name], capture_output=True, check=False).returncode == 0
 
 
 def distribute(source_program: str, *fetching_programs: str) -> None:
@@ -93,9 +88,7 @@ def old_and_new_nodes_fetch_together() -> None:
     distribute(OLD, NEW, NEW)
 
 
-def old_and_new_members_sync_a_folder() -> str | None:
-    if not old_has_command("folder"):
-        return "SKIPPED: the earlier release has no synced folders"
+def old_and_new_members_sync_a_folder() -> None:
     with Swarm() as swarm:
         old, new = (Member(node, f"{node.dir}-files") for node in (start_node(swarm, OLD), start_node(swarm, NEW)))
         old.root.mkdir()
@@ -111,7 +104,6 @@ def old_and_new_members_sync_a_folder() -> str | None:
             author.reach("synced")
             reader.reach("synced")
         check(not [*old.root.glob("*.conflict-*"), *new.root.glob("*.conflict-*")], "a member has a conflict copy")
-    return None
 
 
 def compressible_keys_pass_through_old_and_new_members() -> None:

@@ -1,4 +1,4 @@
-"""Nodes of an earlier release and of this one in one swarm: both join, put, get, publish and fetch from each other.
+"""Nodes of the last release and of this one in one swarm: both join, put, get, publish and fetch from each other.
 
 usage: mixed.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
@@ -123,13 +123,7 @@ def a_space_of_one_is_written_by_the_other():
                                                   for node in (owner, other) for writer in (owner, other)), 30)
 
 
-def old_release_lacks(command):
-    return subprocess.run([OLD, "help", command], capture_output=True).returncode != 0
-
-
 def streams_work_between_all_programs_and_nodes():
-    if old_release_lacks("pipe"):
-        return "SKIPPED: the earlier release has no streams"
     data, echo = os.urandom(3 << 20), Echo()
     for number, (server, client, program) in enumerate(itertools.product((old[0], new[0]), (old[1], new[1]), (OLD, NEW))):
         for name, offer in ((f"echo{number}", ["expose", f"echo{number}", echo.target]), (f"once{number}", ["pipe", "--listen", f"once{number}"])):
@@ -146,10 +140,7 @@ def streams_work_between_all_programs_and_nodes():
 
 
 def send_and_receive_work_both_ways():
-    if old_release_lacks("send"):
-        return "SKIPPED: the earlier release has no codes"
     via = "--via", new[0].listen
-    is_0_1 = subprocess.check_output([OLD, "--version"], text=True).startswith("ghostnet 0.1.")
     with Machine(mixed, "earlier", program=OLD) as earlier, Machine(mixed, "current") as current:
         for giver, taker in ((earlier, current), (current, earlier)):
             files = {"folder/inner": os.urandom(300_000), "single": b"one file"}
@@ -163,22 +154,16 @@ def send_and_receive_work_both_ways():
             (taker.home / "in/single").write_text("mine")
             sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
-            if is_0_1:  # A refusal ends a code in that release.
-                sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "again", *via)  # The code stays valid after that refusal.
             giver.ends(sender)
             check([(taker.home / name / "single").read_text() for name in ("in", "again")] == ["mine", "one file"], "a file is wrong")
         sender, code = current.host("send", "--text", "hello", *via)
         output = earlier.run("receive", code, "--yes", *via)
-        if is_0_1:  # That release saves a text as a file, and prints the path.
-            output = (earlier.home / output.strip()).read_text()
         check(output == "hello", "the text differs")
         current.ends(sender)
 
 
-def a_synced_folder_converges_after_a_takeover_by_either_release() -> str | None:
-    if b"takeover" not in subprocess.run([OLD, "help", "folder"], capture_output=True).stdout:
-        return "SKIPPED: the earlier release has no takeover"
+def a_synced_folder_converges_after_a_takeover_by_either_release() -> None:
     for nodes in (old[0], new[0], old[1]), (new[2], old[2], new[3]):
         owner, successor, member = (Member(node, f"{node.dir}-Notes") for node in nodes)
         for node, other in itertools.permutations(nodes, 2):
@@ -198,7 +183,6 @@ def a_synced_folder_converges_after_a_takeover_by_either_release() -> str | None
         say(member.node, "folder", "accept", successor.root.name, member.root, "--replace")
         texts = sorted(text for text, _ in settle(member, successor).values())
         check(texts == [b"member", b"successor"], f"expected both edits, got {texts}")
-    return None
 
 
 with Swarm() as mixed:

@@ -4,8 +4,6 @@ usage: rollback.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds 
 """
 import os
 import pathlib
-import re
-import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
@@ -20,7 +18,6 @@ from updates import changed, noise, outcome, speed_up, start, start_slowly, tran
 
 OLD = os.path.abspath(sys.argv.pop(1))
 NEW = os.path.abspath(libswarm.PROGRAM)
-OLDEST = (0, 6)  # Earlier releases do not read the current formats.
 LARGE = 12 << 20
 
 
@@ -44,8 +41,6 @@ class Site:
         for node in self.nodes:
             if node.running:
                 node.stop()
-            if program == OLD and release_of(OLD) < (0, 7):  # "Returning to 0.6.0" in docs/reference/upgrading-earlier.md has this step.
-                os.remove(f"{node.dir}/spaces.used")
         libswarm.PROGRAM = program
         for node in self.nodes:
             node.start().wait_ready()
@@ -116,10 +111,6 @@ class Site:
         check(listed == dict.fromkeys(self.links, "shared"), f"the publisher lists {listed}")
 
 
-def release_of(program):
-    return tuple(map(int, re.search(rb"(\d+)\.(\d+)\.", subprocess.check_output([program, "--version"])).groups()))
-
-
 def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
     with Swarm() as swarm:
         site = Site(swarm)
@@ -180,7 +171,7 @@ def the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys():
         libswarm.PROGRAM = OLD
         node.start().wait_ready()
         check(say(node, "kv", "get", "k", "--space", space) == "private", "the old node has lost the key")
-        ticket = say(node, "kv", "space", "export", space, "--write")
+        ticket = say(node, "kv", "space", "invite", space, "--write")
         say(node, "kv", "space", "new", "--name", "default")
 
         libswarm.PROGRAM = NEW
@@ -224,8 +215,5 @@ def a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade():
 
 
 if __name__ == "__main__":
-    if release_of(OLD) < OLDEST:  # main() would report a failure, because no case would pass.
-        print("The rollback is not tested, because a user can go back only by one release.")
-    else:
-        main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys,
-             a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)
+    main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys,
+         a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)

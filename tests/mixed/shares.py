@@ -1,4 +1,4 @@
-"""An earlier release and this release apply each other's patches, and the earlier node never shares an excluded or sensitive file.
+"""The last release and this release download each other's updates, and the old node never shares an excluded or sensitive file.
 
 usage: shares.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
@@ -12,13 +12,13 @@ import warnings
 from contents import NEW, OLD, start_node, version  # This import takes OLD_PROGRAM, and adds tests/e2e to the path.
 from exclude import MODES, paths_of
 from libsend import Machine
-from libswarm import Node, Swarm, check, main
+from libswarm import Swarm, check, main
 from releases import differences, expect, make
 from share_defaults import CODE, SECRETS, chmod, modes_in, send, share
 from updates import outcome, start
 
 
-def old_and_new_nodes_apply_each_others_patches_with_renamed_files() -> None:
+def old_and_new_nodes_download_each_others_updates_with_renamed_files() -> None:
     with Swarm() as swarm:
         nodes = [start_node(swarm, program) for program in (NEW, OLD)]
         for source, node in nodes, nodes[::-1]:
@@ -26,15 +26,11 @@ def old_and_new_nodes_apply_each_others_patches_with_renamed_files() -> None:
             for number in 1, 2:
                 files = version(number + 2 * source.index)
                 top = make(pathlib.Path(f"{source.dir}-v{number}"), files | {f"app-{number}/text": files["text"][::-1], "twin": files["photo"]})
-                link = source.json("POST", "/v1/files", {"path": str(top), **({"since": link} if link and knows_since(source) else {})})["link"]
+                link = source.json("POST", "/v1/files", {"path": str(top), **({"since": link} if link else {})})["link"]
                 check(outcome(node, start(node, link, f"{node.dir}-copy", overwrite=True)) == "done", f"node {node.index} has failed")
                 check(all(line.startswith(b"Only in " + os.fsencode(f"{node.dir}-copy")) for line in differences(top, f"{node.dir}-copy").splitlines()),
                       f"version {number} differs on node {node.index}")
-            check("&patch=" in link or not knows_since(source), f"the link has no patch: {link}")
-
-
-def knows_since(node: Node) -> bool:
-    return '"since"' in json.dumps(node.json("GET", "/openapi.json")["paths"]["/v1/files"])
+            check("&patch=" in link, f"the link has no patch: {link}")
 
 
 def an_old_node_never_ignores_a_pattern_to_exclude() -> None:
@@ -47,15 +43,9 @@ def an_old_node_never_ignores_a_pattern_to_exclude() -> None:
             check(set(sizes) <= {4} and (done.returncode != 0 or sizes == [4]), f"{options}: {done.stderr!r}, {sizes}")
 
 
-def knows_patterns(node: Node) -> bool:
-    return '"exclude_text"' in json.dumps(node.json("GET", "/openapi.json")["paths"]["/v1/files"])
-
-
-def the_command_omits_credentials_through_an_old_node() -> str | None:
+def the_command_omits_credentials_through_an_old_node() -> None:
     with Swarm() as swarm:
         old, top = start_node(swarm, OLD), pathlib.Path(swarm.dir)
-        if not knows_patterns(old):
-            return "SKIPPED: the old node cannot exclude entries"
         project = make(top / "project", CODE | SECRETS | {"caf\udce9 [1] #{a,b}*/.env": b"secret", "link": "main.c"})
         for mode in MODES:
             file = share(old, project, *mode, text="omitted 13 paths")
@@ -67,16 +57,13 @@ def the_command_omits_credentials_through_an_old_node() -> str | None:
             patterns = [word for pattern in ("*.log", "/site/conf", "- *.pem", top / "site/own", "none") for word in ("--exclude", pattern)]
             file = json.loads(expect(old.cli("share", "site", *patterns, "--json", *mode, cwd=top)))
             check(paths_of(old, file["link"]) == {"page"} and file["unmatched"] == ["none"], str(file))
-    return None
 
 
-def the_python_package_omits_credentials_through_an_old_node() -> str | None:
+def the_python_package_omits_credentials_through_an_old_node() -> None:
     sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
     import ghostnet
     with Swarm() as swarm, warnings.catch_warnings(record=True):
         old = start_node(swarm, OLD)
-        if not knows_patterns(old):
-            return "SKIPPED: the old node cannot exclude entries"
         project, client = make(pathlib.Path(swarm.dir, "project"), CODE | SECRETS), ghostnet.Client(old.dir)
         file = client.share(project, exclude=["none", ".git"])
         check(paths_of(old, file.link) == set(CODE) and file.skipped == file.omitted == 11 and file.unmatched == ["none"], str(file))
@@ -85,15 +72,13 @@ def the_python_package_omits_credentials_through_an_old_node() -> str | None:
         try:
             client.share(project, since=whole.link)
         except ghostnet.Denied:
-            return None
+            return
         raise AssertionError("an update has withdrawn the credentials of its old version")
 
 
-def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> str | None:
+def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> None:
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob", program=OLD) as bob:
         new, old = start_node(swarm, NEW), start_node(swarm, OLD)
-        if not knows_patterns(old):
-            return "SKIPPED: the old program is older than 0.8.0"
         shared = {f"{number:02}/{name}": mode for number in range(60) for name, mode in (("a", 0o644), ("b", 0o640), ("c", 0o644))}
         site = make(alice.home / "site", {name: name.encode() for name in (*shared, "closed/list")} | {"link": "00"})
         chmod(site, shared | {"closed": 0o700})
@@ -108,10 +93,9 @@ def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> str
         new.start().wait_ready()
         listed = new.json("GET", "/v1/files")["files"]
         check([(file["name"], "&bitmap=" in file["link"]) for file in listed] == [("site", True)], f"after a downgrade: {listed}")
-    return None
 
 
 if __name__ == "__main__":
-    main(old_and_new_nodes_apply_each_others_patches_with_renamed_files, an_old_node_never_ignores_a_pattern_to_exclude,
+    main(old_and_new_nodes_download_each_others_updates_with_renamed_files, an_old_node_never_ignores_a_pattern_to_exclude,
          the_command_omits_credentials_through_an_old_node, the_python_package_omits_credentials_through_an_old_node,
          an_old_receiver_gets_links_and_private_files_and_ignores_protection)

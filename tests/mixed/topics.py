@@ -1,25 +1,24 @@
-"""Members of earlier releases share a public topic and a space's topic with members of this release.
+"""Members of the last release share a public topic and a space's topic with members of this release.
 
-usage: topics.py OLD_PROGRAM OLDER_PROGRAM; GN_PROGRAM is the new one. Both earlier releases must read batches, as 0.5.0 does.
+usage: topics.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
 import contextlib
 import json
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402 - the path comes first
-from libswarm import Failure, Swarm, check, main, wait_for  # noqa: E402
+from libswarm import Swarm, check, main, wait_for  # noqa: E402
 
-OLD, OLDER = os.path.abspath(sys.argv.pop(1)), os.path.abspath(sys.argv.pop(1))
+OLD = os.path.abspath(sys.argv.pop(1))
 NEW = os.path.abspath(libswarm.PROGRAM)
 TOPICS = {"/v1/topics/news": ["news"], "/v1/spaces/team/topics/news": ["news", "--space", "team"]}
 BURST = 2000
-SETTLED_S = 6  # A new member uses long batches only after five seconds, and no route reports that state.
+SETTLED_S = 6  # A member of 0.8.0 uses long batches only after five seconds, and no route reports that state.
 
 
 class Member:
@@ -41,8 +40,8 @@ class Member:
         for path in TOPICS:
             wait_for("the member's own message", lambda path=path: self.post(path, b"own") and b"own" in self.output(path).read_bytes(), 60)
 
-    def stop(self, crashes=False):
-        (self.node.kill if crashes else self.node.stop)()
+    def stop(self):
+        self.node.stop()
         for reader in self.readers:
             reader.kill()
 
@@ -112,8 +111,9 @@ def exchange_bursts(members, stage):
 
 
 def all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time():
-    with team(NEW, OLD, OLDER, OLD) as members:
+    with team(NEW, OLD, OLD, OLD) as members:
         exchange_bursts(members, "mixed")
+        check(members[0].has_long_frame("mixed-1"), "the old member has stopped batching beside a new member")
         for member in members[1:]:
             member.stop()
             exchange_bursts([other for other in members if other is not member], f"without{member.node.index}")
@@ -123,49 +123,5 @@ def all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time():
             exchange_bursts(members, f"upgraded{member.node.index}")
 
 
-def burst_before_the_link(publisher, others, returning, program):
-    """The returning member joins the topics before the burst, but can link only after the burst."""
-    for member in publisher, *others:
-        member.node.process.send_signal(signal.SIGSTOP)
-    returning.start(program)
-    returning.node.process.send_signal(signal.SIGSTOP)
-    for member in publisher, *others:
-        member.node.process.send_signal(signal.SIGCONT)
-    wait_linked([publisher, *others])
-    publisher.burst("early")
-    for member in others:
-        member.expect("early")
-    returning.node.process.send_signal(signal.SIGCONT)
-    wait_linked([publisher, *others, returning])
-    publisher.burst("later")
-    returning.expect("later")
-
-
-def count_after_restart(programs, crashes):
-    with team(*programs) as (publisher, forwarder, returning):
-        returning.stop(crashes)
-        burst_before_the_link(publisher, [forwarder], returning, returning.program)
-        with contextlib.suppress(Failure):
-            returning.expect("early")
-        return [len(numbers) for numbers in returning.numbers("early")]
-
-
-def a_restarted_older_member_misses_no_more_than_among_its_own_release():
-    results = []
-    for crashes in False, True:
-        before, now = (count_after_restart([program, program, OLD], crashes) for program in (OLD, NEW))
-        results.append(f"{'crash' if crashes else 'stop'}: {now} of {BURST}, before {before}")
-        check(all(n >= b for n, b in zip(now, before)), results[-1])
-    return "; ".join(results)
-
-
-def an_older_member_that_joins_after_long_batches_receives_the_later_messages():
-    with team(NEW, NEW, NEW) as (publisher, forwarder, downgraded):
-        downgraded.stop()
-        burst_before_the_link(publisher, [forwarder], downgraded, OLD)
-        check(forwarder.has_long_frame("early") and not forwarder.has_long_frame("later"), "the format has not followed the members")
-
-
 if __name__ == "__main__":
-    main(all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time, a_restarted_older_member_misses_no_more_than_among_its_own_release,
-         an_older_member_that_joins_after_long_batches_receives_the_later_messages)
+    main(all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time)

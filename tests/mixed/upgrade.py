@@ -78,30 +78,5 @@ def identity_values_spaces_shares_and_downloads_outlive_an_upgrade():
         return f"{had // MIB} of 1024 MiB came before it"
 
 
-def an_update_resumes_after_a_downgrade_but_deletes_nothing():
-    if COMMAND or b" 0.4." not in subprocess.check_output([OLD, "--version"]):
-        return "SKIPPED: the case needs the program of 0.4 beside the new program"
-    with Swarm() as swarm:
-        libswarm.PROGRAM = NEW
-        other, node = swarm.start(2)
-        source, target = pathlib.Path(swarm.dir, "source"), pathlib.Path(swarm.dir, "target")
-        for path in source / "file", target / "extra":
-            path.parent.mkdir()
-            write_file(str(path), 5 * MIB)
-        link = other.json("POST", "/v1/files", {"path": str(source)})["link"]
-        other.cli("limits", "up=500kB")
-        request = {"link": link, "path": str(target), "overwrite": True, "delete": True, "reuse": swarm.dir}
-        number = node.json("POST", "/v1/transfers", request)["id"]
-        wait_for("some of the download", lambda: transfer(node, number)["have"])
-        node.stop()
-        check(not (target / "file").exists(), "the download finished before the downgrade")
-        other.cli("limits", "up=0")
-        libswarm.PROGRAM = OLD
-        node.start().wait_ready()
-        wait_for("the download", lambda: transfer(node, number)["state"] == "done", 60)
-        check(filecmp.cmp(source / "file", target / "file", shallow=False), "the download has other bytes")
-        check(sorted(os.listdir(target)) == ["extra", "file"], os.listdir(target))
-
-
 if __name__ == "__main__":
-    main(identity_values_spaces_shares_and_downloads_outlive_an_upgrade, an_update_resumes_after_a_downgrade_but_deletes_nothing)
+    main(identity_values_spaces_shares_and_downloads_outlive_an_upgrade)
