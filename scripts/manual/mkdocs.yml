@@ -93,7 +93,6 @@ nav:
           - docs/reference/network.md
           - docs/reference/data-folder.md
           - docs/reference/building.md
-          - docs/reference/upgrading-earlier.md
           - docs/operate/platforms.md
   - Library:
       - Guides:
