@@ -10,7 +10,7 @@ BANNED = {
     "atoi": "gn_units or strtoul", "atol": "strtol", "atoll": "strtoll", "rand": "struct gn_rng",
     "srand": "struct gn_rng", "random": "struct gn_rng", "alloca": "an array with a limit", "gets": "fgets",
     "mktemp": "mkstemp", "tmpnam": "mkstemp",
-    "system": "posix_spawn", "popen": "posix_spawn", "__builtin_prefetch": "gn_prefetch, which no compiler drops",
+    "system": "gn_os_child_start", "popen": "gn_os_child_start", "__builtin_prefetch": "gn_prefetch, which no compiler drops",
 }
 CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
 TESTS_MAY = {"system", "popen"}  # a test may use the shell
@@ -18,6 +18,7 @@ OWNERS = {"__builtin_prefetch": "base/prefetch.h"}
 # Each of these system calls has one module, which is the only place to audit. A row names the header to use, and the
 # files that may make the call. Tests may make all of these calls.
 CONFINED = {
+    "fork": ("base/os_child.h", {"base/os_child.c"}),
     "openat2": ("base/os_beneath.h", {"base/os_beneath.c"}),
     "renameat2": ("base/os_rename.h", {"base/os_rename.c", "sim/world/system/volume.c"}),  # The simulator wraps it.
 }
