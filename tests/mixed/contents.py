@@ -5,7 +5,6 @@ usage: contents.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds 
 import os
 import pathlib
 import random
-import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))

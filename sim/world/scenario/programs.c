@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/os_child.h"
 #include "base/map.h"
+#include "base/os_child.h"
 #include "base/os_remove.h"
 #include "sim/world/nodes.h"
 #include "sim/world/scenario/bridges.h"
