@@ -36,6 +36,7 @@ static enum gn_err convert_utf16(const struct gn_alloc *alloc, uint8_t **data, s
 {
     const size_t count = *len / 2U;
     const size_t high = has_mark(*data, *len, UTF16_BIG_MARK) ? 0 : 1U;
+    const bool ends_with_lf_byte = (*data)[*len - 1U] == '\n';
     uint16_t *units = (uint16_t *)(void *)*data;
 
     for (size_t i = 0; i < count; i++) { /* The library expects the machine's byte order. */
@@ -46,6 +47,8 @@ static enum gn_err convert_utf16(const struct gn_alloc *alloc, uint8_t **data, s
     const uint16_t *fault = u16_check(units, count);
     const size_t valid = fault ? (size_t)(fault - units) : count;
     const bool is_complete = 2U * valid == *len;
+    /* `echo >>` appends UTF-8, and pairs of those bytes are valid UTF-16. Only the final byte reveals such a line. */
+    const bool has_appended_line = ends_with_lf_byte && units[count - 1U] != '\n';
 
     /* A unit needs at most three bytes, so the library allocates no buffer of its own. */
     uint8_t *text = gn_alloc_zeroed(alloc, valid + 1U, 3);
@@ -57,7 +60,13 @@ static enum gn_err convert_utf16(const struct gn_alloc *alloc, uint8_t **data, s
     GN_CHECK(result == text);
     gn_alloc_free(alloc, *data);
     *data = text;
-    return is_complete ? GN_OK : fail_at(e, text, *len, "the line contains invalid UTF-16. Save the file as UTF-8");
+    if (!is_complete) {
+        return fail_at(e, text, *len, "the line contains invalid UTF-16. Save the file as UTF-8");
+    }
+    if (has_appended_line) {
+        return fail_at(e, text, *len, "the line appears to be UTF-8 in a UTF-16 file. Type it again in an editor");
+    }
+    return GN_OK;
 }
 
 enum gn_err gn_plain_decode(const struct gn_alloc *alloc, uint8_t **data, size_t *len, struct gn_plain_error *e)

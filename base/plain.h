@@ -27,8 +27,8 @@ struct gn_plain_error {
  * Bytes that start with a byte order mark of UTF-16 are converted to UTF-8. All other bytes are kept, even if they are
  * not valid UTF-8. A leading byte order mark and a final Ctrl-Z are removed.
  *
- * Returns GN_E_MALFORMED and fills `e` for invalid UTF-16, or for a NUL in the text, as in UTF-16 without a byte order
- * mark. Can also return GN_E_NO_MEMORY.
+ * Returns GN_E_MALFORMED and fills `e` for invalid UTF-16, for UTF-16 that ends with a line of UTF-8, or for a NUL in
+ * the text, as in UTF-16 without a byte order mark. Can also return GN_E_NO_MEMORY.
  */
 GN_MUST_CHECK enum gn_err gn_plain_decode(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
                                           struct gn_plain_error *e);

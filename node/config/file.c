@@ -94,10 +94,15 @@ static void set_value(struct parser *r, enum gn_config_key key, const char *text
     }
 }
 
+static bool is_address_type(enum gn_config_type type)
+{
+    return type == GN_CONF_ADDR || type == GN_CONF_HOST || type == GN_CONF_PEER;
+}
+
 /* Returns true for a repeatable address setting, where users often put several values on one line by mistake. */
 static bool is_address_row(const struct gn_config_row *row)
 {
-    return row->repeatable && (row->type == GN_CONF_ADDR || row->type == GN_CONF_HOST || row->type == GN_CONF_PEER);
+    return row->repeatable && is_address_type(row->type);
 }
 
 /* Returns true if `text` contains a comment or variable in the syntax of a different file format. If such text were
@@ -114,34 +119,52 @@ static void notify_observer(const struct parser *r, enum gn_config_key key, cons
 }
 
 /* Returns a message if `value`, whose text is `text`, is probably not what its author meant. Otherwise returns NULL. */
-static const char *find_slip(enum gn_config_key key, const struct gn_ini_value *value, const char *text)
+static const char *find_slip(const struct gn_config_row *row, const struct gn_ini_value *value, const char *text)
 {
-    const struct gn_config_row *row = gn_config_row(key);
     const bool is_bare = value->quotes == GN_INI_BARE;
     if (value->quotes == GN_INI_TRAILING)
         return ": unexpected text after the closing quotation mark. Write one value per line";
     if (is_address_row(row) && strpbrk(text, " \t,"))
         return ": expected one value per line. Repeat the setting for each value";
-    /* Such a character would lead to another host or to another network, although the name looks right. */
-    if (is_address_row(row) && gn_plain_has_hidden(value->text))
-        return ": the address contains an unusual space or an invisible character. Type the address again";
-    if (key == GN_CONF_NETWORK && is_bare && gn_plain_has_hidden(value->text))
-        return ": the name contains an unusual space or an invisible character. Type the name again, or put it in "
-               "quotes to keep that character";
     if (row->type == GN_CONF_TEXT && is_bare && looks_like_foreign_syntax(text))
         return ": the value appears to include a comment or a variable. Start a comment with '#', or put the value in "
                "quotes";
     return NULL;
 }
 
+/* Returns `text` without the invisible characters at its ends, which come with a path that is copied from a dialog. */
+static struct gn_slice trim_invisible(struct gn_slice text)
+{
+    size_t start = text.len, end = text.len;
+    for (size_t at = 0; at < text.len;) {
+        const struct gn_plain_char c = gn_plain_char_at(text, at);
+        if (c.kind != GN_PLAIN_INVISIBLE) {
+            start = start == text.len ? at : start;
+            end = at + c.len;
+        }
+        at += c.len;
+    }
+    return gn_slice_of(text.data + start, end - start);
+}
+
+/* An address and a network's name are read as they look, because a hidden difference would lead to another host or to
+ * another network. The inside of any other value is kept. */
+static void copy_value(char out[VALUE_LEN_MAX], enum gn_config_key key, struct gn_slice text)
+{
+    text = trim_invisible(text);
+    (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)text.len, (const char *)text.data);
+    if (key == GN_CONF_NETWORK || is_address_type(gn_config_row(key)->type))
+        out[gn_plain_simplify((uint8_t *)out, strlen(out))] = '\0';
+}
+
 static void read_value(struct parser *r, enum gn_config_key key, struct gn_ini_value value, bool has_name)
 {
     const struct gn_config_row *row = gn_config_row(key);
     char text[VALUE_LEN_MAX];
-    (void)snprintf(text, sizeof text, "%.*s", (int)value.text.len, (const char *)value.text.data);
+    copy_value(text, key, value.text);
     notify_observer(r, key, text, has_name);
 
-    const char *slip = find_slip(key, &value, text);
+    const char *slip = find_slip(row, &value, text);
     const bool awaits_values = row->repeatable && value.written.len == 0;
     if (value.quotes == GN_INI_UNCLOSED)
         report_line(r, "missing closing quotation mark", "");

@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "base/ini.h"
-#include "base/plain.h"
 #include "node/config/file.h"
 
 #define LINES_MAX 1024U
@@ -108,8 +107,7 @@ static void print_slice(FILE *out, const char *before, struct gn_slice text, con
 static void print_value(FILE *out, const char *value)
 {
     const bool plain = *value && !strchr(" \"'=>$%", *value) && (*value & 0x80) == 0 && !strpbrk(value, "#;*") &&
-                       !*gn_ini_mark_for(value) && !gn_plain_has_hidden(gn_slice_str(value)) && !strstr(value, " //") &&
-                       !strstr(value, " --");
+                       !*gn_ini_mark_for(value) && !strstr(value, " //") && !strstr(value, " --");
     const char *mark = plain ? "" : strchr(value, '"') ? "'" : "\"";
     (void)fprintf(out, "%s%s%s", mark, value, mark);
 }

@@ -547,10 +547,10 @@ static bool is_set_twice(const struct reader *r, unsigned given)
     return given != 0 && (given == BY_CHANGE || r->line != BY_CHANGE);
 }
 
-/* Returns true for a setting that can contain a path, whose bytes need not be UTF-8. */
-static bool may_have_path(const struct gn_param *k)
+/* Returns true for a setting that can contain a path or a description, whose bytes need not be UTF-8. */
+static bool takes_any_bytes(const struct gn_param *k)
 {
-    return k->shape == GN_PARAM_LATENCY || (k->shape == GN_PARAM_TEXT && strcmp(k->name, "line") != 0);
+    return k->shape == GN_PARAM_LATENCY || k->shape == GN_PARAM_TEXT;
 }
 
 static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
@@ -566,7 +566,7 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' replaces the earlier '%s', which would have no effect",
                             k->name, replaced);
     }
-    if (!may_have_path(k) && !gn_utf8_is_valid(value.data, value.len)) {
+    if (!takes_any_bytes(k) && !gn_utf8_is_valid(value.data, value.len)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "the value of '%s' is not valid UTF-8. Save the file as UTF-8",
                             k->name);
     }

@@ -255,17 +255,21 @@ static enum gn_err read_event(struct reader *r, struct gn_slice rest)
 
 static enum gn_err read_session(struct reader *r, struct gn_slice rest)
 {
-    struct gn_slice cell, name = {0}, first = {0}, last = {0};
-    gn_time_us start = 0, end = GN_TIME_NEVER;
+    struct gn_slice cell, name = {0}, first = {0}, last = {0}, next = {0};
+    gn_time_us start = 0, end = GN_TIME_NEVER, unused = 0;
     unsigned len = 0;
 
     for (; gn_csv_cell(&r->table, &cell, &rest); len++) {
         name = len == r->node_column ? cell : name;
         first = len == r->start_column ? cell : first;
         last = len == r->end_column ? cell : last;
+        next = len == r->end_column + 1U ? cell : next;
     }
-    /* Decimal commas between commas, or an unnamed column of row numbers, would shift the cells. */
-    if (r->has_header && len > r->columns) {
+    /* Decimal commas between commas, or an unnamed column of row numbers, would shift the cells. A note after the end
+     * of the session shows that the end is in its place. */
+    const bool has_note = r->node_column < r->end_column && r->start_column < r->end_column && !is_open_end(next) &&
+                          !read_time(r, &unused, next);
+    if (r->has_header && len > r->columns && !has_note) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
                             "the row has %u cells, but the header has %u. Name every column, and put a cell in quotes "
                             "if it contains the separator or a decimal comma",

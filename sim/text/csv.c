@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/plain.h"
-#include "base/utf8.h"
+
+#define LATIN1_SPACE 0xa0U
 
 #define NUMBER_MAX 64U /* Maximum length of a number in characters. */
 
@@ -176,8 +177,8 @@ struct marks {
     /* For the period and the comma: the first line on which the character could be either a decimal mark or a
      * thousands separator, or 0. */
     unsigned unclear[2];
-    /* For the period and the comma: the first line on which a number contains the character, or 0. */
-    unsigned seen[2];
+    /* True if a number such as 1.234,5 or 1.234.567 proves that periods are thousands separators. */
+    bool has_grouping_period;
     /* The first line on which the numbers so far have proved both decimal marks, or 0. */
     unsigned mixed;
 };
@@ -190,9 +191,7 @@ static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
     if (!f.is_number || !f.last) {
         return;
     }
-    for (unsigned i = 0; i < 2U; i++) {
-        m->seen[i] = m->seen[i] == 0 && f.counts[i] > 0 ? line : m->seen[i];
-    }
+    m->has_grouping_period |= f.counts[0] > (comma ? 0U : 1U);
     if (f.counts[0] > 0 && f.counts[1] > 0) {
         m->decimal[comma] = true;
     } else if (f.counts[comma] > 1) { /* A repeated mark, as in 1.234.567, must be a thousands separator. */
@@ -207,6 +206,17 @@ static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
     }
 }
 
+/* Returns true if `cell` starts or ends with the no-break space of Latin-1, which would turn one name into two. After a
+ * byte outside ASCII, the same byte can be part of a character. */
+static bool has_latin1_padding(struct gn_slice cell)
+{
+    if (cell.len == 0) {
+        return false;
+    }
+    return cell.data[0] == LATIN1_SPACE ||
+           (cell.len > 1U && cell.data[cell.len - 1U] == LATIN1_SPACE && cell.data[cell.len - 2U] < 0x80U);
+}
+
 /* Checks the text of all cells, and determines the decimal mark. */
 static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
 {
@@ -215,19 +225,19 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
     struct marks m = {0};
 
     while (gn_csv_line(&lines, &line)) {
-        /* In another encoding, a no-break space could turn one name into two different names. */
-        if (!gn_utf8_is_valid(line.data, line.len)) {
-            return gn_text_fail(e, GN_E_INVALID, lines.line, "the line is not valid UTF-8. Save the file as UTF-8");
-        }
         while (gn_csv_cell(t, &cell, &line)) {
+            if (has_latin1_padding(cell)) {
+                return gn_text_fail(e, GN_E_INVALID, lines.line,
+                                    "a cell starts or ends with a no-break space in Latin-1. Save the file as UTF-8");
+            }
             note_marks(&m, cell, lines.line);
         }
     }
     if (m.mixed > 0) {
         return gn_text_fail(e, GN_E_INVALID, m.mixed, "the file mixes decimal points and decimal commas");
     }
-    if (m.decimal[1] && m.seen[0] > 0 && m.seen[1] > 0) {
-        return gn_text_fail(e, GN_E_INVALID, m.seen[0],
+    if (m.decimal[1] && m.unclear[0] > 0 && !m.has_grouping_period) {
+        return gn_text_fail(e, GN_E_INVALID, m.unclear[0],
                             "ambiguous number: the file has decimal commas, so a period could be a thousands separator "
                             "or a decimal point. Write the numbers without thousands separators");
     }

@@ -22,8 +22,8 @@ struct gn_csv {
 };
 
 /* Detects the format of `text` and starts reading it. `separator` is the default, either ',' or ' '. Returns
- * GN_E_INVALID and fills `e` if a cell is not UTF-8, if the numbers have both decimal commas and periods, or if a
- * number such as "1,234" is ambiguous. */
+ * GN_E_INVALID and fills `e` if a cell is padded with Latin-1's no-break space, if decimal points and commas are
+ * mixed, or if a number such as "1,234" is ambiguous. */
 GN_MUST_CHECK enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_slice text, char separator);
 /* Reads the next line that has a non-empty cell. Returns false at the end of the text. */
 bool gn_csv_line(struct gn_csv *t, struct gn_slice *line);

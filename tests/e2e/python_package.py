@@ -165,6 +165,12 @@ async def use_two_nodes(folder, one, two):
     album.mkdir()
     for name in ("a.txt", "b.jpg"):
         (album / name).write_text(f"this is {name}")
+    pathlib.Path(path + ".rules").write_bytes("*.txt\r\n".encode("utf-16") + b"b.jpg\n")
+    try:
+        await one.share(album, exclude_from=path + ".rules")
+        check(False, "a pattern that was appended as UTF-8 is lost")
+    except ghostnet.Invalid as error:
+        check("UTF-8" in str(error), str(error))
     pathlib.Path(path + ".rules").write_text("Icon[\r]\r\n*.txt\r\n", encoding="utf-16")
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")

@@ -33,6 +33,9 @@ def ambiguous_forms_of(text):
     yield text.encode("utf-16-be"), 1, "byte order mark"
     yield f"{first}\n".encode() + rest.encode("utf-16-le"), 2, "byte order mark"  # PowerShell's >> appends UTF-16.
     yield f"\ufeff{first}\n".encode("utf-16-le") + b"\x00\xd8", 2, "invalid UTF-16"
+    for encoding in "utf-16-le", "utf-16-be":  # The >> of other shells appends UTF-8, whose length can be even or odd.
+        for line in b"a.key\n", b"id.key\n", b".env\r\n":
+            yield f"\ufeff{first}\n".encode(encoding) + line, 2, "UTF-8"
 
 
 def padded(text):
@@ -99,9 +102,13 @@ def settings_are_read_in_every_form():
         check(f"/srv/{WIDE}\n".encode() in check_forms(read, text, variants, "team"), "the inside of a path has changed")
         check("/srv/Z\ufffdrich".encode() in (read(text.encode().replace(WIDE.encode(), b"Z\xfcrich"))[0] or b""), "a path in Latin-1 is refused")
         check(read(text.replace("mon-fri ", "mon-fri\u00a0").replace("web ", "web\u00a0").encode())[0], "words are not separated")
-        check_refusal(read, text.replace("team", "our\u00a0team").encode(), 2, "unusual space")
-        check_refusal(read, text.replace("192.0.2.1", "a\u200b.example").encode(), 5, "invisible character")
-        check("our\u00a0team".encode() in read(text.replace("team", '"our\u00a0team"').encode())[0], "a quoted name has changed")
+        for old, plain, forms in (("team", "our team", ["our\u00a0team", '"our\u3000team"', '"\u200bour te\u00adam"']),
+                                  ("192.0.2.1:1", "a.example:1", ["a\u200b.example:1", '"a.example:1\u200e"']),
+                                  (f"/srv/{WIDE}", f"/srv/{WIDE}", [f'"\u202a/srv/{WIDE}\u202c"'])):
+            expected = read(text.replace(old, plain).encode())[0]
+            for form in forms:
+                check(expected and read(text.replace(old, form).encode())[0] == expected, f"{form!r} is not read as it looks")
+        check(b"/srv/a\xc2\xa0" in read(text.replace(f"/srv/{WIDE}", '"/srv/a\u00a0"').encode())[0], "a quoted path has lost its space")
 
 
 def an_edit_keeps_the_spaces_and_the_comments_of_other_lines():
@@ -124,6 +131,7 @@ def scenarios_are_read_in_every_form():
         variants += [text.replace("2500kbit", rate) for rate in ("2.5Mbit", "2.5 Mbit/s", "2.5Mbps", "312.5kB")]
         shown = check_forms(read, text, variants, "study")
         check(f"{WIDE} # 2".encode() in shown and read(shown)[0] == shown, f"the description has changed: {shown}")
+        check(read(text.encode().replace(WIDE.encode(), b"Z\xfcrich"))[0], "a description in Latin-1 is refused")
         check_refusal(read, text.replace("2500kbit", "2500").encode(), 6, "a rate like")
 
 
@@ -143,7 +151,10 @@ def traces_are_read_in_every_form():
             text = "".join(" ".join(row) + "\n" for row in rows)
             named = [[cell.replace("alice", "alice 1").replace("bob", "bob 2") for cell in row] for row in rows]
             variants = [text.replace(" ", "\u00a0"), text.replace(" ", "\t\t"), *tables_of(rows), *tables_of([header, *named])]
-            clean = check_forms(read, text, variants, "bob")
+            clean = check_forms(read, text, variants)
+            check(read(text.replace("bob", "Z\u00fcrich").encode("latin-1"))[0] == read(text.replace("bob", "Zurich").encode())[0], "Latin-1")
+            for name_with_space in "alice\u00a0", "\u00a0alice":
+                check_refusal(read, text.replace("alice", name_with_space, 1).encode("latin-1"), 1, "no-break space")
             check_refusal(read, f"Uptime of our peers\n{text}".encode(), 1, "title")
         with_notes = "node\tnote\tstart\tend\n" + "".join(f"{node}\t\t{start}\t{end}\n" for node, start, end in sessions)
         check(read(with_notes.encode())[0] == clean, "an empty cell between tabs shifts the columns")
@@ -151,6 +162,8 @@ def traces_are_read_in_every_form():
         check_refusal(read, b"node,start,end\nalice,1700000000000,1700003600000\n", 2, "milliseconds")
         check_refusal(read, b"1700000000000,alice,crash\n", 1, "milliseconds")
         check_refusal(read, b"node,start,end\nalice,0,5,10,5\n", 2, "decimal comma")
+        check_refusal(read, b"node start end\n1 7 0 NA\n", 2, "Name every column")
+        check(read(b"node,start,end\nalice,0,10.5,slow, then off\nbob,5,60\nalice,40,90\n")[0] == clean, "a note after a session is refused")
         check_refusal(read, b"alice;0;10,5\nbob;5;1.234\n", 2, "thousands separator")
         check_refusal(read, b"alice;0;10,5\nbob;5;12.5\n", 2, "decimal points and decimal commas")
 
@@ -167,9 +180,12 @@ def latency_tables_are_read_in_every_form():
             report, message = simulate(data)
             return report and json.loads(report)["trace_hash"], message
 
-        clean = check_forms(read, text, tables_of(rows), "Bonn")
+        clean = check_forms(read, text, tables_of(rows))
+        check(read(text.replace("Bonn", "Z\u00fcrich").encode("cp1252"))[0] == clean, "a name in Excel's encoding is refused")
         check(read(text.replace("88.3", "99").encode())[0] not in (None, clean), "the result does not depend on the table")
-        check_refusal(read, b"0,8;88,3\n1.234,5;0,7\n", 2, "thousands separator")
+        grouped = read(b"0,8;1.088\n1.234,5;0,7\n")[0]
+        check(grouped and grouped == read(b"0.8,1088\n1234.5,0.7\n")[0], "a certain thousands separator is not read")
+        check_refusal(read, b"0,8;88,3\n1.234;0,7\n", 2, "thousands separator")
 
 
 def import_files_are_read_in_every_form():
@@ -177,8 +193,8 @@ def import_files_are_read_in_every_form():
     text = "".join(f"{key} = {value}\n" for key, value in keys.items())
     tables = ["".join(f"{cell.format(key)}\t{cell.format(value)}\n" for key, value in keys.items()) for cell in ("{}", '"{}"', "\u00a0{}\u00a0")]
     with Swarm() as swarm:
-        importer = Importer(*swarm.start(1))
-        for command in ("import",), ("put", "--from", "-"):
+        # Each file takes a space, and one node could not hold the spaces of both commands.
+        for importer, command in zip(map(Importer, swarm.start(2)), [("import",), ("put", "--from", "-")]):
             def read(data):
                 code, message, stored = importer.run(data, *command)
                 check(code == 0 or not stored, f"a refused file has stored {stored}")
@@ -215,7 +231,7 @@ def pattern_files_are_read_in_every_form():
         clean = check_forms(read, f".env\n*.log\n!keep.log\n{WIDE}\n", [f".env\n\ufeff*.log\r!keep.log\r\n{WIDE}"], "*.log")
         check(kept_files(clean) == set(NAMES) - {".env", "a.log", "ui/a.log", WIDE}, str(clean))
         check_refusal(read, "a\n.env\u00a0\n".encode(), 2, "unusual space")
-        check_refusal(read, b".env\r\r\n", 1, "carriage return")
+        check(read(f".env\r\r\n\r\r\n*.log\r\r\n!keep.log\r\r\n{WIDE}\r\r\n".encode())[0] == clean, "line endings that were converted twice")
         check_refusal(read, b"a\n#include .stglobalignore\n", 2, "Syncthing")
 
 

@@ -17,7 +17,11 @@ import { type HttpRequest, type HttpResponse, parseUrl, type Transport } from ".
 async function readText(path: string): Promise<string> {
   const bytes = await readFile(path);
   const marks: Record<string, string> = { fffe: "utf-16le", feff: "utf-16be" };
-  return new TextDecoder(marks[bytes.toString("hex", 0, 2)] ?? "utf-8", { fatal: true }).decode(bytes);
+  const text = new TextDecoder(marks[bytes.toString("hex", 0, 2)] ?? "utf-8", { fatal: true }).decode(bytes);
+  if (bytes.at(-1) === 0x0a && !text.endsWith("\n")) { // `echo >>` has appended a line.
+    throw new Invalid(`the last line of ${path} appears to be UTF-8 in a UTF-16 file. Type it again in an editor`, "INVALID");
+  }
+  return text;
 }
 
 export * from "./exports.js";

@@ -60,6 +60,8 @@ def _exclude_fields(path: Path, exclude: str | Iterable[str] | None, exclude_fro
         with open(exclude_from, "rb") as file:  # Text mode would change a carriage return that belongs to a pattern.
             data = file.read()
         fields["exclude_text"] = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8")
+        if data.endswith(b"\n") and not fields["exclude_text"].endswith("\n"):  # `echo >>` has appended a pattern.
+            raise errors.Invalid(f"the last line of {exclude_from} appears to be UTF-8 in a UTF-16 file. Type it again in an editor", "INVALID")
     if fields and os.path.basename(os.fspath(path).rstrip("/")) in (".", ".."):  # The folder's own name is then not matched.
         fields["path"] = _path_fields(path)["path"] + "/."
     if fields:

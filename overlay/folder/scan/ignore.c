@@ -183,6 +183,14 @@ static bool match_components(struct gn_slice p, struct gn_slice path)
     return p.len == 0;
 }
 
+static struct gn_slice last_component(struct gn_slice path)
+{
+    size_t start = path.len;
+    while (start > 0 && path.data[start - 1U] != '/')
+        start--;
+    return skip(path, start);
+}
+
 /* ---- Lines ---- */
 
 struct gn_slice gn_folder_ignore_next_line(struct gn_slice *text)
@@ -197,8 +205,12 @@ struct gn_slice gn_folder_ignore_next_line(struct gn_slice *text)
             returns++;
         const struct gn_slice after = skip(*text, len + returns);
         if (starts_with(after, "\n")) {
-            ending = returns > 0 ? 2U : 1U;
-            len += returns + 1U - ending;
+            /* After any other pattern, several CRs come from line endings that were converted twice. */
+            const bool is_icon_rule =
+                returns > 1U && gn_slice_eq(last_component(gn_slice_of(text->data, len)), gn_slice_str("Icon"));
+            const size_t kept = is_icon_rule ? 1U : 0U;
+            len += kept;
+            ending = returns - kept + 1U;
         } else if (returns == 0 || starts_with(after, "]")) {
             len += returns + 1U;
         } else {
@@ -257,14 +269,6 @@ static bool next_pattern(struct gn_slice *text, struct pattern *p)
         return true;
     }
     return false;
-}
-
-static struct gn_slice last_component(struct gn_slice path)
-{
-    size_t start = path.len;
-    while (start > 0 && path.data[start - 1U] != '/')
-        start--;
-    return skip(path, start);
 }
 
 static bool match_pattern(const struct pattern *p, struct gn_slice path, struct gn_slice name, bool is_dir)
@@ -375,9 +379,6 @@ static const char *find_fault(const struct pattern *p)
         return "starts with a space or has a tab, which counts as part of the pattern";
     if (!gn_utf8_is_valid(s.data, s.len))
         return "is not valid UTF-8. Save the file as UTF-8";
-    /* The rule for the icon files of macOS is the only usual pattern that ends with a carriage return. */
-    if (s.data[s.len - 1U] == '\r')
-        return contains(s, "Icon\r") ? NULL : "ends with a second carriage return, which counts as part of the pattern";
     const struct gn_slice trimmed = gn_plain_trim(s);
     const size_t before = (size_t)(trimmed.data - s.data);
     if (gn_plain_has_hidden(gn_slice_of(s.data, before)) || gn_plain_has_hidden(skip(s, before + trimmed.len)))

@@ -18,8 +18,8 @@
 #define GN_FOLDER_IGNORE_MAX 65536U /* Maximum size of a file with rules. */
 
 /* Removes the next line from `*text`, which must not be empty, and returns the line without its ending and without a
- * byte order mark. A line ends with LF, CR LF or CR. As in git, a CR belongs to the pattern if it stands before a CR LF
- * or before a ']', which is how the rules for macOS name the file "Icon" with a CR. */
+ * byte order mark. A line ends with CR, or with LF and any CRs before it. The rules for macOS name the file "Icon" with
+ * a CR, so a CR belongs to the pattern if it stands between that name and a further CR, or before a ']'. */
 struct gn_slice gn_folder_ignore_next_line(struct gn_slice *text);
 /* Appends `line` and an ending to `out`, so that gn_folder_ignore_next_line returns the same line. Returns false if
  * there is no memory. */

@@ -19,6 +19,8 @@ assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
 assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));
 mkdirSync("site");
 for (const name of ["site/.env", "site/a.log", "site/page"]) writeFileSync(name, "*.log");
+writeFileSync("mixed", Buffer.concat([Buffer.from("\ufeff*.log\r\n", "utf16le"), Buffer.from("a.key\n")]));
+await fails(node.share("site", { excludeFrom: "mixed" }), "Invalid");
 writeFileSync("rules", "\ufeff*.log\r\n", "utf16le");
 const site = await node.share("site/.", { exclude: [".env", "site"], excludeFrom: "rules" });
 assert.deepEqual([site.size, site.unmatched], [5, ["site"]]);

@@ -97,6 +97,10 @@ static void a_carriage_return_ends_a_line_unless_it_names_the_icon_file(void **s
     (void)state;
     assert_true(ignores("Icon\r\r\n", "Icon\r"));
     assert_false(ignores("Icon\r\r\n", "Icon"));
+    assert_false(ignores("**/Icon\r\r\n", "ui/Icon"));
+    assert_true(ignores(".env\r\r\nkeys/\r\r\n", ".env"));
+    assert_true(ignores(".env\r\r\nkeys/\r\r\n", "keys/a"));
+    assert_true(ignores("MyIcon\r\r\r\n", "MyIcon"));
     assert_true(ignores("Icon[\r]\n", "Icon\r"));
     assert_false(ignores("Icon[\r]\n", "Icon"));
     assert_true(ignores("a\rb\r\rc\r\r", "b"));
@@ -109,15 +113,15 @@ static void patterns_without_the_intended_effect_are_counted(void **state)
 {
     static const char *const files[] = {
         "(?d)a\n!(?i)a\n#include x\n./a\na//b\n[a\nd\\key\n*.{a,b}\na # b\n a\n/\n"
-        "key\r\r\nkey\xc2\xa0\n\xe3\x80\x80key\ncaf\xe9",
+        "key\xc2\xa0\n\xe3\x80\x80key\ncaf\xe9",
         "# a\n\\#a\n[Bb]in/\n!/a/**/b\na\\ b\n\\[a\n.a\n{x}\n"
-        "Icon\r\r\nIcon[\r]\n#include the models\n!*.svg # wanted\n# caf\xe9\nx\xc2\xa0y"};
+        "key\r\r\nIcon\r\r\nIcon[\r]\n#include the models\n!*.svg # wanted\n# caf\xe9\nx\xc2\xa0y"};
     (void)state;
     for (size_t i = 0; i < 2U; i++) {
         struct gn_folder_ignore parsed = {0};
         assert_int_equal(gn_folder_ignore_parse(&parsed, &(struct gn_plain_error){0}, NULL, gn_slice_str(files[i])),
                          GN_OK);
-        assert_int_equal(gn_folder_ignore_faults(&parsed, 100, NULL, NULL), i ? 0 : 15);
+        assert_int_equal(gn_folder_ignore_faults(&parsed, 100, NULL, NULL), i ? 0 : 14);
         gn_folder_ignore_fini(&parsed, NULL);
     }
 }
