@@ -598,6 +598,7 @@ static enum gn_err new_dial(struct gn_bridges *all, struct gn_bridge **out, cons
     memcpy((*out)->hints, remote->hints, sizeof remote->hints);
     (*out)->hints_len = remote->hints_len;
     (void)snprintf(request->name, sizeof request->name, "%s", remote->name);
+    request->framed = true;
     randombytes_buf(request->nonce, sizeof request->nonce);
     if (remote->has_key)
         gn_link_service_prove(request, remote->key, &all->self, &remote->peer);
@@ -638,6 +639,7 @@ static bool was_admitted(const struct gn_bridges *all, const uint8_t nonce[GN_SE
 enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, struct gn_link_stream *link,
                              const struct gn_service_request *request, const struct gn_bridge_observer *owner)
 {
+    GN_CHECK(request->framed);
     if (was_admitted(all, request->nonce))
         return GN_E_EXISTS;
     if (!gn_bridges_has_capacity(all, &gn_link_peer(link)->id, request->name, true))

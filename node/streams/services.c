@@ -262,7 +262,7 @@ static void on_request(void *owner, struct gn_link_stream *link, struct gn_slice
 {
     struct gn_service_request request;
     size_t len = 0;
-    if (gn_link_service_decode(&request, &len, message))
+    if (gn_link_service_decode_framed(&request, &len, message))
         reject_caller(link, GN_SERVICE_UNSUPPORTED);
     else
         admit_caller(owner, link, &request);

@@ -9,7 +9,7 @@
 
 #define VERSION 1U
 #define FLAG_PROOF 1U
-#define FLAG_FRAMED 2U /* Every request must have this flag. */
+#define FLAG_FRAMED 2U
 /* Size of a request's header, which has one byte each for the version, the flags and the length of the service name. */
 #define FIXED_BYTES 3U
 
@@ -29,13 +29,14 @@ size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct 
     const struct gn_slice name = gn_slice_str(request->name);
     GN_CHECK(gn_link_service_is_name(name));
     out[0] = VERSION;
-    out[1] = (uint8_t)((request->has_proof ? FLAG_PROOF : 0) | FLAG_FRAMED);
+    out[1] = (uint8_t)((request->has_proof ? FLAG_PROOF : 0) | (request->framed ? FLAG_FRAMED : 0));
     out[2] = (uint8_t)name.len;
     memcpy(out + FIXED_BYTES, name.data, name.len);
     const size_t proof_len = request->has_proof ? GN_SERVICE_PROOF_BYTES : 0;
+    const size_t nonce_len = request->framed ? GN_SERVICE_NONCE_BYTES : 0;
     memcpy(out + FIXED_BYTES + name.len, request->proof, proof_len);
-    memcpy(out + FIXED_BYTES + name.len + proof_len, request->nonce, GN_SERVICE_NONCE_BYTES);
-    return FIXED_BYTES + name.len + proof_len + GN_SERVICE_NONCE_BYTES;
+    memcpy(out + FIXED_BYTES + name.len + proof_len, request->nonce, nonce_len);
+    return FIXED_BYTES + name.len + proof_len + nonce_len;
 }
 
 enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data)
@@ -44,22 +45,30 @@ enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, 
     *len = 0;
     if (data.len < FIXED_BYTES)
         return GN_E_AGAIN;
-    if (data.data[0] != VERSION || (data.data[1] & ~FLAG_PROOF) != FLAG_FRAMED)
+    if (data.data[0] != VERSION || (data.data[1] & ~(FLAG_PROOF | FLAG_FRAMED)) != 0)
         return GN_E_VERSION;
     const struct gn_slice name = gn_slice_of(data.data + FIXED_BYTES, data.data[2]);
     const size_t proof_len = data.data[1] & FLAG_PROOF ? GN_SERVICE_PROOF_BYTES : 0;
+    const size_t nonce_len = data.data[1] & FLAG_FRAMED ? GN_SERVICE_NONCE_BYTES : 0;
     if (name.len > GN_SERVICE_NAME_MAX)
         return GN_E_MALFORMED;
-    if (data.len < FIXED_BYTES + name.len + proof_len + GN_SERVICE_NONCE_BYTES)
+    if (data.len < FIXED_BYTES + name.len + proof_len + nonce_len)
         return GN_E_AGAIN;
     if (!gn_link_service_is_name(name))
         return GN_E_MALFORMED;
     memcpy(out->name, name.data, name.len);
     memcpy(out->proof, name.data + name.len, proof_len);
-    memcpy(out->nonce, name.data + name.len + proof_len, GN_SERVICE_NONCE_BYTES);
+    memcpy(out->nonce, name.data + name.len + proof_len, nonce_len);
     out->has_proof = proof_len > 0;
-    *len = FIXED_BYTES + name.len + proof_len + GN_SERVICE_NONCE_BYTES;
+    out->framed = nonce_len > 0;
+    *len = FIXED_BYTES + name.len + proof_len + nonce_len;
     return GN_OK;
+}
+
+enum gn_err gn_link_service_decode_framed(struct gn_service_request *out, size_t *len, struct gn_slice data)
+{
+    const enum gn_err err = gn_link_service_decode(out, len, data);
+    return !err && !out->framed ? GN_E_VERSION : err;
 }
 
 size_t gn_link_service_measure(struct gn_slice data)

@@ -37,7 +37,8 @@ struct gn_service_request {
     bool has_proof;
     /* A MAC that proves that the caller knows the secret key of an access ticket. */
     uint8_t proof[GN_SERVICE_PROOF_BYTES];
-    uint8_t nonce[GN_SERVICE_NONCE_BYTES]; /* Identifies a request that the caller sends more than once. */
+    bool framed; /* True for a service. The request of an invitation has no frames and no nonce. */
+    uint8_t nonce[GN_SERVICE_NONCE_BYTES]; /* Identifies a framed request that the caller sends more than once. */
 };
 
 /* The data is sent in frames, and an empty frame ends a direction. FIN then confirms that the other direction has been
@@ -55,6 +56,9 @@ size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct 
 /* Decodes the request at the start of `data`, and sets `*len` to its length. Returns GN_E_AGAIN if more bytes are
  * needed, GN_E_VERSION for an unsupported version or flags, and GN_E_MALFORMED for an invalid name. */
 GN_MUST_CHECK enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data);
+/* Works like gn_link_service_decode, but also returns GN_E_VERSION for a request that is not framed. */
+GN_MUST_CHECK enum gn_err gn_link_service_decode_framed(struct gn_service_request *out, size_t *len,
+                                                        struct gn_slice data);
 /* Returns the length of the request at the start of `data`, 0 if more bytes are needed, or data.len if it is invalid.
  */
 size_t gn_link_service_measure(struct gn_slice data);

@@ -141,20 +141,35 @@ static void invitations_of_format_1_load_and_other_values_are_refused(void **sta
 
 static void a_request_without_frames_is_unsupported(void **state)
 {
-    struct gn_service_request request = {.name = "ssh"};
+    struct gn_service_request request = {.name = "ssh", .framed = true};
     uint8_t bytes[GN_SERVICE_REQUEST_MAX];
     size_t len = 0;
     (void)state;
     const struct gn_slice encoded = gn_slice_of(bytes, gn_link_service_encode(bytes, &request));
-    assert_int_equal(gn_link_service_decode(&request, &len, encoded), GN_OK);
+    assert_int_equal(gn_link_service_decode_framed(&request, &len, encoded), GN_OK);
     bytes[1] = 0; /* The flags. */
-    assert_int_equal(gn_link_service_decode(&request, &len, encoded), GN_E_VERSION);
+    assert_int_equal(gn_link_service_decode_framed(&request, &len, encoded), GN_E_VERSION);
+}
+
+/* Release 0.8.0 redeems an invitation with such a request. */
+static void a_request_without_frames_has_no_nonce(void **state)
+{
+    static const uint8_t bytes[4U + GN_SERVICE_PROOF_BYTES] = {1, 1, 1, 'a', 7}; /* The flags announce a proof. */
+    struct gn_service_request request;
+    uint8_t encoded[GN_SERVICE_REQUEST_MAX];
+    size_t len = 0;
+    (void)state;
+    assert_int_equal(gn_link_service_decode(&request, &len, gn_slice_of(bytes, sizeof bytes)), GN_OK);
+    assert_true(len == sizeof bytes && request.has_proof && request.proof[0] == 7);
+    assert_int_equal(gn_link_service_encode(encoded, &request), sizeof bytes);
+    assert_memory_equal(encoded, bytes, sizeof bytes);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_without_frames_is_unsupported),
+        cmocka_unit_test(a_request_without_frames_has_no_nonce),
         cmocka_unit_test(a_proof_is_valid_only_for_its_key_nodes_and_service),
         cmocka_unit_test(format_1_loads_and_other_values_are_refused),
         cmocka_unit_test(expired_tickets_make_room_in_a_full_table),
