@@ -140,6 +140,38 @@ static void a_message_that_follows_the_outdated_report_is_still_delivered(void *
     gossip_bus_fini(&bus);
 }
 
+static bool forge_messages(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    (void)data;
+    if (from == 1 && to == 0 && bytes[0] == GN_GOSSIP_MESSAGE)
+        bytes[len - 1U] ^= 1U;
+    return true;
+}
+
+static void the_bans_of_an_outdated_peer_do_not_shorten_the_ban_of_a_forger(void **state)
+{
+    struct gn_gossip_neighbour list[GN_GOSSIP_ACTIVE_MAX];
+    (void)state;
+    start();
+    bus.meddle = forge_messages;
+    for (uint8_t i = 0; i < 4; i++)
+        assert_int_equal(gossip_bus_say(&bus, 1, &i, 1), GN_OK);
+    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->banned, 1);
+    bus.meddle = NULL;
+    for (unsigned i = 0; i < 20; i++) { /* This exceeds the number of bans that a view remembers. */
+        receive_report(REPORT_OF_0_7);
+        gossip_bus_run(&bus, GN_SECONDS(21));
+        suggest_old_member();
+        gossip_bus_run(&bus, GN_SECONDS(5));
+    }
+    const struct gn_gossip_input forger = {.type = GN_GOSSIP_IN_SUGGEST, .peer = bus.members[1].contact};
+    assert_int_equal(gossip_bus_step(&bus, 0, forger), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+    assert_int_equal(gn_gossip_neighbours(bus.members[0].engine, &bus.topic, list, GN_ARRAY_LEN(list)), 1);
+    assert_true(is_old_member_a_neighbour());
+    gossip_bus_fini(&bus);
+}
+
 /* Checks the frames of member 0 as release 0.8.0 does before it sends batches. */
 static bool check_reports(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
 {
@@ -180,6 +212,7 @@ int main(void)
         cmocka_unit_test(only_a_report_that_is_shorter_than_that_of_0_8_0_ends_the_link),
         cmocka_unit_test(an_upgraded_peer_is_a_neighbour_again_after_20_seconds),
         cmocka_unit_test(a_message_that_follows_the_outdated_report_is_still_delivered),
+        cmocka_unit_test(the_bans_of_an_outdated_peer_do_not_shorten_the_ban_of_a_forger),
         cmocka_unit_test(a_link_starts_with_a_report_that_ends_with_both_markers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
