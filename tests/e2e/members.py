@@ -94,6 +94,8 @@ def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return(
         wait_for("the profiles", lambda: all([m["host"] for m in listed_by(node, "?ask=1").values()] == [host] * 4 for node in nodes), 90)
         typo = owner.cli("kv", "space", "forget", space, online.id, "no-such-host")
         check(typo.returncode == 2 and b"host name" in typo.stderr and online.id in listed_by(owner), typo)
+        unknown = owner.cli("kv", "space", "forget", online.id, online.id)
+        check(unknown.returncode == 3 and unknown.stderr.count(b"not a member") == 1, unknown)
         for node in retired:
             node.kill()
         wait_for("the problems at the top", lambda: owner.cli("kv", "space", "members", space) and

@@ -20,6 +20,8 @@ void gn_cli_rekey_print_members(FILE *out, const json_t *members, bool is_plan);
 void gn_cli_rekey_warn_left_out(const json_t *members, const char *group, const char *space);
 /* Returns the rekey state without the forgotten members, or NULL if the request fails. The caller releases it. */
 json_t *gn_cli_rekey_state(struct gn_cli *cli, const char *collection, const char *id);
+/* Works like gn_cli_rekey_state, but stores the state in *report, and returns an exit code. */
+int gn_cli_rekey_request_state(struct gn_cli *cli, json_t **report, const char *collection, const char *id);
 /* Waits briefly until a member of the folder `id` accepts or refuses this node's ticket. Returns an exit code, which is
  * 0 if no member responds. */
 int gn_cli_rekey_check_join(struct gn_cli *cli, const char *id);
