@@ -204,7 +204,8 @@ def a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade():
         swarm(NEW, "exec", "1", "kv", "put", "app/new", "during the cut")
         for node in "01":
             swarm(OLD, "restart", node)
-        swarm(OLD, "exec", "1", "kv", "put", "app/old", "after the rollback", "--wait", "2", "--timeout", "60s")
+        swarm(OLD, "exec", "1", "kv", "put", "app/old", "after the rollback")
+        check(swarm(OLD, "exec", "0", "kv", "list", "app") == "", "a key has crossed the cut")
         for node in "01":
             swarm(NEW, "restart", node)
         swarm(NEW, "heal")
