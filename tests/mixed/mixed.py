@@ -123,6 +123,14 @@ def a_space_of_one_is_written_by_the_other():
                                                   for node in (owner, other) for writer in (owner, other)), 30)
 
 
+def an_invitation_of_either_release_admits_the_other() -> None:
+    for owner, guest in (old[2], new[0]), (new[2], old[0]):
+        name = f"invited{owner.index}"
+        say(owner, "kv", "space", "new", "--name", name)
+        say(guest, "kv", "space", "join", say(owner, "kv", "space", "invite", name, "--write", "--once"))
+        say(guest, "kv", "put", "key", "value", "--space", name, "--wait", "2")
+
+
 def streams_work_between_all_programs_and_nodes():
     data, echo = os.urandom(3 << 20), Echo()
     for number, (server, client, program) in enumerate(itertools.product((old[0], new[0]), (old[1], new[1]), (OLD, NEW))):
@@ -188,5 +196,6 @@ def a_synced_folder_converges_after_a_takeover_by_either_release() -> None:
 with Swarm() as mixed:
     old, new = start(mixed)
     main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
-         a_folder_and_its_update_reach_both, streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways,
+         a_folder_and_its_update_reach_both, an_invitation_of_either_release_admits_the_other,
+         streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways,
          a_synced_folder_converges_after_a_takeover_by_either_release)
