@@ -296,7 +296,7 @@ def saved_limits_survive_a_crash_and_keep_comments():
         check(path.read_text() == expected, path.read_text())
         check(path.is_symlink() and path.stat().st_mode & 0o777 == 0o640, "the link or the mode was lost")
 
-        for text, value, reason in ((expected + "nonsense\n", "1kB", "config.ini:10"), (expected, "1kB\n[api]", "size")):
+        for text, value, reason in ((expected + "nonsense\n", "1kB", "config.ini:10"), (expected, "1kB\n[api]", "expected a rate")):
             path.write_text(text)
             problem = node.json("POST", "/v1/limits", {"name": "up", "value": value, "save": True}, expect=(400,))
             check(reason in problem["detail"], str(problem))
