@@ -848,6 +848,16 @@ def a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders() -> None:
 
 
 @extended
+def a_closed_stderr_does_not_fail_the_run() -> None:
+    scenario('machine.check("runs", True)', "settle = 1s")
+    reader, writer = os.pipe()
+    os.close(reader)  # A pager or `head` has ended.
+    done = subprocess.run([PROGRAM, "sim", "run", "s.ini", "-v"], stdout=subprocess.PIPE, stderr=writer, text=True, timeout=800)
+    os.close(writer)
+    check(done.returncode == 0, done.stdout)
+
+
+@extended
 def a_program_that_gets_no_cpu_is_not_blocked() -> None:
     scenario("""
         if machine.number == 0:
@@ -926,7 +936,8 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          the_timeline_of_the_election_shows_the_failover_bug, a_program_causes_faults_and_the_report_records_them,
          churn_spares_machine_0_only_by_default, a_study_runs_its_copy_of_the_programs_folder,
-         a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders, a_program_that_gets_no_cpu_is_not_blocked,
+         a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders, a_closed_stderr_does_not_fail_the_run,
+         a_program_that_gets_no_cpu_is_not_blocked,
          an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero, an_idle_space_lists_one_member_and_stays_open_to_new_members,
