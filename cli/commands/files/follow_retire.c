@@ -61,9 +61,10 @@ static bool make_writable(int parent, const char *name, const struct stat *st)
     return fchmodat(parent, name, (st->st_mode & 07777U) | S_IRWXU, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
+/* A failure is harmless, because it only leaves the directory writable for its owner. */
 static void restore_mode(int parent, const char *name, const struct stat *st)
 {
-    (void)fchmodat(parent, name, st->st_mode & 07777U, AT_SYMLINK_NOFOLLOW);
+    (void)!fchmodat(parent, name, st->st_mode & 07777U, AT_SYMLINK_NOFOLLOW);
 }
 
 static void sweep_entry(struct sweep *s, int parent, const char *name, struct period installed);
