@@ -212,7 +212,8 @@ static const char *describe_snapshot_error(enum gn_err err)
         return "the node changes them faster than the backup is written, and there is no room for the difference. Use "
                "a faster destination, or set TMPDIR to a larger disk";
     if (err == GN_E_CHANGED)
-        return "the node has overwritten them, probably while this command was paused. Try again";
+        return "the node has overwritten them, probably while this command was paused. Try again, or stop the "
+               "node first";
     return gn_err_text(err);
 }
 

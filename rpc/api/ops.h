@@ -97,7 +97,6 @@
     DIRECT(topic_say, enum gn_err, (void *self, struct gn_api_call *subscription, struct gn_slice data)) \
     /* Fails with GN_E_INVALID if the configuration file has errors. The detail describes the first error. */ \
     PLAIN(reload, struct gn_api_changes) \
-    /* The result is the path of the folder that holds the database copies. */ \
     /* Finishes the call and then starts to shut the node down. */ \
     PLAIN(stop, void) \
     /* Returns true if the node has joined the network and is not shutting down. */ \
