@@ -7,7 +7,6 @@
 #ifndef GN_BASE_ADDR_ZONE_H
 #define GN_BASE_ADDR_ZONE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

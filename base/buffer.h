@@ -5,7 +5,6 @@
 #ifndef GN_BASE_BUFFER_H
 #define GN_BASE_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

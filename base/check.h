@@ -9,10 +9,8 @@
 
 #include <stddef.h>
 
-#define GN_NORETURN __attribute__((__noreturn__)) /* This header is installed, so it must compile as C99 and C++. */
-
 /* Prints the location and the expression of a failed check to stderr, and aborts the program. */
-GN_NORETURN void gn_check_failed(const char *file, int line, const char *expression);
+[[noreturn]] void gn_check_failed(const char *file, int line, const char *expression);
 
 #define GN_CHECK(e) ((e) ? (void)0 : gn_check_failed(__FILE__, __LINE__, #e))
 #ifdef GN_SLOW_CHECKS

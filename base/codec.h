@@ -8,7 +8,6 @@
 #ifndef GN_BASE_CODEC_H
 #define GN_BASE_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_BASE_HEAP_H
 #define GN_BASE_HEAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct gn_heap_node {

@@ -7,7 +7,6 @@
 #ifndef GN_BASE_ID_H
 #define GN_BASE_ID_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,8 +11,6 @@
 #ifndef GN_BASE_INI_H
 #define GN_BASE_INI_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 enum gn_ini_quotes {

@@ -7,7 +7,6 @@
 #ifndef GN_BASE_LIST_H
 #define GN_BASE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/check.h"

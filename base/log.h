@@ -13,7 +13,6 @@
 #ifndef GN_BASE_LOG_H
 #define GN_BASE_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef GN_BASE_MAP_H
 #define GN_BASE_MAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

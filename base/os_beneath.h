@@ -14,7 +14,6 @@
 #ifndef GN_BASE_OS_BENEATH_H
 #define GN_BASE_OS_BENEATH_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 

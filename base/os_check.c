@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-GN_NORETURN void gn_check_failed(const char *file, int line, const char *expression)
+[[noreturn]] void gn_check_failed(const char *file, int line, const char *expression)
 {
     fprintf(stderr, "ghostnet: %s:%d: check failed: %s\n", file, line, expression);
     abort();

@@ -96,8 +96,8 @@ static bool prepare_child(struct gn_os_child *c, struct child_ends *ends, const 
     return sigprocmask(SIG_SETMASK, &none, NULL) == 0;
 }
 
-static _Noreturn void run_child(struct gn_os_child *c, struct child_ends *ends, const struct gn_os_child_config *config,
-                                pid_t parent)
+[[noreturn]] static void run_child(struct gn_os_child *c, struct child_ends *ends,
+                                   const struct gn_os_child_config *config, pid_t parent)
 {
     const bool is_prepared = prepare_child(c, ends, config, parent);
     if (config->argv) {

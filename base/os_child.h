@@ -6,7 +6,6 @@
 #ifndef GN_BASE_OS_CHILD_H
 #define GN_BASE_OS_CHILD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

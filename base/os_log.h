@@ -9,7 +9,6 @@
 #define GN_BASE_OS_LOG_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <ghostnet/log_sink.h>

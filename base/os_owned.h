@@ -7,7 +7,6 @@
 #ifndef GN_BASE_OS_OWNED_H
 #define GN_BASE_OS_OWNED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 

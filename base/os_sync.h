@@ -7,8 +7,6 @@
 #ifndef GN_BASE_OS_SYNC_H
 #define GN_BASE_OS_SYNC_H
 
-#include <stdbool.h>
-
 /* Returns true if `fd` is on a local file system that is known to honour syncfs. */
 bool gn_os_sync_trusts_syncfs(int fd);
 /* Syncs the file or directory `fd`, unless gn_os_sync_finish will cover it. Returns -1 and sets errno on failure. */

@@ -1,7 +1,6 @@
 /* base/pasted.c - repairs a pasted link in place. The output is never longer than the input. */
 #include "base/pasted.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

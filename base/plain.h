@@ -6,7 +6,6 @@
 #ifndef GN_BASE_PLAIN_H
 #define GN_BASE_PLAIN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

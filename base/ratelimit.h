@@ -6,7 +6,6 @@
 #ifndef GN_BASE_RATELIMIT_H
 #define GN_BASE_RATELIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <ghostnet/util.h>

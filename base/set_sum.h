@@ -10,7 +10,6 @@
 #ifndef GN_BASE_SET_SUM_H
 #define GN_BASE_SET_SUM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

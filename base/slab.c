@@ -19,7 +19,7 @@ struct header {
 struct gn_slab_objects {
     /* All chunks except the first, so that a small slab needs no chunk array. The alignment keeps the objects that
      * follow this struct aligned on 32-bit systems. */
-    _Alignas(8) uint8_t **chunks;
+    alignas(8) uint8_t **chunks;
     uint32_t chunks_len;
     size_t chunks_cap;
     uint32_t used; /* Number of slots that have ever been used. */

@@ -5,7 +5,6 @@
 #ifndef GN_BASE_SLICE_H
 #define GN_BASE_SLICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "base/stamp.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 /* Unix time of 9999-12-31T23:59:59Z, the latest time that can be formatted. */

@@ -10,7 +10,6 @@
 #ifndef GN_BASE_TIMER_H
 #define GN_BASE_TIMER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/heap.h"

@@ -2,7 +2,6 @@
 #ifndef GN_BASE_UTF8_H
 #define GN_BASE_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -20,8 +20,6 @@
 #ifndef GN_CLI_SHARED_PEER_H
 #define GN_CLI_SHARED_PEER_H
 
-#include <stdbool.h>
-
 struct gn_cli;
 
 /* Continues in a new process, which runs the peer until it has had no users for three seconds. Returns the exit code in

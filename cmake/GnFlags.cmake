@@ -1,6 +1,13 @@
 # GnFlags.cmake - defines the target gn_flags, which holds the compiler and linker flags for all of ghostnet's files.
 
-set(CMAKE_C_STANDARD 11)
+# The sources are C23. The public headers also compile as C99 and C++11, so programs can choose their own standard.
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_C_COMPILER_ID}}")
+    message(FATAL_ERROR "ghostnet requires GCC ${oldest_GNU} or Clang ${oldest_Clang}, but ${CMAKE_C_COMPILER} has version "
+        "${CMAKE_C_COMPILER_VERSION}.")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -53,7 +60,7 @@ endif()
 if(GN_HARDEN)
     include(CheckPIESupported)
     check_pie_supported(LANGUAGES C)
-    # _FORTIFY_SOURCE=3 needs support in both the compiler and the C library. A C library without support only warns.
+    # _FORTIFY_SOURCE=3 needs support in the C library. A C library without support only warns.
     include(CheckCSourceCompiles)
     set(CMAKE_REQUIRED_FLAGS "-O2 -Werror -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3")
     check_c_source_compiles("#include <string.h>

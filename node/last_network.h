@@ -10,8 +10,6 @@
 #ifndef GN_NODE_LAST_NETWORK_H
 #define GN_NODE_LAST_NETWORK_H
 
-#include <stdbool.h>
-
 #include "base/why.h"
 
 struct gn_node;

@@ -8,7 +8,6 @@
 #ifndef GN_OVERLAY_ENV_H
 #define GN_OVERLAY_ENV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -273,8 +273,8 @@ const char *gn_overlay_why(enum gn_query_why why)
 #define TUNING_K_MAX GN_HOLDERS_MAX /* Buckets and replies keep their sizes. */
 #define REFRESH_LEAST_S 60U
 
-_Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES,
-               "the public size constant must equal the size of a saved routing table");
+static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES,
+              "the public size constant must equal the size of a saved routing table");
 
 /* ---- Callbacks for the server and the publisher ---- */
 

@@ -12,7 +12,6 @@
 #ifndef GN_RPC_CLIENT_H
 #define GN_RPC_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

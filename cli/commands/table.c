@@ -60,7 +60,7 @@ void gn_cli_table_init(struct gn_cli_table *table, const struct gn_cli_command *
 #define X(name) &gn_cli_cmd_##name,
     static const struct gn_cli_command *const commands[] = {GN_CLI_COMMANDS(X)};
 #undef X
-    _Static_assert(GN_ARRAY_LEN(commands) < GN_CLI_COMMANDS_MAX, "raise GN_CLI_COMMANDS_MAX");
+    static_assert(GN_ARRAY_LEN(commands) < GN_CLI_COMMANDS_MAX, "raise GN_CLI_COMMANDS_MAX");
     size_t len = 0;
     init_run_options(table);
     for (; len < GN_ARRAY_LEN(commands); len++) {

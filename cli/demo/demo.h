@@ -2,7 +2,6 @@
 #ifndef GN_CLI_DEMO_DEMO_H
 #define GN_CLI_DEMO_DEMO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct gn_demo_options {

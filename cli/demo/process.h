@@ -5,8 +5,6 @@
 #ifndef GN_CLI_DEMO_PROCESS_H
 #define GN_CLI_DEMO_PROCESS_H
 
-#include <stdbool.h>
-
 #include "base/contact.h"
 #include "base/err.h"
 #include "base/os_child.h"

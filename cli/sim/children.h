@@ -6,7 +6,6 @@
 #ifndef GN_CLI_SIM_CHILDREN_H
 #define GN_CLI_SIM_CHILDREN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #ifndef GN_CLI_SWARM_FOLDER_H
 #define GN_CLI_SWARM_FOLDER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "cli/args/cli.h"

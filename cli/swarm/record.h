@@ -2,7 +2,6 @@
 #ifndef GN_CLI_SWARM_RECORD_H
 #define GN_CLI_SWARM_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define GN_SWARM_RECORD_PREFIX "ghostnet-swarm 1 "

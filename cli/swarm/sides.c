@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-_Static_assert(GN_SWARM_SIDES_NODES == GN_SWARM_RECORD_NODES_MAX, "every node needs a side");
+static_assert(GN_SWARM_SIDES_NODES == GN_SWARM_RECORD_NODES_MAX, "every node needs a side");
 
 struct locked_sides {
     struct gn_swarm_sides *file; /* NULL if the file does not exist. */

@@ -2,7 +2,6 @@
 #ifndef GN_CLI_TERM_PROGRESS_H
 #define GN_CLI_TERM_PROGRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GN_CLI_TERM_TABLE_H
 #define GN_CLI_TERM_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -13,7 +13,7 @@
 #define SILENCE_TIMEOUT (10U * GN_GATEWAY_HEARTBEAT)
 #define REDIAL_DELAY GN_SECONDS(1)
 
-_Static_assert(GN_WEB_TOKEN_LEN == GN_GATEWAY_SECRET_LEN, "the gateway finds a link by its secret");
+static_assert(GN_WEB_TOKEN_LEN == GN_GATEWAY_SECRET_LEN, "the gateway finds a link by its secret");
 
 struct gn_web_via {
     struct gn_temp_node temp;

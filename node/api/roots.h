@@ -2,8 +2,6 @@
 #ifndef GN_NODE_API_ROOTS_H
 #define GN_NODE_API_ROOTS_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 /* Implements the operation path_check of rpc/api/ops.h. */

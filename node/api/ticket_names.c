@@ -17,7 +17,7 @@
 #include "node/spaces/spaces.h"
 #include "overlay/spaces/ticket.h"
 
-_Static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");
+static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");
 
 struct pending {
     struct gn_node *node;

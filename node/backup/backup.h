@@ -6,8 +6,6 @@
 #ifndef GN_NODE_BACKUP_BACKUP_H
 #define GN_NODE_BACKUP_BACKUP_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/backup/entries.h"

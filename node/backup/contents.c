@@ -27,7 +27,7 @@
 #include "storage/spaces/lmdb_tables.h"
 #include "storage/store/store.h"
 
-_Static_assert(GN_CONTENTS_SPACES_MAX == GN_REPLICAS_MAX, "every space of a node must fit");
+static_assert(GN_CONTENTS_SPACES_MAX == GN_REPLICAS_MAX, "every space of a node must fit");
 
 /* ---- Spaces ---- */
 

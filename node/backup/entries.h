@@ -10,7 +10,6 @@
 #ifndef GN_NODE_BACKUP_ENTRIES_H
 #define GN_NODE_BACKUP_ENTRIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

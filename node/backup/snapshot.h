@@ -14,8 +14,6 @@
 #ifndef GN_NODE_BACKUP_SNAPSHOT_H
 #define GN_NODE_BACKUP_SNAPSHOT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/slice.h"
 

@@ -2,7 +2,6 @@
 #ifndef GN_NODE_CONFIG_ADDR_DEFAULTS_H
 #define GN_NODE_CONFIG_ADDR_DEFAULTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/addr.h"

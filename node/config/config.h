@@ -7,7 +7,6 @@
 #ifndef GN_NODE_CONFIG_CONFIG_H
 #define GN_NODE_CONFIG_CONFIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

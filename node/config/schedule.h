@@ -2,7 +2,6 @@
 #ifndef GN_NODE_CONFIG_SCHEDULE_H
 #define GN_NODE_CONFIG_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

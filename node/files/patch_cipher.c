@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-_Static_assert(GN_PATCH_NONCE == crypto_stream_xchacha20_NONCEBYTES, "a piece has a whole nonce");
+static_assert(GN_PATCH_NONCE == crypto_stream_xchacha20_NONCEBYTES, "a piece has a whole nonce");
 
 struct piece_keys {
     uint8_t nonce[32];

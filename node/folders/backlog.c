@@ -14,7 +14,7 @@
 
 static bool starts_before(const struct gn_heap_node *a, const struct gn_heap_node *b)
 {
-    _Static_assert(offsetof(struct gn_folder_backlog_entry, node) == 0, "an entry starts with its node");
+    static_assert(offsetof(struct gn_folder_backlog_entry, node) == 0, "an entry starts with its node");
     return ((const struct gn_folder_backlog_entry *)a)->order < ((const struct gn_folder_backlog_entry *)b)->order;
 }
 

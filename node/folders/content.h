@@ -6,7 +6,6 @@
 #ifndef GN_NODE_FOLDERS_CONTENT_H
 #define GN_NODE_FOLDERS_CONTENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

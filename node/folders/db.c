@@ -1,7 +1,7 @@
 /* node/folders/db.c - presents a folder's LMDB database as the table of operations that the engine uses. */
 #include "node/folders/db.h"
 
-_Static_assert(GN_LMDB_FOLDER_LOSS_KEY == GN_FOLDER_DB_LOSS_KEY, "the engine must find the row that a repair adds");
+static_assert(GN_LMDB_FOLDER_LOSS_KEY == GN_FOLDER_DB_LOSS_KEY, "the engine must find the row that a repair adds");
 
 static enum gn_err db_begin(void *ctx)
 {

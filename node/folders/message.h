@@ -66,7 +66,7 @@ struct gn_folders_message {
     struct gn_api_call *call; /* The user's call, which only the event loop uses. */
     uint64_t number;
     size_t len;
-    _Alignas(uint64_t) char data[]; /* `len` bytes and a NUL. */
+    alignas(uint64_t) char data[]; /* `len` bytes and a NUL. */
 };
 
 /* Creates a message with a copy of `data`, or with zeros if data.data is NULL. Free the message with gn_alloc_free.

@@ -35,7 +35,7 @@
 /* An express request skips the backlog, and asks the author first. Small files have at most one group. */
 enum file_class { CLASS_EXPRESS, CLASS_SMALL, CLASS_LARGE, CLASS_HUGE, CLASSES };
 
-_Static_assert(GN_FOLDER_PULL_MEMBERS_MAX <= 64U, "a request has one bit for each member");
+static_assert(GN_FOLDER_PULL_MEMBERS_MAX <= 64U, "a request has one bit for each member");
 
 struct lane {
     struct member *member;

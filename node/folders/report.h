@@ -5,7 +5,6 @@
 #ifndef GN_NODE_FOLDERS_REPORT_H
 #define GN_NODE_FOLDERS_REPORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

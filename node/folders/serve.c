@@ -24,7 +24,7 @@
 #define BATCH_PATH_BYTES ((size_t)32768)
 #define WAIT_INTERVAL GN_SECONDS(2) /* Interval of WAIT messages while a reply is being prepared. */
 
-_Static_assert(GN_FOLDER_WIRE_REPLY + GN_FOLDER_WIRE_BODY_MAX <= BLOCK_BYTES, "a reply must fit into a block");
+static_assert(GN_FOLDER_WIRE_REPLY + GN_FOLDER_WIRE_BODY_MAX <= BLOCK_BYTES, "a reply must fit into a block");
 
 /* The hashes of all groups of one content. */
 struct tree {

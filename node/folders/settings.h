@@ -9,7 +9,6 @@
 #define GN_NODE_FOLDERS_SETTINGS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

@@ -26,7 +26,7 @@
 /* One job hashes and writes replies with up to this many leaves, so that small files fill the lanes of SHA-256. */
 #define JOB_LEAVES_MAX ((size_t)2 * GN_FOLDER_WIRE_DATA_LEAVES)
 
-_Static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_TRANSFER_BUF, "a reply must fit into a buffer of the pool");
+static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_TRANSFER_BUF, "a reply must fit into a buffer of the pool");
 
 enum group_step {
     GROUP_PREFILLING,

@@ -2,7 +2,6 @@
 #ifndef GN_NODE_FOLDERS_STATE_H
 #define GN_NODE_FOLDERS_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,8 +6,6 @@
 #ifndef GN_NODE_FOLDERS_WATCH_H
 #define GN_NODE_FOLDERS_WATCH_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/err.h"
 

@@ -2,7 +2,6 @@
 #ifndef GN_NODE_HOST_ADDRS_H
 #define GN_NODE_HOST_ADDRS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

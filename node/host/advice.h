@@ -2,8 +2,6 @@
 #ifndef GN_NODE_HOST_ADVICE_H
 #define GN_NODE_HOST_ADVICE_H
 
-#include <stdbool.h>
-
 #include "node/host/host.h"
 
 /* Returns true if the routing table holds a live peer with a public address. */

@@ -10,7 +10,6 @@
 #ifndef GN_NODE_HOST_HOST_H
 #define GN_NODE_HOST_HOST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -31,7 +31,7 @@ static bool is_change(const struct nlmsghdr *m)
 
 bool gn_os_netlink_read(int fd, bool *overrun)
 {
-    _Alignas(struct nlmsghdr) char buf[8192];
+    alignas(struct nlmsghdr) char buf[8192];
     bool changed = false;
     for (;;) {
         ssize_t n = recv(fd, buf, sizeof buf, MSG_DONTWAIT);

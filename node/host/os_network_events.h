@@ -2,7 +2,6 @@
 #ifndef GN_NODE_HOST_OS_NETWORK_EVENTS_H
 #define GN_NODE_HOST_OS_NETWORK_EVENTS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 /* Opens a socket that reports changes of addresses and routes. Returns -1 and sets errno on failure. */

@@ -5,7 +5,6 @@
 #ifndef GN_NODE_OBSERVE_HISTORY_H
 #define GN_NODE_OBSERVE_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

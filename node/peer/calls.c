@@ -8,8 +8,8 @@
 #include "node/peer/entry.h"
 #include "node/peer/op.h"
 
-_Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key buffer must hold the text of an id");
-_Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address buffer must hold the text of a contact");
+static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key buffer must hold the text of an id");
+static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address buffer must hold the text of a contact");
 
 /* ---- The network ---- */
 

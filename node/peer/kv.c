@@ -15,9 +15,9 @@
 extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_kv_prefix_ops, gn_api_hold_ops,
     gn_api_watch_ops;
 
-_Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
-                   (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
-               "the public conditions must have the values of the node's conditions");
+static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
+                  (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
+              "the public conditions must have the values of the node's conditions");
 
 /* Fails the operation and returns false if `key` is invalid. Some spaces have a lower limit on key length, which the
  * node checks later. */

@@ -110,7 +110,7 @@ struct arena {
 
 static void *reserve(struct arena *a, size_t size)
 {
-    const size_t align = _Alignof(max_align_t);
+    const size_t align = alignof(max_align_t);
     void *part = a->base ? a->base + a->used : NULL;
     a->used = size > ARGS_MAX || a->used > ARGS_MAX ? ARGS_MAX + 1U : a->used + (size + align - 1U) / align * align;
     return part;

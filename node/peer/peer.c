@@ -24,7 +24,7 @@
 #define API_DRAIN_TIMEOUT GN_MS(200) /* Time that pending API requests get to finish during gn_peer_close. */
 #define OPTION_MAX 64U
 
-_Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fit the caller's buffer");
+static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fit the caller's buffer");
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 

@@ -8,12 +8,12 @@
 
 extern const struct gn_api_ops gn_api_rekey_ops, gn_api_names_ops;
 
-_Static_assert((int)GN_PEER_MEMBER_CURRENT == GN_API_REKEY_MEMBER &&
-                   (int)GN_PEER_MEMBER_PENDING == GN_API_REKEY_PENDING &&
-                   (int)GN_PEER_MEMBER_UNCONFIRMED == GN_API_REKEY_UNCONFIRMED &&
-                   (int)GN_PEER_MEMBER_REMOVED == GN_API_REKEY_REMOVED &&
-                   sizeof((struct gn_peer_member *)0)->name == GN_API_MEMBER_NAME_MAX,
-               "the members of the library and of the control API must match");
+static_assert((int)GN_PEER_MEMBER_CURRENT == GN_API_REKEY_MEMBER &&
+                  (int)GN_PEER_MEMBER_PENDING == GN_API_REKEY_PENDING &&
+                  (int)GN_PEER_MEMBER_UNCONFIRMED == GN_API_REKEY_UNCONFIRMED &&
+                  (int)GN_PEER_MEMBER_REMOVED == GN_API_REKEY_REMOVED &&
+                  sizeof((struct gn_peer_member *)0)->name == GN_API_MEMBER_NAME_MAX,
+              "the members of the library and of the control API must match");
 
 struct peer_lists {
     const char *const *without, *const *with;

@@ -12,9 +12,9 @@
 
 extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops, gn_api_replicas_ops;
 
-_Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
-                   (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
-               "the permission constants of the library and of the control API must match");
+static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
+                  (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
+              "the permission constants of the library and of the control API must match");
 
 static bool resolve_default(struct gn_peer_op *op, struct gn_id *out, bool creates)
 {

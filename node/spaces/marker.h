@@ -6,8 +6,6 @@
 #ifndef GN_NODE_SPACES_MARKER_H
 #define GN_NODE_SPACES_MARKER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/log.h"
 #include "base/why.h"

@@ -16,7 +16,6 @@
 #ifndef GN_NODE_SPACES_SPACES_H
 #define GN_NODE_SPACES_SPACES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_NODE_SYSTEM_LAYOUT_H
 #define GN_NODE_SYSTEM_LAYOUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum gn_layout_kind {

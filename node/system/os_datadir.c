@@ -7,7 +7,6 @@
 #include <grp.h>
 #include <limits.h>
 #include <sodium.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

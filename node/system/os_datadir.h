@@ -3,7 +3,6 @@
 #define GN_NODE_SYSTEM_OS_DATADIR_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <time.h>

@@ -6,7 +6,6 @@
 #ifndef GN_NODE_SYSTEM_OS_OWNER_H
 #define GN_NODE_SYSTEM_OS_OWNER_H
 
-#include <stdbool.h>
 #include <time.h>
 
 /* Changes the owner of the node's files (layout.h) that root has modified at or after `since`. Older files are skipped,

@@ -2,7 +2,6 @@
 #include "node/system/os_process.h"
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,8 +9,6 @@
 #ifndef GN_NODE_SYSTEM_PRIVATE_NETWORK_H
 #define GN_NODE_SYSTEM_PRIVATE_NETWORK_H
 
-#include <stdbool.h>
-
 #include "base/log.h"
 #include "base/why.h"
 #include "node/config/config.h"

@@ -5,8 +5,6 @@
 #ifndef GN_NODE_TOPICS_NAME_CACHE_H
 #define GN_NODE_TOPICS_NAME_CACHE_H
 
-#include <stdbool.h>
-
 #include "base/id.h"
 #include "base/slice.h"
 

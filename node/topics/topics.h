@@ -11,7 +11,6 @@
 #ifndef GN_NODE_TOPICS_TOPICS_H
 #define GN_NODE_TOPICS_TOPICS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "node/host/host.h"

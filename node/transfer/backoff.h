@@ -2,8 +2,6 @@
 #ifndef GN_NODE_TRANSFER_BACKOFF_H
 #define GN_NODE_TRANSFER_BACKOFF_H
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 #include "base/time.h"
 

@@ -13,7 +13,6 @@
 #ifndef GN_NODE_TRAVERSAL_LAN_H
 #define GN_NODE_TRAVERSAL_LAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/alloc.h"

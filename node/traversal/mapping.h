@@ -7,8 +7,6 @@
 #ifndef GN_NODE_TRAVERSAL_MAPPING_H
 #define GN_NODE_TRAVERSAL_MAPPING_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/log.h"
 #include "node/host/host.h"

@@ -3,7 +3,6 @@
 #define GN_NODE_TRAVERSAL_OS_MULTICAST_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/addr.h"

@@ -8,7 +8,6 @@
 #ifndef GN_NODE_TRAVERSAL_PORTS_H
 #define GN_NODE_TRAVERSAL_PORTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/alloc.h"

@@ -6,7 +6,6 @@
 #ifndef GN_NODE_TRAVERSAL_RESOLVE_H
 #define GN_NODE_TRAVERSAL_RESOLVE_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "base/addr.h"

@@ -9,7 +9,6 @@
 #ifndef GN_NODE_TRAVERSAL_TRAVERSAL_H
 #define GN_NODE_TRAVERSAL_TRAVERSAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,8 +11,6 @@
 #ifndef GN_NODE_TRAVERSAL_TUNNEL_H
 #define GN_NODE_TRAVERSAL_TUNNEL_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/log.h"
 #include "node/host/host.h"

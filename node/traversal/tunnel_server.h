@@ -11,7 +11,6 @@
 #ifndef GN_NODE_TRAVERSAL_TUNNEL_SERVER_H
 #define GN_NODE_TRAVERSAL_TUNNEL_SERVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

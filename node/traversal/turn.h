@@ -8,7 +8,6 @@
 #ifndef GN_NODE_TRAVERSAL_TURN_H
 #define GN_NODE_TRAVERSAL_TURN_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "base/alloc.h"

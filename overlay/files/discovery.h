@@ -8,7 +8,6 @@
 #ifndef GN_OVERLAY_FILES_DISCOVERY_H
 #define GN_OVERLAY_FILES_DISCOVERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

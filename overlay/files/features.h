@@ -6,8 +6,6 @@
 #ifndef GN_OVERLAY_FILES_FEATURES_H
 #define GN_OVERLAY_FILES_FEATURES_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/slice.h"
 

@@ -39,7 +39,6 @@
 #ifndef GN_OVERLAY_FILES_FETCH_H
 #define GN_OVERLAY_FILES_FETCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

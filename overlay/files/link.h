@@ -12,7 +12,6 @@
 #ifndef GN_OVERLAY_FILES_LINK_H
 #define GN_OVERLAY_FILES_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

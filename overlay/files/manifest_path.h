@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_FILES_MANIFEST_PATH_H
 #define GN_OVERLAY_FILES_MANIFEST_PATH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

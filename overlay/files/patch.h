@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_FILES_PATCH_H
 #define GN_OVERLAY_FILES_PATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef GN_OVERLAY_FILES_PRIVATE_H
 #define GN_OVERLAY_FILES_PRIVATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

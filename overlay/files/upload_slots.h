@@ -9,7 +9,6 @@
 #ifndef GN_OVERLAY_FILES_UPLOAD_SLOTS_H
 #define GN_OVERLAY_FILES_UPLOAD_SLOTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

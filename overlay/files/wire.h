@@ -25,7 +25,6 @@
 #ifndef GN_OVERLAY_FILES_WIRE_H
 #define GN_OVERLAY_FILES_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

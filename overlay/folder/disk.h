@@ -17,7 +17,6 @@
 #ifndef GN_OVERLAY_FOLDER_DISK_H
 #define GN_OVERLAY_FOLDER_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

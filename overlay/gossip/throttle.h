@@ -6,7 +6,6 @@
 #ifndef GN_OVERLAY_GOSSIP_THROTTLE_H
 #define GN_OVERLAY_GOSSIP_THROTTLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_OVERLAY_KAD_ALARMS_H
 #define GN_OVERLAY_KAD_ALARMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/timer.h"

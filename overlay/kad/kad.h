@@ -13,7 +13,6 @@
 #ifndef GN_OVERLAY_KAD_KAD_H
 #define GN_OVERLAY_KAD_KAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

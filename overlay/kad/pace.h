@@ -10,8 +10,6 @@
 #ifndef GN_OVERLAY_KAD_PACE_H
 #define GN_OVERLAY_KAD_PACE_H
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 #include "base/ratelimit.h"
 

@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_KAD_RECENT_SENDS_H
 #define GN_OVERLAY_KAD_RECENT_SENDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

@@ -15,7 +15,6 @@
 #ifndef GN_OVERLAY_KAD_RPC_H
 #define GN_OVERLAY_KAD_RPC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slab.h"

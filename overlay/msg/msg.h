@@ -26,7 +26,6 @@
 #ifndef GN_OVERLAY_MSG_MSG_H
 #define GN_OVERLAY_MSG_MSG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

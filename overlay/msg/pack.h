@@ -10,7 +10,6 @@
 #ifndef GN_OVERLAY_MSG_PACK_H
 #define GN_OVERLAY_MSG_PACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,6 @@
 #ifndef GN_OVERLAY_MSG_RECORD_H
 #define GN_OVERLAY_MSG_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

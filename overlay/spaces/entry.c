@@ -10,7 +10,7 @@
 #define SIG 64U
 #define MESSAGE (12U + 2U * GN_ID_BYTES)
 
-_Static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "GN_KV_ENTRY_FIXED matches the entry format");
+static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "GN_KV_ENTRY_FIXED matches the entry format");
 
 /* Reads the fields that follow the value in format 2. Returns false if the list of seen versions is invalid. */
 static bool read_grouped_tail(struct gn_kv_entry *out, struct gn_reader *r)

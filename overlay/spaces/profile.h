@@ -5,8 +5,6 @@
 #ifndef GN_OVERLAY_SPACES_PROFILE_H
 #define GN_OVERLAY_SPACES_PROFILE_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 /* An empty string is unknown. The encoding is never larger than this struct. */

@@ -5,7 +5,6 @@
 #ifndef GN_OVERLAY_SPACES_TASKS_H
 #define GN_OVERLAY_SPACES_TASKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

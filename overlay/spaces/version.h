@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_SPACES_VERSION_H
 #define GN_OVERLAY_SPACES_VERSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GN_KV_VERSION_MAX ((UINT64_C(1) << 53U) - 1U)

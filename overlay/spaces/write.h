@@ -6,7 +6,6 @@
 #ifndef GN_OVERLAY_SPACES_WRITE_H
 #define GN_OVERLAY_SPACES_WRITE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -1,7 +1,6 @@
 /* overlay/spaces/writers.c - encodes and signs grants, and keeps the newest grant for each writer. */
 #include "overlay/spaces/writers.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/array.h"

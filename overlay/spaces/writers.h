@@ -14,7 +14,6 @@
 #ifndef GN_OVERLAY_SPACES_WRITERS_H
 #define GN_OVERLAY_SPACES_WRITERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

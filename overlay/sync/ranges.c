@@ -1,7 +1,6 @@
 /* overlay/sync/ranges.c - encodes reconciliation records and turns received records into tasks. */
 #include "overlay/sync/ranges.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/check.h"

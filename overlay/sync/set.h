@@ -9,7 +9,6 @@
 #ifndef GN_OVERLAY_SYNC_SET_H
 #define GN_OVERLAY_SYNC_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

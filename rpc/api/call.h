@@ -13,7 +13,6 @@
 #ifndef GN_RPC_API_CALL_H
 #define GN_RPC_API_CALL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

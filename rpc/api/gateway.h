@@ -2,7 +2,6 @@
 #ifndef GN_RPC_API_GATEWAY_H
 #define GN_RPC_API_GATEWAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef GN_RPC_API_NAMES_H
 #define GN_RPC_API_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/id.h"

@@ -6,7 +6,6 @@
 #ifndef GN_RPC_API_OPS_H
 #define GN_RPC_API_OPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

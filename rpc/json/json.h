@@ -6,7 +6,6 @@
 #define GN_RPC_JSON_JSON_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #define GN_RPC_JSON_KV_FILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/err.h"

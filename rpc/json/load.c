@@ -4,7 +4,6 @@
  */
 #include "rpc/json/load.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define LOAD_DEPTH_MAX 4U

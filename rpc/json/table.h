@@ -13,7 +13,6 @@
 #define GN_RPC_JSON_TABLE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -120,27 +119,18 @@ struct gn_json_table {
  * struct. Without `write`, the field appears only in the schema.
  */
 /* clang-format off */
-#define GN_FIELD(...) GN_FIELD_IMPL(__VA_ARGS__, )
-#define GN_FIELD_AS(...) GN_FIELD_AS_IMPL(__VA_ARGS__, )
-#define GN_FIELD_SELF(...) GN_FIELD_SELF_IMPL(__VA_ARGS__, )
-#define GN_FIELD_OBJECT(...) GN_FIELD_OBJECT_IMPL(__VA_ARGS__, )
-#define GN_FIELD_LIST(...) GN_FIELD_LIST_IMPL(__VA_ARGS__, )
-#define GN_FIELD_VALUES(...) GN_FIELD_VALUES_IMPL(__VA_ARGS__, )
-#define GN_FIELD_COMPUTED(...) GN_FIELD_COMPUTED_IMPL(__VA_ARGS__, )
-
-/* The macros above append an empty argument, because C11 requires at least one argument for "...". */
-#define GN_FIELD_IMPL(m, ...) GN_FIELD_AS_IMPL(#m, m, __VA_ARGS__)
-#define GN_FIELD_AS_IMPL(n, m, ...) \
+#define GN_FIELD(m, ...) GN_FIELD_AS(#m, m, __VA_ARGS__)
+#define GN_FIELD_AS(n, m, ...) \
     {.name = n, .offset = offsetof(gn_self, m), GN_JSON_SCALAR(GN_JSON_MEMBER(m)), __VA_ARGS__}
-#define GN_FIELD_SELF_IMPL(n, ...) {.name = n, GN_JSON_SCALAR(*(gn_self *)0), __VA_ARGS__}
-#define GN_FIELD_OBJECT_IMPL(n, m, t, ...) \
+#define GN_FIELD_SELF(n, ...) {.name = n, GN_JSON_SCALAR(*(gn_self *)0), __VA_ARGS__}
+#define GN_FIELD_OBJECT(n, m, t, ...) \
     {.name = n, .offset = offsetof(gn_self, m), GN_JSON_NESTED(GN_JSON_MEMBER(m), t), __VA_ARGS__}
-#define GN_FIELD_LIST_IMPL(n, m, len, t, ...) \
+#define GN_FIELD_LIST(n, m, len, t, ...) \
     {.name = n, GN_JSON_ELEMENTS(m, len), GN_JSON_NESTED(GN_JSON_MEMBER(m)[0], t), \
      .embedded = _Generic(&GN_JSON_MEMBER(m), const t##_c **: false, t##_c **: false, default: true), __VA_ARGS__}
-#define GN_FIELD_VALUES_IMPL(n, m, len, ...) \
+#define GN_FIELD_VALUES(n, m, len, ...) \
     {.name = n, GN_JSON_ELEMENTS(m, len), GN_JSON_SCALAR(GN_JSON_MEMBER(m)[0]), __VA_ARGS__}
-#define GN_FIELD_COMPUTED_IMPL(n, field_type, ...) {.name = n, .type = field_type, __VA_ARGS__}
+#define GN_FIELD_COMPUTED(n, field_type, ...) {.name = n, .type = field_type, __VA_ARGS__}
 
 #define GN_JSON_MEMBER(m) (((gn_self *)0)->m)
 #define GN_JSON_NESTED(value, t) .type = GN_TYPE_OBJECT, .size = sizeof(value), .table = _Generic((value), t##_c: t)

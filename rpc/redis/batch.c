@@ -18,7 +18,7 @@ struct gn_redis_write {
     uint16_t next; /* The next link in the chain of `bucket`. */
     uint8_t bucket;
 };
-_Static_assert(GN_API_KV_DIRECT_BATCH_MAX <= UINT16_MAX, "a link must hold the index of any write");
+static_assert(GN_API_KV_DIRECT_BATCH_MAX <= UINT16_MAX, "a link must hold the index of any write");
 
 void gn_redis_batch_clear(struct gn_redis_batch *b)
 {

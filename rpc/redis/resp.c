@@ -112,7 +112,7 @@ static enum gn_err split_line(struct gn_resp_request *r, const uint8_t *line)
 
 static enum gn_err parse_inline(struct gn_resp_request *r, struct gn_slice input)
 {
-    _Static_assert(INLINE_MAX / 2U <= GN_RESP_ARGS_MAX, "the words of a line must fit into a request");
+    static_assert(INLINE_MAX / 2U <= GN_RESP_ARGS_MAX, "the words of a line must fit into a request");
     const uint8_t *end = memchr(input.data, '\n', input.len < INLINE_MAX ? input.len : INLINE_MAX);
     if (input.data[0] == 0x16)
         return reject_request(r, "this listener does not use TLS");

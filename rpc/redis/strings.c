@@ -1,5 +1,7 @@
 /* rpc/redis/strings.c - the commands that read, write and expire keys. */
 #include "base/os_clock.h"
+#include <stdckdint.h>
+
 #include "rpc/redis/command.h"
 
 #define PAST 1U /* Represents any expiry time that has already passed. */
@@ -64,7 +66,7 @@ static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_s
     int64_t number = 0, ms = 0;
     if (!gn_redis_parse_integer(c, &number, text))
         return false;
-    if (number < min || __builtin_mul_overflow(number, unit, &ms) || ms > INT64_MAX - base) {
+    if (number < min || ckd_mul(&ms, number, unit) || ms > INT64_MAX - base) {
         gn_resp_error(&c->reply, "ERR invalid expire time in '%s' command", c->command->name);
         return false;
     }

@@ -1,6 +1,7 @@
 /* rpc/redis/updates.c - the commands that derive a new value from a stored value, and keep its expiry. */
 #include <float.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +28,7 @@ static void run_incr(struct gn_redis_context *c)
     const struct gn_redis_value old = gn_redis_batch_get(&c->batch, c->args[1]);
     if (old.exists && !gn_redis_parse_integer(c, &number, old.bytes))
         return;
-    if (__builtin_add_overflow(number, subtracts ? -step : step, &number)) {
+    if (ckd_add(&number, number, subtracts ? -step : step)) {
         gn_resp_error(&c->reply, "ERR increment or decrement would overflow");
         return;
     }

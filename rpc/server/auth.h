@@ -2,8 +2,6 @@
 #ifndef GN_RPC_SERVER_AUTH_H
 #define GN_RPC_SERVER_AUTH_H
 
-#include <stdbool.h>
-
 #include "base/id.h"
 #include "base/slice.h"
 #include "base/time.h"

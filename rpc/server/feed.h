@@ -14,7 +14,6 @@
 #define GN_RPC_SERVER_FEED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/server/unread.h"

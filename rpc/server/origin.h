@@ -2,8 +2,6 @@
 #ifndef GN_RPC_SERVER_ORIGIN_H
 #define GN_RPC_SERVER_ORIGIN_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 #define GN_ORIGIN_TEXT_MAX 256U

@@ -14,7 +14,7 @@
 /* Maximum number of JSON values in a request body. The largest batch, with every field present, has fewer. */
 #define VALUES_MAX 32768U
 
-_Static_assert(GN_JSON_DETAIL_MAX >= GN_API_DETAIL_MAX, "the parser passes its buffer to an operation");
+static_assert(GN_JSON_DETAIL_MAX >= GN_API_DETAIL_MAX, "the parser passes its buffer to an operation");
 
 struct parser {
     struct gn_rpc_task *task;

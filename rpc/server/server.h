@@ -11,7 +11,6 @@
 #ifndef GN_RPC_SERVER_SERVER_H
 #define GN_RPC_SERVER_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "rpc/server/session.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

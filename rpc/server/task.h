@@ -7,7 +7,6 @@
 #define GN_RPC_SERVER_TASK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

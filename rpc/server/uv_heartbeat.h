@@ -7,7 +7,6 @@
 #ifndef GN_RPC_SERVER_UV_HEARTBEAT_H
 #define GN_RPC_SERVER_UV_HEARTBEAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

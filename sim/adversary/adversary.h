@@ -8,7 +8,6 @@
 #ifndef GN_SIM_ADVERSARY_ADVERSARY_H
 #define GN_SIM_ADVERSARY_ADVERSARY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

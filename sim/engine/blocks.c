@@ -2,7 +2,6 @@
  * slots. */
 #include "sim/engine/blocks.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/check.h"

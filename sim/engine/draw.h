@@ -6,7 +6,6 @@
 #ifndef GN_SIM_ENGINE_DRAW_H
 #define GN_SIM_ENGINE_DRAW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

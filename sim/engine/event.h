@@ -6,7 +6,6 @@
 #ifndef GN_SIM_ENGINE_EVENT_H
 #define GN_SIM_ENGINE_EVENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"
@@ -19,7 +18,7 @@ struct gn_event {
     uint32_t ref;  /* Event kind and argument, encoded as described in sim/testbed/testbed_state.h. */
 };
 
-_Static_assert(sizeof(struct gn_event) == 24, "an event must be 24 bytes long");
+static_assert(sizeof(struct gn_event) == 24, "an event must be 24 bytes long");
 
 static inline bool gn_event_before(const struct gn_event *a, const struct gn_event *b)
 {

@@ -1,7 +1,7 @@
 /* sim/engine/meter.c - a counting allocator that stores the length of each allocation in a header. */
 #include "sim/engine/meter.h"
 
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 
 #include "base/check.h"
@@ -52,7 +52,7 @@ static void *meter_calloc(void *ctx, size_t n, size_t size)
     struct gn_meter *m = ctx;
     size_t len;
 
-    if (__builtin_mul_overflow(n, size, &len) || len > SIZE_MAX - HEAD || !charge_meters(m, len + HEAD)) {
+    if (ckd_mul(&len, n, size) || len > SIZE_MAX - HEAD || !charge_meters(m, len + HEAD)) {
         return NULL;
     }
     size_t *head = gn_alloc_zeroed(gn_alloc_default(), 1, len + HEAD);

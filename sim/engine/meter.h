@@ -5,7 +5,6 @@
 #ifndef GN_SIM_ENGINE_METER_H
 #define GN_SIM_ENGINE_METER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

@@ -6,7 +6,6 @@
 #ifndef GN_SIM_ENGINE_PACKETS_H
 #define GN_SIM_ENGINE_PACKETS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef GN_SIM_ENGINE_WHEEL_H
 #define GN_SIM_ENGINE_WHEEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

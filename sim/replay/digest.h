@@ -14,7 +14,6 @@
 #ifndef GN_SIM_REPLAY_DIGEST_H
 #define GN_SIM_REPLAY_DIGEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,6 @@
 #ifndef GN_SIM_REPLAY_PLAN_TEXT_H
 #define GN_SIM_REPLAY_PLAN_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

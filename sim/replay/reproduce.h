@@ -2,7 +2,6 @@
 #ifndef GN_SIM_REPLAY_REPRODUCE_H
 #define GN_SIM_REPLAY_REPRODUCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -9,7 +9,6 @@
 #ifndef GN_SIM_REPLAY_SHRINK_H
 #define GN_SIM_REPLAY_SHRINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef GN_SIM_REPORT_RECORDER_H
 #define GN_SIM_REPORT_RECORDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

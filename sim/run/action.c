@@ -25,7 +25,7 @@ static const char *const net_words[] = {"loss",       "duplicate",    "reorder",
 /* These lists follow the order of enum gn_groups_kind, enum gn_adversary_kind and enum gn_nat_kind. */
 static const char *const split_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
-_Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "every kind must have a name");
+static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "every kind must have a name");
 
 static const char *const nat_words[] = {"none",    "full-cone", "address", "port", "symmetric",
                                         "carrier", "blocked",   "open",    NULL};
@@ -33,8 +33,8 @@ static const char *const key_words[] = {[GN_KEY_WRITE] = "write", [GN_KEY_DELETE
 static const char *const end_words[] = {[GN_END_LEAVE] = "leave", [GN_END_CRASH] = "crash", NULL};
 static const char *const disk_words[] = {[GN_DISK_FULL] = "full", [GN_DISK_FREE] = "free", NULL};
 
-_Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "every kind must have a name");
-_Static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "every kind must have a name");
+static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "every kind must have a name");
+static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "every kind must have a name");
 
 static enum gn_err run_start(struct gn_sim *s, const struct gn_plan_entry *e)
 {

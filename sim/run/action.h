@@ -10,7 +10,6 @@
 #ifndef GN_SIM_RUN_ACTION_H
 #define GN_SIM_RUN_ACTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

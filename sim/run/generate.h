@@ -5,7 +5,6 @@
 #ifndef GN_SIM_RUN_GENERATE_H
 #define GN_SIM_RUN_GENERATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "sim/run/plan.h"

@@ -8,7 +8,6 @@
 #ifndef GN_SIM_RUN_PLAN_H
 #define GN_SIM_RUN_PLAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -37,8 +36,8 @@ struct gn_plan_entry {
     uint64_t args[2];
 };
 
-_Static_assert(sizeof(struct gn_plan_entry) == 32,
-               "a plan entry must stay small, because large plans are held in memory");
+static_assert(sizeof(struct gn_plan_entry) == 32,
+              "a plan entry must stay small, because large plans are held in memory");
 
 /* The settings that only whole nodes have. */
 struct gn_plan_workload {

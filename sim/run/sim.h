@@ -9,7 +9,6 @@
 #ifndef GN_SIM_RUN_SIM_H
 #define GN_SIM_RUN_SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

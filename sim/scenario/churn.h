@@ -6,7 +6,6 @@
 #ifndef GN_SIM_SCENARIO_CHURN_H
 #define GN_SIM_SCENARIO_CHURN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "sim/scenario/distribution.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/units.h"

@@ -24,7 +24,7 @@ static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "rep
 
 static const char *const member_words[] = {
     [GN_GNET_HONEST] = "none", [GN_GNET_SILENCER] = "silencer", [GN_GNET_MALICIOUS] = "liar", NULL};
-_Static_assert(sizeof(enum gn_gnet_kind) == sizeof(uint32_t), "a choice is stored as uint32_t");
+static_assert(sizeof(enum gn_gnet_kind) == sizeof(uint32_t), "a choice is stored as uint32_t");
 
 #define AT(member) offsetof(struct gn_scenario, member)
 #define BURST_MAX 100000U

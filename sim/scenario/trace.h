@@ -11,7 +11,6 @@
 #ifndef GN_SIM_SCENARIO_TRACE_H
 #define GN_SIM_SCENARIO_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

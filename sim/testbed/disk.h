@@ -6,8 +6,6 @@
 #ifndef GN_SIM_TESTBED_DISK_H
 #define GN_SIM_TESTBED_DISK_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "overlay/io.h"
 

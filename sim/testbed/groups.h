@@ -5,7 +5,6 @@
 #ifndef GN_SIM_TESTBED_GROUPS_H
 #define GN_SIM_TESTBED_GROUPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

@@ -2,7 +2,6 @@
 #ifndef GN_SIM_TESTBED_ORACLE_H
 #define GN_SIM_TESTBED_ORACLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

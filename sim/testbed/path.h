@@ -7,7 +7,6 @@
 #ifndef GN_SIM_TESTBED_PATH_H
 #define GN_SIM_TESTBED_PATH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

@@ -5,7 +5,6 @@
 #ifndef GN_SIM_TESTBED_REGIONS_H
 #define GN_SIM_TESTBED_REGIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GN_REGIONS_MAX 6U

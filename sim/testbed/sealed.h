@@ -9,7 +9,6 @@
 #ifndef GN_SIM_TESTBED_SEALED_H
 #define GN_SIM_TESTBED_SEALED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

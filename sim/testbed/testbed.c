@@ -170,7 +170,7 @@ uint64_t gn_testbed_hash(const struct gn_testbed *w)
 }
 
 /* The totals must consist only of 64-bit counters, because add_totals sums them as an array. */
-_Static_assert(sizeof(struct gn_testbed_totals) % sizeof(uint64_t) == 0, "every counter must be a 64-bit number");
+static_assert(sizeof(struct gn_testbed_totals) % sizeof(uint64_t) == 0, "every counter must be a 64-bit number");
 
 static void add_totals(struct gn_testbed_totals *out, const struct gn_testbed_totals *more)
 {

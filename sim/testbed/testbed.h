@@ -10,7 +10,6 @@
 #ifndef GN_SIM_TESTBED_TESTBED_H
 #define GN_SIM_TESTBED_TESTBED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

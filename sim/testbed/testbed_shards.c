@@ -16,7 +16,7 @@
 #define TRIM_EVERY 10U /* Unused memory is freed at this interval, in virtual seconds. */
 #define BOOK_MAX (UINT32_C(1) << 28U)
 
-_Static_assert(GN_SECONDS(1) % GN_TESTBED_WINDOW == 0, "a thread's time window must not span two virtual seconds");
+static_assert(GN_SECONDS(1) % GN_TESTBED_WINDOW == 0, "a thread's time window must not span two virtual seconds");
 
 static const uint8_t book_key[16] = "ghostnet sim bk";
 

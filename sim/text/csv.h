@@ -7,7 +7,6 @@
 #ifndef GN_SIM_TEXT_CSV_H
 #define GN_SIM_TEXT_CSV_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -2,8 +2,6 @@
 #ifndef GN_SIM_WORLD_DISK_H
 #define GN_SIM_WORLD_DISK_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 #define DISK_PATH_MAX 256U

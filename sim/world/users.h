@@ -2,7 +2,6 @@
 #ifndef GN_SIM_WORLD_USERS_H
 #define GN_SIM_WORLD_USERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

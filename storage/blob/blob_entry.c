@@ -13,8 +13,8 @@
 #define VERSION_RESTRICTED 2U
 #define FIXED_BYTES (1U + 4U + 32U + 32U + 5U * 8U + 2U)
 #define SUM_BYTES 8U
-_Static_assert(FIXED_BYTES + GN_BLOB_PATH_MAX + SUM_BYTES <= GN_BLOB_ENTRY_MAX,
-               "the longest path must fit into an encoded entry");
+static_assert(FIXED_BYTES + GN_BLOB_PATH_MAX + SUM_BYTES <= GN_BLOB_ENTRY_MAX,
+              "the longest path must fit into an encoded entry");
 
 static uint8_t version_of(uint32_t flags)
 {

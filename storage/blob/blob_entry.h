@@ -2,7 +2,6 @@
 #ifndef GN_STORAGE_BLOB_BLOB_ENTRY_H
 #define GN_STORAGE_BLOB_BLOB_ENTRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -46,7 +45,7 @@ struct gn_blob_entry {
 };
 
 #define GN_BLOB_ENTRY_MAX (GN_BLOB_PATH_MAX + 160U)
-_Static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry must fit into a value of the index");
+static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry must fit into a value of the index");
 
 /* Encodes `e` and returns the length. Returns 0 if the path is empty, relative or too long. */
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e);

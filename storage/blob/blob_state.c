@@ -11,8 +11,8 @@
 #define VERSION 1U
 #define SUM_BYTES 8U
 static const char magic[7] = {'G', 'N', 'S', 'T', 'A', 'T', 'E'};
-_Static_assert(GN_BLOB_PATH_MAX + 128U < GN_BLOB_STATE_HEADER,
-               "the longest target path must fit into the encoded state");
+static_assert(GN_BLOB_PATH_MAX + 128U < GN_BLOB_STATE_HEADER,
+              "the longest target path must fit into the encoded state");
 
 enum gn_err gn_blob_state_encode(uint8_t out[GN_BLOB_STATE_HEADER], const struct gn_blob_state *s)
 {

@@ -11,7 +11,6 @@
 #ifndef GN_STORAGE_BLOB_BLOB_STATE_H
 #define GN_STORAGE_BLOB_BLOB_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #define GN_STORAGE_BLOB_MERKLE_H
 
 #include <nettle/sha2.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef GN_STORAGE_BLOB_OS_BLOB_H
 #define GN_STORAGE_BLOB_OS_BLOB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>

@@ -7,7 +7,6 @@
 #ifndef GN_STORAGE_BLOB_OS_BLOB_FOLDER_H
 #define GN_STORAGE_BLOB_OS_BLOB_FOLDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_STORAGE_BLOB_OS_BLOB_GUARD_H
 #define GN_STORAGE_BLOB_OS_BLOB_GUARD_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "base/err.h"

@@ -14,7 +14,6 @@
 #ifndef GN_STORAGE_BLOB_OS_BLOB_PART_H
 #define GN_STORAGE_BLOB_OS_BLOB_PART_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,8 +2,6 @@
 #ifndef GN_STORAGE_BLOB_OS_BLOB_WATCH_H
 #define GN_STORAGE_BLOB_OS_BLOB_WATCH_H
 
-#include <stdbool.h>
-
 struct gn_blob_dir;
 
 /* Starts to watch the open file `fd`. Returns the watch, or -1 if the system cannot watch the file. */

@@ -6,7 +6,6 @@
 #ifndef GN_STORAGE_BLOB_SHA256_PAIR_H
 #define GN_STORAGE_BLOB_SHA256_PAIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_STORAGE_FOLDER_OS_ACCESS_H
 #define GN_STORAGE_FOLDER_OS_ACCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>

@@ -8,7 +8,6 @@
 #ifndef GN_STORAGE_FOLDER_OS_TREE_H
 #define GN_STORAGE_FOLDER_OS_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 

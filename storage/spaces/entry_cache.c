@@ -1,7 +1,6 @@
 /* storage/spaces/entry_cache.c - appends copies of entries to one buffer, which is freed as a whole. */
 #include "storage/spaces/entry_cache.h"
 
-#include <stdalign.h>
 #include <string.h>
 
 #include "base/hash.h"

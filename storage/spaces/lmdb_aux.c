@@ -15,7 +15,7 @@
 #define RECORD_HEAD 6U
 #define DUE_HEAD 9U
 
-_Static_assert(8U + GN_SPACE_AUX_VALUE_MAX <= GN_SPACE_VALUE_MAX, "a record must fit into the scratch buffer");
+static_assert(8U + GN_SPACE_AUX_VALUE_MAX <= GN_SPACE_VALUE_MAX, "a record must fit into the scratch buffer");
 
 /* The key of an index row, which ends with the key of the record's row. The spare byte is for a search. */
 struct aux_key {

@@ -7,7 +7,6 @@
 #ifndef GN_STORAGE_SPACES_LMDB_AUX_H
 #define GN_STORAGE_SPACES_LMDB_AUX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -27,7 +27,7 @@
 #define LARGE_ROW 73728U /* Only a space with large values has longer entries. */
 #define MARGIN_MIN (UINT64_C(8) << 20U)
 
-_Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_VALUE_MAX, "a row must fit into the scratch buffer");
+static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_VALUE_MAX, "a row must fit into the scratch buffer");
 
 /* A copy of a stored head. Consecutive entries usually have the same head. */
 struct cached_head {

@@ -13,7 +13,6 @@
 #ifndef GN_STORAGE_SPACES_LMDB_SPACE_H
 #define GN_STORAGE_SPACES_LMDB_SPACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,6 @@
 #ifndef GN_STORAGE_SPACES_WAL_RECORD_H
 #define GN_STORAGE_SPACES_WAL_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

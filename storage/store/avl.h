@@ -6,7 +6,6 @@
 #ifndef GN_STORAGE_STORE_AVL_H
 #define GN_STORAGE_STORE_AVL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct gn_avl_node {

@@ -2,7 +2,6 @@
 #include "storage/store/lmdb_check.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -42,7 +41,7 @@ struct node_head {
     uint16_t key_len;
 };
 
-_Static_assert(sizeof(struct node_head) == 8, "the struct layout must match LMDB's page layout");
+static_assert(sizeof(struct node_head) == 8, "the struct layout must match LMDB's page layout");
 
 struct tree_head {
     uint32_t pad;

@@ -10,8 +10,6 @@
 #ifndef GN_STORAGE_STORE_LMDB_CHECK_H
 #define GN_STORAGE_STORE_LMDB_CHECK_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"

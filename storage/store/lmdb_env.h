@@ -6,7 +6,6 @@
 #define GN_STORAGE_STORE_LMDB_ENV_H
 
 #include <lmdb.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

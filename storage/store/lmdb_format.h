@@ -3,7 +3,6 @@
 #ifndef GN_STORAGE_STORE_LMDB_FORMAT_H
 #define GN_STORAGE_STORE_LMDB_FORMAT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "storage/store/lmdb_store.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -10,7 +10,6 @@
 #ifndef GN_STORAGE_STORE_LMDB_STORE_H
 #define GN_STORAGE_STORE_LMDB_STORE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

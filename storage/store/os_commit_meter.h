@@ -4,7 +4,6 @@
 #define GN_STORAGE_STORE_OS_COMMIT_METER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/time.h"

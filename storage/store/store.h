@@ -20,7 +20,6 @@
 #ifndef GN_STORAGE_STORE_STORE_H
 #define GN_STORAGE_STORE_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_STORAGE_STORE_STORE_OPS_H
 #define GN_STORAGE_STORE_STORE_OPS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,7 +46,7 @@ static uint64_t now_us(void)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     (void)fprintf(stderr, "bench_ws_load: %s: %s\n", what, strerror(errno));
     exit(1);

@@ -6,7 +6,6 @@
 #include "tests/support/fuzz.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 /* tests/fuzz/fuzz_plain.c - any bytes as a text file: what comes out has ordinary line ends; plain text stays as it is.
  */
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/check.h"

@@ -5,7 +5,6 @@
  */
 #include "tests/support/fuzz.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """headers.py - each header compiles alone, begins with its path, and has the right guard.
 
-A public one, of include/, compiles alone as strict C99, C11 and C++, without any other folder."""
+A public one, of include/, compiles alone as strict C99, C11, C23 and C++, without any other folder."""
 import concurrent.futures
 import json
 import os
@@ -40,7 +40,7 @@ def compile_problems(path, options):
     with tempfile.TemporaryDirectory() as folder:
         alone = pathlib.Path(folder) / "alone.c"
         alone.write_text(f'#include "{path}"\n#include "{path}"\nextern int gn_lint_unused;\n')
-        run = subprocess.run(["gcc", "-std=c11", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only", "-I",
+        run = subprocess.run(["gcc", "-std=c23", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only", "-I",
                               ROOT, *options, *gnu, alone], stderr=subprocess.PIPE, text=True)
     return [] if run.returncode == 0 else [f"{path}: does not compile alone:\n{run.stderr[:600]}"]
 
@@ -55,7 +55,7 @@ def is_compiled_alone(path):
 def public_problems(path):
     """As a program outside of the tree sees it."""
     problems = []
-    for language, compiler in {"c99": "gcc", "c11": "gcc", "c++11": "g++"}.items():
+    for language, compiler in {"c99": "gcc", "c11": "gcc", "c23": "gcc", "c++11": "g++", "c++23": "g++"}.items():
         run = subprocess.run([compiler, f"-std={language}", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
                               "-I", ROOT / "include", "-x", "c++" if "+" in language else "c", "-"],
                              input=f"#include <{path.removeprefix('include/')}>\nint main(void);\n", cwd="/",

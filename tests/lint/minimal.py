@@ -10,7 +10,7 @@ import tempfile
 from _lint import BUILD, ROOT, finish, must_refuse, output_of
 
 TREE = BUILD.resolve().with_name(f"{BUILD.name}-minimal")
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(user C)
 find_package(ghostnet REQUIRED COMPONENTS static)
 add_executable(server "{ROOT}/tests/lint/package/server.c")

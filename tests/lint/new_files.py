@@ -60,7 +60,7 @@ def type_errors(paths: list[str]) -> list[str]:
 
 
 def tidy_findings(paths: list[str]) -> list[str]:
-    """tidy.py skips itself where clang-tidy 14 is not available, and prints why."""
+    """tidy.py skips itself where clang-tidy 22 is not available, and prints why."""
     if not paths:
         return []
     run = subprocess.run([sys.executable, ROOT / "tests/lint/tidy.py", *paths], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

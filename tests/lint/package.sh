@@ -31,7 +31,7 @@ works() {
 by_pkg_config() {
     local compiler program links
     links=$(pkg-config "${@:2}" --libs ghostnet libuv)
-    for compiler in "gcc -std=c11" "clang -std=c11" "g++ -std=c++11 -x c++"; do
+    for compiler in "gcc -std=c11" "clang-22 -std=c23" "g++ -std=c++11 -x c++"; do
         mkdir -p "$tmp/programs"
         for program in server client peer; do
             # shellcheck disable=SC2046,SC2086 # words are meant
@@ -74,7 +74,7 @@ if grep -q '^GN_QUIC_SOURCES:PATH=.' "$build/CMakeCache.txt"; then
     quietly "$tmp/other_quic" "$tmp/peer"
 fi
 by_cmake "$tmp/shared" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet
-by_cmake "$tmp/static" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet_static -DCMAKE_C_COMPILER=clang
+by_cmake "$tmp/static" -DCMAKE_PREFIX_PATH="$tmp/usr" -DLIBRARY=ghostnet_static -DCMAKE_C_COMPILER=clang-22
 
 # a repository of what is here now, committed or not; with its own folder it does not touch another one
 mkdir -p "$build/package"
@@ -87,7 +87,7 @@ git diff --cached --quiet HEAD 2>/dev/null ||
 url=file://$GIT_DIR commit=$(git rev-parse HEAD)
 unset GIT_DIR GIT_WORK_TREE
 fetch=(-DURL="$url" -DCOMMIT="$commit" -DLIBRARY=ghostnet_static)
-quietly cmake -G Ninja -S "$user" -B "$tmp/fetched" "${fetch[@]}" -DCMAKE_C_COMPILER=clang
+quietly cmake -G Ninja -S "$user" -B "$tmp/fetched" "${fetch[@]}" -DCMAKE_C_COMPILER=clang-22
 for folder in base cmake include node overlay rpc storage transport; do
     quietly diff -r "$source/$folder" "$tmp/fetched/_deps/ghostnet-src/$folder"
 done

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tidy.py [PATH...] - clang-tidy 14 over our folders, in parallel; files that passed are not checked again.
+"""tidy.py [PATH...] - clang-tidy 22 over our folders, in parallel; files that passed are not checked again.
 
 A file that passed is remembered in BUILD/tidy-cache under the hash of everything that could change the answer: the file,
 all our headers that it reaches, its compile command and .clang-tidy.
@@ -16,14 +16,11 @@ import shutil
 import subprocess
 import sys
 
-from _lint import BUILD, FOLDERS, ROOT, finish, must_refuse, output_of, skip, text
+from _lint import BUILD, FOLDERS, ROOT, finish, must_refuse, skip, text
 from _unity import check_joined, compiler_commands, findings_by_file
 
-if shutil.which("clang-tidy") is None:
-    skip("clang-tidy is not installed, so our files are not checked by it")
-version = int(re.search(r"version (\d+)", output_of("clang-tidy", "--version")).group(1))
-if version != 14:
-    skip(f"this is clang-tidy {version}; our checks are chosen for version 14 (Debian 12), so none runs here")
+if shutil.which("clang-tidy-22") is None:
+    skip("clang-tidy-22 is not installed, so our files are not checked by it")
 
 if sys.argv[1:] == ["--list"]:  # tests/runner checks each folder as a separate test.
     print(json.dumps({folder: [] for folder in FOLDERS}))
@@ -67,7 +64,7 @@ def is_constant_product(finding):
 
 
 def tidy(path, command):
-    run = subprocess.run(["clang-tidy", "--quiet", "--config-file=.clang-tidy", path, "--", *command[1:], *DEPTH], cwd=ROOT,
+    run = subprocess.run(["clang-tidy-22", "--quiet", "--config-file=.clang-tidy", path, "--", *command[1:], *DEPTH], cwd=ROOT,
                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     lines = []
     for line in run.stdout.splitlines():
@@ -82,7 +79,7 @@ def tidy(path, command):
 
 
 UNTIDY = "tests/lint/fixtures/untidy.c"
-for lines in tidy(UNTIDY, ["cc", "-std=c11"]), check_joined(tidy, [UNTIDY], ["cc", "-std=c11"]):
+for lines in tidy(UNTIDY, ["cc", "-std=c23"]), check_joined(tidy, [UNTIDY], ["cc", "-std=c23"]):
     for name in "function-size", "identifier-naming", "DivideZero":
         must_refuse([line for line in lines if name in line], f"a file that fails the check {name}")
 

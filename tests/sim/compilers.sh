@@ -1,7 +1,7 @@
 #!/bin/bash
 # compilers.sh - the same seed gives the same run under gcc and clang, with and without optimisation and slow checks.
 set -euo pipefail
-command -v gcc >/dev/null && command -v clang >/dev/null || { echo "gcc or clang is missing"; exit 77; }
+command -v gcc >/dev/null && command -v clang-22 >/dev/null || { echo "gcc or clang is missing"; exit 77; }
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$GN_SOURCE_DIR"
@@ -16,10 +16,10 @@ quic=(-isystem "$quic_sources/include" "$GN_BUILD_DIR/libgn_quic_library.a")
 libraries=(-lsodium "-l$msgpack" "${quic[@]}" -lgnutls -lnettle)
 
 # gcc, optimised and with slow checks, is what the tests are built with
-flags=(-std=c11 -D_GNU_SOURCE -I. -Iinclude -w)
+flags=(-std=c23 -D_GNU_SOURCE -I. -Iinclude -w)
 gcc "${flags[@]}" -o "$folder/gcc" tests/sim/hash_main.c "$GN_BUILD_DIR"/libgn_{sim,storage,transport,overlay,base}.a -luv \
     "${libraries[@]}"
-clang "${flags[@]}" -O0 -DNDEBUG -o "$folder/clang" tests/sim/hash_main.c "${sources[@]}" "${libraries[@]}"
+clang-22 "${flags[@]}" -O0 -DNDEBUG -o "$folder/clang" tests/sim/hash_main.c "${sources[@]}" "${libraries[@]}"
 
 for run in "churn 40 1 300" "kv 30 2 120" "lookup 50 3 60" "nat 40 4 300" "clocks 40 5 600" "disks 40 6 600" "home 30 7 120" \
     "week 20 8 7200" "restart 30 9 300" "churn 30 4 120 1" "home 30 7 120 2"; do

@@ -20,7 +20,7 @@ link() {
     for source in "$@"; do
         sources+=("$folder/${source//\//_}")
     done
-    gcc -O1 -std=c11 -D_GNU_SOURCE -DGN_SLOW_CHECKS -I. -Iinclude -w -o "$program" "${sources[@]}" \
+    gcc -O1 -std=c23 -D_GNU_SOURCE -DGN_SLOW_CHECKS -I. -Iinclude -w -o "$program" "${sources[@]}" \
         "$GN_BUILD_DIR"/libgn_{sim,storage,transport,overlay,base}.a -luv -lnettle \
         -lsodium "-l$msgpack" "${quic[@]}" -lgnutls
 }

@@ -27,7 +27,7 @@ void *real_memalign(size_t alignment, size_t size) __asm__("__libc_memalign");
 void real_free(void *block) __asm__("__libc_free");
 
 /* Other libraries allocate before the constructor runs, so the constructor maps the file over this array. */
-static _Alignas(PAGE_SIZE_MAX) _Atomic int64_t counters[COUNTERS];
+static alignas(PAGE_SIZE_MAX) _Atomic int64_t counters[COUNTERS];
 
 static void count(size_t size, int sign)
 {

@@ -5,7 +5,6 @@
 #ifndef GN_TESTS_SUPPORT_CLIENT_RIG_H
 #define GN_TESTS_SUPPORT_CLIENT_RIG_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "tests/support/http_peer.h"

@@ -12,7 +12,6 @@
 #ifndef GN_TESTS_SUPPORT_FAILING_ALLOC_H
 #define GN_TESTS_SUPPORT_FAILING_ALLOC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

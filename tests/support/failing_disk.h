@@ -8,8 +8,6 @@
 #ifndef GN_TESTS_SUPPORT_FAILING_DISK_H
 #define GN_TESTS_SUPPORT_FAILING_DISK_H
 
-#include <stdbool.h>
-
 /* The n-th call from now fails with `error` (an errno), once; with `forever` all later ones too. 0: none fails. */
 void gn_failing_disk_arm(int n, int error, bool forever);
 /* Disarms. Did a call fail since it was armed? */

@@ -7,7 +7,6 @@
 #ifndef GN_TESTS_SUPPORT_FAKE_API_H
 #define GN_TESTS_SUPPORT_FAKE_API_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

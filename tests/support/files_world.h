@@ -5,7 +5,6 @@
 #ifndef GN_TESTS_SUPPORT_FILES_WORLD_H
 #define GN_TESTS_SUPPORT_FILES_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -6,8 +6,6 @@
 #ifndef GN_TESTS_SUPPORT_FUZZ_SEEDS_H
 #define GN_TESTS_SUPPORT_FUZZ_SEEDS_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 /* Appends bytes to the next seed. */

@@ -8,7 +8,6 @@
 #ifndef GN_TESTS_SUPPORT_H1_TRANSCRIPT_H
 #define GN_TESTS_SUPPORT_H1_TRANSCRIPT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "transport/http/h1/h1.h"

@@ -10,7 +10,6 @@
 #define GN_TESTS_SUPPORT_H2_PEER_H
 
 #include <nghttp2/nghttp2.h>
-#include <stdbool.h>
 
 #include "transport/http/h2/h2.h"
 

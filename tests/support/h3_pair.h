@@ -9,8 +9,6 @@
 #ifndef GN_TESTS_SUPPORT_H3_PAIR_H
 #define GN_TESTS_SUPPORT_H3_PAIR_H
 
-#include <stdbool.h>
-
 #include "tests/support/quic_pair.h"
 #include "transport/http/client/session/session_h3.h"
 #include "transport/http/h3/h3.h"

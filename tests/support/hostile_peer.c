@@ -41,12 +41,12 @@ static uint8_t edited[EDITED_MAX], delayed[EDITED_MAX];
 /* ---- The redirected functions ---- */
 
 /* The linker dictates these names. NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming) */
-__typeof__(gn_qstream_new) __real_gn_qstream_new, __wrap_gn_qstream_new;
-__typeof__(gn_qstream_append) __real_gn_qstream_append, __wrap_gn_qstream_append;
-__typeof__(gn_qstream_lend) __real_gn_qstream_lend, __wrap_gn_qstream_lend;
-__typeof__(gn_qstream_wake) __real_gn_qstream_wake, __wrap_gn_qstream_wake;
-__typeof__(gn_qstream_take) __real_gn_qstream_take, __wrap_gn_qstream_take;
-__typeof__(gn_qwindow_consumed) __real_gn_qwindow_consumed, __wrap_gn_qwindow_consumed;
+typeof(gn_qstream_new) __real_gn_qstream_new, __wrap_gn_qstream_new;
+typeof(gn_qstream_append) __real_gn_qstream_append, __wrap_gn_qstream_append;
+typeof(gn_qstream_lend) __real_gn_qstream_lend, __wrap_gn_qstream_lend;
+typeof(gn_qstream_wake) __real_gn_qstream_wake, __wrap_gn_qstream_wake;
+typeof(gn_qstream_take) __real_gn_qstream_take, __wrap_gn_qstream_take;
+typeof(gn_qwindow_consumed) __real_gn_qwindow_consumed, __wrap_gn_qwindow_consumed;
 
 static struct known_stream *find_known(const struct gn_quic_stream *s)
 {

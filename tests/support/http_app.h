@@ -8,7 +8,6 @@
 #ifndef GN_TESTS_SUPPORT_HTTP_APP_H
 #define GN_TESTS_SUPPORT_HTTP_APP_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "tests/support/http_peer.h"

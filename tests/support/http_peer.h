@@ -7,7 +7,6 @@
 #ifndef GN_TESTS_SUPPORT_HTTP_PEER_H
 #define GN_TESTS_SUPPORT_HTTP_PEER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

@@ -5,7 +5,6 @@
 #ifndef GN_TESTS_SUPPORT_JSON_CHECK_H
 #define GN_TESTS_SUPPORT_JSON_CHECK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* White space around the value is fine; strings must be UTF-8 without raw control characters. */

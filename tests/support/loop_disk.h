@@ -8,7 +8,6 @@
 #ifndef GN_TESTS_SUPPORT_LOOP_DISK_H
 #define GN_TESTS_SUPPORT_LOOP_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct gn_loop_disk {

@@ -28,15 +28,15 @@ static const char early_marker[] = "These bytes are overwritten with zeros too, 
 #define REPLACEMENT(name) replacement_##name
 #define ORIGINAL(name) original_##name
 #define DECLARE(name) \
-    __typeof__(name) replacement_##name __asm__("__wrap_" #name); \
-    __typeof__(name) original_##name __asm__("__real_" #name)
+    typeof(name) replacement_##name __asm__("__wrap_" #name); \
+    typeof(name) original_##name __asm__("__real_" #name)
 DECLARE(ngtcp2_conn_encode_local_transport_params);
 DECLARE(ngtcp2_crypto_encrypt_cb);
 DECLARE(ngtcp2_conn_writev_stream_versioned);
 DECLARE(ngtcp2_conn_del);
 #else
 #define REPLACEMENT(name) name
-#define ORIGINAL(name) ((__typeof__(name) *)find_original(#name))
+#define ORIGINAL(name) ((typeof(name) *)find_original(#name))
 
 static void (*find_original(const char *name))(void)
 {
@@ -121,7 +121,7 @@ ngtcp2_ssize REPLACEMENT(ngtcp2_conn_writev_stream_versioned)(ngtcp2_conn *conn,
                                                               const ngtcp2_vec *datav, size_t datavcnt,
                                                               ngtcp2_tstamp ts)
 {
-    static __typeof__(ngtcp2_conn_writev_stream_versioned) *original;
+    static typeof(ngtcp2_conn_writev_stream_versioned) *original;
     struct datagram *d = next_datagram(conn);
 
     if (!original)

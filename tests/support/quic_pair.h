@@ -9,7 +9,6 @@
 #ifndef GN_TESTS_SUPPORT_QUIC_PAIR_H
 #define GN_TESTS_SUPPORT_QUIC_PAIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_TESTS_SUPPORT_SIM_RIG_H
 #define GN_TESTS_SUPPORT_SIM_RIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

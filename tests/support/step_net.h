@@ -6,7 +6,6 @@
 #ifndef GN_TESTS_SUPPORT_STEP_NET_H
 #define GN_TESTS_SUPPORT_STEP_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef GN_TESTS_SUPPORT_STEP_STORE_H
 #define GN_TESTS_SUPPORT_STEP_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "overlay/io.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TESTS_WORLD_PLAN_H
 #define GN_TESTS_WORLD_PLAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -8,7 +8,6 @@
 #ifndef GN_BUDGET_BUDGET_H
 #define GN_BUDGET_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

@@ -7,7 +7,6 @@
 #ifndef GN_TRANSPORT_HTTP_DECODE_H
 #define GN_TRANSPORT_HTTP_DECODE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

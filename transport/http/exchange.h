@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_HTTP_EXCHANGE_H
 #define GN_TRANSPORT_HTTP_EXCHANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef GN_TRANSPORT_HTTP_FIELDS_H
 #define GN_TRANSPORT_HTTP_FIELDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/alloc.h"

@@ -1,8 +1,6 @@
 /* transport/http/pool.c - an allocator with one free list per block size. */
 #include "transport/http/pool.h"
 
-#include <stdalign.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

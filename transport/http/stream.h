@@ -11,7 +11,6 @@
 #ifndef GN_TRANSPORT_HTTP_STREAM_H
 #define GN_TRANSPORT_HTTP_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef GN_TRANSPORT_HTTP_URI_H
 #define GN_TRANSPORT_HTTP_URI_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

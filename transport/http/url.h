@@ -12,7 +12,6 @@
 #ifndef GN_TRANSPORT_HTTP_URL_H
 #define GN_TRANSPORT_HTTP_URL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

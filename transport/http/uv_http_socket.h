@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_HTTP_UV_HTTP_SOCKET_H
 #define GN_TRANSPORT_HTTP_UV_HTTP_SOCKET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

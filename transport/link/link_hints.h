@@ -5,7 +5,6 @@
 #ifndef GN_LINK_LINK_HINTS_H
 #define GN_LINK_LINK_HINTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/addr.h"

@@ -2,7 +2,6 @@
 #ifndef GN_LINK_LINK_INFO_H
 #define GN_LINK_LINK_INFO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/contact.h"

@@ -5,7 +5,6 @@
 #ifndef GN_LINK_LINK_SERVICE_H
 #define GN_LINK_LINK_SERVICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,6 @@
 #ifndef GN_LINK_LINKS_H
 #define GN_LINK_LINKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/contact.h"

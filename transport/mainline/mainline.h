@@ -16,8 +16,6 @@
 #ifndef GN_TRANSPORT_MAINLINE_MAINLINE_H
 #define GN_TRANSPORT_MAINLINE_MAINLINE_H
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 #include "base/alloc.h"
 #include "base/rng.h"

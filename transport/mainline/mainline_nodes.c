@@ -8,7 +8,7 @@
 #define HEADER 6U
 #define SAVED_NODES 100U
 
-_Static_assert(HEADER + SAVED_NODES * (GN_MAINLINE_ID + 1 + GN_ADDR_WIRE_MAX) <= GN_MAINLINE_SAVED_MAX, "they fit");
+static_assert(HEADER + SAVED_NODES * (GN_MAINLINE_ID + 1 + GN_ADDR_WIRE_MAX) <= GN_MAINLINE_SAVED_MAX, "they fit");
 
 unsigned gn_mainline_nodes_count(const struct gn_mainline_nodes *n, enum gn_addr_family family)
 {

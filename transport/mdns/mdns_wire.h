@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_MDNS_MDNS_WIRE_H
 #define GN_TRANSPORT_MDNS_MDNS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,12 +18,12 @@
 #define REQUEST_SIGNED (GN_ID_BYTES + GN_PUNCH_SECRET + ENDPOINT_BYTES)
 #define DIGEST 32U
 
-_Static_assert(GN_MEETING_RECORD_BYTES == ENVELOPE + RECORD_SIGNED + SIGNATURE, "size of a record");
-_Static_assert(GN_MEETING_REQUEST_BYTES == 32U + REQUEST_SIGNED + SIGNATURE + TAG, "size of a request");
-_Static_assert(GN_MEETING_MAILBOX_BYTES == ENVELOPE + GN_MEETING_MAILBOX_REQUESTS * (8U + GN_MEETING_REQUEST_BYTES),
-               "size of a mailbox");
-_Static_assert(GN_MEETING_MEMBER_LIST_BYTES == ENVELOPE + GN_MEETING_MEMBER_LIST_MAX * (8U + GN_ID_BYTES),
-               "size of a member list");
+static_assert(GN_MEETING_RECORD_BYTES == ENVELOPE + RECORD_SIGNED + SIGNATURE, "size of a record");
+static_assert(GN_MEETING_REQUEST_BYTES == 32U + REQUEST_SIGNED + SIGNATURE + TAG, "size of a request");
+static_assert(GN_MEETING_MAILBOX_BYTES == ENVELOPE + GN_MEETING_MAILBOX_REQUESTS * (8U + GN_MEETING_REQUEST_BYTES),
+              "size of a mailbox");
+static_assert(GN_MEETING_MEMBER_LIST_BYTES == ENVELOPE + GN_MEETING_MEMBER_LIST_MAX * (8U + GN_ID_BYTES),
+              "size of a member list");
 
 /* Bits of an endpoint's first byte. */
 enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4, WILL_REPEAT = 8, IS_MIXED = 16 };

@@ -10,7 +10,6 @@
 #ifndef GN_TRANSPORT_NAT_CANDIDATES_H
 #define GN_TRANSPORT_NAT_CANDIDATES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #ifndef GN_NAT_OS_ROUTE_H
 #define GN_NAT_OS_ROUTE_H
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 
 struct gn_os_route {

@@ -10,7 +10,6 @@
 #ifndef GN_NAT_PUNCH_H
 #define GN_NAT_PUNCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

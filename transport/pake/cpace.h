@@ -7,7 +7,6 @@
 #ifndef GN_TRANSPORT_PAKE_CPACE_H
 #define GN_TRANSPORT_PAKE_CPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

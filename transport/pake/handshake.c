@@ -14,7 +14,7 @@
 #define HELLO_HEAD 4U /* The version, the purpose and the channel. */
 #define CONTEXT_MAX 96U
 
-_Static_assert(SHARE + TAG <= GN_HANDSHAKE_MESSAGE_MAX && TAG == GN_HANDSHAKE_BINDING_BYTES, "the messages must fit");
+static_assert(SHARE + TAG <= GN_HANDSHAKE_MESSAGE_MAX && TAG == GN_HANDSHAKE_BINDING_BYTES, "the messages must fit");
 
 /* The inputs of CPace, with the buffers that they point to. */
 struct inputs {

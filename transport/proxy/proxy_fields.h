@@ -6,8 +6,6 @@
 #ifndef GN_TRANSPORT_PROXY_PROXY_FIELDS_H
 #define GN_TRANSPORT_PROXY_PROXY_FIELDS_H
 
-#include <stdbool.h>
-
 #include "base/alloc.h"
 #include "base/err.h"
 #include "transport/http/exchange.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_PROXY_PROXY_FRAMES_H
 #define GN_TRANSPORT_PROXY_PROXY_FRAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GN_TRANSPORT_PROXY_PROXY_PICK_H
 #define GN_TRANSPORT_PROXY_PROXY_PICK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

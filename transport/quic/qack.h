@@ -8,7 +8,6 @@
 #ifndef GN_QUIC_QACK_H
 #define GN_QUIC_QACK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

@@ -15,7 +15,6 @@
 #ifndef GN_QUIC_QBBR_H
 #define GN_QUIC_QBBR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

@@ -9,7 +9,6 @@
 #ifndef GN_QUIC_QCID_H
 #define GN_QUIC_QCID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/rng.h"

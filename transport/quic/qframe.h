@@ -3,7 +3,6 @@
 #ifndef GN_QUIC_QFRAME_H
 #define GN_QUIC_QFRAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

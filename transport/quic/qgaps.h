@@ -5,7 +5,6 @@
 #ifndef GN_QUIC_QGAPS_H
 #define GN_QUIC_QGAPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/alloc.h"

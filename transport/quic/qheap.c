@@ -1,6 +1,5 @@
 #include "transport/quic/qheap.h"
 
-#include <stdalign.h>
 #include <stdint.h>
 
 /* The header that precedes each block that ngtcp2 allocates. */

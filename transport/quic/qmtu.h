@@ -12,7 +12,6 @@
 #ifndef GN_QUIC_QMTU_H
 #define GN_QUIC_QMTU_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

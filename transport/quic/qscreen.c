@@ -14,11 +14,11 @@
 #define GAPS_USUAL (GN_COMPAT_GAPS_MAX * 85U / 100U)
 /* A packet that lets any stream advance may open gaps up to this number, so that streams cannot block each other. */
 #define GAPS_URGENT (GN_COMPAT_GAPS_MAX * 95U / 100U)
-_Static_assert(GAPS_URGENT < GN_QGAPS_MAX, "every allowed gap must be recorded");
+static_assert(GAPS_URGENT < GN_QGAPS_MAX, "every allowed gap must be recorded");
 
 /* The connection that is reading a packet. ngtcp2 passes no user data to its `decrypt` callback. The pointer is set
  * only during gn_qscreen_read, so any number of nodes can share a thread. */
-static _Thread_local struct gn_quic_link *reading;
+static thread_local struct gn_quic_link *reading;
 
 /* The effect that a packet would have. */
 struct survey {

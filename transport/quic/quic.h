@@ -31,7 +31,6 @@
 #ifndef GN_QUIC_QUIC_H
 #define GN_QUIC_QUIC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

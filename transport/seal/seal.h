@@ -7,7 +7,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_H
 #define GN_TRANSPORT_SEAL_SEAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

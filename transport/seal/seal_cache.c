@@ -2,7 +2,6 @@
 #include "transport/seal/seal_cache.h"
 
 #include <sodium.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/check.h"

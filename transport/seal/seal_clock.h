@@ -8,7 +8,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_CLOCK_H
 #define GN_TRANSPORT_SEAL_SEAL_CLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

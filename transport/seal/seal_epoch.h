@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_EPOCH_H
 #define GN_TRANSPORT_SEAL_SEAL_EPOCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -9,7 +9,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_INITIATOR_H
 #define GN_TRANSPORT_SEAL_SEAL_INITIATOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

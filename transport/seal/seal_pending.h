@@ -5,7 +5,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_PENDING_H
 #define GN_TRANSPORT_SEAL_SEAL_PENDING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

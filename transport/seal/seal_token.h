@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_TOKEN_H
 #define GN_TRANSPORT_SEAL_SEAL_TOKEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_SEAL_SEAL_WIRE_H
 #define GN_TRANSPORT_SEAL_SEAL_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

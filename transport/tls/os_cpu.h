@@ -6,8 +6,6 @@
 #ifndef GN_TRANSPORT_TLS_OS_CPU_H
 #define GN_TRANSPORT_TLS_OS_CPU_H
 
-#include <stdbool.h>
-
 /* Returns true if the processor has AES instructions that GnuTLS uses, or if that cannot be determined. */
 bool gn_os_cpu_has_aes(void);
 

@@ -10,7 +10,6 @@
 #ifndef GN_TRANSPORT_TLS_TLS_H
 #define GN_TRANSPORT_TLS_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_TLS_TLS_CERT_H
 #define GN_TRANSPORT_TLS_TLS_CERT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef GN_TRANSPORT_TLS_TLS_CRED_H
 #define GN_TRANSPORT_TLS_TLS_CRED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #define GN_TRANSPORT_TLS_TLS_STATE_H
 
 #include <gnutls/gnutls.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buffer.h"

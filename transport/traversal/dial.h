@@ -8,8 +8,6 @@
 #ifndef GN_TRANSPORT_TRAVERSAL_DIAL_H
 #define GN_TRANSPORT_TRAVERSAL_DIAL_H
 
-#include <stdbool.h>
-
 #include "transport/traversal/relay_client.h"
 
 struct gn_traversal_dial;

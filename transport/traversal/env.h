@@ -3,7 +3,6 @@
 #ifndef GN_TRANSPORT_TRAVERSAL_ENV_H
 #define GN_TRANSPORT_TRAVERSAL_ENV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

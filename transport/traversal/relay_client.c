@@ -38,11 +38,11 @@
 #define DUAL_STACK_SLOT 0U
 /* One further slot holds a better relay until the worst relay is released. */
 #define SLOTS (2U + GN_TRAVERSAL_RELAYS)
-_Static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
-_Static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
+static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
+static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
 /* Each relay has an equal share of the circuits, and one share remains for the circuits that this node requests. */
 #define CIRCUITS_PER_RELAY (GN_CIRCUITS_MAX / (SLOTS + 1U))
-_Static_assert(CIRCUITS_PER_RELAY >= GN_RELAY_PER_TARGET_MAX, "an honest relay must not exceed its share");
+static_assert(CIRCUITS_PER_RELAY >= GN_RELAY_PER_TARGET_MAX, "an honest relay must not exceed its share");
 
 enum state { FREE, RESERVING, UP };
 

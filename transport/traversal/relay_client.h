@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 #define GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "transport/traversal/env.h"

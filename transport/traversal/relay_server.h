@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_TRAVERSAL_RELAY_SERVER_H
 #define GN_TRANSPORT_TRAVERSAL_RELAY_SERVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "transport/nat/relay/relay.h"

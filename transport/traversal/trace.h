@@ -5,7 +5,6 @@
 #ifndef GN_TRANSPORT_TRAVERSAL_TRACE_H
 #define GN_TRANSPORT_TRAVERSAL_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,5 @@
 #include "transport/udp/demux.h"
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 #define STUN_HEADER 20U

@@ -2,7 +2,6 @@
 #ifndef GN_UDP_OS_SOCKADDR_H
 #define GN_UDP_OS_SOCKADDR_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "base/addr.h"

@@ -19,7 +19,7 @@
 
 /* Buffer for control messages: packet info, traffic class and segment size. */
 struct control {
-    _Alignas(struct cmsghdr) uint8_t bytes[160];
+    alignas(struct cmsghdr) uint8_t bytes[160];
 };
 
 static int system_sendmmsg(void *ctx, int fd, struct mmsghdr *messages, unsigned count, int flags)

@@ -8,7 +8,6 @@
 #ifndef GN_UDP_OS_UDP_H
 #define GN_UDP_OS_UDP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

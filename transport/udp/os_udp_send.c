@@ -17,7 +17,7 @@
 
 /* Buffer for control messages: packet info, traffic class and segment size. */
 struct control {
-    _Alignas(struct cmsghdr) uint8_t bytes[160];
+    alignas(struct cmsghdr) uint8_t bytes[160];
 };
 
 static bool has_ip(const struct gn_addr *a)

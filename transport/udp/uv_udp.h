@@ -14,7 +14,6 @@
 #ifndef GN_UDP_UV_UDP_H
 #define GN_UDP_UV_UDP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_WS_UV_WS_H
 #define GN_TRANSPORT_WS_UV_WS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

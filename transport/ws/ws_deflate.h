@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_WS_WS_DEFLATE_H
 #define GN_TRANSPORT_WS_WS_DEFLATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef GN_TRANSPORT_WS_WS_FRAME_H
 #define GN_TRANSPORT_WS_WS_FRAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_WS_WS_HANDSHAKE_H
 #define GN_TRANSPORT_WS_WS_HANDSHAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

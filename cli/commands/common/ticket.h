@@ -2,8 +2,6 @@
 #ifndef GN_CLI_COMMANDS_COMMON_TICKET_H
 #define GN_CLI_COMMANDS_COMMON_TICKET_H
 
-#include <stdbool.h>
-
 /* Returns true if `text` contains a `ghost:` link, and false for anything else, such as a bare id. */
 bool gn_cli_is_link(const char *text);
 /* Returns true if `text` contains a ticket, or is "-" for a ticket on stdin. */

@@ -16,7 +16,7 @@
 #include "cli/term/progress.h"
 #include "overlay/files/bundle.h"
 
-_Static_assert(GN_FILES_EXCLUDE_BYTES <= GN_BUNDLE_PATTERNS_MAX, "a bundle must hold all patterns");
+static_assert(GN_FILES_EXCLUDE_BYTES <= GN_BUNDLE_PATTERNS_MAX, "a bundle must hold all patterns");
 
 #define PATH_SHOWN 256U
 #define FULL_PATH_MAX (GN_BLOB_PATH_MAX + GN_NAME_PATH_MAX + 2U)

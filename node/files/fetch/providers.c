@@ -25,7 +25,7 @@
 /* A provider that cannot accept a stream rejects it too, so only this many rejections in a row explain a stall. */
 #define REJECTIONS_REPORTED 4U
 
-_Static_assert(GN_PROVIDER_BATCH <= GN_FETCH_PAGE_PROVIDERS, "a step of a pass must fit into the scheduler's table");
+static_assert(GN_PROVIDER_BATCH <= GN_FETCH_PAGE_PROVIDERS, "a step of a pass must fit into the scheduler's table");
 
 /* The reasons why a provider sends no data. A higher value is more specific, and is preferred in the status message. */
 enum stall {

@@ -22,10 +22,10 @@
 #define EXTENSION_MAX (1U + 8U + 2U + 2U + GN_FILES_REUSE_MAX)
 #define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX + EXTENSION_MAX + 1U)
 
-_Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
-               "the list of transfers must fit into one stored value");
-_Static_assert(3U + GN_FILES_SELECTIONS_MAX * (SAVED_ENTRY_MAX + 2U + GN_FILES_ONLY_BYTES) <= GN_STORE_META_MAX,
-               "the list of selections must fit into one stored value");
+static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
+              "the list of transfers must fit into one stored value");
+static_assert(3U + GN_FILES_SELECTIONS_MAX * (SAVED_ENTRY_MAX + 2U + GN_FILES_ONLY_BYTES) <= GN_STORE_META_MAX,
+              "the list of selections must fit into one stored value");
 
 static void write_saved_text(struct gn_writer *w, const char *text)
 {

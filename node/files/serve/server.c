@@ -37,7 +37,7 @@ struct bundle {
     bool proofs[BUNDLE_MAX];
 };
 
-_Static_assert(BUNDLE_MAX <= GN_FRAMES_CUTS_MAX, "each bundled file may need its own frame");
+static_assert(BUNDLE_MAX <= GN_FRAMES_CUTS_MAX, "each bundled file may need its own frame");
 
 struct stream {
     struct gn_transfer_stream base;
@@ -97,7 +97,7 @@ static struct gn_files_server *server_of(const struct stream *s)
 #define LENT_MAX 112U
 #define HEADS_ROOM ((uint64_t)64 * 1024U)
 
-_Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
+static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
 
 /* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
 static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
@@ -107,7 +107,7 @@ static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
             !gn_transfer_stream_has_compressed_enough(&s->base));
 }
 
-_Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
+static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
 
 /* ---- ending a request or a stream ---- */
 
@@ -322,7 +322,7 @@ static void on_bufs_read(struct gn_transfer_stream *base)
         end_served_request(s);
 }
 
-_Static_assert(GN_FILE_WIRE_SUM == GN_ROLLING_SUM, "a SUMS reply carries rolling checksums");
+static_assert(GN_FILE_WIRE_SUM == GN_ROLLING_SUM, "a SUMS reply carries rolling checksums");
 
 static void run_sum_leaves(struct gn_job *w)
 {
@@ -556,8 +556,8 @@ static void begin_next_request(struct stream *s)
 #define BUNDLE_HEAD \
     (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_MERKLE_UNCLES_MAX + GN_TRANSFER_SHORT / GN_MERKLE_LEAF))
 
-_Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_TRANSFER_SHORT <= GN_TRANSFER_BUF,
-               "two bundled replies must fit into one buffer");
+static_assert(BUNDLE_MAX * BUNDLE_HEAD + 2U * GN_TRANSFER_SHORT <= GN_TRANSFER_BUF,
+              "two bundled replies must fit into one buffer");
 
 /* Returns the item if the n-th queued request is for a complete small file, and NULL otherwise. */
 static const struct gn_files_item *small_file_wanted(const struct stream *s, unsigned n)

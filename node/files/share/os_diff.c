@@ -30,8 +30,8 @@
 #define TEMPORARY "/patch-XXXXXX.tmp"
 #define PIECE_CAP (2U * GN_PATCH_GROUP) /* This size exceeds the head and the longest frame of a group. */
 
-_Static_assert(GN_PATCH_GROUP == (size_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF, "a piece covers one group");
-_Static_assert(GN_PATCH_WINDOW + GN_PATCH_GROUP <= (size_t)1 << WINDOW_LOG, "zstd must reach the whole window");
+static_assert(GN_PATCH_GROUP == (size_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF, "a piece covers one group");
+static_assert(GN_PATCH_WINDOW + GN_PATCH_GROUP <= (size_t)1 << WINDOW_LOG, "zstd must reach the whole window");
 
 struct gn_diff {
     const struct gn_files_env *env;

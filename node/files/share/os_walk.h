@@ -9,7 +9,6 @@
 #define GN_NODE_FILES_SHARE_OS_WALK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

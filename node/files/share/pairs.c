@@ -15,7 +15,7 @@
 #define FILES_FIRST 64U
 #define FILES_MAX ((size_t)2 * GN_MANIFEST_ENTRIES_MAX)
 
-_Static_assert(GN_MANIFEST_ENTRIES_MAX <= GN_FEATURES_FILES_MAX, "every old file can have features");
+static_assert(GN_MANIFEST_ENTRIES_MAX <= GN_FEATURES_FILES_MAX, "every old file can have features");
 
 /* The values of the map `contents`. */
 enum content_flag {

@@ -2,7 +2,6 @@
 #ifndef GN_NODE_FILES_SHARE_SHARE_H
 #define GN_NODE_FILES_SHARE_SHARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/id.h"

@@ -16,9 +16,9 @@
 #define CLOCK_LEAD_MAX_S (UINT64_C(100) * 365U * 86400U) /* A machine without a clock starts in 1970. */
 #define RECORD_KEY_MAX (GN_KV_ENTRY_KEY_MAX + SUFFIX)
 
-_Static_assert(RECORD_KEY_MAX <= GN_SPACE_AUX_KEY_MAX &&
-                   GN_KV_LOSER_FIXED + GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_AUX_VALUE_MAX,
-               "a loser must fit into an auxiliary record");
+static_assert(RECORD_KEY_MAX <= GN_SPACE_AUX_KEY_MAX &&
+                  GN_KV_LOSER_FIXED + GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_AUX_VALUE_MAX,
+              "a loser must fit into an auxiliary record");
 
 /* The id of a record is even, and combines the author and the version. Release 0.2.0 used the author, which is odd. */
 static uint64_t id_of_write(const struct gn_kv_entry *e)

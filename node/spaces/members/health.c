@@ -10,8 +10,8 @@
 #define POLL_WAIT GN_SECONDS(5) /* A polled member is unreachable after this time, although the dial takes longer. */
 #define RETURN_WAIT GN_SECONDS(2)
 
-_Static_assert(GN_API_MEMBERS_MAX == GN_MEMBERS_MAX && GN_API_MEMBER_NAME_MAX > GN_KV_GRANT_NAME_MAX,
-               "every member and every name must fit");
+static_assert(GN_API_MEMBERS_MAX == GN_MEMBERS_MAX && GN_API_MEMBER_NAME_MAX > GN_KV_GRANT_NAME_MAX,
+              "every member and every name must fit");
 
 static const enum gn_api_member_state member_states[] = {
     [GN_MEMBER_DORMANT] = GN_API_MEMBER_CONNECTING, [GN_MEMBER_REPORTED] = GN_API_MEMBER_CONNECTING,
@@ -45,8 +45,8 @@ static struct gn_api_member describe_member(const struct gn_member *m, const str
                                 .address = gn_addr_is_usable(&m->addr) ? m->addr : m->profile_addr,
                                 .lag_us = m->schedule.differs_at ? now - m->schedule.differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
-    _Static_assert(sizeof out.host == sizeof m->profile.host && sizeof out.version == sizeof m->profile.version,
-                   "the profile must fit");
+    static_assert(sizeof out.host == sizeof m->profile.host && sizeof out.version == sizeof m->profile.version,
+                  "the profile must fit");
     memcpy(out.host, m->profile.host, sizeof out.host);
     memcpy(out.version, m->profile.version, sizeof out.version);
     copy_name(out.name, gn_kv_writers_find(writers, &m->writer));

@@ -6,7 +6,6 @@
 #ifndef GN_NODE_SPACES_MEMBERS_SCHEDULE_H
 #define GN_NODE_SPACES_MEMBERS_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/rng.h"

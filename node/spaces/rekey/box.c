@@ -3,7 +3,7 @@
 
 #include <sodium.h>
 
-_Static_assert(GN_KV_EPOCH_SEALED == 32U + crypto_box_SEALBYTES, "a sealed secret must have libsodium's size");
+static_assert(GN_KV_EPOCH_SEALED == 32U + crypto_box_SEALBYTES, "a sealed secret must have libsodium's size");
 
 enum gn_err gn_box_seal(uint8_t out[GN_KV_EPOCH_SEALED], const uint8_t secret[32], const struct gn_id *to)
 {

@@ -34,7 +34,7 @@
 #define PART ((size_t)GN_SPACE_INFO_MAX)
 #define BATCH_BYTES (256U * PART) /* A longer record is written in several batches. */
 
-_Static_assert(GN_KV_EPOCH_GRANT == GN_KV_GRANT_MAX, "every grant must fit into a record");
+static_assert(GN_KV_EPOCH_GRANT == GN_KV_GRANT_MAX, "every grant must fit into a record");
 
 struct gn_epochs {
     const struct gn_spaces_env *env;

@@ -23,7 +23,7 @@
 #define NOTE_FORMAT 1U
 #define SAVED_MAX 2000U /* A restart forgets further pending members, whose entries then become conflicts. */
 #define NOTE_MAX (2U + 8U + SAVED_MAX * GN_ID_BYTES)
-_Static_assert(NOTE_MAX <= GN_SPACE_INFO_MAX, "the pending members must fit into a note");
+static_assert(NOTE_MAX <= GN_SPACE_INFO_MAX, "the pending members must fit into a note");
 
 enum step {
     SYNCING,    /* Step 1: syncing with the members before the writer's permission to write is suspended. */

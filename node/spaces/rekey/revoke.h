@@ -17,8 +17,6 @@
 #ifndef GN_NODE_SPACES_REKEY_REVOKE_H
 #define GN_NODE_SPACES_REKEY_REVOKE_H
 
-#include <stdbool.h>
-
 #include "node/spaces/env.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"

@@ -9,17 +9,17 @@
 
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 
-_Static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES,
-               "the nonce of an encrypted key must have the cipher's nonce size");
-_Static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
-               "the nonce of an encrypted value must have the cipher's nonce size");
-_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
-               "an encrypted key must fit into an entry");
-_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
-               "an encrypted value must fit into an entry");
-_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_BLOCK + TAG == GN_CIPHER_OVERHEAD &&
-                   GN_CIPHER_OVERHEAD <= GN_KV_LARGE_STORED_MAX - GN_KV_LARGE_VALUE_MAX,
-               "an encrypted large value must fit into an entry");
+static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES,
+              "the nonce of an encrypted key must have the cipher's nonce size");
+static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
+              "the nonce of an encrypted value must have the cipher's nonce size");
+static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
+              "an encrypted key must fit into an entry");
+static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
+              "an encrypted value must fit into an entry");
+static_assert(GN_CIPHER_NONCE + GN_CIPHER_BLOCK + TAG == GN_CIPHER_OVERHEAD &&
+                  GN_CIPHER_OVERHEAD <= GN_KV_LARGE_STORED_MAX - GN_KV_LARGE_VALUE_MAX,
+              "an encrypted large value must fit into an entry");
 
 static void derive_seal_key(uint8_t out[32], const char *label, const struct gn_id *space, const uint8_t key[32])
 {

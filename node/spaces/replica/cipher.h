@@ -10,7 +10,6 @@
 #ifndef GN_NODE_SPACES_REPLICA_CIPHER_H
 #define GN_NODE_SPACES_REPLICA_CIPHER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

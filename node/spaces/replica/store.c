@@ -27,7 +27,7 @@
 #define NOTE_WRITERS "writers"
 #define NOTE_CHECKING "checking" /* A non-empty value means that a check of all entries is unfinished. */
 
-_Static_assert(GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_BYTES_MAX, "an entry must fit into a row");
+static_assert(GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_BYTES_MAX, "an entry must fit into a row");
 
 /* The loaded replicas of one store, and the buffers that they share. */
 struct gn_replica_set {

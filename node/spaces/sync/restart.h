@@ -6,7 +6,6 @@
 #ifndef GN_NODE_SPACES_SYNC_RESTART_H
 #define GN_NODE_SPACES_SYNC_RESTART_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/time.h"

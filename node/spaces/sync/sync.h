@@ -6,8 +6,6 @@
 #ifndef GN_NODE_SPACES_SYNC_SYNC_H
 #define GN_NODE_SPACES_SYNC_SYNC_H
 
-#include <stdbool.h>
-
 #include "node/spaces/env.h"
 #include "node/spaces/members/forgetting.h"
 #include "node/spaces/members/members.h"

@@ -137,7 +137,7 @@ static struct gn_slice seal_records(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const
 void gn_envelope_packer(struct gn_gossip_packer *out, const struct gn_envelope_permit *permit, uint64_t number,
                         const struct gn_id *key)
 {
-    _Static_assert(sizeof out->secret == PERMIT_BYTES + GN_ID_BYTES, "the secret is the permit and the key");
+    static_assert(sizeof out->secret == PERMIT_BYTES + GN_ID_BYTES, "the secret is the permit and the key");
     out->seal = seal_records;
     out->overhead = NONCE + HEAD_MAX + PAD_TO - 1U + TAG;
     out->number = number;

@@ -83,8 +83,8 @@ static void mark_announce_busy(struct gn_announce_space *sp)
 #define PAD_TO 256U
 #define LEFT_NOTICE "\3" /* The publisher has left the space. */
 #define SUSPICION 2U     /* This byte and a node id report a silent member. */
-_Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
-               "a group must fit into a message");
+static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
+              "a group must fit into a message");
 #define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */
 
 static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, const char *label)

@@ -7,8 +7,6 @@
 #ifndef GN_NODE_SPACES_WRITE_ANNOUNCE_H
 #define GN_NODE_SPACES_WRITE_ANNOUNCE_H
 
-#include <stdbool.h>
-
 #include "node/spaces/env.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"

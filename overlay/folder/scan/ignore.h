@@ -8,8 +8,6 @@
 #ifndef GN_OVERLAY_FOLDER_SCAN_IGNORE_H
 #define GN_OVERLAY_FOLDER_SCAN_IGNORE_H
 
-#include <stdbool.h>
-
 #include "base/buffer.h"
 #include "base/err.h"
 #include "base/plain.h"

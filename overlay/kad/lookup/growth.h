@@ -11,7 +11,6 @@
 #ifndef GN_OVERLAY_KAD_LOOKUP_GROWTH_H
 #define GN_OVERLAY_KAD_LOOKUP_GROWTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GN_GROWTH_TIMES 4U

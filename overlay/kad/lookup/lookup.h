@@ -27,7 +27,6 @@
 #ifndef GN_OVERLAY_KAD_LOOKUP_LOOKUP_H
 #define GN_OVERLAY_KAD_LOOKUP_LOOKUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

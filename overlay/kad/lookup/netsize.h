@@ -8,7 +8,6 @@
 #ifndef GN_OVERLAY_KAD_LOOKUP_NETSIZE_H
 #define GN_OVERLAY_KAD_LOOKUP_NETSIZE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

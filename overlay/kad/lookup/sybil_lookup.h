@@ -11,7 +11,6 @@
 #ifndef GN_OVERLAY_KAD_LOOKUP_SYBIL_LOOKUP_H
 #define GN_OVERLAY_KAD_LOOKUP_SYBIL_LOOKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "overlay/kad/lookup/lookup.h"

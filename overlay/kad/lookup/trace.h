@@ -2,8 +2,6 @@
 #ifndef GN_OVERLAY_KAD_LOOKUP_TRACE_H
 #define GN_OVERLAY_KAD_LOOKUP_TRACE_H
 
-#include <stdbool.h>
-
 #include "overlay/io.h"
 
 struct gn_kad;

@@ -6,7 +6,6 @@
 #ifndef GN_OVERLAY_KAD_OP_OP_H
 #define GN_OVERLAY_KAD_OP_OP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -23,7 +23,6 @@
 #ifndef GN_OVERLAY_KAD_PUBLISH_PUBLISH_H
 #define GN_OVERLAY_KAD_PUBLISH_PUBLISH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

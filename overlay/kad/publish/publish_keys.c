@@ -33,7 +33,7 @@ static bool is_due_before(const struct gn_heap_node *a, const struct gn_heap_nod
     return gn_id_cmp(&x->name.target, &y->name.target) < 0;
 }
 
-_Static_assert(offsetof(struct gn_publish_key, node) == 0, "the heap node must be the first field of its struct");
+static_assert(offsetof(struct gn_publish_key, node) == 0, "the heap node must be the first field of its struct");
 
 static enum gn_err allocate_owned_keys(struct gn_publish *p)
 {

@@ -9,7 +9,6 @@
 #ifndef GN_OVERLAY_KAD_PUBLISH_REGION_H
 #define GN_OVERLAY_KAD_PUBLISH_REGION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "overlay/kad/lookup/lookup.h"

@@ -3,7 +3,6 @@
 #ifndef GN_OVERLAY_KAD_REACH_OBSERVED_H
 #define GN_OVERLAY_KAD_REACH_OBSERVED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

@@ -28,7 +28,6 @@
 #ifndef GN_OVERLAY_KAD_REACH_PROBE_H
 #define GN_OVERLAY_KAD_REACH_PROBE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/ratelimit.h"

@@ -10,7 +10,6 @@
 #ifndef GN_OVERLAY_KAD_SERVER_QUERY_LIMIT_H
 #define GN_OVERLAY_KAD_SERVER_QUERY_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

@@ -6,7 +6,6 @@
 #ifndef GN_OVERLAY_KAD_SERVER_RANGE_H
 #define GN_OVERLAY_KAD_SERVER_RANGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "overlay/io.h"

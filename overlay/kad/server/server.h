@@ -10,7 +10,6 @@
 #ifndef GN_OVERLAY_KAD_SERVER_SERVER_H
 #define GN_OVERLAY_KAD_SERVER_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

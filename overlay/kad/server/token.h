@@ -12,7 +12,6 @@
 #ifndef GN_OVERLAY_KAD_SERVER_TOKEN_H
 #define GN_OVERLAY_KAD_SERVER_TOKEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

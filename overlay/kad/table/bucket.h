@@ -13,7 +13,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_BUCKET_H
 #define GN_OVERLAY_KAD_TABLE_BUCKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -43,8 +42,8 @@ struct gn_bucket_link {
     bool check : 1;
 };
 
-_Static_assert(sizeof(struct gn_bucket_link) == 4,
-               "a routing table entry must stay small, because these entries dominate a node's memory");
+static_assert(sizeof(struct gn_bucket_link) == 4,
+              "a routing table entry must stay small, because these entries dominate a node's memory");
 
 struct gn_bucket {
     /* The array of contact handles, which is also the start of the bucket's memory block. NULL until a node is
@@ -59,7 +58,7 @@ struct gn_bucket {
     bool touched : 1;           /* A lookup has searched the part of the id space that this bucket covers. */
 };
 
-_Static_assert(sizeof(struct gn_bucket) <= 16, "four buckets must fit into one cache line");
+static_assert(sizeof(struct gn_bucket) <= 16, "four buckets must fit into one cache line");
 
 /* The time base that all buckets of a routing table share. */
 struct gn_bucket_clock {

@@ -13,7 +13,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_CANDIDATES_H
 #define GN_OVERLAY_KAD_TABLE_CANDIDATES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/ratelimit.h"

@@ -9,7 +9,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_FAILED_PEERS_H
 #define GN_OVERLAY_KAD_TABLE_FAILED_PEERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/contact.h"

@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_LOST_PEERS_H
 #define GN_OVERLAY_KAD_TABLE_LOST_PEERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_MAINTAIN_H
 #define GN_OVERLAY_KAD_TABLE_MAINTAIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

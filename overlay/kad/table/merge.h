@@ -11,8 +11,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_MERGE_H
 #define GN_OVERLAY_KAD_TABLE_MERGE_H
 
-#include <stdbool.h>
-
 #include "base/contact.h"
 
 struct gn_kad;

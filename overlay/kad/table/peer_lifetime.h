@@ -7,7 +7,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_PEER_LIFETIME_H
 #define GN_OVERLAY_KAD_TABLE_PEER_LIFETIME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct gn_lifetime {

@@ -2,7 +2,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_SCAN_H
 #define GN_OVERLAY_KAD_TABLE_SCAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

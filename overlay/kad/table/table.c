@@ -1,7 +1,6 @@
 /* overlay/kad/table/table.c - the routing table: insertion, eviction, searches, maintenance and snapshots. */
 #include "overlay/kad/table/table.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -16,7 +16,6 @@
 #ifndef GN_OVERLAY_KAD_TABLE_TABLE_H
 #define GN_OVERLAY_KAD_TABLE_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GN_SIM_MODELS_GOSSIP_NET_H
 #define GN_SIM_MODELS_GOSSIP_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef GN_SIM_MODELS_SPACES_HISTORY_H
 #define GN_SIM_MODELS_SPACES_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

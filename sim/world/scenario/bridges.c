@@ -28,7 +28,7 @@ struct bridge {
 
 static int listeners[MACHINES_MAX];
 
-static _Noreturn void fail_to_connect(void)
+[[noreturn]] static void fail_to_connect(void)
 {
     world_fail(GN_WHOLE_SETUP, "cannot connect a program to its node: %s", strerror(errno));
 }

@@ -28,7 +28,7 @@
 #define FREE_MIB_MIN 32U
 #define KEY_OPTION "node.network-key=yes"
 
-_Static_assert(MACHINES_MAX == GN_SIM_WHOLE_NODES_MAX, "cmake/GnWorld.cmake must set the same limit");
+static_assert(MACHINES_MAX == GN_SIM_WHOLE_NODES_MAX, "cmake/GnWorld.cmake must set the same limit");
 
 static struct {
     struct gn_whole_job job;

@@ -90,7 +90,7 @@ static void abandon_operations(struct program *p)
 static void send_message(int fd, json_t *message, int attached)
 {
     char text[MESSAGE_MAX];
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof attached)] = "";
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof attached)] = "";
     struct iovec body = {.iov_base = text, .iov_len = json_dumpb(message, text, sizeof text, JSON_COMPACT)};
     const struct cmsghdr rights = {
         .cmsg_len = CMSG_LEN(sizeof attached), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};

@@ -5,7 +5,6 @@
 #ifndef GN_SIM_WORLD_SCENARIO_WATCHDOG_H
 #define GN_SIM_WORLD_SCENARIO_WATCHDOG_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define WATCHDOG_SECONDS 90

@@ -6,7 +6,6 @@
 #ifndef GN_SIM_WORLD_SYSTEM_SCHEDULER_H
 #define GN_SIM_WORLD_SYSTEM_SCHEDULER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/heap.h"
@@ -47,8 +46,8 @@ void world_count_packet(void);
 bool world_is_verbose(void);
 void world_trace(const char *format, ...) WORLD_PRINTF(1, 2);
 /* These two functions record the outcome and end the process. */
-_Noreturn void world_fail(const char *invariant, const char *format, ...) WORLD_PRINTF(2, 3);
-_Noreturn void world_pass(void);
+[[noreturn]] void world_fail(const char *invariant, const char *format, ...) WORLD_PRINTF(2, 3);
+[[noreturn]] void world_pass(void);
 /* Returns zeroed memory, or aborts. */
 void *world_alloc(size_t size) __attribute__((returns_nonnull));
 

@@ -379,7 +379,7 @@ static void apply_event(const struct inotify_event *e, bool has_process_run)
 
 void volume_catch_up(bool has_process_run)
 {
-    _Alignas(struct inotify_event) char events[4096];
+    alignas(struct inotify_event) char events[4096];
     bool has_changes = false;
     for (ssize_t len = 0; (len = real_read(shared_fd, events, sizeof events)) > 0; has_changes = true) {
         for (const char *at = events; at < events + len;) {

@@ -1,5 +1,4 @@
 /* tests/unit/base/test_os_owned.c - a replaced file has exactly the ACL that it had before. */
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/xattr.h>

@@ -1,6 +1,5 @@
 /* tests/unit/base/test_os_remove.c - the removal of a tree stops at symbolic links and at mounted volumes. */
 #include <sched.h>
-#include <stdbool.h>
 #include <sys/mount.h>
 
 #include "base/os_remove.h"

@@ -1,8 +1,6 @@
 /* tests/unit/sim/test_draw.c - counted random numbers: the same everywhere, independent, of the right distribution. */
 #include "tests/support/gn_cmocka.h"
 
-#include <stdbool.h>
-
 #include "sim/engine/draw.h"
 
 #define N 100000U

@@ -1,7 +1,6 @@
 /* tests/unit/transport/test_seal_cache.c - the bounded table of secrets against a slow model of it. */
 #include "tests/support/gn_cmocka.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "tests/support/seal_world.h"

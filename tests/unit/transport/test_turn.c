@@ -143,7 +143,7 @@ static void the_address_is_refreshed_at_half_of_its_life_and_with_a_new_nonce(vo
 static void datagrams_travel_in_the_peers_channel(void **state)
 {
     const struct gn_addr peer = address("203.0.113.5:4747"), other = address("203.0.113.6:4747");
-    uint8_t datagram[GN_TURN_CHANNEL_HEADER + 5] = "....hello";
+    [[gnu::nonstring]] uint8_t datagram[GN_TURN_CHANNEL_HEADER + 5] = "....hello";
     struct gn_slice payload;
     struct gn_addr from;
     struct rig r;

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CALL_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CALL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #include <netdb.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/alloc.h"

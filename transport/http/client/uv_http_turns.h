@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_TURNS_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_TURNS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "base/list.h"

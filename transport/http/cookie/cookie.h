@@ -5,8 +5,6 @@
 #ifndef GN_TRANSPORT_HTTP_COOKIE_COOKIE_H
 #define GN_TRANSPORT_HTTP_COOKIE_COOKIE_H
 
-#include <stdbool.h>
-
 #include <ghostnet/http_client.h>
 
 #include "base/err.h"

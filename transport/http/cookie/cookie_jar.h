@@ -8,7 +8,6 @@
 #ifndef GN_TRANSPORT_HTTP_COOKIE_COOKIE_JAR_H
 #define GN_TRANSPORT_HTTP_COOKIE_COOKIE_JAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <ghostnet/http_client.h>

@@ -11,7 +11,6 @@
 #ifndef GN_TRANSPORT_HTTP_H1_H1_H
 #define GN_TRANSPORT_HTTP_H1_H1_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef GN_TRANSPORT_HTTP_H1_H1_HEAD_H
 #define GN_TRANSPORT_HTTP_H1_H1_HEAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

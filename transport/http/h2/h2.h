@@ -15,7 +15,6 @@
 #ifndef GN_TRANSPORT_HTTP_H2_H2_H
 #define GN_TRANSPORT_HTTP_H2_H2_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

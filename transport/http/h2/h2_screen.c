@@ -1,7 +1,6 @@
 #include "transport/http/h2/h2_screen.h"
 
 #include <nghttp2/nghttp2.h>
-#include <stdbool.h>
 #include <string.h>
 
 void gn_h2_screen_init(struct gn_h2_screen *s, size_t preface)

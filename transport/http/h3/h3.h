@@ -12,7 +12,6 @@
 #ifndef GN_TRANSPORT_HTTP_H3_H3_H
 #define GN_TRANSPORT_HTTP_H3_H3_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
 #define GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

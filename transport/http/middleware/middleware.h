@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
 #define GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <ghostnet/http_server.h>

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_MUX_MUX_H
 #define GN_TRANSPORT_HTTP_MUX_MUX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

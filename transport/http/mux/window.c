@@ -1,8 +1,6 @@
 /* transport/http/mux/window.c - grows a receive window while its reader keeps up. */
 #include "transport/http/mux/window.h"
 
-#include <stdbool.h>
-
 #define BUDGET_PARTS \
     4U /* One step uses at most this fraction of the remaining budget, which leaves some for others. \
         */

@@ -1,8 +1,6 @@
 /* transport/http/server/os_blocks.c - allocates blocks from slabs of 64, tracked by bitmaps. */
 #include "transport/http/server/os_blocks.h"
 
-#include <stdalign.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>

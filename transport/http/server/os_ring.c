@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <liburing.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "base/check.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_SERVER_UV_HTTP_BASE_H
 #define GN_TRANSPORT_HTTP_SERVER_UV_HTTP_BASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

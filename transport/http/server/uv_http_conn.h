@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_SERVER_UV_HTTP_CONN_H
 #define GN_TRANSPORT_HTTP_SERVER_UV_HTTP_CONN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_SERVER_UV_HTTP_QUIC_H
 #define GN_TRANSPORT_HTTP_SERVER_UV_HTTP_QUIC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,8 +9,6 @@
 #ifndef GN_TRANSPORT_NAT_PORTMAP_PORTMAP_H
 #define GN_TRANSPORT_NAT_PORTMAP_PORTMAP_H
 
-#include <stdbool.h>
-
 #include "base/rng.h"
 #include "base/time.h"
 #include "transport/nat/portmap/portmap_pcp.h"

@@ -7,7 +7,6 @@
 #ifndef GN_TRANSPORT_NAT_RELAY_CIRCUITS_H
 #define GN_TRANSPORT_NAT_RELAY_CIRCUITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

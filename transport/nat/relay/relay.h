@@ -11,7 +11,6 @@
 #ifndef GN_TRANSPORT_NAT_RELAY_RELAY_H
 #define GN_TRANSPORT_NAT_RELAY_RELAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

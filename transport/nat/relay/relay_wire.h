@@ -18,7 +18,6 @@
 #ifndef GN_TRANSPORT_NAT_RELAY_RELAY_WIRE_H
 #define GN_TRANSPORT_NAT_RELAY_RELAY_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef GN_TRANSPORT_NAT_RELAY_TUNNEL_H
 #define GN_TRANSPORT_NAT_RELAY_TUNNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

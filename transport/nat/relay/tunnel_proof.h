@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_NAT_RELAY_TUNNEL_PROOF_H
 #define GN_TRANSPORT_NAT_RELAY_TUNNEL_PROOF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

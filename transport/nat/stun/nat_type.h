@@ -10,8 +10,6 @@
 #ifndef GN_TRANSPORT_NAT_STUN_NAT_TYPE_H
 #define GN_TRANSPORT_NAT_STUN_NAT_TYPE_H
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 #include "base/time.h"
 

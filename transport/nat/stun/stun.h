@@ -3,7 +3,6 @@
 #ifndef GN_TRANSPORT_NAT_STUN_STUN_H
 #define GN_TRANSPORT_NAT_STUN_STUN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,8 +7,6 @@
 #ifndef GN_TRANSPORT_NAT_STUN_STUN_CLIENT_H
 #define GN_TRANSPORT_NAT_STUN_STUN_CLIENT_H
 
-#include <stdbool.h>
-
 #include "base/rng.h"
 #include "base/time.h"
 #include "transport/nat/stun/stun.h"

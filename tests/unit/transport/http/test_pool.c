@@ -1,7 +1,6 @@
 /* tests/unit/transport/http/test_pool.c - blocks that are used again: their contents, their limit, missing memory. */
 #include "tests/support/gn_cmocka.h"
 
-#include <stdalign.h>
 #include <stdio.h>
 #include <string.h>
 

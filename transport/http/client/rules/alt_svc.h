@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_ALT_SVC_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_ALT_SVC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_BREAKER_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_BREAKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/backoff.h"

@@ -8,7 +8,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_EYEBALLS_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_EYEBALLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/addr.h"

@@ -2,7 +2,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_POOL_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_POOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/time.h"

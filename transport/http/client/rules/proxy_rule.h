@@ -6,7 +6,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_PROXY_RULE_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_PROXY_RULE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -10,8 +10,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/slice.h"
 #include "transport/http/http.h"

@@ -3,8 +3,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_RETRY_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_RETRY_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/time.h"
 #include "transport/http/http.h"

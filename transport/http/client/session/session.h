@@ -12,7 +12,6 @@
 #ifndef GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_H
 #define GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
