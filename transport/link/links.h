@@ -53,6 +53,7 @@ enum gn_link_kind {
     GN_LINK_INVITATION = 13,   /* Exchanges an invitation for a ticket. See "Invitations". */
     GN_LINK_EPOCH = 14,        /* Passes on the rekeys of a space. See "Rekeying". */
     GN_LINK_OFFER = 15,        /* Offers a synced folder. See "Folder offers". */
+    GN_LINK_MEMBER = 16,       /* Turns and locks of a space. See "Member channels". */
     GN_LINK_KINDS              /* One more than the highest kind. */
 };
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "overlay/spaces/hidden.h"
 #include "storage/spaces/lmdb_aux.h"
 
 /* The key of a record is: name | 0 u8 | id u64. A name contains no NUL, so the records sort by name. */
@@ -49,11 +50,13 @@ static bool is_listable(struct gn_slice name)
     return name.len > 0 && name.len <= GN_KV_ENTRY_KEY_MAX && gn_utf8_is_text(name.data, name.len);
 }
 
-/* Returns the plaintext name of an entry's key, which is empty if it cannot be decrypted. A storage-only replica uses
- * an opaque name with the key's IV. The name is a copy. */
+/* Returns the plaintext name of an entry's key, which is empty if it is hidden or cannot be decrypted. A storage-only
+ * replica uses an opaque name with the key's IV. The name is a copy. */
 static struct gn_slice name_of(const struct gn_conflict_store *l, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key)
 {
     struct gn_slice name = gn_slice_of(out, key.len);
+    if (gn_kv_is_hidden(key))
+        return gn_slice_of(out, 0);
     if (l->ticket->seal == GN_KV_SEAL_OPEN)
         return gn_cipher_show_name(l->cipher, out, &name, key) ? gn_slice_of(out, 0) : name;
     if (l->ticket->seal == GN_KV_SEAL_CLOSED && key.len >= GN_CIPHER_NONCE) {

@@ -14,6 +14,7 @@
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/sync/source.h"
 #include "overlay/spaces/epoch.h"
+#include "overlay/spaces/hidden.h"
 #include "overlay/spaces/validate.h"
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/lmdb_tables.h"
@@ -68,6 +69,7 @@ struct gn_replica {
     struct gn_conflict_store losers;
     gn_replica_put_fn on_put;
     void *on_put_owner;
+    uint64_t hidden_changes;
     bool news;
     bool has_deletions; /* See gn_replica_take_deletions. */
 };
@@ -122,18 +124,36 @@ enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct 
 
 /* ---- Reading ---- */
 
-uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
+enum gn_err gn_replica_sum(const struct gn_replica *r, struct gn_set_sum *out)
 {
     static const struct gn_sync_range everything;
-    struct gn_set_sum sums[16], all = {0};
+    struct gn_set_sum sums[16];
+    const enum gn_err err = gn_lmdb_space_sums(r->db, sums, r->number, everything.place, everything.depth);
+    *out = (struct gn_set_sum){0};
+    for (size_t i = 0; i < 16 && !err; i++)
+        gn_set_sum_join(out, &sums[i]);
+    return err;
+}
+
+uint64_t gn_replica_mark_of(const struct gn_set_sum *sum)
+{
     uint8_t bytes[GN_SET_SUM_BYTES];
-    if (gn_lmdb_space_sums(r->db, sums, r->number, everything.place, everything.depth))
+    gn_set_sum_write(bytes, sum);
+    return gn_hash_table(bytes, sizeof bytes);
+}
+
+uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
+{
+    struct gn_set_sum sum;
+    if (gn_replica_sum(r, &sum))
         return 0;
-    for (size_t i = 0; i < 16; i++)
-        gn_set_sum_join(&all, &sums[i]);
-    gn_set_sum_write(bytes, &all);
-    *mark = gn_hash_table(bytes, sizeof bytes);
-    return all.count;
+    *mark = gn_replica_mark_of(&sum);
+    return sum.count;
+}
+
+uint64_t gn_replica_hidden_changes(const struct gn_replica *r)
+{
+    return r->hidden_changes + gn_spaces_store_lost(r->store);
 }
 
 enum gn_err gn_replica_read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
@@ -312,6 +332,7 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
                                  .is_hash_derived = true};
     memcpy(row.place, slot->place, GN_KV_PLACE);
     gn_commit_add_bytes(r->store, e->bytes.len);
+    r->hidden_changes += gn_kv_is_hidden(e->key);
     enum gn_err err =
         gn_conflict_store_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
@@ -759,6 +780,7 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
     if (err || !slot.found)
         return err;
     gn_commit_add_retraction(r->store);
+    r->hidden_changes += gn_kv_is_hidden(slot.entry.key);
     err = gn_conflict_store_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
         err = gn_space_groups_release(&r->groups, slot.group, &slot.rank.hash);

@@ -18,6 +18,7 @@
 #include "node/spaces/write/push.h"
 #include "node/topics/topics.h"
 #include "overlay/msg/record.h"
+#include "overlay/spaces/hidden.h"
 
 struct gn_announce {
     const struct gn_spaces_env *env;
@@ -530,7 +531,7 @@ static enum gn_err put_entry_record(struct gn_announce_space *sp, const struct g
                           .value = live ? e->value : gn_slice_of(NULL, 0)};
     size_t len = 0;
     r.salt = gn_slice_of(salt, gn_cipher_salt(salt, e->key, ticket->seal != GN_KV_SEAL_NONE));
-    if (r.salt.len == 0 || ticket->epoch > 0)
+    if (r.salt.len == 0 || ticket->epoch > 0 || gn_kv_is_hidden(e->key))
         return GN_OK;
     if (live && e->expires && e->expires < r.expiry)
         r.expiry = e->expires;

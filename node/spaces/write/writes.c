@@ -488,6 +488,34 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
         queue_key(sp->writes, call, req, del);
 }
 
+static void on_hidden_committed(struct gn_spaces_waiter *waiter)
+{
+    struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
+    w->writes->writes_len--;
+    gn_alloc_free(w->writes->env->alloc, w);
+}
+
+enum gn_err gn_writes_hidden(struct gn_writes_space *sp, const struct gn_kv_hidden_key *key,
+                             const struct gn_slice *value)
+{
+    struct gn_writes *s = sp->writes;
+    struct gn_kv_entry e = {.key = gn_slice_of(key->b, sizeof key->b), .value = value ? *value : gn_slice_of(NULL, 0)};
+    enum gn_err err = GN_OK;
+    if (sp->leaving || gn_group_is_closing(s->env->group) || why_not_write(sp, &err))
+        return GN_E_REFUSED;
+    struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
+    err = w ? gn_replica_write(sp->replica, &e, &(struct gn_kv_change){.del = !value}) : GN_E_NO_MEMORY;
+    if (err) {
+        gn_alloc_free(s->env->alloc, w);
+        return err;
+    }
+    w->writes = s;
+    s->writes_len++;
+    gn_announce_wrote(sp->announce, gn_spaces_store_last_change(s->store));
+    gn_spaces_store_wait(s->store, &w->waiter, on_hidden_committed);
+    return GN_OK;
+}
+
 /* Returns the waiting request. On an error, fails the call and returns NULL. */
 static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_api_call *call,
                                           const struct gn_api_kv_write_request *req)

@@ -11,6 +11,7 @@
 
 #include "node/spaces/write/announce.h"
 #include "node/spaces/write/push.h"
+#include "overlay/spaces/hidden.h"
 #include "rpc/api/kv_replica.h"
 #include "rpc/api/spaces.h"
 
@@ -43,6 +44,11 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
 /* Applies a batch of at most GN_API_KV_DIRECT_BATCH_MAX operations. */
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                            const struct gn_api_kv_batch_request *req);
+/* Writes a hidden entry to the open batch, or deletes it if `value` is NULL. The entry is committed and gossiped soon,
+ * but a stop does not wait for the members to confirm it. Returns GN_E_REFUSED if this node cannot write,
+ * GN_E_NOT_FOUND if there is nothing to delete, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_writes_hidden(struct gn_writes_space *sp, const struct gn_kv_hidden_key *key,
+                                           const struct gn_slice *value);
 /* Finishes `call` when req->wait replicas have stored all acknowledged writes. */
 void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req);
 void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
