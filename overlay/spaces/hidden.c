@@ -4,7 +4,7 @@
 #include <string.h>
 
 static const uint8_t hidden_prefix[31] = "\0ghostnet/1 hidden";
-_Static_assert(sizeof hidden_prefix + 1U + GN_ID_BYTES == sizeof(struct gn_kv_hidden_key), "the parts must fill a key");
+static_assert(sizeof hidden_prefix + 1U + GN_ID_BYTES == sizeof(struct gn_kv_hidden_key), "the parts must fill a key");
 
 struct gn_kv_hidden_key gn_kv_hidden_key(enum gn_kv_hidden_kind kind, const struct gn_id *id)
 {

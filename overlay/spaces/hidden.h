@@ -8,8 +8,6 @@
 #ifndef GN_OVERLAY_SPACES_HIDDEN_H
 #define GN_OVERLAY_SPACES_HIDDEN_H
 
-#include <stdbool.h>
-
 #include "base/id.h"
 #include "base/slice.h"
 

@@ -45,7 +45,8 @@ struct channel_stream {
     struct gn_channel *channel;
     struct gn_link_stream *link;
     struct gn_channel_peer peer;
-    struct gn_id writer; /* The key that the peer has proved, or zero. */
+    struct gn_id writer;     /* The key that the peer has proved, or zero. */
+    struct gn_id own_writer; /* The key that this node has proved, or zero. */
     struct gn_buffer in, out;
     gn_time_us heard_at, sent_at;
     bool is_idle; /* True if this node has ended the stream because nobody uses it. */
@@ -183,11 +184,12 @@ static struct gn_turn_hello_context hello_context(const struct gn_channel *c, co
                                           .receiver = is_own ? *peer : *self};
 }
 
-static void send_hello(const struct channel_stream *st)
+static void send_hello(struct channel_stream *st)
 {
     uint8_t hello[GN_TURN_HELLO];
     const struct gn_turn_hello_context context = hello_context(st->channel, &st->peer.id, true);
-    gn_turn_hello_encode(hello, &context, gn_replica_writer(st->channel->replica));
+    st->own_writer = *gn_replica_writer(st->channel->replica);
+    gn_turn_hello_encode(hello, &context, &st->own_writer);
     if (gn_link_write(st->link, gn_slice_of(hello, sizeof hello), false))
         gn_link_abort(st->link, GN_LINK_BUSY);
 }
@@ -273,7 +275,9 @@ static struct channel_stream *new_stream(struct gn_channel *c, const struct gn_i
 {
     struct gn_channel_server *s = c->server;
     if (s->streams_len >= GN_CHANNEL_STREAMS_MAX) {
-        struct channel_stream *oldest = GN_CONTAINER_OF(gn_list_first(&s->streams), struct channel_stream, server_node);
+        struct gn_list_node *first = gn_list_first(&s->streams);
+        GN_CHECK(first != NULL);
+        struct channel_stream *oldest = GN_CONTAINER_OF(first, struct channel_stream, server_node);
         gn_link_abort(oldest->link, GN_LINK_BUSY);
         gn_list_move_back(&s->streams, &oldest->server_node);
     }
@@ -351,6 +355,9 @@ static enum gn_err send_request(struct gn_channel *c, const struct gn_id *to, un
     if (gn_replica_refuses(c->replica, to))
         return GN_E_REFUSED;
     struct channel_stream *st = find_stream(c, to, false);
+    /* After a new ticket, the peer would judge the requests of a busy stream by the old key for ever. */
+    if (st && !gn_id_eq(&st->own_writer, gn_replica_writer(c->replica)))
+        gn_link_abort(st->link, GN_LINK_DONE);
     const enum gn_err err = st ? GN_OK : open_stream(c, &st, to);
     return err ? err : send_frame(st, type, body);
 }
