@@ -592,8 +592,6 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
     }
     if (!err && gn_config_bool(n->config, GN_CONF_COMPRESSION))
         gn_spaces_allow_compression(n->spaces, n->budget);
-    if (!err && strcmp(gn_config_text(n->config, GN_CONF_REDIS_MODE), "primary") == 0)
-        gn_spaces_list_equal_writes(n->spaces);
     if (err)
         describe_store_error(why, err, path, detail);
     return err;

@@ -300,7 +300,7 @@ struct gn_peer_entry {
     uint64_t missed;
 };
 
-/* A condition for a write. It is checked against the local replica only, so it is not a distributed lock. */
+/* A condition for a write. Connected members agree on the result, but each side of a partition decides by itself. */
 enum gn_peer_condition {
     GN_PEER_ALWAYS,     /* The write has no condition. */
     GN_PEER_IF_VERSION, /* The key's current version must equal the field `version` of struct gn_peer_write. */

@@ -53,23 +53,6 @@ static bool awaits_missed_writes(const struct gn_node *n, const struct gn_id *sp
     return gn_spaces_state(n->spaces, space).is_starting || gn_api_awaits_first_sync(n, space);
 }
 
-/* Fails the call if it returns true. */
-static bool refuse_condition(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
-{
-    const bool is_receiving = gn_spaces_state(n->spaces, space).is_receiving;
-    if (is_receiving)
-        gn_api_fail(call, GN_E_UNREACHABLE, GN_API_SPACE_REFUSES_CONDITIONS);
-    return is_receiving;
-}
-
-static bool has_condition(const struct gn_api_kv_batch_request *req)
-{
-    for (size_t i = 0; i < req->len; i++)
-        if (req->items[i].cond != GN_API_KV_ALWAYS)
-            return true;
-    return false;
-}
-
 static void fail_delayed(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
 {
     if (gn_api_awaits_first_sync(n, space))
@@ -109,8 +92,6 @@ static void resume_request(struct delayed *d)
 static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *detail, const void *result)
 {
     struct delayed *d = wait->asker;
-    const bool is_conditional =
-        d->kind == WRITE ? d->req.write.cond != GN_API_KV_ALWAYS : d->kind == BATCH && has_condition(&d->req.batch);
     (void)result;
     d->call->cancel = NULL;
     d->node->delayed_bytes -= d->size;
@@ -118,7 +99,7 @@ static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *det
         gn_api_fail(d->call, err, detail);
     else if (d->kind != LIST && gn_api_awaits_first_sync(d->node, &d->space))
         gn_api_fail_incomplete(d->call);
-    else if (!is_conditional || !refuse_condition(d->node, d->call, &d->space))
+    else
         resume_request(d);
     free(d);
 }
@@ -185,7 +166,10 @@ static bool is_missing(struct gn_node *n, const struct gn_id *space, struct gn_s
 bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_get_request *req,
                       gn_api_get_fn resume)
 {
-    if (!gn_api_awaits_first_sync(n, &req->space) || !is_missing(n, &req->space, req->key))
+    const bool must_wait = req->latest
+                               ? awaits_missed_writes(n, &req->space)
+                               : gn_api_awaits_first_sync(n, &req->space) && is_missing(n, &req->space, req->key);
+    if (!must_wait)
         return false;
     struct delayed *d = new_delayed(n, call, &req->space, 0, req->key.len);
     if (!d)
@@ -218,8 +202,7 @@ bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struc
                         bool del, gn_api_write_fn resume)
 {
     if (req->cond != GN_API_KV_ALWAYS)
-        return awaits_missed_writes(n, &req->space) ? delay_write(n, call, req, del, resume)
-                                                    : refuse_condition(n, call, &req->space);
+        return awaits_missed_writes(n, &req->space) && delay_write(n, call, req, del, resume);
     return del && awaits_missed_writes(n, &req->space) && is_missing(n, &req->space, req->key) &&
            delay_write(n, call, req, del, resume);
 }
@@ -237,7 +220,7 @@ bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struc
     bool must_wait = false;
     size_t bytes = 0;
     if (!awaits_missed_writes(n, &req->space))
-        return has_condition(req) && refuse_condition(n, call, &req->space);
+        return false;
     for (size_t i = 0; i < req->len; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
         must_wait = must_wait || op->cond != GN_API_KV_ALWAYS || (op->del && is_missing(n, &req->space, op->key));

@@ -1,7 +1,8 @@
 /* node/api/hold.c - the operation kv_hold, which renews a key until the call is cancelled and then deletes the key.
  *
  * Each renewal and the final deletion succeed only if the key still has the version that this operation wrote last.
- * The operation therefore never overwrites or deletes a newer value that this node has received.
+ * The operation therefore never overwrites or deletes a newer value that this node has received. Those
+ * writes take no turn, so that a held key costs nothing while it is held.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -48,6 +49,7 @@ static void start_write(struct hold *h, bool del, finish_fn finish)
 {
     h->writing = true;
     h->write = (struct gn_api_call){.finish = finish, .asker = h};
+    h->req.stays_local = h->version != 0 && h->req.cond == GN_API_KV_IF_VERSION;
     gn_api_kv_write_held(h->node, &h->write, &h->req, del);
 }
 
@@ -80,9 +82,9 @@ static void stop_hold(struct hold *h, enum gn_err reason)
     h->stop = reason;
     if (!h->writing) {
         release_key(h);
-    } else if (h->req.wait > 1) {
-        /* Cancel only a write that waits for other replicas. Any other write finishes soon, and its version is
-         * needed to delete the key. */
+    } else if (h->req.wait > 1 || h->write.cancel) {
+        /* Cancel only a write that waits for its turn or for other replicas. Any other write finishes soon, and its
+         * version is needed to delete the key. */
         h->write.gone = true;
         if (h->write.cancel)
             h->write.cancel(&h->write);

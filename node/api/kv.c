@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
+#include "node/api/kv_latest.h"
 #include "node/api/op.h"
 #include "node/api/signed_write.h"
 #include "node/host/store.h"
@@ -118,6 +119,11 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     const char *why = NULL;
     uint8_t salt[GN_RECORD_SALT_MAX];
     struct gn_record r = {.kind = GN_RECORD_MUTABLE};
+    if (req->latest && gn_spaces_has(n->spaces, &req->space)) {
+        if (!gn_api_delay_get(n, call, req, gn_api_kv_read_latest))
+            gn_api_kv_read_latest(n, call, req);
+        return;
+    }
     if (gn_api_is_replicated(n, &req->space)) {
         if (!gn_api_delay_get(n, call, req, kv_get) && !point_to_own_key(n, call, &req->space, req->key))
             gn_spaces_read(n->spaces, call, req);

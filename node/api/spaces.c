@@ -89,6 +89,16 @@ static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv
     return gn_spaces_revision(spaces_of(node), out, key);
 }
 
+static bool kv_hold_turn(void *node, const struct gn_api_kv_turn *turn)
+{
+    return gn_spaces_hold_turn(spaces_of(node), turn);
+}
+
+static void kv_await_turn(void *node, struct gn_api_call *call, const struct gn_api_kv_turn *req)
+{
+    gn_spaces_await_turn(spaces_of(node), call, req);
+}
+
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
     .spaces_reclaim = spaces_reclaim,
@@ -101,4 +111,6 @@ const struct gn_api_ops gn_api_spaces_ops = {
     .kv_count_replicas = kv_count_replicas,
     .kv_scan = kv_scan,
     .kv_revision = kv_revision,
+    .kv_hold_turn = kv_hold_turn,
+    .kv_await_turn = kv_await_turn,
 };

@@ -241,7 +241,7 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .type = GN_CONF_CHOICE,
          .choices = "shared|primary",
          .default_text = "shared",
-         .help = "shared, or primary to allow counters and conditions, which are atomic on this member only"},
+         .help = "shared, or primary to allow FLUSHDB and FLUSHALL, which delete the keys on all members"},
     [GN_CONF_LOG_LEVEL] = {.section = "log",
                            .name = "level",
                            .flag = "log-level",

@@ -9,6 +9,7 @@
 #include "node/api/replicas.h"
 
 #define LAG_WARNING GN_MINUTES(5)
+#define UNPROTECTED_WARNING GN_MINUTES(10) /* An unprotected write is reported for this long. */
 #define CHECKS_MAX 6U
 
 /* Returns the name, or else the start of the id. */
@@ -67,7 +68,7 @@ static bool check_replica(struct gn_machine_report *report, const struct gn_api_
             first = &r->members[i];
     if (r->state.behind && strcmp(r->state.behind, GN_API_SPACE_RECEIVING) == 0)
         gn_machine_say(report, "spaces", "warn", "wait with 'ghostnet kv space wait'",
-                       "the space %s refuses conditional writes, because %s", space, r->state.behind);
+                       "the space %s may return outdated values, because %s", space, r->state.behind);
     else if (r->state.behind)
         gn_machine_say(report, "spaces", r->is_full ? "fail" : "warn",
                        r->is_full ? "delete keys, free disk space, or raise spaces-max and restart the node"
@@ -100,6 +101,41 @@ static void check_conflicts(struct gn_machine_report *report, const struct gn_ap
                        (unsigned long long)first->conflicts, first->conflicts == 1 ? "" : "s", more);
 }
 
+static void report_unprotected(struct gn_machine_report *report, const char *space, const struct gn_api_replica *r)
+{
+    char id[GN_ID_TEXT_LEN + 1U], ago[GN_UNITS_TEXT_MAX], reason[96] = "no other member has lent the turn";
+    const char *name = "";
+    for (size_t i = 0; i < r->members_len; i++)
+        name = gn_id_eq(&r->members[i].id, &r->turns.skipped) ? r->members[i].name : name;
+    if (!gn_id_is_zero(&r->turns.skipped))
+        (void)snprintf(reason, sizeof reason, "the decider %s did not respond", label_of(id, name, &r->turns.skipped));
+    gn_units_show_duration(ago, r->turns.unprotected_ago_us);
+    gn_machine_say(report, "spaces", "warn",
+                   "check the connections between the members, and 'ghostnet kv conflicts SPACE'",
+                   "a conditional write to the space %s was unprotected %s ago, because %s", space, ago, reason);
+}
+
+/* Reports why the conditional writes of a space are not exact, and returns false if they are. */
+static bool check_turns(struct gn_machine_report *report, const struct gn_api_replica *r)
+{
+    char space_id[GN_ID_TEXT_LEN + 1U], id[GN_ID_TEXT_LEN + 1U];
+    const char *space = label_of(space_id, r->name, &r->id);
+    for (size_t i = 0; i < r->members_len; i++) {
+        const struct gn_api_member *m = &r->members[i];
+        if (!m->lacks_turns)
+            continue;
+        gn_machine_say(
+            report, "spaces", "warn", "upgrade that member",
+            "the conditional writes of member %s of the space %s are not exact, because it runs 0.8.0 or earlier",
+            label_of(id, m->name, &m->id), space);
+        return true;
+    }
+    const bool is_recent = r->turns.unprotected_ago_us < UNPROTECTED_WARNING;
+    if (is_recent)
+        report_unprotected(report, space, r);
+    return is_recent;
+}
+
 void gn_doctor_check_replicas(struct gn_node *n, struct gn_machine_report *r)
 {
     size_t len = 0, reported = 0;
@@ -116,6 +152,8 @@ void gn_doctor_check_replicas(struct gn_node *n, struct gn_machine_report *r)
     else if (len > 0 && reported == 0)
         gn_machine_say(r, "spaces", "ok", NULL, "%zu space%s, and no member is unreachable or behind", len,
                        len == 1 ? "" : "s");
+    for (size_t i = 0; items && i < len && !check_turns(r, &items[i]); i++)
+        continue; /* One line is enough, because the spaces usually share their members. */
     if (items)
         check_conflicts(r, items, len);
     free(items);

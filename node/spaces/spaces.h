@@ -70,8 +70,6 @@ void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter);
 struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s);
 /* Lets syncs be compressed. Borrows `budget`, which may be NULL. Call this before the event loop runs. */
 void gn_spaces_allow_compression(struct gn_spaces *s, const struct gn_budget *budget);
-/* Treats concurrent writes of equal values as conflicts. Call this before the event loop runs. */
-void gn_spaces_list_equal_writes(struct gn_spaces *s);
 
 /* Sends the local writes to the members that can be reached, and calls `done` when they have confirmed them, or after
  * 1.5 seconds. Call this once, before gn_spaces_close. `s` may be NULL, and `done` may be called before this returns.
@@ -95,7 +93,7 @@ void gn_spaces_get_key(struct gn_spaces *s, struct gn_api_call *call, const stru
  * - GN_E_INVALID: req->wait exceeds 33.
  * - GN_E_FULL: too many writes are pending.
  * - GN_E_REFUSED: this node may not write, or its clock is ahead.
- * - GN_E_TIMEOUT: the write is stored locally but has reached too few replicas. */
+ * - GN_E_TIMEOUT: the write is stored locally but has reached too few replicas, or it has not got its turn. */
 void gn_spaces_write_key(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                          bool del);
 /* Applies all operations of `req` in one commit, or none of them. Finishes `call` with a struct
@@ -134,6 +132,12 @@ void gn_spaces_await_disk(struct gn_spaces *s, struct gn_api_call *call);
 /* Serves the operation `kv_revision`. */
 GN_MUST_CHECK enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out,
                                              const struct gn_api_kv_get_request *key);
+
+/* These two functions work as gn_turns_hold and gn_turns_wait do. A space that this node lacks needs no turn. */
+bool gn_spaces_hold_turn(struct gn_spaces *s, const struct gn_api_kv_turn *req);
+void gn_spaces_await_turn(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_turn *req);
+/* Returns true if this node borrows the turns of `space` from `member`, which may be this node. */
+bool gn_spaces_is_decider(const struct gn_spaces *s, const struct gn_id *space, const struct gn_id *member);
 
 /* These two functions serve the requests of rpc/api/kv_replica.h. */
 void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call,

@@ -137,6 +137,18 @@ bool gn_kv_conflict_may_be_renewal(const struct gn_kv_entry *e)
     return false;
 }
 
+static const uint8_t conditional_mark[] = {'c', 'o', 'n', 'd'};
+
+void gn_kv_conflict_mark_conditional(struct gn_kv_entry *e)
+{
+    memcpy(e->salt, conditional_mark, sizeof conditional_mark);
+}
+
+bool gn_kv_conflict_is_conditional(const struct gn_kv_entry *e)
+{
+    return e->is_grouped && memcmp(e->salt, conditional_mark, sizeof conditional_mark) == 0;
+}
+
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
     if ((loser->flags | winner->flags) & GN_KV_TOMBSTONE)

@@ -43,6 +43,10 @@ bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_
 /* Returns true if `e` has the version that a renewal gets (write.h). An ordinary write of 0.2.0 can have that version
  * too. Does not use the slices of `e`. */
 bool gn_kv_conflict_may_be_renewal(const struct gn_kv_entry *e);
+/* These two functions mark a write that has depended on a condition, and find that mark. The mark replaces the first
+ * bytes of the salt, which members of 0.8.0 ignore. */
+void gn_kv_conflict_mark_conditional(struct gn_kv_entry *e);
+bool gn_kv_conflict_is_conditional(const struct gn_kv_entry *e);
 /* Returns true if equal values would make the two entries equivalent. */
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);
 

@@ -53,6 +53,8 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
         *seen = e->version;
     if (stored && change->is_renewal)
         e->version = stored->version + 1U;
+    if (change->has_turn && !change->is_renewal)
+        gn_kv_conflict_mark_conditional(e);
     gn_kv_conflict_inherit(e, stored);
 }
 

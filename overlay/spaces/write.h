@@ -1,7 +1,7 @@
 /* overlay/spaces/write.h - checks the condition of a local write and assigns its version.
  *
  * Conditions are checked against the local replica only. If several clients of one replica require the same version,
- * exactly one succeeds. Clients of two different replicas can both succeed, and then the later write wins.
+ * exactly one succeeds. Turns (overlay/turns) extend that to the clients of all connected replicas.
  */
 #ifndef GN_OVERLAY_SPACES_WRITE_H
 #define GN_OVERLAY_SPACES_WRITE_H
@@ -27,6 +27,7 @@ struct gn_kv_change {
     /* The write changes only the expiry. It gets the lowest possible version instead of the current time, so that it
      * cannot undo a write or deletion that this replica has not received yet. */
     bool is_renewal;
+    bool has_turn; /* The write is conditional, so a concurrent write of the same value is a conflict too. */
 };
 
 /* Returns the current version of a key whose entry is `stored`, which may be NULL. Returns 0 if the key is missing,

@@ -44,6 +44,8 @@ struct gn_api_kv_get_request {
     struct gn_id space;     /* The id of the key's space. The all-zero id selects this node's own keys. */
     struct gn_slice key;    /* 1 to GN_API_KV_KEY_MAX bytes of UTF-8, without NUL. */
     struct gn_slice ticket; /* Optional ticket for reading an encrypted space that this node has not joined. */
+    /* Takes the key's turn, so that the value is the latest one, and a conditional write that follows at once wins. */
+    bool latest;
 };
 enum gn_api_kv_if {
     GN_API_KV_ALWAYS,
@@ -59,8 +61,9 @@ struct gn_api_kv_write_request {
     enum gn_api_kv_if cond;
     uint64_t version;
     uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
-    /* Seconds to wait for the `wait` replicas of a replicated space to store the write. 0 selects the default. */
+    /* Seconds to wait for the key's turn, and then for the `wait` replicas. 0 selects the default. */
     uint64_t timeout_s;
+    bool stays_local; /* The condition is checked against this replica only, without the key's turn. */
 };
 struct gn_api_kv_value {
     struct gn_slice value;

@@ -21,6 +21,7 @@ struct gn_api_kv_expiry {
     gn_wall_s at; /* The time at which the key expires, or 0 to use the operation's `ttl_s`. */
     /* The operation changes only the expiry, and must lose against a concurrent write or deletion on another member. */
     bool is_renewal;
+    bool is_derived; /* The caller has derived the write from a read, and has the key's turn. */
 };
 struct gn_api_kv_batch_request {
     struct gn_id space;

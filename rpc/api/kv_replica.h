@@ -1,4 +1,4 @@
-/* rpc/api/kv_replica.h - requests that count replicas and scan the keys of a replica. */
+/* rpc/api/kv_replica.h - requests that count replicas, scan the keys of a replica and take their turn. */
 #ifndef GN_RPC_API_KV_REPLICA_H
 #define GN_RPC_API_KV_REPLICA_H
 
@@ -17,6 +17,20 @@ struct gn_api_kv_scan {
     struct gn_id space;
     uint64_t cursor; /* 0 starts a scan. */
     size_t limit;    /* The number of entries to examine, including deleted keys. */
+};
+
+enum gn_api_turn_use {
+    GN_API_TURN_WRITE,
+    GN_API_TURN_CLAIM, /* The caller has one key, and writes only if that key is missing. */
+    GN_API_TURN_READ,  /* The caller reads, and the node keeps the turn for a moment, because a write may follow. */
+};
+/* The keys of a conditional operation. See node/spaces/turns/turns.h. */
+struct gn_api_kv_turn {
+    struct gn_id space;
+    const struct gn_slice *keys;
+    size_t len;
+    enum gn_api_turn_use use;
+    uint64_t timeout_s; /* The longest wait for the turn. 0 selects the default. */
 };
 
 struct gn_api_call;

@@ -201,6 +201,9 @@
     REQUEST(space_members, struct gn_api_space_members, struct gn_api_members) \
     /* Sets `*out` to a number that changes when the key is written or deleted, and when it expires. */ \
     DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_get_request *key)) \
+    /* Returns true if the caller may run a conditional operation now. Otherwise `kv_await_turn` waits for that. */ \
+    DIRECT(kv_hold_turn, bool, (void *self, const struct gn_api_kv_turn *turn)) \
+    REQUEST(kv_await_turn, struct gn_api_kv_turn, void) \
     /* Announces a name until the call is cancelled. Reports a struct gn_api_provided after the first attempt, and \
      * whenever the attempts start or stop failing. */ \
     REQUEST(provide, struct gn_slice, void) \

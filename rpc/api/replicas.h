@@ -7,8 +7,6 @@
 
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
 #define GN_API_SPACE_RECEIVING "the node is still receiving the writes that it has missed"
-#define GN_API_SPACE_REFUSES_CONDITIONS \
-    "cannot run a conditional write, because " GN_API_SPACE_RECEIVING ". Nothing was changed. Try again later"
 
 struct gn_api_replica_state {
     bool is_member;
@@ -19,7 +17,7 @@ struct gn_api_replica_state {
     bool is_full;      /* The replica is behind for lack of space. */
     bool is_removed;   /* A rekey has left this node out, so the replica receives no changes. */
     bool is_starting;  /* The node has just started, and conditions must wait for the writes that it has missed. */
-    bool is_receiving; /* The first sync after the start is delivering entries, so conditions must fail. */
+    bool is_receiving; /* The first sync after the start is delivering the writes that the node has missed. */
     /* The reason why the replica has refused entries, GN_API_SPACE_RECEIVING after `is_starting` has ended, or NULL. */
     const char *behind;
     uint64_t cursor;             /* A watch that resumes after this cursor reports every later change. */
@@ -60,6 +58,14 @@ struct gn_api_member {
     enum gn_api_member_state state;
     gn_time_us lag_us;         /* Age of the oldest change that no sync has confirmed the member to have, or 0. */
     gn_time_us contact_ago_us; /* Time since the member last sent data in a sync, or GN_TIME_NEVER. */
+    bool is_decider;           /* True if this node borrows its turns from the member. */
+    bool lacks_turns;          /* True if the member is a writer whose release does not take turns. */
+};
+/* The conditional writes that may have run concurrently with those of another member. */
+struct gn_api_turns {
+    uint64_t unprotected_writes;   /* The number of such writes since the node's start. */
+    gn_time_us unprotected_ago_us; /* The time since the last one, or GN_TIME_NEVER. */
+    struct gn_id skipped;          /* The decider that this node did not reach at that time, or zero. */
 };
 struct gn_api_replica {
     struct gn_id id;
@@ -68,8 +74,9 @@ struct gn_api_replica {
     uint64_t entries;
     uint64_t conflicts;       /* Conflicts that this node lists now, counted up to 10,000. */
     uint64_t conflicts_total; /* Conflicts that this node has found since it started. */
-    bool is_default;          /* True for the node's default space. */
-    bool is_full;             /* True if the replica lacks entries that it could not store. */
+    struct gn_api_turns turns;
+    bool is_default; /* True for the node's default space. */
+    bool is_full;    /* True if the replica lacks entries that it could not store. */
     struct gn_api_member members[GN_API_MEMBERS_MAX];
     size_t members_len;
     uint64_t members_total; /* The number of all other members. `members` has only those that this node tracks. */
@@ -101,6 +108,7 @@ struct gn_api_members {
     struct gn_api_member *items;
     size_t len;
     uint32_t pending; /* Number of members that were asked, and may still respond. */
+    bool is_decider;  /* True if this node is one of the deciders. */
 };
 
 #endif

@@ -22,6 +22,8 @@ void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api
         ADOPT(replica_state);
         ADOPT(space_wait);
         ADOPT(kv_revision);
+        ADOPT(kv_hold_turn);
+        ADOPT(kv_await_turn);
         ADOPT(kv_del_prefix);
         ADOPT(kv_list);
         ADOPT(kv_scan);

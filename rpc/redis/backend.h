@@ -11,7 +11,7 @@ struct gn_redis_backend {
     struct gn_api_ops ops; /* The operations that sessions call. Their first argument is `node`. */
     void *node;
     char default_space[65];
-    bool is_primary; /* The user has accepted that conditions are atomic on this member only. */
+    bool is_primary; /* The user allows clients to delete all keys. */
     int64_t last_session_id;
     size_t subscriptions;           /* The number of channels and patterns of all sessions. */
     gn_time_us warn_after;          /* The earliest time for the next warning about lost messages. */
@@ -22,7 +22,7 @@ struct gn_redis_backend {
 struct gn_redis_login {
     bool is_authenticated;
     bool is_limited;    /* False for the token in api.token. */
-    bool has_caught_up; /* True if a command has found that the replica is neither starting nor receiving. */
+    bool has_caught_up; /* True if a command has found that the replica is not starting. */
     struct gn_id token_hash, space;
 };
 

@@ -48,7 +48,7 @@ static const char *error_code_of(enum gn_err err)
         return "LOADING";
     if (err == GN_E_NO_SPACE || err == GN_E_NO_MEMORY)
         return "OOM";
-    if (err == GN_E_AGAIN || err == GN_E_FULL || err == GN_E_CLOSED)
+    if (err == GN_E_AGAIN || err == GN_E_FULL || err == GN_E_CLOSED || err == GN_E_TIMEOUT)
         return "TRYAGAIN";
     return err == GN_E_IO || err == GN_E_CORRUPT ? "MISCONF" : "NOPERM";
 }
@@ -72,14 +72,6 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
     else if (state.damaged || (state.incomplete && !state.offline))
         gn_redis_batch_fail(b, GN_E_UNREACHABLE, GN_API_SPACE_INCOMPLETE " until it has synced with another member");
     return !b->error[0];
-}
-
-bool gn_redis_batch_admit_condition(struct gn_redis_batch *b)
-{
-    const bool is_receiving = b->backend->ops.replica_state(b->backend->node, b->space).is_receiving;
-    if (is_receiving)
-        gn_redis_batch_fail(b, GN_E_UNREACHABLE, GN_API_SPACE_REFUSES_CONDITIONS);
-    return !is_receiving;
 }
 
 static uint8_t bucket_of(struct gn_slice key)
@@ -183,7 +175,8 @@ static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct
         gn_redis_batch_fail(b, GN_E_NO_MEMORY, NULL);
         return NULL;
     }
-    *w = (struct gn_redis_write){.op = *op, .expiry.at = expires, .next = w->next, .bucket = bucket};
+    *w = (struct gn_redis_write){
+        .op = *op, .expiry = {.at = expires, .is_derived = b->has_turn}, .next = w->next, .bucket = bucket};
     b->bytes = bytes;
     return w;
 }

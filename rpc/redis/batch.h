@@ -26,6 +26,7 @@ struct gn_redis_batch {
     uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
     size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
     bool has_read;          /* The writes or the replies depend on the state of the replica. */
+    bool has_turn;          /* The running command is conditional, and this node has the turn of its keys. */
     bool awaits_disk;       /* That state may not be on disk yet. */
     struct gn_buffer value; /* The last value that was read from the replica. */
     /* The last read is reused, so a key cannot expire between SET NX EX and INCR, and return without an expiry. */
@@ -43,8 +44,6 @@ void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *
 void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
 bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
-/* Returns false, and records a failure, while a restarted node is receiving the writes that it has missed. */
-bool gn_redis_batch_admit_condition(struct gn_redis_batch *b);
 
 /* Borrows `key` until the batch is cleared. */
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);

@@ -9,9 +9,6 @@
 #define GN_REDIS_INTEGER_ERROR "ERR value is not an integer or out of range"
 #define GN_REDIS_ARITY_ERROR "ERR wrong number of arguments for '%s' command"
 #define GN_REDIS_VERSION "7.0.0" /* Clients choose their commands by this number. */
-#define GN_REDIS_NEEDS_PRIMARY \
-    "members of a space write concurrently. If the clients of a key use one member at a time, start the node with " \
-    "--redis-mode primary"
 
 enum gn_redis_flag {
     GN_REDIS_BATCHED = 1U, /* The command changes nothing but the batch, so it can be repeated, or be part of MULTI. */
@@ -32,7 +29,9 @@ enum gn_redis_flag {
     GN_REDIS_TWO_KEYS = 1U << 13U,
     GN_REDIS_ALL_KEYS = 1U << 14U,
     GN_REDIS_PAIRS = 1U << 15U,
-    GN_REDIS_KEYSPACE = 1U << 16U, /* The command uses keys that its arguments do not name. */
+    GN_REDIS_KEYSPACE = 1U << 16U,            /* The command uses keys that its arguments do not name. */
+    GN_REDIS_CONDITIONAL = 1U << 17U,         /* The command needs the turn of its keys (turn.h). */
+    GN_REDIS_CONDITIONAL_OPTIONS = 1U << 18U, /* The command is SET, which needs the turn only with some options. */
 };
 
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */

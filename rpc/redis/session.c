@@ -14,8 +14,9 @@
 #define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
 #define GROUP_MAX 512U             /* A group is complete when it has this many writes or commands. */
 #define GROUP_BYTES ((size_t)1 << 20)
-#define WAIT_MEMBERS_MAX 32 /* A node tracks the writes of this many other members. */
-#define TURN_TIME GN_MS(5)  /* After this time, the session lets the event loop do other work. */
+#define WAIT_MEMBERS_MAX 32  /* A node tracks the writes of this many other members. */
+#define TURN_TIME GN_MS(5)   /* After this time, the session lets the event loop do other work. */
+#define LONG_WAIT GN_MS(500) /* A client that closes its side after this much waiting may have timed out. */
 #define ABANDONED "the command was not run, because the client closed its side of the connection during a wait"
 
 struct transaction {
@@ -24,6 +25,7 @@ struct transaction {
     struct gn_redis_watched watched;
     struct gn_buffer requests;
     size_t len;
+    bool is_conditional; /* A queued command needs its turn. */
 };
 
 struct gn_redis_session {
@@ -36,6 +38,7 @@ struct gn_redis_session {
     bool has_waited, is_abandoned;
     bool awaits_start;   /* `call` waits until the replica has caught up. */
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
+    gn_time_us asked_at; /* When `call` began to wait for a turn, or 0. */
     struct gn_api_call call;
     struct gn_buffer input;
     struct gn_buffer messages; /* The queue of publisher.h, which is sent after the group's commit. */
@@ -153,12 +156,8 @@ static void run_multi(struct gn_redis_context *c)
     GN_CHECK(t->requests.len == 0);
     t->state = QUEUING;
     t->len = 0;
+    t->is_conditional = false;
     gn_resp_status(&c->reply, "OK");
-}
-
-static bool admit_condition(struct gn_redis_context *c)
-{
-    return c->login.has_caught_up || gn_redis_batch_admit_condition(&c->batch);
 }
 
 static void dispatch_request(struct gn_redis_context *c, const struct gn_redis_command *command)
@@ -167,9 +166,7 @@ static void dispatch_request(struct gn_redis_context *c, const struct gn_redis_c
     c->command = command;
     c->args = c->backend->request.args;
     c->len = c->backend->request.len;
-    /* EXEC fails instead of WATCH, because a refused WATCH would also fail the connection's next transaction. */
-    if (!(command->flags & GN_REDIS_PRIMARY) || command->run == run_watch || admit_condition(c))
-        command->run(c);
+    command->run(c);
 }
 
 static void run_queued_commands(struct gn_redis_context *c, struct transaction *t)
@@ -201,7 +198,7 @@ static void end_transaction(struct gn_redis_context *c)
         gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
     else if (gn_redis_watched_has_changed(&t->watched, &c->batch))
         gn_resp_null_array(&c->reply);
-    else if (t->watched.len == 0 || admit_condition(c))
+    else
         run_queued_commands(c, t);
     t->state = NO_TRANSACTION;
     end_watch(t);
@@ -259,7 +256,7 @@ static const struct gn_redis_command session_commands[] = {
     {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
     {"exec", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
-    {"watch", run_watch, 2, 0, GN_REDIS_PRIMARY | GN_REDIS_NOT_QUEUED | GN_REDIS_ALL_KEYS},
+    {"watch", run_watch, 2, 0, GN_REDIS_CONDITIONAL | GN_REDIS_NOT_QUEUED | GN_REDIS_ALL_KEYS},
     {"unwatch", run_unwatch, 1, 1, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"flushdb", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
     {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
@@ -314,7 +311,10 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
     } else if (!command) {
         gn_redis_refuse(&c->reply, request->args[0]);
     } else if ((flags & GN_REDIS_PRIMARY) && !c->backend->is_primary) {
-        gn_resp_error(&c->reply, "NOPERM ghostnet refuses '%s', because " GN_REDIS_NEEDS_PRIMARY, command->name);
+        gn_resp_error(&c->reply,
+                      "NOPERM ghostnet refuses '%s', because it would delete the keys on all members. To allow that, "
+                      "start the node with --redis-mode primary",
+                      command->name);
     } else if (request->len < command->min || (command->max > 0 && request->len > command->max)) {
         gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, command->name);
     } else if ((flags & GN_REDIS_WRITES) && !gn_redis_backend_allows(c->backend, &c->login, true)) {
@@ -360,6 +360,7 @@ static void run_request(struct gn_redis_session *s, const struct gn_redis_comman
     } else if (t->requests.len + bytes.len <= GN_REDIS_BATCH_BYTES &&
                gn_buffer_append(&t->requests, NULL, bytes.data, bytes.len)) {
         t->len++;
+        t->is_conditional |= gn_redis_turn_is_needed(command, &s->context.backend->request);
         gn_resp_status(&s->context.reply, "QUEUED");
     } else {
         t->state = REJECTED;
@@ -395,7 +396,7 @@ static bool delay_command(struct gn_redis_session *s, const struct gn_redis_comm
         !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_KEYSPACE)))
         return false;
     const struct gn_api_replica_state state = c->backend->ops.replica_state(c->backend->node, &c->login.space);
-    c->login.has_caught_up = !state.is_starting && !state.is_receiving;
+    c->login.has_caught_up = !state.is_starting;
     if (!state.is_starting)
         return false;
     GN_CHECK(s->group_len == 0);
@@ -404,6 +405,96 @@ static bool delay_command(struct gn_redis_session *s, const struct gn_redis_comm
                                &(struct gn_api_space_wait){.space = c->login.space, .delays_request = true});
     return true;
 }
+
+/* ---- Turns ---- */
+
+static bool is_exec_of_queue(const struct gn_redis_session *s)
+{
+    return s->transaction.state == QUEUING && gn_resp_is(s->context.backend->request.args[0], "exec");
+}
+
+static bool needs_turn(const struct gn_redis_session *s, const struct gn_redis_command *command)
+{
+    const struct gn_redis_context *c = &s->context;
+    const struct transaction *t = &s->transaction;
+    if (!c->login.is_authenticated || c->batch.error[0] || s->is_abandoned)
+        return false;
+    if (t->state != NO_TRANSACTION)
+        return is_exec_of_queue(s) && (t->is_conditional || t->watched.len > 0);
+    return gn_redis_turn_is_needed(command, &c->backend->request);
+}
+
+/* Adds the keys of the commands in `input`. In a pipeline, only the conditional commands of the next group count.
+ * This overwrites the backend's request. */
+static void add_keys_of_commands(struct gn_redis_session *s, struct gn_redis_turn *turn, struct gn_slice input,
+                                 bool is_pipeline)
+{
+    struct gn_resp_request *request = &s->context.backend->request;
+    for (size_t i = 0; input.len > 0 && !gn_resp_parse(request, input, SIZE_MAX) && request->len > 0; i++) {
+        const struct gn_redis_command *command = find_command(request->args[0]);
+        const bool is_batched = command && (command->flags & GN_REDIS_BATCHED);
+        if (!is_batched || (is_pipeline && (i == GROUP_MAX || turn->len + request->len > GROUP_MAX * 4U)))
+            return;
+        if (!is_pipeline || gn_redis_turn_is_needed(command, request))
+            gn_redis_turn_add_command(turn, command, request);
+        input = gn_slice_of(input.data + request->size, input.len - request->size);
+    }
+}
+
+/* The turn is valid only during this callback, so the session cannot wait for its owner to run it. */
+static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_session *s = call->asker;
+    s->asked_at = 0;
+    on_call_finished(call, err, detail, result);
+    if (!err) /* Only a failure can arrive before kv_await_turn has returned. */
+        (void)gn_redis_session_run(s);
+}
+
+/* Asks once for the keys in `turn`, and for those of the commands that follow in the pipeline. */
+static void await_turn(struct gn_redis_session *s, struct gn_redis_turn *turn, struct gn_slice following)
+{
+    struct gn_redis_context *c = &s->context;
+    if (s->transaction.state == NO_TRANSACTION && turn->use != GN_API_TURN_READ)
+        add_keys_of_commands(s, turn, following, true);
+    const struct gn_api_kv_turn req = gn_redis_turn_request(turn, &c->login.space);
+    struct gn_api_call *call = begin_call(s, GN_REDIS_COMMITTING);
+    call->finish = on_turn_finished;
+    s->asked_at = gn_os_clock_now();
+    c->backend->ops.kv_await_turn(c->backend->node, call, &req);
+}
+
+/* Returns true if the command at the start of `input` cannot run yet, because this node lacks the turn of its keys. The
+ * command stays in the input. If the wait fails, the command receives that error. */
+static bool lacks_turn(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice input)
+{
+    struct gn_redis_context *c = &s->context;
+    struct gn_resp_request *request = &c->backend->request;
+    const struct gn_slice following = gn_slice_of(input.data + request->size, input.len - request->size);
+    struct gn_redis_turn turn = {0};
+    c->batch.has_turn = needs_turn(s, command);
+    if (!c->batch.has_turn)
+        return false;
+    if (s->transaction.state == NO_TRANSACTION) {
+        gn_redis_turn_add_command(&turn, command, request);
+    } else {
+        add_keys_of_commands(s, &turn, gn_buffer_slice(&s->transaction.requests), false);
+        gn_redis_watched_list(&s->transaction.watched, &turn);
+        turn.use = GN_API_TURN_WRITE;
+        const enum gn_err err = gn_resp_parse(request, input, SIZE_MAX); /* This restores the request of EXEC. */
+        GN_CHECK(err == GN_OK);
+    }
+    const struct gn_api_kv_turn req = gn_redis_turn_request(&turn, &c->login.space);
+    if (turn.lacks_memory)
+        gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
+    const bool must_wait = !turn.lacks_memory && !c->backend->ops.kv_hold_turn(c->backend->node, &req);
+    if (must_wait && s->group_len == 0)
+        await_turn(s, &turn, following);
+    gn_redis_turn_clear(&turn);
+    return must_wait;
+}
+
+/* ---- Running the commands ---- */
 
 /* Runs the next command as a part of the group. Returns true if another command may follow. */
 static bool extend_group(struct gn_redis_session *s)
@@ -422,6 +513,8 @@ static bool extend_group(struct gn_redis_session *s)
         command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select && command->run != run_publish;
     s->next_size = err == GN_E_AGAIN && s->group_len == 0 ? request->size : 0;
     if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched) || (command && delay_command(s, command)))
+        return false;
+    if (command && lacks_turn(s, command, gn_slice_of(next, s->input.len - s->group_size)))
         return false;
     if (err) {
         reject_input(s, err);
@@ -620,7 +713,7 @@ void gn_redis_session_discard_output(struct gn_redis_session *s)
 
 bool gn_redis_session_has_waited(const struct gn_redis_session *s)
 {
-    return s->has_waited;
+    return s->has_waited || (s->asked_at && gn_os_clock_now() - s->asked_at >= LONG_WAIT);
 }
 
 void gn_redis_session_abandon(struct gn_redis_session *s)

@@ -7,6 +7,7 @@
 #define PAST 1U /* Represents any expiry time that has already passed. */
 #define READ (GN_REDIS_BATCHED | GN_REDIS_ONE_KEY)
 #define WRITE (READ | GN_REDIS_WRITES)
+#define UPDATE (WRITE | GN_REDIS_CONDITIONAL)
 
 enum option {
     NX = 1U << 0U,
@@ -20,7 +21,7 @@ enum option {
     PX = 1U << 8U,
     EXAT = 1U << 9U,
     PXAT = 1U << 10U,
-    CONDITIONS = NX | XX | GT | LT | GET, /* These options require the primary mode. */
+    CONDITIONS = NX | XX | GT | LT | GET, /* These options depend on the stored value. */
     TIMES = EX | PX | EXAT | PXAT,        /* A number follows these options. */
 };
 
@@ -81,15 +82,12 @@ static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_s
 
 static bool admit_option(struct gn_redis_context *c, unsigned option, struct gn_slice word)
 {
-    const char *reason = NULL;
-    if ((option & CONDITIONS) && !c->backend->is_primary)
-        reason = GN_REDIS_NEEDS_PRIMARY;
-    else if (!option && gn_resp_is(word, "ifeq"))
-        reason = "that option is not implemented. Use WATCH";
-    if (reason)
-        gn_resp_error(&c->reply, "NOPERM ghostnet refuses '%s' with '%.*s', because %s", c->command->name,
-                      GN_RESP_QUOTE(word), reason);
-    return !reason && (!(option & CONDITIONS) || c->login.has_caught_up || gn_redis_batch_admit_condition(&c->batch));
+    const bool is_refused = !option && gn_resp_is(word, "ifeq");
+    if (is_refused)
+        gn_resp_error(&c->reply,
+                      "NOPERM ghostnet refuses '%s' with '%.*s', because that option is not implemented. Use WATCH",
+                      c->command->name, GN_RESP_QUOTE(word));
+    return !is_refused;
 }
 
 /* Parses the options of SET or GETEX, which start at the word `first`. */
@@ -121,10 +119,10 @@ static bool parse_expire_arguments(struct gn_redis_context *c, struct options *o
 {
     for (size_t i = 3; i < c->len; i++) {
         const unsigned option = find_option(c->args[i]) & (NX | XX | GT | LT);
-        if (!option)
+        if (!option) {
             gn_resp_error(&c->reply, "ERR Unsupported option %.*s", GN_RESP_QUOTE(c->args[i]));
-        if (!option || !admit_option(c, option, c->args[i]))
             return false;
+        }
         out->given |= option;
     }
     if (has_several(out->given & NX ? out->given : out->given & (GT | LT))) {
@@ -326,7 +324,7 @@ static void run_getex(struct gn_redis_context *c)
 
 const struct gn_redis_command gn_redis_string_commands[] = {
     {"get", run_get, 2, 2, READ},
-    {"set", run_set, 3, 0, WRITE},
+    {"set", run_set, 3, 0, WRITE | GN_REDIS_CONDITIONAL_OPTIONS},
     {"mget", run_mget, 2, 0, READ | GN_REDIS_ALL_KEYS},
     {"mset", set_pairs, 3, 0, WRITE | GN_REDIS_PAIRS},
     {"del", run_del, 2, 0, WRITE | GN_REDIS_ALL_KEYS},
@@ -338,20 +336,20 @@ const struct gn_redis_command gn_redis_string_commands[] = {
     {"type", run_type, 2, 2, READ},
     {"setex", run_setex, 4, 4, WRITE},
     {"psetex", run_setex, 4, 4, WRITE | GN_REDIS_MILLISECONDS},
-    {"getex", run_getex, 2, 0, WRITE},
-    {"expire", run_expire, 3, 0, WRITE},
-    {"pexpire", run_expire, 3, 0, WRITE | GN_REDIS_MILLISECONDS},
-    {"expireat", run_expire, 3, 0, WRITE | GN_REDIS_ABSOLUTE},
-    {"pexpireat", run_expire, 3, 0, WRITE | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
-    {"persist", run_persist, 2, 2, WRITE},
+    {"getex", run_getex, 2, 0, UPDATE},
+    {"expire", run_expire, 3, 0, UPDATE},
+    {"pexpire", run_expire, 3, 0, UPDATE | GN_REDIS_MILLISECONDS},
+    {"expireat", run_expire, 3, 0, UPDATE | GN_REDIS_ABSOLUTE},
+    {"pexpireat", run_expire, 3, 0, UPDATE | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
+    {"persist", run_persist, 2, 2, UPDATE},
     {"ttl", run_ttl, 2, 2, READ},
     {"pttl", run_ttl, 2, 2, READ | GN_REDIS_MILLISECONDS},
     {"expiretime", run_ttl, 2, 2, READ | GN_REDIS_ABSOLUTE},
     {"pexpiretime", run_ttl, 2, 2, READ | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
     {"substr", run_getrange, 4, 4, READ},
-    {"setnx", set_pairs, 3, 3, WRITE | GN_REDIS_PRIMARY | GN_REDIS_IF_ABSENT},
-    {"msetnx", set_pairs, 3, 0, WRITE | GN_REDIS_PRIMARY | GN_REDIS_IF_ABSENT | GN_REDIS_PAIRS},
-    {"getset", run_getset, 3, 3, WRITE | GN_REDIS_PRIMARY},
-    {"getdel", run_getdel, 2, 2, WRITE | GN_REDIS_PRIMARY},
+    {"setnx", set_pairs, 3, 3, UPDATE | GN_REDIS_IF_ABSENT},
+    {"msetnx", set_pairs, 3, 0, UPDATE | GN_REDIS_IF_ABSENT | GN_REDIS_PAIRS},
+    {"getset", run_getset, 3, 3, UPDATE},
+    {"getdel", run_getdel, 2, 2, UPDATE},
     {.name = NULL},
 };

@@ -8,7 +8,7 @@
 
 #include "rpc/redis/command.h"
 
-#define UPDATE (GN_REDIS_BATCHED | GN_REDIS_WRITES | GN_REDIS_PRIMARY | GN_REDIS_ONE_KEY)
+#define UPDATE (GN_REDIS_BATCHED | GN_REDIS_WRITES | GN_REDIS_CONDITIONAL | GN_REDIS_ONE_KEY)
 #define FLOAT_TEXT_MAX (LDBL_MAX_10_EXP + 32) /* Any number fits, with 17 decimals and without an exponent. */
 #define OFFSET_MAX 1048576                    /* No space holds a longer value. */
 

@@ -39,6 +39,16 @@ bool gn_redis_watched_has_changed(const struct gn_redis_watched *w, struct gn_re
     return false;
 }
 
+void gn_redis_watched_list(const struct gn_redis_watched *w, struct gn_redis_turn *turn)
+{
+    struct gn_reader in;
+    gn_reader_init(&in, gn_buffer_slice(&w->records));
+    for (size_t i = 0; i < w->len; i++) {
+        (void)gn_reader_u64(&in);
+        gn_redis_turn_add_key(turn, gn_reader_take(&in, gn_reader_u16(&in)));
+    }
+}
+
 void gn_redis_watched_clear(struct gn_redis_watched *w)
 {
     gn_buffer_fini(&w->records, NULL);

@@ -2,7 +2,7 @@
 #ifndef GN_RPC_REDIS_WATCHED_H
 #define GN_RPC_REDIS_WATCHED_H
 
-#include "rpc/redis/batch.h"
+#include "rpc/redis/turn.h"
 
 /* A zeroed struct has no keys. The functions read the replica through `batch`, and record their failures there. */
 struct gn_redis_watched {
@@ -13,6 +13,8 @@ struct gn_redis_watched {
 /* Copies `key`. */
 void gn_redis_watched_add(struct gn_redis_watched *w, struct gn_redis_batch *batch, struct gn_slice key);
 bool gn_redis_watched_has_changed(const struct gn_redis_watched *w, struct gn_redis_batch *batch);
+/* Adds the keys to `turn`, which borrows them. */
+void gn_redis_watched_list(const struct gn_redis_watched *w, struct gn_redis_turn *turn);
 /* Removes all keys, and frees their memory. */
 void gn_redis_watched_clear(struct gn_redis_watched *w);
 

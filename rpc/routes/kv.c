@@ -36,15 +36,13 @@ struct write_request {
 
 /* The computed query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
  * reads them. */
-static GN_JSON_TABLE(get_json, struct get_request, NULL,
-                     GN_FIELD_AS("space", get.space, GN_AS_PATH, .zero_word = "own"),
-                     GN_FIELD_AS("key", get.key, GN_AS_PATH, .check = check_key), GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD_AS("X-Ghost-Ticket", get.ticket, GN_AS_HEADER), GN_FIELD(writers, GN_AS_QUERY),
-                     GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_AS_QUERY),
-                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_AS_QUERY),
-                     GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_AS_QUERY),
-                     GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_AS_QUERY),
-                     GN_FIELD_COMPUTED("renewals", GN_TYPE_BOOL, GN_AS_QUERY));
+static GN_JSON_TABLE(
+    get_json, struct get_request, NULL, GN_FIELD_AS("space", get.space, GN_AS_PATH, .zero_word = "own"),
+    GN_FIELD_AS("key", get.key, GN_AS_PATH, .check = check_key), GN_RPC_HEADER("If-None-Match"),
+    GN_FIELD_AS("X-Ghost-Ticket", get.ticket, GN_AS_HEADER), GN_FIELD(writers, GN_AS_QUERY),
+    GN_FIELD_AS("latest", get.latest, GN_AS_QUERY), GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_AS_QUERY),
+    GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_AS_QUERY), GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_AS_QUERY),
+    GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_AS_QUERY), GN_FIELD_COMPUTED("renewals", GN_TYPE_BOOL, GN_AS_QUERY));
 
 static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
                      GN_FIELD(hold, GN_AS_QUERY), GN_FIELD(holder, GN_AS_QUERY),

@@ -50,8 +50,8 @@ static GN_JSON_TABLE(member_json, struct gn_api_member, NULL, GN_FIELD(id),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_name),
                      GN_FIELD_COMPUTED("host", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_host),
                      GN_FIELD_COMPUTED("version", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_version),
-                     GN_FIELD(address, GN_NULLABLE), GN_FIELD(state, .choices = GN_API_MEMBER_STATES),
-                     GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
+                     GN_FIELD(address, GN_NULLABLE), GN_FIELD_AS("decider", is_decider),
+                     GN_FIELD(state, .choices = GN_API_MEMBER_STATES), GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
                      GN_FIELD_AS("contact_ago_ms", contact_ago_us, GN_AS_MS, GN_NULLABLE));
 
 /* The API of 0.8.0 has this list, which is always empty. */
@@ -96,7 +96,7 @@ static GN_JSON_TABLE(list_members_json, struct gn_api_space_members, NULL, GN_FI
                      GN_FIELD(ask, GN_AS_QUERY));
 
 static GN_JSON_TABLE(members_json, struct gn_api_members, NULL, GN_FIELD_LIST("members", items, len, member_json),
-                     GN_FIELD(pending));
+                     GN_FIELD_AS("decider", is_decider), GN_FIELD(pending));
 
 const struct gn_rpc_route gn_rpc_replicas_routes[] = {
     {GN_HTTP_GET, "/v1/spaces/{space}/synced", "waitForSpace", "Wait until a joined space has completed its first sync",

@@ -199,23 +199,23 @@ def run_recipe(node, space, script):
 
 
 @extended
-def the_counter_and_the_set_of_the_guide_merge_concurrent_changes():
+def the_set_of_the_guide_merges_concurrent_changes():
     if not shutil.which("jq"):
         return "SKIPPED: jq is missing (apt install jq)"
-    section = (SOURCE / "docs/guides/spaces.md").read_text().split("### A counter and a set")[1].split("\n#")[0]
-    (begin, *increment, total), (*changes, elements) = (block.splitlines() for block in re.findall(r"```sh\n(.*?)```", section, re.S))
+    section = (SOURCE / "docs/guides/spaces.md").read_text().split("### A set")[1].split("\n#")[0]
+    (*changes, elements), = (block.splitlines() for block in re.findall(r"```sh\n(.*?)```", section, re.S))
 
-    def use(increments, change_set):
-        return lambda node: run_recipe(node, space, "\n".join([begin, *increment * increments, change_set]))
+    def use(change_set):
+        return lambda node: run_recipe(node, space, change_set)
 
     with Swarm() as swarm:
         (a, b), space = make_team(swarm, ["write"])
-        write_apart([a, b], (a, use(2, "\n".join(changes))), (b, use(3, changes[0].replace("alice", "carol"))))
+        write_apart([a, b], (a, use("\n".join(changes))), (b, use(changes[0].replace("alice", "carol"))))
         restart([a, b], space)
         for node in (a, b):
-            printed = run_recipe(node, space, f"{total}\n{elements}")
-            check(printed == ["5", "bob", "carol"], f"the recipes printed {printed}")
-            check(losers(node, space) == [], f"the recipes caused the conflicts {losers(node, space)}")
+            printed = run_recipe(node, space, elements)
+            check(printed == ["bob", "carol"], f"the recipe printed {printed}")
+            check(losers(node, space) == [], f"the recipe caused the conflicts {losers(node, space)}")
 
 
 @extended
@@ -249,4 +249,4 @@ def show_prints_the_latest_of_several_losing_writes():
 if __name__ == "__main__":
     main(only_writes_with_a_lost_effect_are_conflicts, a_conflict_stays_until_it_is_dismissed,
          a_restored_node_does_not_silently_overwrite_its_own_later_write, show_prints_the_latest_of_several_losing_writes,
-         the_counter_and_the_set_of_the_guide_merge_concurrent_changes, the_dashboard_restores_and_dismisses_losing_writes)
+         the_set_of_the_guide_merges_concurrent_changes, the_dashboard_restores_and_dismisses_losing_writes)

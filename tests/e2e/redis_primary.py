@@ -1,4 +1,4 @@
-"""In primary mode, conditional Redis commands are atomic on one member, and web frameworks work without changes."""
+"""Conditional Redis commands are atomic on one member, also after a restart, and web frameworks work without changes."""
 import contextlib
 import os
 import pathlib
@@ -74,7 +74,7 @@ def info_and_command_describe_the_server():
         client.expect("INFO Keyspace", b"# Keyspace\r\ndb0:keys=2,expires=1,avg_ttl=0\r\n")
         lines = set(client.call("INFO").split())
         check({b"used_memory:5", b"connected_clients:1", b"maxmemory_policy:noeviction"} <= lines, lines)
-        client.expect("COMMAND INFO mset incr", [[b"mset", -3, [("+", "write")], 1, -1, 2, [], [], [], []], None])
+        client.expect("COMMAND INFO mset flushdb", [[b"mset", -3, [("+", "write")], 1, -1, 2, [], [], [], []], None])
         client.expect("COMMAND COUNT", len(client.call("COMMAND")))
         check(int(time.time()) <= int(client.call("TIME")[0]) <= time.time(), "TIME")
         swarm.drain()
@@ -131,6 +131,10 @@ def a_restarted_member_catches_up_before_it_uses_keys():
         check(replies == [None, 101, [b"lock"], 412], f"{replies}")
 
 
+def wait_until_receiving(returned):
+    wait_for("the state", lambda: "receiving" in str(returned.json("GET", "/v1/replicas")["replicas"][0]["behind"]), 30)
+
+
 def return_over_a_slow_link(swarm):
     """Restarts a member that needs a minute to receive the writes that it has missed. The counter is 100 on the other member."""
     (sender, returned), space = make_team(swarm, ["write"])
@@ -139,50 +143,41 @@ def return_over_a_slow_link(swarm):
     Client(sender.redis, space, token_of(sender)).pipeline("SET n 100", *(["SET", key, os.urandom(10000)] for key in range(600)))
     check(sender.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
     returned.start().wait_ready()
-    wait_for("the state", lambda: "receiving" in str(returned.json("GET", "/v1/replicas")["replicas"][0]["behind"]), 30)
+    wait_until_receiving(returned)
     return sender, returned, space
 
 
-def a_member_refuses_only_conditions_while_it_receives_missed_writes():
+def conditions_are_exact_while_a_member_receives_missed_writes():
     with Swarm(PRIMARY) as swarm:
         sender, returned, space = return_over_a_slow_link(swarm)
         client = Client(returned.redis, space, token_of(returned))
-        for command in "INCR n", "SET lock 1 NX", "EXPIRE old 100 NX", "FLUSHDB":
-            client.refuses(command, "LOADING")
-        for commands in (["MULTI", "SET lost 1", "INCR n"], ["WATCH old", "MULTI", "SET lost 1"]):
-            client.pipeline(*commands)
-            client.refuses("EXEC", "LOADING")
-        replies = client.pipeline("SET plain 1", "INCR n", "GET plain", "GET lost", "MULTI", "DEL old", "EXEC")
-        check(replies[0] == OK and replies[2:4] == [b"1", None] and replies[6] == [1], f"{replies}")
-        returned.json("POST", f"/v1/kv/{space}", {"operations": [{"key": "plain", "value": "2"}, {"key": "missing", "delete": True}]})
-        status, _, body = returned.ask("POST", f"/v1/kv/{space}", b'{"operations": [{"key": "lock", "value": "1", "if_version": 0}]}',
-                                       {"Content-Type": "application/json"})
-        check(status >= 500 and b"still receiving" in body, f"{status} {body}")
-        for words in (["kv", "put", "--space", space, "lock", "1", "--if-version", "0"], ["kv", "export", "--space", space],
-                      ["kv", "space", "wait", space, "--timeout", "1s"]):
+        check(client.pipeline("INCR n", "SET lock 1 NX", "SET 599 1 NX") == [101, OK, None], "a condition has used an old value")
+        check(client.pipeline("WATCH old", "MULTI", "DEL old", "EXEC")[3] == [1], "the transaction")
+        returned.json("POST", f"/v1/kv/{space}", {"operations": [{"key": "598", "value": "1", "if_version": 0}]}, expect=(409, 412))
+        for words in (["kv", "export", "--space", space], ["kv", "space", "wait", space, "--timeout", "1s"]):
             done = returned.cli(*words)
             check(done.returncode != 0 and b"still receiving" in done.stderr, f"{words}: {done.stderr}")
-        check(b"refuses conditional writes" in returned.cli("doctor").stdout, "doctor does not report the state")
+        check(b"may return outdated values" in returned.cli("doctor").stdout, "doctor does not report the state")
         check(b"still receiving" in returned.cli("kv", "space", "list").stderr, "the list does not report the state")
         Client(sender.redis, space, token_of(sender)).expect("INCR other", 1)
         check(sender.cli("limits", "up=0").returncode == 0, "the limit was not removed")
         check(returned.cli("kv", "space", "wait", space).returncode == 0, "the wait has failed")
-        client.expect("INCR n", 101)
+        client.expect("INCR n", 102)
         for event in "spaces.missed.receiving", "spaces.missed.ended":
             wait_for(event, lambda: re.search(f"{event} .*peer={sender.id[:8]}", pathlib.Path(returned.dir + ".log").read_text()))
 
 
 @extended
-def a_stop_during_the_refusals_does_not_shorten_the_absence():
+def a_stop_while_missed_writes_arrive_does_not_shorten_the_absence():
     with Swarm(PRIMARY) as swarm:
         _, returned, space = return_over_a_slow_link(swarm)
         returned.stop()
         returned.start().wait_ready()
-        Client(returned.redis, space, token_of(returned)).refuses("INCR n", "LOADING")
+        wait_until_receiving(returned)
 
 
 @extended
-def refusals_continue_while_the_slow_source_repeats_the_writes_of_a_faster_member():
+def a_member_stays_behind_while_the_slow_source_repeats_the_writes_of_a_faster_member():
     with Swarm(PRIMARY) as swarm:
         (sender, returned, helper), space = make_team(swarm, ["write", "write"])
         returned.stop()
@@ -192,17 +187,17 @@ def refusals_continue_while_the_slow_source_repeats_the_writes_of_a_faster_membe
         check(sender.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
         returned.start().wait_ready()
         client = Client(returned.redis, space, token_of(returned))
-        client.refuses("INCR n", "LOADING")
+        wait_until_receiving(returned)
         helper.start().wait_ready()
         wait_for("the helper's entries", lambda: client.pipeline("DBSIZE") == [601], 30)
         done = returned.cli("kv", "space", "wait", space, "--timeout", "12s")
-        check(done.returncode != 0 and b"still receiving" in done.stderr, f"the refusals have ended: {done}")
+        check(done.returncode != 0 and b"still receiving" in done.stderr, f"the state has ended: {done}")
         check(sender.cli("limits", "up=0").returncode == 0, "the limit was not removed")
         check(returned.cli("kv", "space", "wait", space).returncode == 0, "the wait has failed")
 
 
 @extended
-def an_import_from_before_a_clean_stop_causes_no_refusal():
+def an_import_from_before_a_clean_stop_does_not_count_as_missed():
     with Swarm(PRIMARY) as swarm:
         (site, branch), space = make_team(swarm, ["write"])
         check(branch.cli("limits", "up=100kB").returncode == 0, "the limit was not set")
@@ -216,11 +211,12 @@ def an_import_from_before_a_clean_stop_causes_no_refusal():
         site.stop()
         site.start().wait_ready()
         Client(site.redis, space, token_of(site)).expect("SET session alice NX", OK)
+        check(site.json("GET", "/v1/replicas")["replicas"][0]["behind"] is None, "the import counts as missed")
         check(count_keys() < 600, "the import has ended too early")
 
 
 @extended
-def refusals_end_when_the_sender_dies_or_the_user_works_offline():
+def a_member_stops_being_behind_when_the_sender_dies_or_the_user_works_offline():
     for is_offline in False, True:
         with Swarm(PRIMARY) as swarm:
             sender, returned, space = return_over_a_slow_link(swarm)
@@ -331,9 +327,9 @@ def django_keeps_its_logins_when_its_member_is_killed():
 if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
-         a_restarted_member_catches_up_before_it_uses_keys, a_member_refuses_only_conditions_while_it_receives_missed_writes,
-         a_stop_during_the_refusals_does_not_shorten_the_absence, an_import_from_before_a_clean_stop_causes_no_refusal,
-         refusals_continue_while_the_slow_source_repeats_the_writes_of_a_faster_member,
-         refusals_end_when_the_sender_dies_or_the_user_works_offline,
+         a_restarted_member_catches_up_before_it_uses_keys, conditions_are_exact_while_a_member_receives_missed_writes,
+         a_stop_while_missed_writes_arrive_does_not_shorten_the_absence, an_import_from_before_a_clean_stop_does_not_count_as_missed,
+         a_member_stays_behind_while_the_slow_source_repeats_the_writes_of_a_faster_member,
+         a_member_stops_being_behind_when_the_sender_dies_or_the_user_works_offline,
          commands_that_wait_do_not_run_after_their_client_has_closed_its_side, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

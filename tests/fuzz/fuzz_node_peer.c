@@ -348,6 +348,30 @@ static void check_space(void)
         keep_waiting();
 }
 
+/* Both writers claim a few keys, so each of them lends turns to the other. */
+static void work_on_turns(const struct hostile_step *step)
+{
+    const char key[] = {'k', (char)('0' + step->a / 2U % 4U), '\0'};
+    const struct gn_api_kv_write_request write = {.space = group,
+                                                  .key = gn_slice_str(key),
+                                                  .value = make_value(step, 200),
+                                                  .cond = step->a & 8U ? GN_API_KV_IF_EXISTS : GN_API_KV_IF_ABSENT};
+
+    if (has_peer_joined)
+        (void)call_kv_put(step->a % 2U, NOTHING, &write);
+    else
+        work_on_space(step);
+}
+
+static void check_turns(void)
+{
+    const struct gn_api_kv_write_request claim = {
+        .space = group, .key = gn_slice_str("claimed"), .value = gn_slice_str("value"), .cond = GN_API_KV_IF_ABSENT};
+
+    check_space();
+    (void)require(call_kv_put(HONEST, NOTHING, &claim));
+}
+
 static void prepare_folder(void)
 {
     create_tree(VICTIM);
@@ -437,6 +461,7 @@ static const struct protocol {
     {prepare_space, work_on_space, check_space, GN_LINK_SPACE},
     {prepare_folder, work_on_folder, check_folder, GN_LINK_FOLDER},
     {prepare_relay, send_datagrams, check_dht, GN_LINK_RELAY},
+    {prepare_space, work_on_turns, check_turns, GN_LINK_MEMBER},
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -114,6 +114,20 @@ static void kv_del_prefix(void *self, struct gn_api_call *call, const struct gn_
     defer(self, &((struct rig *)self)->pending, call);
 }
 
+/* A key of seven bytes never gets its turn. */
+static bool kv_hold_turn(void *self, const struct gn_api_kv_turn *turn)
+{
+    (void)self;
+    return turn->len == 0 || turn->keys[turn->len - 1U].len != 7U;
+}
+
+static void kv_await_turn(void *self, struct gn_api_call *call, const struct gn_api_kv_turn *req)
+{
+    (void)self;
+    GN_CHECK(req->len > 0);
+    gn_api_fail(call, GN_E_TIMEOUT, NULL);
+}
+
 static enum gn_err kv_revision(void *self, uint64_t *out, const struct gn_api_kv_get_request *key)
 {
     *out = key->key.data[0] % 2U ? ((struct rig *)self)->calls : 0;
@@ -199,6 +213,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .replica_state = replica_state,
                                           .kv_del_prefix = kv_del_prefix,
                                           .kv_revision = kv_revision,
+                                          .kv_hold_turn = kv_hold_turn,
+                                          .kv_await_turn = kv_await_turn,
                                           .kv_list = kv_list,
                                           .kv_scan = kv_scan,
                                           .kv_batch = kv_batch,

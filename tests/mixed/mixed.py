@@ -123,6 +123,27 @@ def a_space_of_one_is_written_by_the_other():
                                                   for node in (owner, other) for writer in (owner, other)), 30)
 
 
+def conditional_writes_work_beside_an_earlier_writer_which_sees_no_hidden_entry() -> None:
+    members = new[0], new[1], old[0]
+    for options in ["--name", "plain"], ["--name", "sealed", "--sealed"]:
+        name = options[1]
+        say(new[0], "kv", "space", "new", *options)
+        for node in members[1:]:
+            say(node, "kv", "space", "join", say(new[0], "kv", "space", "invite", name, "--write"), "--name", name)
+        wait_for("the decider", lambda: ", decider" in say(new[0], "kv", "space", "members", name), 30)
+        for node in members:
+            say(node, "kv", "put", f"of{node.index}", "x", "--if-version", "0", "--space", name, "--wait", "3")
+        for node in members:
+            done = node.cli("kv", "export", "--space", name)
+            check(len(done.stdout.splitlines()) == 3 and b"hidden" not in done.stdout + done.stderr, done)
+            check(len(say(node, "kv", "list", "--space", name, "--json").splitlines()) == 3, f"the keys of node {node.index}")
+            check(not say(node, "kv", "conflicts", "--space", name, "--json"), f"node {node.index} has a conflict")
+        wait_for("the warning", lambda: b"are not exact, because it runs 0.8.0" in new[0].cli("doctor").stdout, 30)
+        for node in reversed(members):
+            done = node.cli("kv", "space", "leave", name, *(["--force"] if node is new[0] else []))
+            check(done.returncode == 0 and b"unsent" not in done.stdout + done.stderr, done)
+
+
 def an_invitation_of_either_release_admits_the_other() -> None:
     for owner, guest in (old[2], new[0]), (new[2], old[0]):
         name = f"invited{owner.index}"
@@ -195,7 +216,8 @@ def a_synced_folder_converges_after_a_takeover_by_either_release() -> None:
 
 with Swarm() as mixed:
     old, new = start(mixed)
-    main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
+    main(conditional_writes_work_beside_an_earlier_writer_which_sees_no_hidden_entry,
+         values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
          a_folder_and_its_update_reach_both, an_invitation_of_either_release_admits_the_other,
          streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways,
          a_synced_folder_converges_after_a_takeover_by_either_release)

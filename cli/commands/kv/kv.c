@@ -346,6 +346,8 @@ static int get_value(struct gn_cli *cli)
     int code = kv_target(cli, &target, cli->args[0]);
     if (!code && cli->json)
         gn_rpc_target_query(&target, "writers", gn_slice_str("1"));
+    if (!code && gn_cli_value(cli, "latest"))
+        gn_rpc_target_query(&target, "latest", gn_slice_str("1"));
     struct gn_rpc_request request = {
         .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
     if (!code)
@@ -380,6 +382,7 @@ static int cmd_kv_get(struct gn_cli *cli)
 static const struct gn_cli_option kv_get_options[] = {
     {"space", 0, "SPACE",
      "read from this space (by id, name or ticket), from another node, or from this node's own keys for 'own'"},
+    {"latest", 0, NULL, "ask the other members for the result of their last conditional write"},
     {"output", 'o', "PATH", "write to this file instead of stdout"},
     {0},
 };

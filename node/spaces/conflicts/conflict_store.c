@@ -281,7 +281,9 @@ static bool have_different_effects(const struct gn_conflict_store *l, const stru
 {
     if (!gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()))
         return false;
-    if (l->lists_equal_writes && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT)
+    /* Two increments that give the same number have still lost one of them. */
+    const bool is_conditional = gn_kv_conflict_is_conditional(loser) || gn_kv_conflict_is_conditional(winner);
+    if (is_conditional && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT)
         return true;
     return !gn_kv_conflict_depends_on_values(loser, winner) || !gn_conflict_store_have_equal_values(l, loser, winner);
 }
@@ -477,10 +479,9 @@ void gn_conflict_store_set_node(struct gn_conflict_store *l, uint64_t author, co
     l->log = log;
 }
 
-void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved, bool lists_equal_writes)
+void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved)
 {
     l->is_reserved = is_reserved;
-    l->lists_equal_writes = lists_equal_writes;
 }
 
 void gn_conflict_store_restore_clock(struct gn_conflict_store *l, gn_wall_s member_time)

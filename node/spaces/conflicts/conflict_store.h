@@ -32,8 +32,6 @@ struct gn_conflict_store {
     const struct gn_log *log;
     uint64_t author; /* An author of this node's writes. */
     bool is_reserved;
-    /* Concurrent writes of equal values are conflicts too, because two increments of a counter have the same result. */
-    bool lists_equal_writes;
 
     enum {
         GN_CONFLICT_STORE_UNKNOWN,
@@ -109,8 +107,8 @@ uint64_t gn_conflict_store_count(struct gn_conflict_store *l);
 
 /* Completes gn_conflict_store_init with an author of this node's writes. Borrows `log`. */
 void gn_conflict_store_set_node(struct gn_conflict_store *l, uint64_t author, const struct gn_log *log);
-/* Sets the two options that decide which losers are kept. */
-void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved, bool lists_equal_writes);
+/* Sets whether the space belongs to a folder, which decides which losers are kept. */
+void gn_conflict_store_configure(struct gn_conflict_store *l, bool is_reserved);
 /* Restores the latest time that a member has confirmed, after a restart. */
 void gn_conflict_store_restore_clock(struct gn_conflict_store *l, gn_wall_s member_time);
 /* Reports the result of gn_absence_doubts_clock. */

@@ -10,6 +10,7 @@
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/write/author.h"
+#include "overlay/spaces/hidden.h"
 #include "storage/spaces/lmdb_aux.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
@@ -203,7 +204,8 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     gn_space_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_space_groups_release(&groups, row->group, &row->hash);
     err = err ? err : gn_space_groups_close(&groups);
-    if (!err && r)
+    /* A hidden deletion must not make the old writes of absent members suspect. */
+    if (!err && r && !gn_kv_is_hidden(e.key))
         err = is_early ? gn_undo_store_keep_purged(r, row->place) : gn_absence_forget(r, row);
     if (!err && is_early && !(e.flags & GN_KV_TOMBSTONE) && row->ends > x->cursor.ends)
         err = gn_lmdb_space_forget(db, x->passed.space); /* The watches have missed this expiry. */

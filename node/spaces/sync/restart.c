@@ -6,9 +6,9 @@
 /* Requests wait slightly less than SEARCH. A client that reconnects at the start, and retries every 1, 2, 5 or 10 s,
  * would otherwise give up just while its command is being committed, and would repeat that command. */
 #define REQUEST_DELAY_MAX (SEARCH - GN_MS(500))
-#define RECEIVING_MAX GN_MINUTES(5) /* A restarted node refuses conditional writes for at most this long. */
-/* The refusals end this long after the last missed entry. A short delivery at the start therefore ends within
- * REQUEST_DELAY_MAX, and causes no refusal. */
+#define RECEIVING_MAX GN_MINUTES(5) /* A restarted node counts as receiving for at most this long. */
+/* A node stops receiving this long after the last missed entry. A short delivery at the start therefore ends within
+ * REQUEST_DELAY_MAX, and is never reported. */
 #define MISSED_PAUSE_MAX GN_SECONDS(8)
 
 enum gn_restart_date gn_restart_classify(const struct gn_restart_absence *absence, uint64_t entry_ms, uint64_t now_ms)

@@ -1,4 +1,4 @@
-/* node/spaces/sync/restart.h - decides how long a restarted member delays or refuses conditional writes.
+/* node/spaces/sync/restart.h - decides how long a restarted member waits for the writes that it has missed.
  *
  * Only the writes that the node has missed during its absence count, so that a long import of older entries or another
  * member's steady writes cause no outage. The functions are pure. first_sync.c collects their facts.
@@ -39,7 +39,7 @@ struct gn_restart_facts {
 struct gn_restart_state {
     bool is_catching_up; /* Missed writes may still arrive. */
     bool is_starting;    /* Requests that depend on the missed writes wait. */
-    bool is_receiving;   /* Conditional writes fail, unless they wait. */
+    bool is_receiving;   /* Exports and deletions of a prefix wait or fail. */
 };
 
 struct gn_restart_state gn_restart_decide(const struct gn_restart_facts *facts);

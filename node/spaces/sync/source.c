@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/spaces/replica/groups.h"
+#include "overlay/spaces/hidden.h"
 
 static enum gn_err read_replica_sums(void *ctx, struct gn_set_sum out[16], const struct gn_sync_range *range)
 {
@@ -52,7 +53,7 @@ static bool may_send_entry(struct gn_spaces_source *s, struct gn_slice bytes)
     if (!gn_kv_writers_may_keep(s->writers, &e.writer, e.version))
         return false;
     const bool is_unlisted = gn_kv_writers_refuses(s->writers, &e);
-    s->unlisted += is_unlisted;
+    s->unlisted += is_unlisted && !gn_kv_is_hidden(e.key);
     return !is_unlisted;
 }
 

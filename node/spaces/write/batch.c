@@ -44,6 +44,7 @@ struct gn_batch {
     struct gn_crypto crypto;
     size_t len;
     struct item *items;
+    struct gn_slice *names; /* The name of each item, or NULL if the batch has no condition. */
     bool deletes_absent_keys;
     bool depends_on_pending;
     bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
@@ -118,6 +119,7 @@ static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica,
     item->change = gn_batch_change_of(op);
     item->change.expires = expiry.at;
     item->change.is_renewal = expiry.is_renewal;
+    item->change.has_turn |= expiry.is_derived;
     e->flags = op->del ? GN_KV_TOMBSTONE : 0;
     if (!b->is_grouped)
         gn_replica_stamp(replica, e, &item->change, NULL);
@@ -168,14 +170,43 @@ static enum gn_err check_unique(const struct gn_batch *b, char why[GN_API_DETAIL
     return err;
 }
 
+static enum gn_err list_names(struct gn_batch *b)
+{
+    bool has_condition = false;
+    for (size_t i = 0; i < b->len; i++)
+        has_condition |= b->items[i].change.cond != GN_KV_ALWAYS;
+    if (!has_condition)
+        return GN_OK;
+    b->names = gn_alloc_zeroed(b->env->alloc, b->len, sizeof *b->names);
+    for (size_t i = 0; b->names && i < b->len; i++)
+        b->names[i] = b->items[i].name;
+    return b->names ? GN_OK : GN_E_NO_MEMORY;
+}
+
+struct gn_api_kv_turn gn_batch_turn(const struct gn_batch *b)
+{
+    return (struct gn_api_kv_turn){.space = b->space, .keys = b->names, .len = b->names ? b->len : 0};
+}
+
+bool gn_batch_has_version_condition(const struct gn_batch *b)
+{
+    for (size_t i = 0; i < b->len; i++)
+        if (b->items[i].change.cond == GN_KV_IF_VERSION && b->items[i].change.version != 0)
+            return true;
+    return false;
+}
+
 struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op)
 {
     static const enum gn_kv_if conds[] = {[GN_API_KV_ALWAYS] = GN_KV_ALWAYS,
                                           [GN_API_KV_IF_VERSION] = GN_KV_IF_VERSION,
                                           [GN_API_KV_IF_EXISTS] = GN_KV_IF_EXISTS,
                                           [GN_API_KV_IF_ABSENT] = GN_KV_IF_ABSENT};
-    return (struct gn_kv_change){
-        .del = op->del, .cond = conds[op->cond], .version = op->version, .ttl_s = op->del ? 0 : op->ttl_s};
+    return (struct gn_kv_change){.del = op->del,
+                                 .cond = conds[op->cond],
+                                 .version = op->version,
+                                 .ttl_s = op->del ? 0 : op->ttl_s,
+                                 .has_turn = op->cond != GN_API_KV_ALWAYS};
 }
 
 enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], const struct gn_spaces_env *env,
@@ -214,6 +245,8 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
             add_operation(b, replica, &req->items[i], req->expiries ? req->expiries[i] : (struct gn_api_kv_expiry){0});
     if (!err)
         err = check_unique(b, why);
+    if (!err)
+        err = list_names(b);
     if (err)
         gn_batch_free(b);
     else
@@ -229,6 +262,7 @@ void gn_batch_free(struct gn_batch *b)
     GN_CHECK(b->signing == 0);
     gn_sodium_crypto_wipe(&b->writer);
     gn_alloc_free(alloc, b->items);
+    gn_alloc_free(alloc, b->names);
     gn_alloc_free(NULL, b->bytes);
     gn_alloc_free(alloc, b);
 }

@@ -32,6 +32,12 @@ GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DE
 /* Frees the batch, which must not happen while it is being signed. `b` may be NULL. */
 void gn_batch_free(struct gn_batch *b);
 
+/* Returns all keys of a batch with a condition, because its other writes depend on that condition too. The result has
+ * no keys if the batch has no condition, and is valid until the batch is freed. */
+struct gn_api_kv_turn gn_batch_turn(const struct gn_batch *b);
+/* Returns true if an operation requires a particular version of an existing key. */
+bool gn_batch_has_version_condition(const struct gn_batch *b);
+
 /* Signs the entries of format 1, if any, and calls `done`, either before this function returns or later from the event
  * loop. */
 void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);

@@ -24,6 +24,7 @@ struct gn_writes_space {
     struct gn_members *members;
     struct gn_pushes *pushes;
     struct gn_announce_space *announce;
+    struct gn_turns *turns;
     struct gn_alarm *progress;
     bool leaving;
     bool has_undelivered;  /* True if a committed write must still be pushed to the members. */
@@ -46,8 +47,8 @@ struct gn_writes {
     struct gn_list queue;   /* The writes that wait for room in a batch. */
     size_t queue_len;
     bool is_syncing;    /* True from the start of a sync on a worker thread until its writes have been finished. */
-    size_t signing_len; /* Number of batches that are being signed or wait for their turn. */
-    struct gn_batch_queue turns;
+    size_t signing_len; /* Number of batches that are being signed or wait in `large_batches`. */
+    struct gn_batch_queue large_batches;
     struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
     size_t awaiting_len;
     uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
@@ -104,6 +105,7 @@ struct write {
     struct gn_writes *writes;
     struct gn_id space_id;     /* The space is looked up again after a delay, because the node may have left it. */
     struct queued_key *queued; /* The request of a queued write that is not a batch. */
+    struct gn_api_call turn;   /* The wait for the turn of a conditional write. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
     struct gn_batch *batch; /* The entries, until they are in the store. */
@@ -391,9 +393,79 @@ static void await_commit(struct write *w, struct gn_writes_space *sp, size_t ent
     gn_spaces_store_wait(s->store, &w->waiter, on_write_committed);
 }
 
+/* Returns a write that has a copy of the request. On an error, fails the call and returns NULL. */
+static struct write *copy_key_request(struct gn_writes *s, struct gn_api_call *call,
+                                      const struct gn_api_kv_write_request *req, bool del)
+{
+    const size_t value_len = del ? 0 : req->value.len;
+    struct queued_key *q = gn_alloc_resize(NULL, NULL, sizeof *q + req->key.len + value_len);
+    struct write *w = q ? gn_alloc_zeroed(s->env->alloc, 1, sizeof *w) : NULL;
+    struct gn_writer copy;
+    if (!w) {
+        gn_alloc_free(NULL, q);
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return NULL;
+    }
+    *q = (struct queued_key){.req = *req, .del = del};
+    gn_writer_init(&copy, q->bytes, req->key.len + value_len);
+    gn_writer_bytes(&copy, req->key.data, req->key.len);
+    gn_writer_bytes(&copy, req->value.data, value_len);
+    q->req.key.data = q->bytes;
+    q->req.value = gn_slice_of(q->bytes + req->key.len, value_len);
+    *w = (struct write){.call = call, .writes = s, .space_id = req->space, .queued = q};
+    return w;
+}
+
+/* ---- Waiting for the turn ---- */
+
+static void resume_write(struct write *w, enum gn_err err, const char *detail);
+
+static void on_turn_finished(struct gn_api_call *turn, enum gn_err err, const char *detail, const void *result)
+{
+    struct write *w = turn->asker;
+    (void)result;
+    w->call->cancel = NULL;
+    resume_write(w, err, detail);
+}
+
+static void on_turn_cancel(struct gn_api_call *call)
+{
+    struct write *w = call->work;
+    w->turn.gone = true;
+    w->turn.cancel(&w->turn);
+}
+
+static void await_turn(struct write *w, const struct gn_writes_space *sp, const struct gn_api_kv_turn *turn)
+{
+    w->turn = (struct gn_api_call){.finish = on_turn_finished, .asker = w};
+    w->call->work = w;
+    w->call->cancel = on_turn_cancel;
+    gn_turns_wait(sp->turns, &w->turn, turn);
+}
+
+/* A client whose version was outdated reads and tries again, and would lose again if the turn moved on meanwhile. */
+static void keep_turn_for_retry(const struct gn_writes_space *sp, struct gn_api_kv_turn turn)
+{
+    turn.use = GN_API_TURN_READ;
+    (void)gn_turns_hold(sp->turns, &turn);
+}
+
+static struct gn_api_kv_turn turn_of_key(const struct gn_api_kv_write_request *req, bool del)
+{
+    const bool requires_absence =
+        req->cond == GN_API_KV_IF_ABSENT || (req->cond == GN_API_KV_IF_VERSION && req->version == 0);
+    return (struct gn_api_kv_turn){.space = req->space,
+                                   .keys = &req->key,
+                                   .len = 1,
+                                   .use = requires_absence && !del ? GN_API_TURN_CLAIM : GN_API_TURN_WRITE,
+                                   .timeout_s = req->timeout_s};
+}
+
+/* ---- Storing ---- */
+
 /* Writes the entry to the open batch. On an error, fails the call and returns false. */
 static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
-                          const struct gn_kv_change *change, struct gn_slice name)
+                          const struct gn_kv_change *change, const struct gn_api_kv_write_request *req)
 {
     char why[GN_KV_CONFLICT_MAX] = "there is no such key";
     struct gn_kv_entry old;
@@ -403,7 +475,10 @@ static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, 
         const bool found = gn_replica_find(sp->replica, &old, e->key) == GN_OK;
         gn_kv_write_explain(why, change, gn_kv_write_current(found ? &old : NULL, gn_os_clock_wall()));
     }
-    if (is_unmet && gn_replica_is_key_pending(sp->replica, name)) /* A client that retries takes this for success. */
+    if (err == GN_E_CONFLICT && change->has_turn && change->cond == GN_KV_IF_VERSION && change->version != 0)
+        keep_turn_for_retry(sp, turn_of_key(req, change->del));
+    /* A client that retries takes an unmet condition for success, so that result must be on disk. */
+    if (is_unmet && gn_replica_is_key_pending(sp->replica, req->key))
         gn_held_read_fail(sp->writes->store, call, err, why);
     else if (is_unmet)
         gn_api_fail(call, err, why);
@@ -416,11 +491,19 @@ static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, cons
                       bool del, bool is_held)
 {
     struct gn_writes *s = sp->writes;
-    const struct gn_kv_change change = gn_batch_change_of(
+    struct gn_kv_change change = gn_batch_change_of(
         &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
     struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
+    const struct gn_api_kv_turn turn = turn_of_key(req, del);
+    change.has_turn &= !req->stays_local;
     if (!admit_write(sp, call, req->wait, is_held) || !admit_lifetime(sp, call, change.ttl_s))
         return;
+    if (change.has_turn && !gn_turns_hold(sp->turns, &turn)) {
+        struct write *waiting = copy_key_request(s, call, req, del);
+        if (waiting)
+            await_turn(waiting, sp, &turn);
+        return;
+    }
     if (gn_replica_seal(sp->replica, &e, req->key)) {
         char why[GN_BATCH_PROBLEM_MAX];
         const bool is_too_large =
@@ -433,7 +516,7 @@ static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, cons
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    if (!write_or_fail(sp, call, &e, &change, req->key)) {
+    if (!write_or_fail(sp, call, &e, &change, req)) {
         gn_alloc_free(s->env->alloc, w);
         return;
     }
@@ -460,23 +543,9 @@ static void queue_write(struct write *w)
 static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                       bool del)
 {
-    const size_t value_len = del ? 0 : req->value.len;
-    struct queued_key *q = gn_alloc_resize(NULL, NULL, sizeof *q + req->key.len + value_len);
-    struct write *w = q ? gn_alloc_zeroed(s->env->alloc, 1, sizeof *w) : NULL;
-    struct gn_writer copy;
-    if (!w) {
-        gn_alloc_free(NULL, q);
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-        return;
-    }
-    *q = (struct queued_key){.req = *req, .del = del};
-    gn_writer_init(&copy, q->bytes, req->key.len + value_len);
-    gn_writer_bytes(&copy, req->key.data, req->key.len);
-    gn_writer_bytes(&copy, req->value.data, value_len);
-    q->req.key.data = q->bytes;
-    q->req.value = gn_slice_of(q->bytes + req->key.len, value_len);
-    *w = (struct write){.call = call, .writes = s, .space_id = req->space, .queued = q};
-    queue_write(w);
+    struct write *w = copy_key_request(s, call, req, del);
+    if (w)
+        queue_write(w);
 }
 
 void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
@@ -570,7 +639,15 @@ static void store_batch(struct write *w)
     struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
     if (sp && !admit_write(sp, w->call, w->wanted, true))
         sp = NULL;
+    struct gn_api_kv_turn turn = gn_batch_turn(w->batch);
+    turn.timeout_s = w->within_s;
+    if (sp && turn.len > 0 && !gn_turns_hold(sp->turns, &turn)) {
+        await_turn(w, sp, &turn);
+        return;
+    }
     const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
+    if (err == GN_E_CONFLICT && gn_batch_has_version_condition(w->batch))
+        keep_turn_for_retry(sp, turn);
     const bool awaits_disk = err == GN_E_CONFLICT && gn_batch_has_pending_condition(w->batch, sp->replica);
     gn_batch_free(w->batch);
     w->batch = NULL;
@@ -602,6 +679,25 @@ static void store_signed_batch(struct gn_list_node *node)
         store_batch(w);
 }
 
+/* Stores a write that has waited for room or for its turn, or fails it with `err`. */
+static void resume_write(struct write *w, enum gn_err err, const char *detail)
+{
+    struct gn_writes *s = w->writes;
+    if (err || w->call->gone) {
+        gn_batch_free(w->batch);
+        gn_api_fail(w->call, err ? err : GN_E_CANCELLED, detail);
+    } else if (w->is_batch) {
+        store_batch(w);
+        return;
+    } else {
+        struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
+        if (sp)
+            store_key(sp, w->call, &w->queued->req, w->queued->del, true);
+    }
+    gn_alloc_free(NULL, w->queued);
+    gn_alloc_free(s->env->alloc, w);
+}
+
 static void store_queued_writes(struct gn_writes *s)
 {
     for (struct gn_list_node *n; (n = gn_list_first(&s->queue));) {
@@ -610,19 +706,7 @@ static void store_queued_writes(struct gn_writes *s)
             return;
         gn_list_remove(n);
         s->queue_len--;
-        if (w->call->gone) {
-            gn_batch_free(w->batch);
-            gn_api_fail(w->call, GN_E_CANCELLED, NULL);
-        } else if (w->is_batch) {
-            store_batch(w);
-            continue;
-        } else {
-            struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
-            if (sp)
-                store_key(sp, w->call, &w->queued->req, w->queued->del, true);
-        }
-        gn_alloc_free(NULL, w->queued);
-        gn_alloc_free(s->env->alloc, w);
+        resume_write(w, GN_OK, NULL);
     }
 }
 
@@ -656,7 +740,7 @@ static void on_batch_signed(void *data)
 {
     struct write *w = data;
     if (w->versions_len >= BULK_MIN)
-        gn_batch_queue_add(&w->writes->turns, &w->waiter.node);
+        gn_batch_queue_add(&w->writes->large_batches, &w->waiter.node);
     else
         store_signed_batch(&w->waiter.node);
 }
@@ -771,19 +855,18 @@ void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data)
 
 /* ---- Startup and shutdown ---- */
 
-struct gn_writes_space *gn_writes_add(struct gn_writes *s, struct gn_replica *replica, struct gn_members *members,
-                                      struct gn_pushes *pushes, struct gn_announce_space *announce,
-                                      struct gn_alarm *progress)
+struct gn_writes_space *gn_writes_add(struct gn_writes *s, const struct gn_writes_parts *parts)
 {
     struct gn_writes_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
         return NULL;
     *sp = (struct gn_writes_space){.writes = s,
-                                   .replica = replica,
-                                   .members = members,
-                                   .pushes = pushes,
-                                   .announce = announce,
-                                   .progress = progress};
+                                   .replica = parts->replica,
+                                   .members = parts->members,
+                                   .pushes = parts->pushes,
+                                   .announce = parts->announce,
+                                   .turns = parts->turns,
+                                   .progress = parts->progress};
     gn_list_push_back(&s->spaces, &sp->node);
     return sp;
 }
@@ -815,13 +898,13 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
     gn_list_init(&s->busy);
     gn_list_init(&s->awaiting);
     gn_list_init(&s->queue);
-    gn_batch_queue_init(&s->turns, env->group, is_sending_writes, store_signed_batch, s);
+    gn_batch_queue_init(&s->large_batches, env->group, is_sending_writes, store_signed_batch, s);
     return s;
 }
 
 void gn_writes_close(struct gn_writes *s)
 {
-    gn_batch_queue_close(&s->turns);
+    gn_batch_queue_close(&s->large_batches);
     store_queued_writes(s);
     gn_writes_finish_committed(s);
     check_awaiting(s, NULL);

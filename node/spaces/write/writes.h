@@ -1,6 +1,7 @@
 /* node/spaces/write/writes.h - the path of a local write, from the request to the response.
  *
- * A batch is first signed (batch.h), and a large batch then waits for its turn (batch_queue.h). Writes are queued
+ * A batch is first signed (batch.h), and a large batch then waits for the network (batch_queue.h). A conditional
+ * write waits for the turn of its keys (turns.h) as the last step before it is stored. Writes are queued
  * while the store is congested, and are refused beyond 1,024 writes or 64 MiB. Every write waits for
  * the store's commit. If the user has asked for replicas, the write is pushed (push.h) and waits until enough members
  * have stored it. The results and errors are those of the write functions in spaces.h. All functions must be called on
@@ -9,6 +10,7 @@
 #ifndef GN_NODE_SPACES_WRITE_WRITES_H
 #define GN_NODE_SPACES_WRITE_WRITES_H
 
+#include "node/spaces/turns/turns.h"
 #include "node/spaces/write/announce.h"
 #include "node/spaces/write/push.h"
 #include "overlay/spaces/hidden.h"
@@ -29,11 +31,16 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
 void gn_writes_close(struct gn_writes *s);
 void gn_writes_free(struct gn_writes *s); /* `s` may be NULL. */
 
-/* Adds a space, and borrows the arguments. The alarm `progress` must call the last three functions of this file.
- * Returns NULL if there is no memory. */
-struct gn_writes_space *gn_writes_add(struct gn_writes *s, struct gn_replica *replica, struct gn_members *members,
-                                      struct gn_pushes *pushes, struct gn_announce_space *announce,
-                                      struct gn_alarm *progress);
+struct gn_writes_parts {
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_pushes *pushes;
+    struct gn_announce_space *announce;
+    struct gn_turns *turns;
+    struct gn_alarm *progress; /* This alarm must call the last three functions of this file. */
+};
+/* Adds a space, and borrows the modules in `parts`. Returns NULL if there is no memory. */
+struct gn_writes_space *gn_writes_add(struct gn_writes *s, const struct gn_writes_parts *parts);
 /* Finishes the writes that refer to the space. The store must have been committed. */
 void gn_writes_leave(struct gn_writes_space *sp);
 void gn_writes_remove(struct gn_writes_space *sp); /* Frees `sp`, which may be NULL. */

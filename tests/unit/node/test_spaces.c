@@ -150,7 +150,10 @@ static void meet_at_once(const char *first, const char *second)
         assert_int_equal(a.space.reached, 1); /* what was ended is no failure */
         assert_int_equal(sw.members[i].gave_up, 0);
     }
-    assert_int_equal(sw.members[0].given + sw.members[1].given, KEYS);
+    uint64_t mark = 0;
+    const uint64_t with_hidden = gn_replica_count(spaces_parts(&sw, 1, &space).replica, &mark);
+    assert_in_range(with_hidden, KEYS, KEYS + 1U); /* The owner lists itself as a decider at about this time. */
+    assert_in_range(sw.members[0].given + sw.members[1].given, KEYS, with_hidden);
 }
 
 /* The ticket of a member that is not in the space yet: the one of member 0, with another contact. */

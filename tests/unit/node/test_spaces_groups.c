@@ -4,6 +4,7 @@
 
 #include "base/os_clock.h"
 #include "node/spaces/sync/intake.h"
+#include "overlay/spaces/hidden.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -80,7 +81,17 @@ static bool collect_number(void *data, const struct gn_space_aux *record)
     return true;
 }
 
-/* Checks that the member's records prove each of its entries exactly once. Returns the number of records. */
+static bool has_visible_entry(const struct gn_kv_item *item)
+{
+    struct gn_kv_entry e;
+    for (size_t i = 0; i < item->proof.size; i++)
+        if (gn_kv_entry_decode(&e, item->entries[i]) == GN_OK && !gn_kv_is_hidden(e.key))
+            return true;
+    return false;
+}
+
+/* Checks that the member's records prove each of its entries exactly once. Returns the number of records, without those
+ * that have only hidden entries. */
 static size_t check_groups(unsigned member)
 {
     struct gn_replica *r = replica(member);
@@ -88,6 +99,7 @@ static size_t check_groups(unsigned member)
     const struct gn_space_aux_id all = {.space = groups->number, .kind = GN_SPACE_AUX_GROUP};
     struct numbers n = {0};
     uint64_t entries = 0, mark = 0;
+    size_t visible = 0;
     assert_int_equal(gn_spaces_store_commit(gn_replica_store(r)), GN_OK);
     assert_int_equal(gn_lmdb_aux_list(gn_lmdb_space_tables(groups->db), &all, all.key, collect_number, &n), GN_OK);
     for (size_t i = 0; i < n.len; i++) {
@@ -100,9 +112,10 @@ static size_t check_groups(unsigned member)
         gn_kv_item_hash(&item, leaves, gn_replica_crypto(r));
         assert_true(gn_kv_item_verify(&item, leaves, &space, gn_replica_crypto(r)));
         entries += item.len;
+        visible += has_visible_entry(&item);
     }
     assert_int_equal(entries, gn_replica_count(r, &mark));
-    return n.len;
+    return visible;
 }
 
 static bool are_equal(void *data)

@@ -1,4 +1,4 @@
-/* tests/unit/node/test_spaces_restart.c - when a restarted member delays or refuses conditional writes. */
+/* tests/unit/node/test_spaces_restart.c - how long a restarted member waits for its missed writes. */
 #include "base/os_clock.h"
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/restart.h"
@@ -28,7 +28,7 @@ static void the_facts_decide_whether_requests_wait_or_fail(void **state)
         {"entries arrive early", {GN_SECONDS(2), false, true, 0, true, 0}, CATCHING_UP | STARTING | RECEIVING},
         {"their sender pauses", {GN_SECONDS(6), true, true, GN_SECONDS(5), true, GN_SECONDS(5)}, STARTING | RECEIVING},
         {"entries arrive late", {GN_SECONDS(299), false, true, 0, true, 0}, CATCHING_UP | RECEIVING},
-        {"the refusals have a bound", {GN_MINUTES(5), false, true, 0, true, 0}, CATCHING_UP},
+        {"the receiving has a bound", {GN_MINUTES(5), false, true, 0, true, 0}, CATCHING_UP},
         {"missed entries are rare", {GN_SECONDS(20), true, true, 0, true, GN_MS(7999)}, CATCHING_UP | RECEIVING},
         {"only a backlog follows", {GN_SECONDS(20), true, true, 0, true, GN_SECONDS(8)}, CATCHING_UP},
         {"the sender has finished", {GN_SECONDS(20), true, false, NEVER, false, 0}, 0},

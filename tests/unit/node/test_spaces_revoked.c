@@ -5,6 +5,7 @@
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/hidden.h"
 #include "node/spaces/spaces.h"
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/write/author.h"
@@ -444,8 +445,8 @@ static void the_highest_accepted_version_can_be_overwritten(void **state)
 static bool both_have_entries(void *count)
 {
     uint64_t mark = 0;
-    return gn_replica_count(replica(0), &mark) == *(uint64_t *)count &&
-           gn_replica_count(replica(1), &mark) == *(uint64_t *)count;
+    return gn_hidden_count_others(replica(0), &mark) == *(uint64_t *)count &&
+           gn_hidden_count_others(replica(1), &mark) == *(uint64_t *)count;
 }
 
 /* Stores the dates in the note of member i, and loads that note. */

@@ -11,6 +11,7 @@
 #include "node/spaces/sync/outgoing.h"
 #include "node/topics/topics.h"
 #include "overlay/spaces/epoch_wire.h"
+#include "overlay/spaces/hidden.h"
 #include "storage/store/mem_store.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/raw_stream.h"
@@ -108,8 +109,9 @@ static struct gn_id secret_of(const char *label)
 
 static bool select_row(void *data, const struct gn_space_entry *row)
 {
+    struct gn_kv_entry e;
     (void)data;
-    return row != NULL;
+    return gn_kv_entry_decode(&e, row->bytes) == GN_OK && !gn_kv_is_hidden(e.key);
 }
 
 static bool append_item(void *writer, struct gn_slice item, size_t entries)
@@ -118,7 +120,7 @@ static bool append_item(void *writer, struct gn_slice item, size_t entries)
     return entries > 0;
 }
 
-/* Returns a gossip message with all entries of the writer's replica. */
+/* Returns a gossip message with the visible entries of the writer's replica. */
 static struct gn_slice seal_entries(uint8_t message[1024])
 {
     struct gn_writer plain;

@@ -1,0 +1,789 @@
+/* node/spaces/turns/turns.c - borrows turns for the local requests, and returns them with the new entries.
+ *
+ * One turn serves every local request whose keys it covers. Only the alarm `work` finishes calls and only it and the
+ * store's callbacks free turns, so a call's callback may start and cancel other requests.
+ */
+#include "node/spaces/turns/turns.h"
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/sync/intake.h"
+#include "node/spaces/turns/lending.h"
+#include "node/spaces/turns/outbox.h"
+#include "node/spaces/turns/places.h"
+#include "overlay/spaces/conflict.h"
+#include "overlay/turns/lender.h"
+
+#define KEEP_MAX GN_MS(50) /* A turn waits this long for the write that follows a read. */
+#define LEASE_RTTS 6U
+#define STALL GN_MS(400)
+#define UNKNOWN_WRITER_PAUSE GN_MS(100)
+/* A lender that responds to pings but grants nothing for longer than any loan lasts is skipped. */
+#define PROGRESS_MAX (GN_TURN_LOAN_MAX + GN_SECONDS(5))
+#define IN_FLIGHT_MS 1000U /* An entry that is this much later than a skip was not merely on its way. */
+
+enum turn_phase {
+    ASKING,
+    HELD,       /* Requests may use the turn. */
+    REFUTING,   /* The key is live, and one claim may find that out without the turn. */
+    COMMITTING, /* The turn is returned after the commit, because its entries belong to an atomic batch. */
+};
+
+struct turn {
+    struct gn_list_node node;
+    struct gn_turn_places places;
+    struct gn_list waits;
+    struct gn_asker asker;
+    enum turn_phase phase;
+    bool has_received;      /* True if a lender has delivered an entry. */
+    bool needs_loan;        /* True if the next round must not be a claim. */
+    enum gn_err error;      /* The reason why this node could not store a lender's entry. */
+    gn_time_us pause_until; /* If this is not 0, the round has missed an entry, and is repeated at this time. */
+    uint64_t lost;          /* The value of gn_spaces_store_lost at the start of the round. */
+    /* The remaining fields describe a turn that has been granted. */
+    uint64_t granted_change; /* The store's last change at that time. */
+    gn_time_us granted_at;
+    uint64_t writes; /* The number of requests that have used the turn in order to write. */
+    bool is_kept;    /* True if a request has read, and is expected to write. */
+    bool is_written;
+    bool is_unprotected;
+};
+
+struct turn_wait {
+    struct gn_list_node node;
+    struct gn_turns *turns;
+    struct gn_api_call *call;
+    gn_time_us deadline;
+    uint32_t joined_round; /* A reply to this round may be older than the request. */
+    bool is_claim;
+};
+
+struct gn_turns {
+    struct gn_turns_config config;
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_skips *skips;
+    struct gn_deciders *deciders;
+    struct gn_lending *lending;
+    struct gn_list turns;
+    size_t waits_len;
+    uint64_t last_request;
+    struct gn_alarm work, probe;
+    gn_time_us probe_due_at;
+    struct gn_api_turns report;
+    gn_time_us unprotected_at;
+    bool is_stopped;
+};
+
+static const struct gn_turn_lenders nobody;
+
+static bool is_own_id(const struct gn_turns *t, const struct gn_id *id)
+{
+    return gn_id_eq(id, gn_host_id(t->env->host));
+}
+
+static bool has_other_member(const struct gn_turns *t, const struct gn_turn_lenders *set)
+{
+    return set->len > (gn_turn_lenders_has(set, gn_host_id(t->env->host)) ? 1U : 0U);
+}
+
+static struct turn *find_turn(const struct gn_turns *t, uint64_t request)
+{
+    GN_LIST_FOR (n, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        if (turn->asker.request == request)
+            return turn;
+    }
+    return NULL;
+}
+
+/* ---- The waiting calls ---- */
+
+static void finish_wait(struct turn_wait *w, enum gn_err err, const char *detail)
+{
+    struct gn_api_call *call = w->call;
+    gn_list_remove(&w->node);
+    w->turns->waits_len--;
+    gn_alloc_free(w->turns->env->alloc, w);
+    call->cancel = NULL;
+    if (err)
+        gn_api_fail(call, err, detail);
+    else
+        gn_api_done(call, NULL);
+}
+
+static void on_wait_cancel(struct gn_api_call *call)
+{
+    struct turn_wait *w = call->work;
+    gn_alarm_soon(&w->turns->work);
+    finish_wait(w, GN_E_CANCELLED, NULL);
+}
+
+static struct turn_wait *first_wait(const struct turn *turn)
+{
+    struct gn_list_node *n = gn_list_first(&turn->waits);
+    return n ? GN_CONTAINER_OF(n, struct turn_wait, node) : NULL;
+}
+
+static void finish_waits(struct turn *turn, enum gn_err err, const char *detail)
+{
+    for (struct turn_wait *w; (w = first_wait(turn));)
+        finish_wait(w, err, detail);
+}
+
+static struct turn_wait *find_overdue_wait(const struct turn *turn, gn_time_us now)
+{
+    GN_LIST_FOR (n, &turn->waits)
+        if (GN_CONTAINER_OF(n, struct turn_wait, node)->deadline <= now)
+            return GN_CONTAINER_OF(n, struct turn_wait, node);
+    return NULL;
+}
+
+static bool has_only_claims(const struct turn *turn)
+{
+    GN_LIST_FOR (n, &turn->waits)
+        if (!GN_CONTAINER_OF(n, struct turn_wait, node)->is_claim)
+            return false;
+    return turn->places.len == 1;
+}
+
+/* ---- Sending ---- */
+
+static void send_to_lender(struct gn_turns *t, const struct gn_turn_outbox *out, const struct gn_id *lender,
+                           const struct gn_turn_message *m)
+{
+    if (is_own_id(t, lender)) {
+        gn_lending_receive(t->lending, lender, true, m);
+        return;
+    }
+    const enum gn_err err = gn_turn_outbox_send(out, lender, m);
+    if (err) {
+        gn_skips_add(t->skips, lender, err);
+        gn_alarm_soon(&t->work);
+    }
+}
+
+static void send_return(struct gn_turns *t, const struct gn_turn_outbox *out, const struct turn *turn, size_t index)
+{
+    const bool is_forgotten = turn->asker.existing & 1U << index;
+    if (!is_forgotten)
+        send_to_lender(t, out, &turn->asker.asked.ids[index],
+                       &(struct gn_turn_message){.type = GN_TURN_RETURN, .request = turn->asker.request});
+}
+
+static gn_time_us choose_lease(const struct gn_turns *t, const struct gn_turn_lenders *lenders)
+{
+    gn_time_us lease = GN_TURN_LEASE_MIN;
+    for (size_t i = 0; i < lenders->len; i++)
+        lease = gn_time_max(lease, LEASE_RTTS * gn_channel_status(t->config.channel, &lenders->ids[i], false).rtt);
+    return gn_time_min(lease, GN_TURN_LEASE_MAX);
+}
+
+static enum gn_err describe_entries(const struct gn_turns *t, struct gn_writer *out, const struct turn *turn)
+{
+    for (size_t i = 0; i < turn->places.len; i++) {
+        struct gn_replica_slot slot;
+        const enum gn_err err = gn_turn_outbox_read(t->config.replica, &slot, &turn->places.items[i]);
+        if (err)
+            return err;
+        const struct gn_turn_key key = gn_turn_outbox_key_of(&slot);
+        gn_turn_wire_write_key(out, &key);
+    }
+    return GN_OK;
+}
+
+static void send_ask(struct gn_turns *t, const struct gn_turn_outbox *out, struct turn *turn,
+                     const struct gn_turn_lenders *lenders, struct gn_slice keys)
+{
+    struct gn_asker *a = &turn->asker;
+    const gn_time_us lease = choose_lease(t, lenders);
+    for (size_t i = 0; i < a->asked.len; i++)
+        if (!gn_turn_lenders_has(lenders, &a->asked.ids[i]))
+            send_return(t, out, turn, i);
+    gn_asker_begin_round(a, lenders, gn_lending_next_stamp(t->lending), lease, gn_os_clock_now());
+    turn->lost = gn_spaces_store_lost(t->store);
+    turn->pause_until = 0;
+    const struct gn_turn_message ask = {.type = GN_TURN_ASK,
+                                        .request = a->request,
+                                        .round = a->round,
+                                        .stamp = a->stamp,
+                                        .body = keys,
+                                        .is_claim = !turn->needs_loan && has_only_claims(turn),
+                                        .lease = lease,
+                                        .list_mark = gn_deciders_mark(t->deciders)};
+    for (size_t i = 0; i < lenders->len; i++)
+        send_to_lender(t, out, &lenders->ids[i], &ask);
+    if (lenders->len == 0) /* No reply will set the alarm. */
+        gn_alarm_soon(&t->work);
+}
+
+static void begin_round(struct gn_turns *t, const struct gn_turn_outbox *out, struct turn *turn,
+                        const struct gn_turn_lenders *lenders)
+{
+    const size_t size = turn->places.len * GN_TURN_KEY_BYTES;
+    struct gn_writer keys;
+    uint8_t *bytes = gn_alloc_resize(t->env->alloc, NULL, size);
+    gn_writer_init(&keys, bytes, bytes ? size : 0);
+    turn->error = bytes ? describe_entries(t, &keys, turn) : GN_E_NO_MEMORY;
+    if (turn->error)
+        gn_alarm_soon(&t->work);
+    else
+        send_ask(t, out, turn, lenders, gn_slice_of(bytes, size));
+    gn_alloc_free(t->env->alloc, bytes);
+}
+
+/* ---- Returning a turn ---- */
+
+static bool read_new_entry(const struct gn_turns *t, struct gn_replica_slot *slot, const struct turn *turn,
+                           size_t index)
+{
+    return gn_turn_outbox_read(t->config.replica, slot, &turn->places.items[index]) == GN_OK && slot->found &&
+           slot->change > turn->granted_change;
+}
+
+static bool check_written(const struct gn_turns *t, struct turn *turn)
+{
+    struct gn_replica_slot slot;
+    for (size_t i = 0; i < turn->places.len && !turn->is_written; i++)
+        turn->is_written = read_new_entry(t, &slot, turn, i);
+    return turn->is_written;
+}
+
+static enum gn_err send_new_entries(const struct gn_turns *t, struct gn_turn_outbox *out, const struct turn *turn,
+                                    const struct gn_id *lender)
+{
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; i < turn->places.len && !err; i++) {
+        struct gn_replica_slot slot;
+        if (read_new_entry(t, &slot, turn, i))
+            err = gn_turn_outbox_send_entry(out, lender, turn->asker.request, &slot);
+    }
+    return err;
+}
+
+static void free_turn(const struct gn_turns *t, struct turn *turn)
+{
+    GN_CHECK(gn_list_is_empty(&turn->waits));
+    gn_list_remove(&turn->node);
+    gn_turn_places_fini(&turn->places, t->config.replica);
+    gn_alloc_free(t->env->alloc, turn);
+}
+
+static void return_turn(struct gn_turns *t, struct gn_turn_outbox *out, struct turn *turn)
+{
+    const struct gn_asker *a = &turn->asker;
+    if (turn->is_written && turn->is_unprotected && turn->writes > 0) {
+        t->report.unprotected_writes += turn->writes;
+        t->unprotected_at = gn_os_clock_now();
+    }
+    for (size_t i = 0; i < a->asked.len; i++) {
+        const bool needs_entries = turn->is_written && !gn_asker_awaits(a, i) && !is_own_id(t, &a->asked.ids[i]);
+        /* A lender that has missed an entry keeps the loan until it lapses, so that gossip has time to deliver. */
+        if (!needs_entries || send_new_entries(t, out, turn, &a->asked.ids[i]) == GN_OK)
+            send_return(t, out, turn, i);
+    }
+    free_turn(t, turn);
+}
+
+static void return_written_turns(struct gn_turns *t, enum turn_phase phase, bool awaits_commit)
+{
+    struct gn_turn_outbox out;
+    if (gn_list_is_empty(&t->turns))
+        return;
+    gn_turn_outbox_begin(&out, t->config.replica, t->config.channel, false);
+    GN_LIST_FOR_SAFE (n, after, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        if (turn->phase != phase || !check_written(t, turn))
+            continue;
+        if (awaits_commit)
+            turn->phase = COMMITTING;
+        else
+            return_turn(t, &out, turn);
+    }
+    gn_turn_outbox_end(&out);
+    gn_alarm_soon(&t->work); /* Further turns may have waited for the limit of a lender. */
+}
+
+void gn_turns_submitted(struct gn_turns *t)
+{
+    return_written_turns(t, HELD, gn_spaces_store_has_atomic(t->store));
+}
+
+void gn_turns_committed(struct gn_turns *t)
+{
+    return_written_turns(t, COMMITTING, false);
+}
+
+/* ---- Using a turn ---- */
+
+/* Such a decider has other askers, with which this node may have no lender in common. */
+static bool has_entry_of_skipped(const struct gn_turns *t, const struct turn *turn, const struct gn_id *skipped)
+{
+    struct gn_replica *r = t->config.replica;
+    const uint64_t since_ms = gn_skips_since_ms(t->skips, skipped);
+    const uint64_t author = gn_kv_conflict_author(&gn_replica_ticket(r)->space, skipped, gn_replica_crypto(r));
+    for (size_t i = 0; i < turn->places.len && since_ms > 0; i++) {
+        struct gn_replica_slot slot;
+        if (gn_turn_outbox_read(r, &slot, &turn->places.items[i]) == GN_OK && slot.found &&
+            gn_kv_conflict_is_same_node(slot.entry.author, author) &&
+            gn_kv_version_ms(slot.entry.version) > since_ms + IN_FLIGHT_MS)
+            return true;
+    }
+    return false;
+}
+
+static void check_protection(struct gn_turns *t, struct turn *turn, const struct gn_turn_lenders *lenders)
+{
+    const struct gn_id *first = gn_deciders_first_skipped(t->deciders);
+    const struct gn_id skipped = first ? *first : (struct gn_id){{0}};
+    const bool is_alone = !has_other_member(t, lenders) && gn_deciders_have_rivals(t->deciders);
+    turn->is_unprotected = is_alone || (first && has_entry_of_skipped(t, turn, &skipped));
+    if (turn->is_unprotected)
+        t->report.skipped = skipped;
+}
+
+/* The key must not expire before the claim is checked, because the claim would then succeed without a turn. */
+static bool stays_live(const struct gn_turns *t, const struct turn *turn)
+{
+    struct gn_replica_slot slot;
+    return gn_turn_outbox_read(t->config.replica, &slot, turn->places.items) == GN_OK && slot.found &&
+           gn_kv_entry_is_live(&slot.entry, gn_os_clock_wall() + 1U);
+}
+
+/* Lets the claims fail that were waiting when the round began. The later requests need another round. */
+static void refute_claims(struct gn_turns *t, struct turn *turn)
+{
+    for (struct turn_wait *w; (w = first_wait(turn)) && w->is_claim && w->joined_round < turn->asker.round;) {
+        turn->needs_loan = !stays_live(t, turn);
+        if (turn->needs_loan)
+            return;
+        turn->phase = REFUTING;
+        finish_wait(w, GN_OK, NULL);
+        turn->phase = ASKING;
+    }
+}
+
+/* A batch that fails takes the recent entries with it. A store that is nearly full finds that out at once. If no entry
+ * has come from a lender, another round is enough, so that a full member can still delete its keys. */
+static bool has_kept_entries(struct gn_turns *t, struct turn *turn)
+{
+    (void)gn_spaces_store_settle(t->store);
+    const bool has_lost = turn->lost != gn_spaces_store_lost(t->store);
+    if (has_lost && turn->has_received)
+        turn->error = gn_spaces_store_why_lost(t->store);
+    return !has_lost;
+}
+
+static void hold_turn(struct gn_turns *t, struct turn *turn, const struct gn_turn_lenders *lenders)
+{
+    turn->phase = HELD;
+    turn->granted_at = gn_os_clock_now();
+    turn->granted_change = gn_spaces_store_last_change(t->store);
+    check_protection(t, turn, lenders);
+    finish_waits(turn, GN_OK, NULL);
+}
+
+static void advance_asking(struct gn_turns *t, const struct gn_turn_outbox *out, struct turn *turn)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_turn_lenders lenders;
+    if (now < turn->pause_until)
+        return;
+    gn_deciders_choose(t->deciders, &lenders, &turn->asker.declined);
+    enum gn_asker_step step = turn->pause_until ? GN_ASKER_ASK : gn_asker_decide(&turn->asker, &lenders, now);
+    const bool has_all_replies = step == GN_ASKER_HOLD || step == GN_ASKER_EXISTS;
+    if (has_all_replies && !has_kept_entries(t, turn))
+        step = GN_ASKER_ASK;
+    if (step == GN_ASKER_WAIT || turn->error)
+        return;
+    if (step == GN_ASKER_HOLD) {
+        hold_turn(t, turn, &lenders);
+        return;
+    }
+    if (step == GN_ASKER_EXISTS)
+        refute_claims(t, turn);
+    if (first_wait(turn))
+        begin_round(t, out, turn, &lenders);
+}
+
+/* Returns true if the turn is still needed. */
+static bool advance_turn(struct gn_turns *t, const struct gn_turn_outbox *out, struct turn *turn)
+{
+    if (turn->phase == ASKING && first_wait(turn) && !turn->error)
+        advance_asking(t, out, turn);
+    if (turn->phase == ASKING && turn->error) {
+        turn->phase = COMMITTING; /* A callback that tries again must get a new turn. */
+        finish_waits(turn, turn->error,
+                     turn->error == GN_E_NO_SPACE
+                         ? "cannot store the key's latest entry: the disk is full, or the limit 'spaces-max' is "
+                           "reached. Nothing was written"
+                         : "cannot store the key's latest entry, which another member has sent. Nothing was written. "
+                           "See 'ghostnet doctor'");
+        return false;
+    }
+    if (turn->phase != HELD)
+        return turn->phase == COMMITTING || first_wait(turn);
+    if (check_written(t, turn)) {
+        gn_spaces_store_commit_soon(t->store);
+        return true;
+    }
+    const gn_time_us left = turn->is_kept ? gn_time_sub(turn->granted_at + KEEP_MAX, gn_os_clock_now()) : 0;
+    if (left > 0)
+        gn_alarm_within(&t->work, left);
+    return left > 0;
+}
+
+static void arm_probe(struct gn_turns *t)
+{
+    if (gn_list_is_empty(&t->turns) || gn_alarm_is_set(&t->probe))
+        return;
+    t->probe_due_at = gn_os_clock_now() + GN_SKIPS_PROBE_INTERVAL / 2U;
+    gn_alarm_at(&t->probe, t->probe_due_at);
+}
+
+/* The turns beyond a lender's limits wait here, because they would be declined. */
+static void on_work_alarm(void *owner)
+{
+    struct gn_turns *t = owner;
+    size_t requests = 0, keys = 0;
+    GN_LIST_FOR_SAFE (n, after, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        struct gn_turn_outbox out;
+        if (requests == GN_LENDER_REQUESTS_PER_ASKER || keys + turn->places.len > GN_LENDER_KEYS_PER_ASKER)
+            break;
+        gn_turn_outbox_begin(&out, t->config.replica, t->config.channel, false);
+        if (advance_turn(t, &out, turn)) {
+            requests++;
+            keys += turn->places.len;
+        } else {
+            return_turn(t, &out, turn);
+        }
+        gn_turn_outbox_end(&out);
+    }
+    arm_probe(t);
+}
+
+/* ---- Lenders that are slow or silent ---- */
+
+static void probe_lenders(struct gn_turns *t, struct turn *turn, gn_time_us now)
+{
+    const struct gn_asker *a = &turn->asker;
+    for (size_t i = 0; i < a->asked.len; i++) {
+        const struct gn_id *lender = &a->asked.ids[i];
+        if (is_own_id(t, lender) || gn_skips_has(t->skips, lender))
+            continue;
+        if (gn_asker_awaits(a, i) && now - a->asked_at >= PROGRESS_MAX)
+            gn_asker_receive(
+                &turn->asker, lender,
+                &(struct gn_turn_message){.type = GN_TURN_DECLINE, .request = a->request, .round = a->round});
+        gn_skips_probe(t->skips, lender);
+    }
+}
+
+/* A silent lender is skipped within seconds. A shorter timeout must not keep a member that is cut off from writing. */
+static bool awaits_silent_lender(const struct gn_turns *t, const struct turn *turn, gn_time_us now)
+{
+    const struct gn_asker *a = &turn->asker;
+    for (size_t i = 0; i < a->asked.len; i++) {
+        const gn_time_us heard_at = gn_channel_status(t->config.channel, &a->asked.ids[i], false).heard_at;
+        if (gn_asker_awaits(a, i) && !is_own_id(t, &a->asked.ids[i]) && now > heard_at + STALL)
+            return true;
+    }
+    return false;
+}
+
+static void on_probe_alarm(void *owner)
+{
+    struct gn_turns *t = owner;
+    const gn_time_us now = gn_os_clock_now();
+    bool is_slow = false;
+    if (now >= t->probe_due_at + STALL)
+        gn_skips_note_stall(t->skips);
+    GN_LIST_FOR (n, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        for (struct turn_wait *w; (w = find_overdue_wait(turn, now)) && !awaits_silent_lender(t, turn, now);)
+            finish_wait(w, GN_E_TIMEOUT, "timed out while waiting for the other members' turns. Nothing was written");
+        if (turn->asker.round == 0 || (turn->asker.round == 1 && now - turn->asker.asked_at < GN_SKIPS_PROBE_INTERVAL))
+            continue;
+        is_slow = true;
+        probe_lenders(t, turn, now);
+    }
+    if (is_slow)
+        gn_deciders_probe_candidates(t->deciders);
+    gn_alarm_soon(&t->work);
+}
+
+/* ---- Receiving ---- */
+
+static void receive_reply(struct gn_turns *t, const struct gn_id *lender, const struct gn_turn_message *m)
+{
+    struct turn *turn = find_turn(t, m->request);
+    gn_lending_see_stamp(t->lending, m->stamp);
+    if (turn && turn->phase == ASKING) {
+        gn_asker_receive(&turn->asker, lender, m);
+        gn_alarm_soon(&t->work);
+    }
+}
+
+static void on_own_reply(void *owner, const struct gn_turn_message *reply)
+{
+    struct gn_turns *t = owner;
+    receive_reply(t, gn_host_id(t->env->host), reply);
+}
+
+static void receive_item(struct gn_turns *t, const struct gn_id *lender, const struct gn_turn_message *m)
+{
+    const enum gn_err err = gn_replica_take(t->config.replica, m->body, false);
+    const enum gn_kv_refusal refusal = gn_kv_refusal_of(err);
+    struct turn *turn = find_turn(t, m->request);
+    if (turn && !err)
+        turn->has_received = true;
+    if (refusal == GN_KV_REFUSALS || refusal == GN_KV_REFUSED_REVOKED || refusal == GN_KV_REFUSED_SIGNATURE)
+        return; /* Either the replica has the entry, or no replica will keep it. */
+    gn_members_want(t->config.members, lender, false);
+    if (!turn || turn->phase != ASKING)
+        return;
+    if (refusal == GN_KV_REFUSED_WRITER) /* That sync delivers the permission of the entry's writer. */
+        turn->pause_until = gn_os_clock_now() + UNKNOWN_WRITER_PAUSE;
+    else
+        turn->error = refusal == GN_KV_REFUSED_AHEAD ? GN_E_REFUSED : err;
+    gn_alarm_soon(&t->work);
+}
+
+static void on_channel_message(void *owner, const struct gn_channel_peer *peer, struct gn_slice bytes)
+{
+    struct gn_turns *t = owner;
+    struct gn_turn_message m;
+    if (gn_replica_conflicts(t->config.replica)->is_reserved || gn_turn_wire_decode(&m, bytes))
+        return;
+    gn_skips_note_message(t->skips, &peer->id);
+    if (peer->is_opener)
+        gn_lending_receive(t->lending, &peer->id, peer->is_writer, &m);
+    else if (m.type == GN_TURN_ITEM)
+        receive_item(t, &peer->id, &m);
+    else
+        receive_reply(t, &peer->id, &m);
+}
+
+/* A stream that has worked is opened again, because the member may only have restarted or lost its connection. */
+static void on_channel_closed(void *owner, const struct gn_channel_peer *peer, enum gn_err err)
+{
+    struct gn_turns *t = owner;
+    if (peer->is_opener) {
+        gn_lending_lose(t->lending, &peer->id);
+        return;
+    }
+    if (!peer->is_member || err == GN_E_REFUSED)
+        gn_skips_add(t->skips, &peer->id, err);
+    GN_LIST_FOR (n, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        if (turn->phase == ASKING)
+            gn_asker_lose(&turn->asker, &peer->id);
+    }
+    gn_alarm_soon(&t->work);
+}
+
+/* ---- Local requests ---- */
+
+/* A folder has no conditional writes, and only a writer can ask. */
+static bool can_ask(const struct gn_turns *t)
+{
+    struct gn_replica *r = t->config.replica;
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(r);
+    return !gn_replica_conflicts(r)->is_reserved && (ticket->is_owner || ticket->can_write);
+}
+
+static bool needs_turns(struct gn_turns *t)
+{
+    struct gn_turn_lenders lenders;
+    if (!can_ask(t))
+        return false;
+    if (gn_deciders_have_rivals(t->deciders) || !gn_lending_is_idle(t->lending))
+        return true;
+    gn_deciders_choose(t->deciders, &lenders, &nobody);
+    return has_other_member(t, &lenders);
+}
+
+static bool use_turn(struct gn_turns *t, struct turn *turn, enum gn_api_turn_use use)
+{
+    if (turn->phase == REFUTING && use == GN_API_TURN_CLAIM) {
+        turn->phase = ASKING;
+        return true;
+    }
+    const bool has_lost_entries = turn->lost != gn_spaces_store_lost(t->store);
+    if (turn->phase != HELD || has_lost_entries || gn_os_clock_now() >= turn->asker.usable_until)
+        return false;
+    turn->is_kept |= use == GN_API_TURN_READ;
+    turn->writes += use != GN_API_TURN_READ;
+    return true;
+}
+
+bool gn_turns_hold(struct gn_turns *t, const struct gn_api_kv_turn *req)
+{
+    struct gn_turn_places places;
+    if (!needs_turns(t))
+        return true;
+    const bool is_valid = gn_turn_places_init(&places, t->config.replica, req->keys, req->len) == GN_OK;
+    bool is_held = is_valid && places.len == 0;
+    for (struct gn_list_node *n = gn_list_first(&t->turns); n && is_valid && !is_held; n = gn_list_next(&t->turns, n)) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        is_held = turn->phase != ASKING && gn_turn_places_cover(&turn->places, &places) && use_turn(t, turn, req->use);
+    }
+    gn_turn_places_fini(&places, t->config.replica);
+    return is_held;
+}
+
+/* Returns a turn that is being asked for and covers `places`. A new turn takes the places. */
+static struct turn *need_turn(struct gn_turns *t, struct gn_turn_places *places)
+{
+    GN_LIST_FOR (n, &t->turns) {
+        struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
+        if (turn->phase == ASKING && !turn->error && gn_turn_places_cover(&turn->places, places))
+            return turn;
+    }
+    struct turn *turn = gn_alloc_zeroed(t->env->alloc, 1, sizeof *turn);
+    if (!turn)
+        return NULL;
+    turn->places = *places;
+    *places = (struct gn_turn_places){0};
+    turn->asker.request = ++t->last_request;
+    turn->asker.stamp = gn_lending_next_stamp(t->lending);
+    gn_list_init(&turn->waits);
+    gn_list_push_back(&t->turns, &turn->node);
+    gn_alarm_soon(&t->work);
+    return turn;
+}
+
+static enum gn_err add_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req,
+                            struct gn_turn_places *places)
+{
+    const uint64_t timeout_s = req->timeout_s ? gn_time_min(req->timeout_s, UINT32_MAX) : GN_TURNS_TIMEOUT_S;
+    struct turn *turn = need_turn(t, places);
+    struct turn_wait *w = turn ? gn_alloc_zeroed(t->env->alloc, 1, sizeof *w) : NULL;
+    if (!w)
+        return GN_E_NO_MEMORY;
+    *w = (struct turn_wait){.turns = t,
+                            .call = call,
+                            .deadline = gn_os_clock_now() + GN_SECONDS(timeout_s),
+                            .joined_round = turn->asker.round,
+                            .is_claim = req->use == GN_API_TURN_CLAIM};
+    gn_list_push_back(&turn->waits, &w->node);
+    t->waits_len++;
+    call->work = w;
+    call->cancel = on_wait_cancel;
+    return GN_OK;
+}
+
+#define STOPPING "the node is stopping or has left the space. Nothing was written"
+
+void gn_turns_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req)
+{
+    struct gn_turn_places places;
+    if (t->is_stopped) {
+        gn_api_fail(call, GN_E_CLOSED, STOPPING);
+        return;
+    }
+    if (t->waits_len == GN_TURNS_WAITS_MAX) {
+        gn_api_fail(call, GN_E_FULL, "too many conditional requests are waiting for other members. Try again");
+        return;
+    }
+    enum gn_err err = gn_turn_places_init(&places, t->config.replica, req->keys, req->len);
+    if (!err)
+        err = places.len > 0 ? add_wait(t, call, req, &places) : GN_E_INVALID;
+    gn_turn_places_fini(&places, t->config.replica);
+    if (err)
+        gn_api_fail(call, err, err == GN_E_LIMIT ? "a conditional request can use at most 20000 keys" : NULL);
+}
+
+/* ---- Reports ---- */
+
+bool gn_turns_is_decider(struct gn_turns *t, const struct gn_id *id)
+{
+    struct gn_turn_lenders deciders;
+    gn_deciders_list(t->deciders, &deciders);
+    return gn_turn_lenders_has(&deciders, id);
+}
+
+void gn_turns_describe(struct gn_turns *t, struct gn_api_replica *out)
+{
+    out->turns = t->report;
+    out->turns.unprotected_ago_us = t->unprotected_at ? gn_os_clock_now() - t->unprotected_at : GN_TIME_NEVER;
+    for (size_t i = 0; i < out->members_len; i++) {
+        struct gn_api_member *item = &out->members[i];
+        const struct gn_member *m = gn_members_record(t->config.members, &item->id);
+        item->is_decider = gn_turns_is_decider(t, &item->id);
+        item->lacks_turns = m && !gn_id_is_zero(&m->writer) && gn_skips_is_outdated(t->skips, &item->id);
+    }
+}
+
+/* ---- Life cycle ---- */
+
+void gn_turns_tick(struct gn_turns *t)
+{
+    if (!t->is_stopped && can_ask(t))
+        gn_deciders_tick(t->deciders);
+}
+
+struct gn_turns *gn_turns_new(const struct gn_turns_config *config)
+{
+    const struct gn_spaces_env *env = gn_replica_env(config->replica);
+    struct gn_turns *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
+    if (!t)
+        return NULL;
+    /* A lender may still have a loan of this node's previous run, whose number must not be used again. */
+    *t = (struct gn_turns){.config = *config,
+                           .env = env,
+                           .store = gn_replica_store(config->replica),
+                           .last_request = gn_rng_below(env->rng, UINT64_MAX / 2U)};
+    gn_list_init(&t->turns);
+    gn_alarm_init(&t->work, env->group, on_work_alarm, t);
+    gn_alarm_init(&t->probe, env->group, on_probe_alarm, t);
+    t->skips = gn_skips_new(env, config->members, config->channel);
+    t->deciders = gn_deciders_new(&(struct gn_deciders_config){.replica = config->replica,
+                                                               .members = config->members,
+                                                               .skips = t->skips,
+                                                               .write = config->write_hidden,
+                                                               .owner = config->owner});
+    t->lending = gn_lending_new(&(struct gn_lending_config){.replica = config->replica,
+                                                            .members = config->members,
+                                                            .channel = config->channel,
+                                                            .deciders = t->deciders,
+                                                            .reply_to_self = on_own_reply,
+                                                            .owner = t});
+    if (!t->skips || !t->deciders || !t->lending) {
+        gn_turns_free(t);
+        return NULL;
+    }
+    gn_channel_listen(config->channel, GN_CHANNEL_TURNS,
+                      &(struct gn_channel_listener){on_channel_message, on_channel_closed, t});
+    return t;
+}
+
+void gn_turns_withdraw(struct gn_turns *t)
+{
+    if (!t->is_stopped && can_ask(t))
+        gn_deciders_withdraw(t->deciders);
+}
+
+void gn_turns_stop(struct gn_turns *t)
+{
+    t->is_stopped = true;
+    gn_lending_stop(t->lending);
+    GN_LIST_FOR (n, &t->turns)
+        finish_waits(GN_CONTAINER_OF(n, struct turn, node), GN_E_CLOSED, STOPPING);
+    gn_alarm_soon(&t->work);
+}
+
+void gn_turns_free(struct gn_turns *t)
+{
+    if (!t)
+        return;
+    GN_LIST_FOR_SAFE (n, after, &t->turns)
+        free_turn(t, GN_CONTAINER_OF(n, struct turn, node));
+    gn_alarm_stop(&t->work);
+    gn_alarm_stop(&t->probe);
+    gn_lending_free(t->lending);
+    gn_deciders_free(t->deciders);
+    gn_skips_free(t->skips);
+    gn_alloc_free(t->env->alloc, t);
+}

@@ -1,0 +1,66 @@
+/* rpc/redis/turn.c - finds the conditional commands and their keys. */
+#include "rpc/redis/turn.h"
+
+#include "base/array.h"
+
+#define SET_FIRST_OPTION 3U
+
+static bool has_set_option(const struct gn_resp_request *request, const char *option)
+{
+    for (size_t i = SET_FIRST_OPTION; i < request->len; i++)
+        if (gn_resp_is(request->args[i], option))
+            return true;
+    return false;
+}
+
+bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struct gn_resp_request *request)
+{
+    if (command->flags & GN_REDIS_CONDITIONAL_OPTIONS)
+        return has_set_option(request, "nx") || has_set_option(request, "xx") || has_set_option(request, "get") ||
+               has_set_option(request, "keepttl");
+    return (command->flags & GN_REDIS_CONDITIONAL) != 0;
+}
+
+/* Returns true if the command changes nothing when its only key exists. */
+static bool is_claim(const struct gn_redis_command *command, const struct gn_resp_request *request)
+{
+    if (command->flags & GN_REDIS_CONDITIONAL_OPTIONS)
+        return has_set_option(request, "nx");
+    return (command->flags & GN_REDIS_IF_ABSENT) && !(command->flags & GN_REDIS_TWO_KEYS) && request->len == 3U;
+}
+
+void gn_redis_turn_add_key(struct gn_redis_turn *t, struct gn_slice key)
+{
+    t->use = GN_API_TURN_WRITE;
+    if (GN_ARRAY_RESERVE(NULL, &t->keys, &t->cap, t->len + 1U, 4, UINT32_MAX) == GN_OK)
+        t->keys[t->len++] = key;
+    else
+        t->lacks_memory = true;
+}
+
+void gn_redis_turn_add_command(struct gn_redis_turn *t, const struct gn_redis_command *command,
+                               const struct gn_resp_request *request)
+{
+    const unsigned flags = command->flags;
+    const bool is_first = t->len == 0;
+    size_t last = flags & GN_REDIS_TWO_KEYS ? 2U : flags & GN_REDIS_ONE_KEY ? 1U : 0U;
+    if (flags & (GN_REDIS_ALL_KEYS | GN_REDIS_PAIRS))
+        last = request->len;
+    for (size_t i = 1; i <= last && i < request->len; i += flags & GN_REDIS_PAIRS ? 2U : 1U)
+        gn_redis_turn_add_key(t, request->args[i]);
+    if (is_first && !(flags & GN_REDIS_WRITES))
+        t->use = GN_API_TURN_READ;
+    else if (is_first && is_claim(command, request))
+        t->use = GN_API_TURN_CLAIM;
+}
+
+struct gn_api_kv_turn gn_redis_turn_request(const struct gn_redis_turn *t, const struct gn_id *space)
+{
+    return (struct gn_api_kv_turn){.space = *space, .keys = t->keys, .len = t->len, .use = t->use};
+}
+
+void gn_redis_turn_clear(struct gn_redis_turn *t)
+{
+    gn_alloc_free(NULL, t->keys);
+    *t = (struct gn_redis_turn){0};
+}

@@ -1,0 +1,27 @@
+/* rpc/redis/turn.h - collects the keys whose turn a command, a transaction or a pipeline needs.
+ *
+ * A command needs the turn if it derives a write from a read. The keys borrow the bytes of the commands.
+ */
+#ifndef GN_RPC_REDIS_TURN_H
+#define GN_RPC_REDIS_TURN_H
+
+#include "rpc/redis/command.h"
+
+/* A zeroed struct has no keys. */
+struct gn_redis_turn {
+    struct gn_slice *keys;
+    size_t len, cap;
+    enum gn_api_turn_use use;
+    bool lacks_memory;
+};
+
+/* Returns true if the command, whose words are in `request`, needs the turn of its keys. */
+bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struct gn_resp_request *request);
+void gn_redis_turn_add_key(struct gn_redis_turn *t, struct gn_slice key);
+void gn_redis_turn_add_command(struct gn_redis_turn *t, const struct gn_redis_command *command,
+                               const struct gn_resp_request *request);
+struct gn_api_kv_turn gn_redis_turn_request(const struct gn_redis_turn *t, const struct gn_id *space);
+/* Removes all keys, and frees their memory. */
+void gn_redis_turn_clear(struct gn_redis_turn *t);
+
+#endif

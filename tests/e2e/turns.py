@@ -1,0 +1,163 @@
+"""Conditional operations of connected members give the results of one server, and a member that is cut off still writes."""
+import concurrent.futures
+import re
+import signal
+from typing import Any, Callable, Sequence, TypeVar
+
+from kv_conflicts import losers, make_team, wait_same
+from libredis import OK, Client, is_error, token_of
+from libswarm import Node, Swarm, check, extended, main, wait_for
+from spaces import join
+
+REDIS = ["--redis", "127.0.0.1:0"]
+BYTES = {"Content-Type": "application/octet-stream"}
+T = TypeVar("T")
+
+
+def together(action: Callable[[Any], T], subjects: Sequence[Any]) -> list[T]:
+    with concurrent.futures.ThreadPoolExecutor(len(subjects)) as pool:
+        return list(pool.map(action, subjects))
+
+
+def connect(node: Node, space: str) -> Client:
+    return Client(node.redis, space, token_of(node))
+
+
+def deciders_of(node: Node, space: str) -> set[str]:
+    listing = node.json("GET", f"/v1/spaces/{space}/members")
+    return {member["id"] for member in listing["members"] if member["decider"]} | ({node.id} if listing["decider"] else set())
+
+
+def wait_for_deciders(nodes: Sequence[Node], space: str) -> set[str]:
+    wait_for("the same two deciders", lambda: all(len(found := deciders_of(node, space)) == 2 and found == deciders_of(nodes[0], space) for node in nodes))
+    return deciders_of(nodes[0], space)
+
+
+def unprotected_writes(node: Node) -> int:
+    return sum(map(int, re.findall(rb"\nghostnet_space_unprotected_writes_total\S* (\d+)", node.ask("GET", "/metrics")[2])))
+
+
+def redis_commands_are_atomic_from_the_first_moment() -> None:
+    def count(node: Node) -> list[int]:
+        client = connect(node, space)
+        numbers = [client.call("INCR n") for _ in range(40)] + client.pipeline(*["INCR n"] * 10)
+        return numbers + [client.pipeline("MULTI", "INCR other", "INCR n", "EXEC")[3][1] for _ in range(10)]
+
+    def count_with_watch(node: Node) -> None:
+        client = connect(node, space)
+        for _ in range(10):
+            while client.pipeline("MULTI", ["SET", "w", int(client.pipeline("WATCH w", "GET w")[1] or 0) + 1], "EXEC")[2] is None:
+                pass
+
+    with Swarm(REDIS) as swarm:
+        nodes, space = make_team(swarm, ["write", "write"], sealed=True)
+        numbers = sum(together(count, nodes * 2), [])
+        check(sorted(numbers) == list(range(1, 361)), f"{len(set(numbers))} different numbers")
+        together(count_with_watch, nodes)
+        connect(nodes[0], space).expect("INCR w", 31)
+        claims = together(lambda node: connect(node, space).pipeline(*(f"SET job{i} 1 NX" for i in range(50))), nodes)
+        check(all(replies.count(OK) == 1 for replies in zip(*claims)), claims)
+        wait_same(nodes, space)
+        check(not any(losers(node, space) or unprotected_writes(node) for node in nodes), "a write has lost, or was unprotected")
+
+
+def conditions_batches_and_the_latest_value_agree_between_members() -> None:
+    def claim(node: Node) -> list[int]:
+        return [node.ask("PUT", f"/v1/kv/{space}/slot{i}", b"x", {"If-None-Match": "*", **BYTES})[0] for i in range(30)]
+
+    def count_in_batches(node: Node) -> None:
+        done = 0
+        while done < 15:
+            _, headers, value = node.ask("GET", f"/v1/kv/{space}/first?latest=1")
+            version, following = int(headers["etag"].strip('"')), str(int(value) + 1)
+            operations = [{"key": "first", "value": following, "if_version": version}, {"key": "copy", "value": following}]
+            done += "versions" in node.json("POST", f"/v1/kv/{space}", {"operations": operations}, expect=(200, 409, 412))
+
+    with Swarm() as swarm:
+        nodes, space = make_team(swarm, ["write", "write"])
+        check(all(sorted(statuses) == [200, 412, 412] for statuses in zip(*together(claim, nodes))), "a slot was not claimed once")
+        together(count_in_batches, nodes)
+        values = [node.cli("kv", "get", "--latest", "--space", space, key).stdout for node in nodes for key in ("first", "copy")]
+        check(values == [b"46"] * 6, values)
+        for _ in range(10):  # The deletion is local, so the deciders still have the key when the claim arrives.
+            for node in nodes:
+                wait_same(nodes, space)
+                check(node.ask("DELETE", f"/v1/kv/{space}/slot0")[0] == 200, "the deletion")
+                check(node.ask("PUT", f"/v1/kv/{space}/slot0", b"y", {"If-None-Match": "*", **BYTES})[0] == 200, "the claim after it")
+
+
+def a_cut_off_member_writes_and_reports_that() -> None:
+    with Swarm(REDIS) as swarm:
+        nodes, space = make_team(swarm, ["write", "write"])
+        deciders = wait_for_deciders(nodes, space)
+        survivor, second, first = sorted(nodes, key=lambda node: node.id in deciders)
+        check(survivor.cli("kv", "space", "members", space).stdout.count(b", decider") == 2, "the deciders are not marked")
+        connect(first, space).expect("INCR n", 1)
+        first.kill()
+        check(sorted(together(lambda node: connect(node, space).call("INCR n"), [survivor, second])) == [2, 3], "after one failure")
+        connect(survivor, space).expect("INCR n", 4)
+        check(unprotected_writes(survivor) == 0 and b"unprotected" not in survivor.cli("doctor").stdout, "a false report")
+        second.process.send_signal(signal.SIGSTOP)
+        connect(survivor, space).expect("INCR n", 5)
+        wait_for("the metric", lambda: unprotected_writes(survivor) == 1)
+        check(b"was unprotected" in survivor.cli("doctor").stdout, "doctor is silent")
+        second.process.send_signal(signal.SIGCONT)
+        wait_for("the decider's return", lambda: second.id in deciders_of(survivor, space))
+        connect(second, space).expect("INCR n", 6)
+
+
+def hidden_entries_are_not_shown() -> None:
+    for sealed in False, True:
+        with Swarm(REDIS) as swarm:
+            (owner, writer, reader), space = make_team(swarm, ["write", "read"], sealed=sealed)
+            check(wait_for_deciders([owner, writer, reader], space) == {owner.id, writer.id}, "a reader is a decider")
+            check([found["entries"] for found in reader.json("GET", "/v1/spaces")["spaces"] if found["id"] == space] == [1], "the count")
+            check(len(owner.cli("kv", "export", "--space", space).stdout.splitlines()) == 1, "the export")
+            check(connect(owner, space).pipeline("DBSIZE", "KEYS *") == [1, [b"first"]], "the keys")
+            owner.kill()
+            reader.kill()
+            writer.stop()
+            writer.start().wait_ready()
+            left = writer.cli("kv", "space", "leave", space)
+            check(left.returncode == 0 and b"warning: 1 write and 0 conflicts" in left.stderr, left)  # That write is the key "first".
+
+
+@extended
+def a_writer_with_a_new_ticket_still_gets_its_turns() -> None:
+    with Swarm(REDIS) as swarm:
+        (owner, writer), space = make_team(swarm, ["write"])
+        wait_for_deciders([owner, writer], space)
+        client = connect(writer, space)
+        client.expect("INCR n", 1)
+        check(owner.cli("kv", "space", "revoke", space, writer.writer).returncode == 0, "the revocation")
+        wait_for("the refusal", lambda: is_error(client.call("INCR other")))
+        join(owner, space, writer, "write")
+        wait_for("the new permission", lambda: not is_error(client.call("SET other 1")))
+        wait_same([owner, writer], space)
+        before = unprotected_writes(writer)
+        client.expect("INCR n", 2)
+        check(unprotected_writes(writer) == before, "the owner has declined the request")
+
+
+@extended
+def a_counter_stays_exact_during_a_rolling_restart() -> None:
+    def count(node: Node) -> list[int]:
+        client = connect(node, space)
+        return [client.call("INCR n") for _ in range(150)]
+
+    with Swarm(REDIS) as swarm, concurrent.futures.ThreadPoolExecutor() as pool:
+        nodes, space = make_team(swarm, ["write", "write"])
+        wait_for_deciders(nodes, space)
+        numbers: list[int] = []
+        for restarted, end in zip(nodes * 2, [Node.stop] * 3 + [Node.kill] * 3):
+            counting = [pool.submit(count, node) for node in nodes if node is not restarted]
+            end(restarted)
+            restarted.start().wait_ready()
+            numbers += count(restarted) + sum((future.result() for future in counting), [])
+        check(not any(map(is_error, numbers)) and sorted(numbers) == list(range(1, 2701)), f"{len(set(numbers))} different numbers")
+
+
+if __name__ == "__main__":
+    main(redis_commands_are_atomic_from_the_first_moment, conditions_batches_and_the_latest_value_agree_between_members,
+         a_cut_off_member_writes_and_reports_that, hidden_entries_are_not_shown, a_writer_with_a_new_ticket_still_gets_its_turns,
+         a_counter_stays_exact_during_a_rolling_restart)
