@@ -6,16 +6,19 @@ import importlib.util
 import os
 import pathlib
 import pickle
+import signal
 import subprocess
 import sys
 import time
 import unittest.mock
 
 from cli import on_terminal
+from kv_conflicts import make_team
 from libswarm import Swarm, check, extended, main, wait_for
 from redis_primary import PRIMARY, return_over_a_slow_link
 from shared_peer import LOOPBACK, SITE, data_folder, ghostnet, kill_node, logged_warnings, open_peer, processes_of, raises
 from spaces import join, wait_equal
+from turns import deciders_of, together, unprotected_writes, wait_for_deciders
 
 PAGE = bytes(500_000)
 ROOM = 40 << 20  # A smaller store would free its expired keys by itself before it is two thirds full.
@@ -179,16 +182,73 @@ def django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node()
             check(sessions(key)["user"] == "alice" and cache.get_or_set("page", lambda: 1) == cache.get("page") == 1, "after the crash")
 
 
+def start_machines(swarm, count):
+    nodes, space = make_team(swarm, ["write"] * (count - 1))
+    wait_for_deciders(nodes, space)
+    return nodes, space
+
+
+def count_during_a_rolling_restart(nodes, increment):
+    """`increment` receives a node's index. In each of three rounds, one node restarts while the others count."""
+    numbers = []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for restarted, node in enumerate(nodes):
+            counting = [pool.submit(lambda i: [increment(i) for _ in range(100)], i) for i in range(3) if i != restarted]
+            node.stop()
+            node.start().wait_ready()
+            numbers += [increment(restarted) for _ in range(100)] + sum((future.result() for future in counting), [])
+    check(sorted(numbers) == list(range(1, 901)), f"{len(set(numbers))} different numbers")
+
+
+def check_that_each_job_is_added_once(caches):
+    added = together(lambda cache: [cache.add(f"job{i}", 1) for i in range(200)], caches)
+    check(all(results.count(True) == 1 for results in zip(*added)), "a job was not added exactly once")
+
+
 @needs("django")
-def logins_work_while_conditional_writes_are_refused():
+def djangos_counters_and_jobs_are_exact_on_three_machines():
+    with Swarm() as swarm, contextlib.ExitStack() as sites:
+        nodes, space = start_machines(swarm, 3)
+        caches = [sites.enter_context(django_site(node.dir, space=space))[0] for node in nodes]
+        check_that_each_job_is_added_once(caches)
+        check(caches[0].add("count", 0), "add")
+        count_during_a_rolling_restart(nodes, lambda i: caches[i].incr("count"))
+
+
+@needs("flask", "flask_caching")
+def flasks_counters_and_jobs_are_exact_on_three_machines():
+    with Swarm() as swarm:
+        nodes, space = start_machines(swarm, 3)
+        sites = [flask_site(ghostnet.Client(node.dir).space(space)) for node in nodes]
+        caches = [app.extensions["cache"][cache] for app, cache, _ in sites]
+        check_that_each_job_is_added_once(caches)
+        count_during_a_rolling_restart(nodes, lambda i: caches[i].inc("count"))
+
+
+@needs("django")
+def a_login_takes_no_turn_and_a_counter_continues_while_the_other_machine_hangs():
+    with Swarm() as swarm:
+        (node, other), space = start_machines(swarm, 2)
+        with django_site(node.dir, space=space) as (cache, sessions):
+            cache.set("count", 0)
+            other.process.send_signal(signal.SIGSTOP)
+            key = log_in(sessions, "alice")
+            check(sessions(key)["user"] == "alice", "the login")
+            sessions(key).flush()
+            check(other.id in deciders_of(node, space) and unprotected_writes(node) == 0, "a session has waited for a turn")
+            check(cache.incr("count") == 1 and other.id not in deciders_of(node, space), "the other machine was not skipped")
+            other.process.send_signal(signal.SIGCONT)
+
+
+@needs("django")
+def logins_and_counters_work_while_missed_writes_arrive():
     with Swarm(PRIMARY) as swarm:
         _, returned, space = return_over_a_slow_link(swarm)
         with django_site(returned.dir, space=space) as (cache, sessions):
             key = log_in(sessions, "alice")
             check(sessions(key)["user"] == "alice", "the login")
-            check(not cache.add("lock", 1) and cache.get_or_set("count", 1) == cache.get("count") == 1, "add and get_or_set")
-            raises(ghostnet.Unavailable, cache.incr, "count")
-            raises(ghostnet.Unavailable, cache.touch, "count")
+            check(cache.add("lock", 1) and cache.get_or_set("count", 1) == cache.get("count") == 1, "add and get_or_set")
+            check(cache.incr("count") == 2 and cache.touch("count"), "incr and touch")
             raises(ghostnet.Unavailable, cache.clear)
             check(not cache.delete("count"), "clear has kept a value that had arrived")
             sessions(key).flush()
@@ -465,7 +525,9 @@ def nothing_is_skipped_if_the_node_does_not_report_its_use():
 if __name__ == "__main__":
     main(the_node_reports_the_use_of_its_store, importing_the_package_loads_no_framework, djangos_cache_counts_expires_and_spares_sessions,
          only_pickles_with_the_applications_signature_are_loaded, django_starts_a_shared_node_with_its_session_engine_and_restarts_that_node,
-         logins_work_while_conditional_writes_are_refused, flask_caching_memoizes_and_spares_sessions,
+         djangos_counters_and_jobs_are_exact_on_three_machines, flasks_counters_and_jobs_are_exact_on_three_machines,
+         a_login_takes_no_turn_and_a_counter_continues_while_the_other_machine_hangs,
+         logins_and_counters_work_while_missed_writes_arrive, flask_caching_memoizes_and_spares_sessions,
          a_full_cache_leaves_room_for_logins_while_a_machine_is_off, the_cache_resumes_when_its_values_have_expired,
          the_cache_resumes_with_a_token_for_its_space, nothing_is_skipped_if_the_node_does_not_report_its_use,
          small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout, a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing,

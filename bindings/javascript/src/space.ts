@@ -14,7 +14,7 @@ export type Entry = Omit<KeyInfo, "size"> & { value: Bytes };
 export type Listing<T> = T[] & { cursor: number };
 
 export interface Condition {
-  /** Throws Conflict unless the local replica has this version of the key. 0 requires a missing key. */
+  /** Throws Conflict unless the key has this version. 0 requires a missing key. Connected members agree on the result. */
   ifVersion?: number;
 }
 
@@ -75,9 +75,13 @@ export class Space {
     this.#api = api;
   }
 
-  /** Returns a key's value, version and writer, or throws NotFound. */
-  async entry(key: string): Promise<Entry> {
-    const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key }, query: { writers: 1 } });
+  /**
+   * Returns a key's value, version and writer, or throws NotFound. `latest` asks the other members for the result of their last
+   * conditional write. Use it before a write with `ifVersion`.
+   */
+  async entry(key: string, options: { latest?: boolean } = {}): Promise<Entry> {
+    const query = { writers: 1, latest: options.latest ? 1 : undefined };
+    const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key }, query });
     const name = header("x-ghost-writer-name"), written = header("x-ghost-written-ms");
     return { key, value: body, version: Number(header("etag")?.split('"')[1]), expires: Number(header("x-ghost-expires")),
       writer: header("x-ghost-writer") ?? null, writer_name: name ? decodeURIComponent(name) : null, written_ms: written ? Number(written) : null };

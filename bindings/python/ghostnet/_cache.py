@@ -11,7 +11,6 @@ import hmac
 import logging
 import math
 import pickle
-import random
 import struct
 import time
 import weakref
@@ -157,10 +156,11 @@ class PickleStore:
         expiry = EXPIRY.unpack_from(payload)[0]
         return (payload[EXPIRY.size:], expiry) if expiry > time.time() else None
 
-    def _fetch(self, name: str) -> tuple[bytes, int]:
+    def _fetch(self, name: str, latest: bool = False) -> tuple[bytes, int]:
         """Returns a value and its version, which is 0 for a missing key."""
         try:
-            value, headers = run_blocking(self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self._space.id, name)))
+            request = Request("GET", "/v1/kv/{space}/{key}", self._space.id, name, query={"latest": 1} if latest else {})
+            value, headers = run_blocking(self._http.fetch(request))
         except errors.NotFound:
             return b"", 0
         return value, int(headers["etag"].strip('"'))
@@ -173,8 +173,8 @@ class PickleStore:
             last.version, last.read_at = mark[1] if mark else 0, now
         return version < last.version
 
-    def _read_versioned(self, name: str) -> tuple[Found | None, int]:
-        stored, version = self._fetch(name)
+    def _read_versioned(self, name: str, latest: bool = False) -> tuple[Found | None, int]:
+        stored, version = self._fetch(name, latest)
         is_present = version != 0 and not self._was_cleared(version)
         return self._verify(name, stored) if is_present else None, version
 
@@ -255,18 +255,16 @@ class PickleStore:
         """Atomically replaces a pickle and its expiry with the result of `change`. Returns false if that result is None."""
         name, started = self._name_of(key), time.monotonic()
         while True:
-            found, version = self._read_versioned(name)
+            found, version = self._read_versioned(name, latest=True)
             changed = change(found)
             if changed is None:
                 return False
             try:
                 self._put(name, self._seal(name, *changed), changed[1], version)
                 return True
-            except errors.Conflict:
-                waited = time.monotonic() - started
-                if waited > CONTENTION_SECONDS:
+            except errors.Conflict:  # The node keeps the key's turn for a moment, so a pause would only waste that turn.
+                if time.monotonic() - started > CONTENTION_SECONDS:
                     raise
-                time.sleep(random.uniform(0, min(waited, 0.05)))
 
     def increment(self, key: str, delta: int, first_expiry: float | None) -> Any:
         """Returns the new value. A missing value counts as 0 and gets `first_expiry`, or gives MISSING if that is None."""
@@ -288,10 +286,14 @@ class PickleStore:
         return self._swap(key, lambda found: (found[0], expiry_after(seconds)) if found else None)
 
     def add(self, key: str, value: Any, seconds: float | None) -> bool:
-        """Also returns false while the node refuses conditional writes, because the key may be a lock that has not arrived."""
+        """Tries the write first, because a failed claim does not delay the other machines as a read of the latest value does."""
+        name, expiry = self._name_of(key), expiry_after(seconds)
+        pickled = pickle.dumps(value, PICKLE_PROTOCOL)
         try:
-            return self._swap(key, lambda found: None if found else (pickle.dumps(value, PICKLE_PROTOCOL), expiry_after(seconds)))
-        except errors.Unavailable as error:
-            if error.code != "UNREACHABLE" or error.__cause__:  # The connection to the node has failed.
-                raise
-            return False
+            if expiry > time.time() + 1:  # `_put` does not check the condition of a value that has already expired.
+                self._put(name, self._seal(name, pickled, expiry), expiry, 0)
+                return True
+        except errors.Conflict:
+            if self._read(name):  # The failed write has brought the latest value, which may be forged, cleared or expired.
+                return False
+        return self._swap(key, lambda found: None if found else (pickled, expiry_after(seconds)))

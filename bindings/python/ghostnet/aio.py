@@ -271,7 +271,7 @@ class Space:
 
     Writes accept these arguments:
     - `ttl` is the number of seconds until the key expires. The node's durations are rounded up to whole seconds.
-    - `if_version` raises Conflict unless the local replica has that version of the key. 0 requires a missing key.
+    - `if_version` raises Conflict unless the key has that version. 0 requires a missing key. Connected members agree on the result.
     - `wait` raises Timeout unless that many replicas store the write within `timeout` seconds. The write is not undone.
 
     Until a joined space has synced once, a conditional write, a listing and the read of a missing key wait for that sync.
@@ -286,9 +286,13 @@ class Space:
     def __repr__(self) -> str:
         return f"Space({self.id!r})"
 
-    async def entry(self, key: str, *, ticket: str | None = None) -> Entry:
-        """Returns a key's value, version and writer, or raises NotFound. `ticket` reads a public, sealed space as a non-member."""
-        value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key, query={"writers": 1},
+    async def entry(self, key: str, *, ticket: str | None = None, latest: bool = False) -> Entry:
+        """Returns a key's value, version and writer, or raises NotFound. `ticket` reads a public, sealed space as a non-member.
+
+        `latest` asks the other members for the result of their last conditional write. Use it before a write with `if_version`.
+        """
+        query = {"writers": 1, "latest": 1} if latest else {"writers": 1}
+        value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key, query=query,
                                                         headers={"X-Ghost-Ticket": ticket}))
         name, written_ms = headers.get("x-ghost-writer-name"), headers.get("x-ghost-written-ms")
         return Entry(key, value, int(headers["etag"].strip('"')), int(headers["x-ghost-expires"]), headers.get("x-ghost-writer"),

@@ -36,7 +36,7 @@ def _secrets() -> list[str | bytes]:
 
 
 class Cache(BaseCache):
-    """Stores signed pickles in a space. Nothing is evicted, and `add` and `incr` are atomic on one machine only."""
+    """Stores signed pickles in a space. Nothing is evicted, and `add` and `incr` are atomic among all connected machines."""
 
     def __init__(self, location: str | os.PathLike[str], params: dict[str, Any]) -> None:
         super().__init__(params)

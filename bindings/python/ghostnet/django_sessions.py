@@ -26,7 +26,7 @@ def _open_sessions() -> tuple[_sessions.SessionStore, str]:
 
 
 class SessionStore(SessionBase):
-    """Uses no conditional write, so logins also work while a restarted node is catching up."""
+    """Uses no conditional write, so a login never waits for another machine."""
 
     _session_key: str | None
 

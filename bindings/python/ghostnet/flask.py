@@ -21,7 +21,7 @@ class Cache(cachelib.BaseCache):
     """A cachelib cache that signs with the secret key of the Flask application `app`. A timeout of 0 never expires.
 
     `set` returns False for a value that it skips because the node's store is filling up. It raises an error if the node cannot store the value.
-    `add`, `inc` and `dec` are atomic on one machine only.
+    `add`, `inc` and `dec` are atomic among all connected machines.
     """
 
     def __init__(self, app: Any, space: Space, default_timeout: int = 300, key_prefix: str = "") -> None:
