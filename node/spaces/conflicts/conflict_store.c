@@ -283,7 +283,9 @@ static bool have_different_effects(const struct gn_conflict_store *l, const stru
         return false;
     /* Two increments that give the same number have still lost one of them. */
     const bool is_conditional = gn_kv_conflict_is_conditional(loser) || gn_kv_conflict_is_conditional(winner);
-    if (is_conditional && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT)
+    /* A write that is signed again with another date or key keeps its salt. */
+    const bool is_repeated = memcmp(loser->salt, winner->salt, sizeof loser->salt) == 0;
+    if (is_conditional && !is_repeated && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT)
         return true;
     return !gn_kv_conflict_depends_on_values(loser, winner) || !gn_conflict_store_have_equal_values(l, loser, winner);
 }
