@@ -5,6 +5,7 @@ import signal
 from typing import Any, Callable, Sequence, TypeVar
 
 from kv_conflicts import losers, make_team, wait_same
+from libdays import movable_clock
 from libredis import OK, Client, is_error, token_of
 from libswarm import Node, Swarm, check, extended, main, wait_for
 from spaces import join
@@ -122,6 +123,24 @@ def hidden_entries_are_not_shown() -> None:
             check(left.returncode == 0 and b"warning: 1 write and 0 conflicts" in left.stderr, left)  # That write is the key "first".
 
 
+def a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind() -> str | None:
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {move}"
+        (owner,), space = make_team(swarm, [])
+        fast, = swarm.start(1, env=env)
+        join(owner, space, fast, "write")
+        wait_for_deciders([owner, fast], space)
+        move(7200)  # A decider takes that for a suspend, after which it lists itself again.
+        check(fast.ask("GET", f"/v1/kv/{space}/first?latest=1")[2] == b"1", "the read")
+        owner.json("GET", f"/v1/spaces/{space}/members?ask=1")
+        wait_for("the sync", lambda: owner.json("GET", f"/v1/spaces/{space}/members")["pending"] == 0)
+        listed = owner.cli("kv", "list", "--space", space)
+        check(listed.returncode == 0, listed)
+    return None
+
+
 @extended
 def a_writer_with_a_new_ticket_still_gets_its_turns() -> None:
     with Swarm(REDIS) as swarm:
@@ -160,4 +179,4 @@ def a_counter_stays_exact_during_a_rolling_restart() -> None:
 if __name__ == "__main__":
     main(redis_commands_are_atomic_from_the_first_moment, conditions_batches_and_the_latest_value_agree_between_members,
          a_cut_off_member_writes_and_reports_that, hidden_entries_are_not_shown, a_writer_with_a_new_ticket_still_gets_its_turns,
-         a_counter_stays_exact_during_a_rolling_restart)
+         a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind, a_counter_stays_exact_during_a_rolling_restart)

@@ -73,8 +73,13 @@ int gn_clocks_vote_ahead(const struct gn_member_clock *clock, const struct gn_kv
     return ahead_ms(clock) > ms_ahead ? 1 : -1;
 }
 
+bool gn_clocks_agrees(const struct gn_member_clock *clock)
+{
+    return clock->is_known && gn_kv_clock_agrees(ahead_ms(clock));
+}
+
 bool gn_clocks_is_shared(const struct gn_member_clock *clock, const struct gn_kv_writers *writers,
                          const struct gn_id *writer)
 {
-    return clock->is_known && gn_kv_clock_agrees(ahead_ms(clock)) && may_write(writers, writer);
+    return gn_clocks_agrees(clock) && may_write(writers, writer);
 }

@@ -33,6 +33,8 @@ int64_t gn_clocks_majority_offset(const struct gn_clocks_tally *tally, struct gn
 /* Returns 1 if the clock is more than `ms_ahead` ahead of the local clock, and -1 if it is not. Returns 0 unless a
  * valid writer has signed the time. */
 int gn_clocks_vote_ahead(const struct gn_member_clock *clock, const struct gn_kv_writers *writers, int64_t ms_ahead);
+/* Returns true if the clock agrees with the local clock. */
+bool gn_clocks_agrees(const struct gn_member_clock *clock);
 /* Returns true if the clock agrees with the local clock, and the member's key `writer` is valid. */
 bool gn_clocks_is_shared(const struct gn_member_clock *clock, const struct gn_kv_writers *writers,
                          const struct gn_id *writer);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/hidden.h"
 #include "node/spaces/sync/first_sync.h"
 
@@ -227,12 +228,23 @@ const struct gn_id *gn_deciders_first_skipped(struct gn_deciders *d)
 
 /* ---- Maintaining the list ---- */
 
+/* The members would refuse an entry that a fast clock has dated, and would then count as behind. */
+static bool is_date_acceptable(const struct gn_deciders *d)
+{
+    for (size_t i = 0; i < gn_members_len(d->config.members); i++)
+        if (gn_clocks_agrees(&gn_members_at(d->config.members, i)->clock))
+            return true;
+    return gn_os_clock_wall() < gn_dates_shared(d->config.replica) + GN_KV_DRIFT_MS / 1000U;
+}
+
 static bool write_listing(struct gn_deciders *d, const struct gn_id *id, bool is_withdrawn)
 {
     const struct gn_kv_hidden_key key = gn_kv_hidden_key(GN_KV_HIDDEN_DECIDER, id);
     const struct gn_slice empty = gn_slice_str("");
     const struct gn_spaces_store *store = gn_replica_store(d->config.replica);
     if (gn_os_clock_now() < d->write_after || gn_spaces_store_is_full(store) || gn_spaces_store_failure(store))
+        return false;
+    if (!is_date_acceptable(d))
         return false;
     if (d->listed_len > 0) /* A slow clock must not put a new entry before the others. */
         gn_replica_see(d->config.replica, d->list[d->listed_len - 1U].version);
