@@ -153,6 +153,7 @@ nav:
           - docs/protocol/codes.md
           - docs/protocol/files.md
           - docs/protocol/spaces.md
+          - docs/protocol/locks.md
           - docs/protocol/topics.md
           - docs/protocol/access.md
       - Contributing:
