@@ -41,10 +41,10 @@ def compile_patched(build: pathlib.Path, diff: str, folder: pathlib.Path) -> pat
     return copy.with_suffix(".o")
 
 
-def build_patched(build: pathlib.Path, patch: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+def build_patched(build: pathlib.Path, patch: pathlib.Path, folder: pathlib.Path, target: str = "world") -> pathlib.Path:
     objects = [compile_patched(build, diff, folder) for diff in re.split(r"^(?=--- a/)", patch.read_text(), flags=re.M)[1:]]
-    program = folder / "world"
-    link = shlex.split(output_of("ninja", "-C", build, "-t", "commands", "world").splitlines()[-1].split("&&")[1])
+    program = folder / target
+    link = shlex.split(output_of("ninja", "-C", build, "-t", "commands", target).splitlines()[-1].split("&&")[1])
     at = link.index("-o")
     subprocess.run([*link[:at], *objects, "-o", program, *link[at + 2:]], cwd=build, check=True)
     return program
