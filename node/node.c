@@ -590,6 +590,8 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
         gn_spaces_set_names(n->spaces, n->names);
         gn_spaces_set_meter(n->spaces, &n->disk.meter);
     }
+    if (!err && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_spaces_set_ephemeral(n->spaces);
     if (!err && gn_config_bool(n->config, GN_CONF_COMPRESSION))
         gn_spaces_allow_compression(n->spaces, n->budget);
     if (err)

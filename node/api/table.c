@@ -21,6 +21,7 @@ extern const struct gn_api_ops gn_api_names_ops;
 extern const struct gn_api_ops gn_api_network_ops;
 extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_replicas_ops;
+extern const struct gn_api_ops gn_api_locks_ops;
 extern const struct gn_api_ops gn_api_rekey_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
 extern const struct gn_api_ops gn_api_providers_ops;
@@ -62,6 +63,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_access_ops},
     {.ops = &gn_api_spaces_ops},
     {.ops = &gn_api_replicas_ops},
+    {.ops = &gn_api_locks_ops},
     {.ops = &gn_api_rekey_ops},
     {.ops = &gn_api_topics_ops},
     {.ops = &gn_api_providers_ops},

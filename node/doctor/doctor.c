@@ -250,6 +250,7 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     gn_doctor_check_folders(node, r);
     check_forwards(node, r);
     gn_doctor_check_replicas(node, r);
+    gn_doctor_check_voters(node, r);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
     gn_machine_check_quic(r);
@@ -296,7 +297,7 @@ static void poll_test(void *data)
     }
 }
 
-static void nat_test(void *node, struct gn_api_call *call)
+static void start_tests(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
     struct gn_traversal_status status;
@@ -321,6 +322,11 @@ static void nat_test(void *node, struct gn_api_call *call)
     gn_alarm_repeat(&w->timer, 0, TEST_POLL);
     call->work = w;
     call->cancel = cancel_test_wait;
+}
+
+static void nat_test(void *node, struct gn_api_call *call)
+{
+    gn_doctor_await_voters(node, call, start_tests);
 }
 
 const struct gn_api_ops gn_api_doctor_ops = {.nat = gn_api_nat, .nat_test = nat_test};

@@ -29,6 +29,7 @@ struct gn_spaces_env {
     struct gn_commit_meter *meter;  /* May be NULL. */
     const struct gn_budget *budget; /* The node's bandwidth limits, or NULL. */
     bool allows_compression;
+    bool is_ephemeral; /* True if the node will not return after it has stopped. */
     struct gn_rng *rng;
     struct gn_group *group;
     struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */

@@ -32,6 +32,7 @@
 #include "rpc/api/spaces.h"
 #include "storage/store/lmdb_store.h"
 
+struct gn_locks;
 struct gn_spaces;
 
 /* ---- Life cycle ---- */
@@ -65,6 +66,8 @@ void gn_spaces_checkpoint(struct gn_spaces *s);
 
 /* Borrows the named and the removed peers. Call this before the event loop runs. */
 void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
+/* Keeps this node from becoming a voter, because it will not return. Call this before the event loop runs. */
+void gn_spaces_set_ephemeral(struct gn_spaces *s);
 /* Borrows the meter for the commits of spaces and folders. Call this before the event loop runs. */
 void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter);
 struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s);
@@ -155,6 +158,10 @@ void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *chan
 
 /* Returns the space's module of space_topics.h. If this node cannot read the space, fails `call` and returns NULL. */
 struct gn_space_topics *gn_spaces_need_topics(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
+/* Works like gn_spaces_need_topics for the module of locks.h. */
+struct gn_locks *gn_spaces_need_locks(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
+/* Returns that module of the space number `index`, or NULL after the last space. */
+struct gn_locks *gn_spaces_locks_at(const struct gn_spaces *s, size_t index);
 
 /* ---- Memberships and writers ---- */
 
@@ -269,6 +276,7 @@ bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const str
 struct gn_spaces_parts {
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_locks *locks;
     struct gn_rng *rng;
 };
 /* Fills `out` with borrowed pointers to the modules of `space`. Returns false if this node is not a member. */

@@ -213,6 +213,10 @@
     REQUEST(space_publish, struct gn_api_space_publish, struct gn_api_published) \
     REQUEST(space_audience, struct gn_api_space_publish, struct gn_api_audience) \
     REQUEST(space_subscribe, struct gn_api_space_subscribe, void) \
+    /* node/spaces/locks/locks.h describes these three operations. */ \
+    REQUEST(lock_acquire, struct gn_api_lock_request, void) \
+    REQUEST(lock_release, struct gn_api_lock_release, void) \
+    REQUEST(space_voters, struct gn_api_voters_request, struct gn_api_voters) \
     REQUEST(folder_takeover, struct gn_api_folder_takeover, struct gn_api_takeover)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */

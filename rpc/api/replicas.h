@@ -3,6 +3,7 @@
 #define GN_RPC_API_REPLICAS_H
 
 #include "base/addr.h"
+#include "rpc/api/locks.h"
 #include "rpc/api/spaces.h"
 
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
@@ -105,6 +106,9 @@ struct gn_api_space_members {
     bool ask; /* Starts a sync with each member, and does not wait for the results. */
 };
 struct gn_api_members {
+    struct gn_api_voters voters;
+    const struct gn_api_lock *locks; /* The held locks. */
+    size_t locks_len;
     struct gn_api_member *items;
     size_t len;
     uint32_t pending; /* Number of members that were asked, and may still respond. */

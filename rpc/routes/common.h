@@ -16,6 +16,8 @@ GN_JSON_DECLARE(gn_rpc_message_json, struct gn_api_message);
 GN_JSON_DECLARE(gn_rpc_token_json, struct gn_token);
 GN_JSON_DECLARE(gn_rpc_admission_json, struct gn_api_admission);
 GN_JSON_DECLARE(gn_rpc_rekey_member_json, struct gn_api_rekey_member);
+GN_JSON_DECLARE(gn_rpc_voter_json, struct gn_api_voter);
+GN_JSON_DECLARE(gn_rpc_lock_json, struct gn_api_lock);
 
 /* These tables are used only for the OpenAPI schema. They describe JSON that rpc/json/problem.c and
  * rpc/server/feed.c write without a table. */

@@ -96,7 +96,9 @@ static GN_JSON_TABLE(list_members_json, struct gn_api_space_members, NULL, GN_FI
                      GN_FIELD(ask, GN_AS_QUERY));
 
 static GN_JSON_TABLE(members_json, struct gn_api_members, NULL, GN_FIELD_LIST("members", items, len, member_json),
-                     GN_FIELD_AS("decider", is_decider), GN_FIELD(pending));
+                     GN_FIELD_AS("decider", is_decider), GN_FIELD(pending),
+                     GN_FIELD_LIST("voters", voters.items, voters.len, gn_rpc_voter_json),
+                     GN_FIELD_LIST("locks", locks, locks_len, gn_rpc_lock_json));
 
 const struct gn_rpc_route gn_rpc_replicas_routes[] = {
     {GN_HTTP_GET, "/v1/spaces/{space}/synced", "waitForSpace", "Wait until a joined space has completed its first sync",

@@ -18,6 +18,7 @@ extern const struct gn_rpc_route gn_rpc_kv_batch_routes[];
 extern const struct gn_rpc_route gn_rpc_kv_conflicts_routes[];
 extern const struct gn_rpc_route gn_rpc_spaces_routes[];
 extern const struct gn_rpc_route gn_rpc_replicas_routes[];
+extern const struct gn_rpc_route gn_rpc_locks_routes[];
 extern const struct gn_rpc_route gn_rpc_invitations_routes[];
 extern const struct gn_rpc_route gn_rpc_rekey_routes[];
 extern const struct gn_rpc_route gn_rpc_access_routes[];
@@ -54,6 +55,7 @@ const struct gn_rpc_subject gn_rpc_subjects[] = {
     {"keys", gn_rpc_kv_conflicts_routes},
     {"spaces", gn_rpc_spaces_routes},
     {"spaces", gn_rpc_replicas_routes},
+    {"spaces", gn_rpc_locks_routes},
     {"access", gn_rpc_rekey_routes},
     {"access", gn_rpc_invitations_routes},
     {"access", gn_rpc_access_routes},

@@ -14,6 +14,7 @@ import time
 
 from held_keys import hold
 from libdays import start_with_open_files
+from liblocks import Lock
 from libstreams import Echo, echoes, expose, forward
 from libswarm import PATIENCE, Swarm, check, main, wait_for
 
@@ -167,6 +168,15 @@ def ask_about_streams(api, other):
     api.ask("GET", "/v1/services/{service}/streams/{number}", service="echo", number="1")
 
 
+def ask_about_locks(api):
+    space = api.ask("POST", "/v1/spaces", {})["id"]
+    api.ask("PUT", "/v1/spaces/{space}/voters", {"voters": ["self"]}, space=space)
+    lock = Lock(api.node, space, "job", "?once=1").wait()
+    check(api.ask("GET", "/v1/spaces/{space}/members", space=space)["locks"], "the held lock is missing")
+    api.ask("DELETE", "/v1/spaces/{space}/locks/{name}", space=space, name="job", query=f"?fence={lock.fence}")
+    check(api.ask("POST", "/v1/spaces/{space}/locks/{name}", space=space, name="job", query="?once=1")["code"] == "EXISTS", "a second start")
+
+
 def ask_about_topics(api):
     space = api.ask("POST", "/v1/spaces", {})["id"]
     api.ask("POST", "/v1/spaces/{space}/topics/{topic}", b"anybody?", BYTES, space=space, topic="talk")
@@ -270,6 +280,7 @@ def every_answer_is_as_the_description_says():
         ask_about_peers_and_lookups(api, other)
         ask_about_values(api)
         ask_about_spaces(api)
+        ask_about_locks(api)
         ask_about_folders(api)
         ask_about_roots_and_codes(api)
         ask_about_topics(api)

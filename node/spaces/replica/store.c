@@ -122,6 +122,18 @@ enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct 
     return err ? err : gn_sealing_hide_value(cipher_of(r), &r->set->text, e, r->set->env->rng);
 }
 
+enum gn_err gn_replica_unseal(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    return gn_sealing_show_value(cipher_of(r), &r->set->text, e);
+}
+
+struct gn_slice gn_replica_show_name(struct gn_replica *r, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key)
+{
+    uint8_t place[GN_KV_PLACE];
+    gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
+    return gn_sealing_show_name(cipher_of(r), out, key, place);
+}
+
 /* ---- Reading ---- */
 
 enum gn_err gn_replica_sum(const struct gn_replica *r, struct gn_set_sum *out)

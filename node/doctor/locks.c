@@ -1,0 +1,119 @@
+/* node/doctor/locks.c - the checks of the voters of each space. */
+#include "node/doctor/subjects.h"
+
+#include <stdlib.h>
+
+#include "base/os_clock.h"
+#include "node/api/replicas.h"
+#include "node/spaces/locks/locks.h"
+#include "node/spaces/spaces.h"
+
+#define VOTERS_ADVICE "name the voters again with 'ghostnet kv space voters' on an owner's node"
+#define REPLY_POLL GN_MS(20)
+
+/* ---- Waiting for the voters ---- */
+
+struct voters_wait {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    void (*resume)(void *node, struct gn_api_call *call);
+    struct gn_group group;
+    struct gn_alarm timer;
+    gn_time_us until;
+};
+
+static bool has_pending_voters(struct gn_node *n)
+{
+    struct gn_api_members list = {0};
+    struct gn_locks *locks = NULL;
+    for (size_t i = 0; n->spaces && (locks = gn_spaces_locks_at(n->spaces, i)); i++)
+        gn_locks_list_voters(locks, &list);
+    return list.pending > 0;
+}
+
+static struct gn_api_call *end_voters_wait(struct voters_wait *w)
+{
+    w->call->cancel = NULL;
+    gn_group_close(&w->group, NULL, NULL);
+    return w->call;
+}
+
+static void cancel_voters_wait(struct gn_api_call *call)
+{
+    gn_api_fail(end_voters_wait(call->work), GN_E_CANCELLED, NULL);
+}
+
+static void poll_voters(void *data)
+{
+    struct voters_wait *w = data;
+    if (gn_os_clock_now() >= w->until || !has_pending_voters(w->node))
+        w->resume(w->node, end_voters_wait(w));
+}
+
+void gn_doctor_await_voters(struct gn_node *n, struct gn_api_call *call,
+                            void (*resume)(void *node, struct gn_api_call *call))
+{
+    struct voters_wait *w = has_pending_voters(n) ? malloc(sizeof *w) : NULL;
+    if (!w) {
+        resume(n, call);
+        return;
+    }
+    *w = (struct voters_wait){
+        .node = n, .call = call, .resume = resume, .until = gn_os_clock_now() + GN_LOCK_SURVEY_PATIENCE};
+    gn_group_init(&w->group, &n->loop, NULL, free, w);
+    gn_alarm_init(&w->timer, &w->group, poll_voters, w);
+    gn_alarm_repeat(&w->timer, REPLY_POLL, REPLY_POLL);
+    call->work = w;
+    call->cancel = cancel_voters_wait;
+}
+
+/* ---- The findings ---- */
+
+/* Not every report waits for the replies, so a voter without a recent reply is judged by its syncs. */
+static bool is_voter_down(const struct gn_api_voter *voter, const struct gn_api_replica *r)
+{
+    for (size_t i = 0; i < r->members_len && voter->state == GN_API_VOTER_UNKNOWN; i++)
+        if (gn_id_eq(&r->members[i].id, &voter->id))
+            return gn_api_member_is_down(&r->members[i]);
+    return voter->state == GN_API_VOTER_UNREACHABLE;
+}
+
+static void check_voters(struct gn_machine_report *report, const struct gn_api_replica *r, struct gn_locks *locks)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    struct gn_api_members list = {0};
+    size_t lost = 0, down = 0;
+    bool has_lost_own_vote = false;
+    gn_locks_list_voters(locks, &list);
+    const struct gn_api_voters voters = list.voters;
+    for (size_t i = 0; i < voters.len; i++) {
+        const bool is_lost = voters.items[i].state == GN_API_VOTER_LOST;
+        lost += is_lost;
+        down += is_voter_down(&voters.items[i], r);
+        has_lost_own_vote |= is_lost && voters.items[i].is_self;
+    }
+    if (lost + down == 0)
+        return;
+    gn_id_print(id, &r->id);
+    id[8] = '\0';
+    const bool has_majority = 2U * (lost + down) < voters.len;
+    gn_machine_say(report, "locks", has_majority ? "warn" : "fail", lost ? VOTERS_ADVICE : "start the voters' nodes",
+                   "of the %zu voters of the space %s, %zu %s unreachable and %zu %s stopped voting%s%s", voters.len,
+                   *r->name ? r->name : id, down, down == 1 ? "is" : "are", lost, lost == 1 ? "has" : "have",
+                   has_majority ? "" : ", so no lock is granted",
+                   has_lost_own_vote
+                       ? ". This node was restored or copied, cannot write to its disk, or has retired in "
+                         "an unfinished change"
+                       : "");
+}
+
+void gn_doctor_check_voters(struct gn_node *n, struct gn_machine_report *r)
+{
+    size_t len = 0;
+    struct gn_spaces_parts parts;
+    struct gn_api_replica *items = gn_api_list_replicas(n, &len);
+    for (size_t i = 0; items && i < len; i++)
+        if (gn_spaces_parts(n->spaces, &items[i].id, &parts))
+            check_voters(r, &items[i], parts.locks);
+    free(items);
+}
