@@ -72,6 +72,10 @@ static const struct {
      "  alice$ ghostnet kv space members team\n"
      "  alice$ ghostnet kv space revoke team bob\n"
      "  bob$   ghostnet kv space leave team\n"},
+    {",kv lock,kv space voters,", "  $ ghostnet kv space new --name jobs\n"
+                                  "  $ ghostnet kv space voters jobs self\n"
+                                  "  $ ghostnet kv lock jobs/backup -- printenv GHOSTNET_FENCE\n"
+                                  "  $ ghostnet kv lock jobs/report/monday --once -- echo started\n"},
     {",kv put,kv get,kv list,kv del,", "  $ ghostnet kv put colour blue\n"
                                        "  $ ghostnet kv get colour\n"
                                        "  $ ghostnet kv space new --name app\n"

@@ -30,6 +30,7 @@
     X(kv_del) \
     X(kv_list) \
     X(kv_watch) \
+    X(kv_lock) \
     X(kv_conflicts) \
     X(kv_import) \
     X(kv_export) \
@@ -40,6 +41,7 @@
     X(kv_space_wait) \
     X(kv_space_offline) \
     X(kv_space_members) \
+    X(kv_space_voters) \
     X(kv_space_forget) \
     X(kv_space_invite) \
     X(kv_space_writers) \

@@ -35,6 +35,8 @@ void gn_cli_warn_of_outdated_node(const struct gn_cli *cli);
  * which the caller releases with json_decref. */
 int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body);
+/* Prints the error of a gn_rpc_call on cli->client as gn_cli_request does, and returns the exit code. */
+int gn_cli_report_request_error(struct gn_cli *cli, enum gn_err err, const struct gn_rpc_response *response);
 /* Works like gn_cli_request, and posts `body` as JSON. Takes `body`. A NULL body is reported as a usage error, because
  * json_pack returns NULL for an argument that is not UTF-8. */
 int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
@@ -135,5 +137,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config);
 int gn_cli_load_environment(struct gn_config *config);
 /* Converts `path` to an absolute path without resolving symbolic links. Returns an exit code. */
 int gn_cli_absolute(char out[PATH_MAX], const char *path);
+/* Removes the variables that this program has set for itself. A child calls this before it runs a user's command. */
+void gn_cli_restore_environment(void);
 
 #endif

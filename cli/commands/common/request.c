@@ -21,6 +21,7 @@
 #include "cli/args/service.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/term/progress.h"
+#include "node/loop/loop.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
@@ -125,7 +126,7 @@ int gn_cli_report_write_error(const struct gn_cli *cli)
     return gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", strerror(cli->write_error));
 }
 
-static int report_request_error(struct gn_cli *cli, enum gn_err err, const struct gn_rpc_response *response)
+int gn_cli_report_request_error(struct gn_cli *cli, enum gn_err err, const struct gn_rpc_response *response)
 {
     const char *detail = *response->detail ? response->detail : gn_err_text(err);
     if (cli->bar)
@@ -241,7 +242,7 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     if (err == GN_E_INVALID && cli->allow_unknown_field && strstr(response->detail, "unknown field"))
         return GN_CLI_UNKNOWN_FIELD;
     if (err && !cli->stream_complete)
-        return report_request_error(cli, err, response);
+        return gn_cli_report_request_error(cli, err, response);
     if (body) {
         *body = json_loadb((const char *)response->body.data, response->body.len, 0, NULL);
         if (!*body)
@@ -591,4 +592,11 @@ int gn_cli_absolute(char out[PATH_MAX], const char *path)
                            "cannot resolve the path '%.60s': it is too long, or the current folder no longer exists",
                            path);
     return GN_EXIT_DONE;
+}
+
+void gn_cli_restore_environment(void)
+{
+    const char *pool_size = getenv("UV_THREADPOOL_SIZE");
+    if (pool_size && strcmp(pool_size, GN_JOB_POOL_SIZE) == 0) /* main sets this variable, and Node.js reads it too. */
+        (void)unsetenv("UV_THREADPOOL_SIZE");
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/loop/loop.h"
+#include "cli/commands/common/cmd.h"
 
 #define EARLIER_POLL_US 50000U
 #define START_TIME_FIELD 22U /* The fields of /proc/PID/stat are numbered as in proc(5). */
@@ -76,13 +76,11 @@ static int exec_shell(void *data)
 {
     const struct launch *launch = data;
     const struct gn_follow_state *state = gn_follow_dir_state(launch->dir);
-    const char *pool_size = getenv("UV_THREADPOOL_SIZE");
     char path[GN_FOLLOW_PATH_MAX], permission;
     /* If `follow` dies before it has recorded this process, the pipe ends without a byte. */
     if (read(STDIN_FILENO, &permission, 1) != 1)
         return GN_OS_CHILD_NOT_RUN;
-    if (pool_size && strcmp(pool_size, GN_JOB_POOL_SIZE) == 0) /* main sets this variable, and Node.js reads it too. */
-        (void)unsetenv("UV_THREADPOOL_SIZE");
+    gn_cli_restore_environment();
     gn_follow_dir_join(launch->dir, path, state->current);
     const bool has_streams =
         dup2(launch->input, STDIN_FILENO) >= 0 && (!launch->cli->json || dup2(STDERR_FILENO, STDOUT_FILENO) >= 0);

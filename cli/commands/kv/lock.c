@@ -1,0 +1,301 @@
+/* cli/commands/kv/lock.c - the command `kv lock`, which runs a command while this node holds a lock.
+ *
+ * This process has three children. The renewer keeps the blocking request for the lock open, and prints each renewal.
+ * The job runs the user's command. The guard ends that command unless this process keeps passing the renewals on.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "cli/commands/common/cmd.h"
+#include "cli/commands/kv/lock_guard.h"
+#include "cli/commands/kv/lock_job.h"
+
+#define RESPONSE_TIMEOUT GN_SECONDS(15)
+#define RELEASE_TIMEOUT GN_SECONDS(2)  /* A lock that is not released lapses, so a long wait gains nothing. */
+#define TERMINATE_MARGIN GN_SECONDS(2) /* The command gets SIGTERM this long before the lock can lapse. */
+#define KILL_MARGIN GN_MS(500)         /* It gets SIGKILL this long before, which allows for a late guard. */
+#define LEFTOVER_GRACE GN_SECONDS(1)   /* A process that outlives the command, such as tee, may need to flush. */
+#define LEFTOVER_POLL GN_MS(10)        /* No signal announces the end of such a process. */
+
+struct lock_run {
+    struct gn_cli *cli;
+    const char *space, *name;    /* The two parts of the argument, as the user has typed them. */
+    struct gn_rpc_target target; /* The API path of the lock. */
+    gn_time_us asked_at;
+    uint64_t fence;
+    gn_time_us until; /* The lock is certain until this time of gn_os_clock_boot. It is 0 before the first grant. */
+
+    struct gn_os_child *renewer, *guard;
+    struct gn_lock_job *job;
+    struct gn_lock_deadlines deadlines; /* The deadlines that the guard has. */
+};
+
+/* ---- Inside the renewer ---- */
+
+static enum gn_err print_renewal(void *data, struct gn_slice line)
+{
+    struct lock_run *run = data;
+    json_auto_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *held = json_object_get(message, "held");
+    if (!held) /* The last line of a released lock is an empty result. */
+        return GN_OK;
+    const double certain_ms = gn_cli_number(held, "at_ms") + gn_cli_number(held, "trust_ms");
+    run->until = run->asked_at + (gn_time_us)(certain_ms * 1000);
+    (void)printf("[%" JSON_INTEGER_FORMAT ",%" PRIu64 "]\n", json_integer_value(json_object_get(held, "fence")),
+                 run->until);
+    return gn_cli_end_line(run->cli);
+}
+
+static int explain_end(const struct lock_run *run, enum gn_err err, const struct gn_rpc_response *response)
+{
+    if (!err)
+        return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: another program has released the lock");
+    if (run->until > 0)
+        return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: %s", response->detail);
+    if (err == GN_E_UNSUPPORTED)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "kv lock: %s. On the owner's node, name three members that are always on with 'ghostnet kv "
+                           "space voters %s MEMBER MEMBER MEMBER'",
+                           response->detail, run->space);
+    if (err != GN_E_EXISTS)
+        return gn_cli_report_request_error(run->cli, err, response);
+    if (run->cli->verbose) /* This is the normal result on all machines but one, and cron would mail any output. */
+        gn_cli_say(run->cli, "%s", response->detail);
+    return GN_EXIT_DONE;
+}
+
+static int run_renewer(void *data)
+{
+    struct lock_run *run = data;
+    struct gn_cli *cli = run->cli;
+    struct gn_rpc_target target = run->target;
+    struct gn_rpc_response response;
+    char query[64];
+    sigset_t all;
+    /* This request connects to the node, and waits for a node that is still starting. */
+    const int code = gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "GET", "/healthz");
+    if (code)
+        return code;
+    /* A service manager signals all processes, and the command must keep its lock while it shuts down. */
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_SETMASK, &all, NULL);
+    (void)snprintf(query, sizeof query, "?once=%d&timeout=%llu", gn_cli_value(cli, "once") != NULL,
+                   gn_cli_whole_seconds(cli->timeout_us));
+    gn_rpc_target_raw(&target, query);
+    const struct gn_rpc_request request = {.method = "POST",
+                                           .target = target.text,
+                                           .idle_timeout_us = cli->timeout_us ? cli->timeout_us + RESPONSE_TIMEOUT : 0,
+                                           .on_line = print_renewal,
+                                           .data = run};
+    run->asked_at = gn_os_clock_boot();
+    const enum gn_err err = gn_rpc_call(cli->client, &response, &request);
+    return explain_end(run, err, &response);
+}
+
+/* ---- Following the renewals ---- */
+
+/* Waits for the renewer, for `wake_fd` or until `deadline`, and reads the renewals. Returns false if the renewer has
+ * ended. */
+static bool read_renewals(struct lock_run *run, int wake_fd, gn_time_us deadline)
+{
+    const enum gn_err err = gn_os_child_wait(&run->renewer, 1, wake_fd, deadline);
+    for (const char *line; (line = gn_os_child_next_line(run->renewer, GN_OS_CHILD_STDOUT));) {
+        json_auto_t *renewal = json_loads(line, 0, NULL);
+        run->fence = (uint64_t)json_integer_value(json_array_get(renewal, 0));
+        run->until = (gn_time_us)json_integer_value(json_array_get(renewal, 1));
+    }
+    return (!err || err == GN_E_TIMEOUT) && gn_os_child_fd(run->renewer, GN_OS_CHILD_STDOUT) >= 0;
+}
+
+static struct gn_lock_deadlines deadlines_before(gn_time_us until)
+{
+    return (struct gn_lock_deadlines){gn_time_sub(until, TERMINATE_MARGIN), gn_time_sub(until, KILL_MARGIN)};
+}
+
+static gn_time_us time_to_termination(const struct lock_run *run)
+{
+    return gn_time_sub(run->deadlines.terminate_at, gn_os_clock_boot());
+}
+
+/* Returns false if the guard has ended, or may already have sent SIGTERM. */
+static bool move_deadlines(struct lock_run *run, struct gn_lock_deadlines deadlines)
+{
+    if (gn_lock_guard_move(run->guard, deadlines) || time_to_termination(run) == 0)
+        return false;
+    run->deadlines = deadlines;
+    return true;
+}
+
+/* Returns true when the command has ended under the lock, or false as soon as the lock is lost. */
+static bool supervise_command(struct lock_run *run)
+{
+    struct gn_os_child_exit unused;
+    for (;;) {
+        const bool is_renewed =
+            read_renewals(run, gn_lock_job_fd(run->job), gn_os_clock_now() + time_to_termination(run));
+        gn_lock_job_handle_signals(run->job);
+        /* The exit is noticed before the time is checked, so a command that obeyed the guard never counts as done. */
+        const bool has_ended = gn_lock_job_has_ended(run->job, &unused);
+        if (!is_renewed || time_to_termination(run) == 0 || !move_deadlines(run, deadlines_before(run->until)))
+            return false;
+        if (has_ended)
+            return true;
+    }
+}
+
+/* Makes the guard send SIGTERM after `grace`, and waits for the command's process group. Returns false if a process is
+ * left, which this user may not kill, or which is stuck in the kernel. */
+static bool end_group(struct lock_run *run, gn_time_us grace)
+{
+    struct gn_os_child_exit unused;
+    struct gn_lock_deadlines sooner = run->deadlines;
+    sooner.terminate_at = gn_time_min(sooner.terminate_at, gn_os_clock_boot() + grace);
+    (void)move_deadlines(run, sooner);
+    for (;;) {
+        const bool has_ended = gn_lock_job_has_ended(run->job, &unused);
+        if (has_ended && gn_lock_job_is_gone(run->job))
+            return true;
+        if (gn_os_child_has_ended(run->guard, &unused)) /* Somebody may have killed the guard. */
+            (void)kill(-gn_lock_job_group(run->job), SIGKILL);
+        if (has_ended && gn_os_clock_boot() > sooner.kill_at + KILL_MARGIN)
+            return false;
+        (void)!gn_os_child_wait(NULL, 0, gn_lock_job_fd(run->job), gn_os_clock_now() + LEFTOVER_POLL);
+        gn_lock_job_handle_signals(run->job);
+    }
+}
+
+/* Lets the next holder start now. After a failure, that holder waits until the lock has lapsed. */
+static void release_lock(struct lock_run *run)
+{
+    char fence[24];
+    struct gn_rpc_target target = run->target;
+    struct gn_rpc_response response;
+    gn_os_child_free(run->guard);
+    gn_os_child_free(run->renewer);
+    run->guard = run->renewer = NULL;
+    (void)snprintf(fence, sizeof fence, "%" PRIu64, run->fence);
+    gn_rpc_target_query(&target, "fence", gn_slice_str(fence));
+    const struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .timeout_us = RELEASE_TIMEOUT};
+    if (gn_cli_has_node(run->cli))
+        (void)!gn_rpc_call(run->cli->client, &response, &request);
+}
+
+static enum gn_err prepare_job(struct lock_run *run, const char *const *argv)
+{
+    run->deadlines = deadlines_before(run->until);
+    const enum gn_err err = gn_lock_job_new(&run->job, argv, run->fence);
+    if (err)
+        return err;
+    const struct gn_lock_guard_config config = {
+        .group = gn_lock_job_group(run->job), .renewer = gn_os_child_pid(run->renewer), .deadlines = run->deadlines};
+    return gn_lock_guard_start(&run->guard, config);
+}
+
+static int run_job(struct lock_run *run, const char *const *argv)
+{
+    struct gn_os_child_exit result;
+    const enum gn_err err = prepare_job(run, argv);
+    if (err || time_to_termination(run) == 0) {
+        release_lock(run);
+        return gn_cli_fail(err ? GN_EXIT_FAILED : GN_EXIT_REFUSED, "kv lock: the command was not started: %s",
+                           err ? gn_err_text(err) : "the lock was lost");
+    }
+    gn_lock_job_begin(run->job);
+    const bool was_held = supervise_command(run);
+    if (end_group(run, was_held ? LEFTOVER_GRACE : 0))
+        release_lock(run);
+    if (!was_held || !gn_lock_job_has_ended(run->job, &result))
+        return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: the lock %s/%s was lost, so the command may not have finished",
+                           run->space, run->name);
+    if (result.signal == SIGINT)
+        gn_lock_job_pass_on_interrupt(run->job);
+    return result.code;
+}
+
+static int run_under_lock(struct lock_run *run, const char *const *argv)
+{
+    struct gn_os_child_exit result;
+    /* An event loop must not be shared with a child, so each process opens its own connection. */
+    gn_rpc_client_free(run->cli->client);
+    run->cli->client = NULL;
+    enum gn_err err = gn_os_child_start(
+        &run->renewer, &(struct gn_os_child_config){.run = run_renewer, .data = run, .pipes_stdout = true});
+    while (!err && run->until == 0 && read_renewals(run, -1, GN_TIME_NEVER))
+        continue;
+    if (run->until > 0)
+        return run_job(run, argv);
+    if (!err)
+        err = gn_os_child_finish(run->renewer, &result, GN_TIME_NEVER);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "kv lock: cannot wait for the lock: %s", gn_err_text(err)) : result.code;
+}
+
+/* ---- The arguments ---- */
+
+static int parse_lock(struct lock_run *run)
+{
+    struct gn_cli *cli = run->cli;
+    char id[GN_ID_TEXT_LEN + 1];
+    char *slash = strchr(cli->args[0], '/');
+    /* getopt moves "--" in front of the arguments. Without it, this program would take the command's options. */
+    if (strcmp(cli->args[-1], "--") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "kv lock: expected '--' before the command");
+    if (!slash || slash == cli->args[0] || !slash[1])
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid lock '%.80s': expected SPACE/NAME", cli->args[0]);
+    *slash = '\0';
+    run->space = cli->args[0];
+    run->name = slash + 1;
+    const int code = gn_cli_require_id_or_name(cli, id, run->space, "space id");
+    if (code)
+        return code;
+    gn_rpc_target_init(&run->target, "/v1/spaces/");
+    gn_rpc_target_raw(&run->target, id);
+    gn_rpc_target_raw(&run->target, "/locks/");
+    gn_rpc_target_segment(&run->target, gn_slice_str(run->name));
+    return GN_EXIT_DONE;
+}
+
+static int cmd_kv_lock(struct gn_cli *cli)
+{
+    struct lock_run run = {.cli = cli};
+    int code = parse_lock(&run);
+    if (code)
+        return code;
+    const char **argv = calloc((size_t)cli->args_len, sizeof *argv);
+    if (!argv)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    for (int i = 1; i < cli->args_len; i++)
+        argv[i - 1] = cli->args[i];
+    code = run_under_lock(&run, argv);
+    gn_lock_job_free(run.job);
+    gn_os_child_free(run.guard);
+    gn_os_child_free(run.renewer);
+    free(argv);
+    return code;
+}
+
+static const struct gn_cli_option kv_lock_options[] = {
+    {"once", 0, NULL, "exit with 0 without running COMMAND if any member has started this job in the last 30 days"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_lock = {
+    .name = "kv lock",
+    .args = "SPACE/NAME -- COMMAND [ARG...]",
+    .summary = "run a command while no other machine holds the lock",
+    .help = "Waits for the lock NAME, runs COMMAND, and exits with its exit code. With --timeout, the wait ends\n"
+            "with 5. A majority of the space's voters grants the lock (see 'ghostnet help kv space voters').\n"
+            "Only members can read the name of a lock, but a public space publishes the key of --once.\n\n"
+            "If the lock is lost, the command's process group gets SIGTERM and then SIGKILL before another\n"
+            "machine can get the lock, and the exit code is 6. Suspending the job for five seconds can lose the\n"
+            "lock too. Processes that remain in the group after COMMAND has exited are also ended.\n\n"
+            "The variable GHOSTNET_FENCE has a number that is higher for each new holder. A command can outlive\n"
+            "its lock if its machine is suspended, or if it leaves its process group or runs as another user.\n"
+            "Other systems are then protected only if they refuse a lower fence.\n\n" GN_CLI_SPACE_HELP,
+    .options = kv_lock_options,
+    .args_min = 2,
+    .args_max = -1,
+    .run = cmd_kv_lock,
+};

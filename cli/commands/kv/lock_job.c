@@ -1,0 +1,213 @@
+/* cli/commands/kv/lock_job.c - starts the command, and relays signals and the terminal between two process groups. */
+#include "cli/commands/kv/lock_job.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "cli/commands/common/cmd.h"
+
+#define NOT_EXECUTABLE 126 /* Shells use this exit code for a command that exists, but cannot be started. */
+
+struct gn_lock_job {
+    const char *const *argv;
+    uint64_t fence;
+    struct gn_os_child *command;
+    int gate[2];         /* The command starts when it has read a byte from this pipe. */
+    int signals;         /* A signalfd. */
+    int terminal;        /* The controlling terminal, or -1. */
+    bool wants_terminal; /* The command gets the terminal whenever this process is in the foreground. */
+    bool has_forwarded_interrupt;
+};
+
+/* ---- The terminal ---- */
+
+static bool is_in_foreground(const struct gn_lock_job *j, pid_t group)
+{
+    return j->terminal >= 0 && tcgetpgrp(j->terminal) == group;
+}
+
+static void lend_terminal(const struct gn_lock_job *j)
+{
+    if (j->wants_terminal && is_in_foreground(j, getpgrp()))
+        (void)tcsetpgrp(j->terminal, gn_lock_job_group(j));
+}
+
+/* Returns true if the command had the terminal. */
+static bool reclaim_terminal(const struct gn_lock_job *j)
+{
+    return is_in_foreground(j, gn_lock_job_group(j)) && tcsetpgrp(j->terminal, getpgrp()) == 0;
+}
+
+/* ---- Signals ---- */
+
+static int open_signals(void)
+{
+    static const int forwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTSTP, SIGWINCH};
+    sigset_t set;
+    (void)sigemptyset(&set);
+    for (size_t i = 0; i < GN_ARRAY_LEN(forwarded); i++) {
+        struct sigaction action;
+        if (sigaction(forwarded[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) /* nohup ignores SIGHUP. */
+            (void)sigaddset(&set, forwarded[i]);
+    }
+    (void)sigaddset(&set, SIGCHLD);
+    (void)sigaddset(&set, SIGCONT);
+    (void)sigaddset(&set, SIGTTOU); /* Otherwise, tcsetpgrp would stop this process while it is in the background. */
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Lets a blocked signal take its effect on this process. If the terminal has sent the signal only to the command's
+ * group, the script or pipeline around this process must get the signal too. */
+static void raise_blocked(int number, bool is_from_terminal)
+{
+    sigset_t one, before;
+    (void)sigemptyset(&one);
+    (void)sigaddset(&one, number);
+    (void)sigprocmask(SIG_UNBLOCK, &one, &before);
+    (void)kill(is_from_terminal ? 0 : getpid(), number);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
+static void continue_command(const struct gn_lock_job *j)
+{
+    lend_terminal(j);
+    (void)kill(-gn_lock_job_group(j), SIGCONT);
+}
+
+static void on_command_stopped(struct gn_lock_job *j, int number)
+{
+    if (number == SIGTTIN || number == SIGTTOU) {
+        j->wants_terminal = true;
+        if (is_in_foreground(j, getpgrp()))
+            continue_command(j);
+        else
+            raise_blocked(number, true); /* The shell's `fg` will send SIGCONT. */
+        return;
+    }
+    const bool had_terminal = reclaim_terminal(j);
+    const bool is_suspended_by_user = had_terminal || number == SIGTSTP;
+    if (is_suspended_by_user) {
+        raise_blocked(SIGTSTP, had_terminal);
+        continue_command(j); /* Without a shell, the kernel ignores SIGTSTP, and no SIGCONT follows. */
+    }
+}
+
+void gn_lock_job_handle_signals(struct gn_lock_job *j)
+{
+    struct signalfd_siginfo received;
+    while (read(j->signals, &received, sizeof received) == (ssize_t)sizeof received) {
+        const int number = (int)received.ssi_signo;
+        j->has_forwarded_interrupt |= number == SIGINT;
+        if (number == SIGCONT)
+            continue_command(j);
+        else if (number != SIGCHLD && number != SIGTTOU)
+            (void)kill(-gn_lock_job_group(j), number);
+    }
+    siginfo_t stopped = {0};
+    if (waitid(P_PID, (id_t)gn_lock_job_group(j), &stopped, WSTOPPED | WNOHANG) == 0 && stopped.si_pid != 0)
+        on_command_stopped(j, stopped.si_status);
+}
+
+void gn_lock_job_pass_on_interrupt(struct gn_lock_job *j)
+{
+    raise_blocked(SIGINT, reclaim_terminal(j) && !j->has_forwarded_interrupt);
+}
+
+/* ---- Starting and ending ---- */
+
+static int exec_command(void *data)
+{
+    const struct gn_lock_job *j = data;
+    char fence[24], permission;
+    if (read(j->gate[0], &permission, 1) != 1)
+        return GN_OS_CHILD_NOT_RUN;
+    gn_cli_restore_environment();
+    (void)snprintf(fence, sizeof fence, "%" PRIu64, j->fence);
+    if (setenv("GHOSTNET_FENCE", fence, 1) == 0)
+        gn_os_child_exec(j->argv[0], j->argv);
+    return gn_cli_fail(errno == ENOENT ? GN_OS_CHILD_NOT_RUN : NOT_EXECUTABLE, "kv lock: cannot start '%.200s': %s",
+                       j->argv[0], strerror(errno));
+}
+
+static enum gn_err start_command(struct gn_lock_job *j)
+{
+    j->signals = open_signals();
+    if (j->signals < 0 || pipe2(j->gate, O_CLOEXEC) != 0)
+        return gn_err_from_errno(errno);
+    const enum gn_err err =
+        gn_os_child_start(&j->command, &(struct gn_os_child_config){.run = exec_command, .data = j});
+    if (err)
+        return err;
+    return setpgid(gn_lock_job_group(j), 0) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_lock_job_new(struct gn_lock_job **out, const char *const *argv, uint64_t fence)
+{
+    struct gn_lock_job *j = *out = malloc(sizeof *j);
+    if (!j)
+        return GN_E_NO_MEMORY;
+    /* In a pipeline, a pager may need the terminal, so the command gets it only when it tries to use it. */
+    *j = (struct gn_lock_job){.argv = argv,
+                              .fence = fence,
+                              .gate = {-1, -1},
+                              .terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC),
+                              .wants_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)};
+    const enum gn_err err = start_command(j);
+    if (err) {
+        gn_lock_job_free(j);
+        *out = NULL;
+    }
+    return err;
+}
+
+void gn_lock_job_begin(struct gn_lock_job *j)
+{
+    lend_terminal(j);
+    (void)!write(j->gate[1], "y", 1);
+}
+
+void gn_lock_job_free(struct gn_lock_job *j)
+{
+    if (!j)
+        return;
+    if (j->command)
+        (void)reclaim_terminal(j);
+    gn_os_child_free(j->command);
+    const int fds[] = {j->gate[0], j->gate[1], j->signals, j->terminal};
+    for (size_t i = 0; i < GN_ARRAY_LEN(fds); i++)
+        if (fds[i] >= 0)
+            (void)close(fds[i]);
+    free(j);
+}
+
+pid_t gn_lock_job_group(const struct gn_lock_job *j)
+{
+    return gn_os_child_pid(j->command);
+}
+
+int gn_lock_job_fd(const struct gn_lock_job *j)
+{
+    return j->signals;
+}
+
+bool gn_lock_job_has_ended(struct gn_lock_job *j, struct gn_os_child_exit *out)
+{
+    return gn_os_child_has_ended(j->command, out);
+}
+
+bool gn_lock_job_is_gone(const struct gn_lock_job *j)
+{
+    /* The first process of a container inherits the orphans, which stay in the group until they are reaped. */
+    while (waitpid(-gn_lock_job_group(j), NULL, WNOHANG) > 0)
+        continue;
+    return kill(-gn_lock_job_group(j), 0) != 0 && errno == ESRCH;
+}
