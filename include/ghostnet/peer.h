@@ -369,6 +369,35 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
                                                     struct gn_peer_entry ***entries, const char *space,
                                                     const char *prefix, const char *after);
 
+/* Makes gn_peer_space_set_voters proceed without the unreachable members. Those machines must stay off. */
+#define GN_PEER_VOTERS_FORCE 1U
+/* Names the members that grant the locks of `space`, and ends all held locks. `voters` ends with NULL, and has up to
+ * seven ids, names or host names, or "self" for this peer. `flags` is 0 or GN_PEER_VOTERS_FORCE. Returns GN_E_REFUSED
+ * if the peer is not an owner, GN_E_NOT_FOUND for an unknown name, or GN_E_UNREACHABLE if a member does not respond. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_set_voters(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                             const char *space, const char *const *voters,
+                                                             unsigned flags);
+
+/* Describes a request for a lock. Set unused fields to zero. */
+struct gn_peer_lock_request {
+    const char *name;   /* The name of the lock, which has the limits of a key. */
+    bool once;          /* If true, only the first request for this name in 30 days gets the lock. */
+    unsigned timeout_s; /* The longest wait for the lock in seconds, or 0 for no limit. */
+};
+/* Waits for a lock that no other program holds on any member of `space`. The node renews the lock until you pass
+ * `*lock` to gn_peer_op_free or gn_peer_op_cancel, so stop the protected work first. If the lock is lost,
+ * gn_peer_op_wait on `*lock` returns an error, usually GN_E_EXPIRED. Returns GN_E_UNSUPPORTED if the space has no
+ * voters, GN_E_TIMEOUT, or GN_E_EXISTS if `once` is set and the job has been started before. Only members can read the
+ * name, but a public space publishes the key that `once` writes. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_lock(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                    struct gn_peer_op **lock, const char *space,
+                                                    const struct gn_peer_lock_request *request);
+/* Returns the lock's fence, which is higher for each new holder. A paused program can outlive its lock, so other
+ * systems are protected only if they refuse a lower fence. Returns 0 if `lock` is another kind of operation. */
+GN_EXPORT uint64_t gn_peer_lock_fence(struct gn_peer_op *lock);
+/* Returns the milliseconds for which the lock is certain without a further renewal, or 0 if it was lost or released. */
+GN_EXPORT unsigned gn_peer_lock_remaining_ms(struct gn_peer_op *lock);
+
 /* Makes gn_peer_kv_watch report all existing keys before it reports changes. The space must not be "own". */
 #define GN_PEER_WATCH_ALL UINT64_C(0)
 #define GN_PEER_WATCH_NEW UINT64_MAX /* Makes gn_peer_kv_watch report only future changes. */

@@ -5,6 +5,7 @@
  *   op.c      passes operations from application threads to the event loop, and their results back
  *   calls.c   implements joining, the status and DHT values
  *   kv.c      implements keys and watches
+ *   locks.c   implements locks and their voters
  *   spaces.c  implements the membership in spaces
  *   files.c   implements sharing and downloading
  *   listen.c  implements topics and the callback thread

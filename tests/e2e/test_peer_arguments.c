@@ -102,6 +102,8 @@ static void use_text_in_space(const char *space, const char *bad)
     FAILS(gn_peer_kv_put, space, bad, "x", 1);
     FAILS(gn_peer_kv_batch, space, &(struct gn_peer_write){.key = bad}, 1, 0);
     FAILS(gn_peer_kv_hold, &op, space, &(struct gn_peer_write){.key = bad});
+    FAILS(gn_peer_kv_lock, &op, space, &(struct gn_peer_lock_request){.name = bad});
+    FAILS(gn_peer_space_set_voters, space, (const char *[]){bad, NULL}, 0);
     FAILS(gn_peer_kv_dismiss, space, bad, UINT64_MAX);
     RETURNS(gn_peer_kv_delete_prefix, NULL, space, bad, 0);
     RETURNS(gn_peer_kv_list, &entries, space, bad, bad);

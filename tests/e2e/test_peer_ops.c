@@ -344,6 +344,36 @@ static void a_held_key_is_deleted_when_it_is_released(void **state)
     assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, "services", "web"), GN_E_NOT_FOUND);
 }
 
+static void a_lock_has_one_holder_and_a_rising_fence(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *lock = NULL, *other = NULL;
+    const struct gn_peer_lock_request patient = {.name = "job", .timeout_s = 60},
+                                      brief = {.name = "job", .timeout_s = 1};
+    const struct gn_peer_lock_request once = {.name = "monday", .once = true};
+    assert_int_equal(gn_peer_kv_lock(r->one, r->why, &lock, r->space, &patient), GN_E_UNSUPPORTED);
+    ASSERT_OK(gn_peer_space_set_voters(r->one, r->why, r->space, (const char *[]){"self", NULL}, 0));
+    ASSERT_OK(gn_peer_kv_lock(r->one, r->why, &lock, r->space, &patient));
+    const uint64_t fence = gn_peer_lock_fence(lock);
+    assert_int_equal(gn_peer_kv_lock(r->one, r->why, &other, r->space, &brief), GN_E_TIMEOUT);
+    assert_in_range(gn_peer_lock_remaining_ms(lock), 1, 9000);
+    gn_peer_op_cancel(lock);
+    assert_int_equal(gn_peer_lock_remaining_ms(lock), 0);
+    assert_int_equal(gn_peer_op_wait(lock, r->why, PATIENCE_MS), GN_E_CANCELLED);
+    gn_peer_op_free(lock);
+
+    ASSERT_OK(gn_peer_kv_lock(r->one, r->why, &lock, r->space, &once));
+    gn_peer_op_free(lock);
+    assert_int_equal(gn_peer_kv_lock(r->one, r->why, &lock, r->space, &once), GN_E_EXISTS);
+
+    ASSERT_OK(gn_peer_kv_lock(r->one, r->why, &lock, r->space, &brief));
+    assert_true(fence > 0 && gn_peer_lock_fence(lock) > fence);
+    ASSERT_OK(gn_peer_space_leave(r->one, r->why, r->space));
+    assert_int_equal(gn_peer_op_wait(lock, r->why, PATIENCE_MS), GN_E_CLOSED);
+    assert_int_equal(gn_peer_lock_remaining_ms(lock), 0);
+    gn_peer_op_free(lock);
+}
+
 /* ---- Operations ---- */
 
 static void the_descriptor_reports_each_operation_once(void **state)
@@ -552,6 +582,7 @@ int main(void)
         TEST(a_null_space_is_the_private_default_space_only_for_keys),
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
         TEST(a_held_key_is_deleted_when_it_is_released),
+        TEST(a_lock_has_one_holder_and_a_rising_fence),
         TEST(the_descriptor_reports_each_operation_once),
         TEST(operations_can_be_cancelled_and_outlive_their_peer),
         TEST(a_fetch_keeps_its_data_unless_it_is_cancelled),
