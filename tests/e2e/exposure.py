@@ -17,7 +17,7 @@ SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 READERS = re.compile(r"\b(any node|anyone|only|every member)\b[^.]*\bcan (then |also )?(read|fetch|download|connect|join)\b", re.I)
 
 COMMANDS = {
-    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, follow, folder add, folder invite, folder join, folder offer, folder accept, folder takeover, publish, provide, pair, service invite",
+    "TELLS": "put, kv put, kv import, kv lock, kv space, send, share, fetch, follow, folder add, folder invite, folder join, folder offer, folder accept, folder takeover, publish, provide, pair, service invite",
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, autostart,
         status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export, kv conflicts,
@@ -45,24 +45,24 @@ ROUTES = {
         post /v1/folders/{folder}/rekey, post /v1/spaces/{space}/rekey, post /v1/folders/{folder}/conflicts""",
 }
 FUNCTIONS = {
-    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, space_publish, provide, listen, service_ticket""",
+    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, kv_lock, space_create, space_ticket, share, fetch, publish, space_publish, provide, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey*, space_members, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
         kv_watch_values, watch_peers, providers, space_subscribe, space_unsubscribe, space_topic_neighbours,
-        kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
+        kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, space_set_voters, lock_*, fd, next_ready, op_*""",
 }
 METHODS = {
     "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer, Folder.take_over, Client.publish_lines, Space.publish_lines,
         Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
         Client.create_space, Client.add_folder, Client.join_folder, Client.start_server, Client.service_ticket, Space.put, Space.hold,
-        Space.batch, Space.ticket, Folder.ticket""",
+        Space.batch, Space.lock, Space.ticket, Folder.ticket""",
     "LOCAL": """Client.events, Client.providers, Space.subscribe,
         Client.cancel_transfer, Client.close, Client.create_token, Client.file_peers, Client.files, Client.folder, Client.folders,
         Client.get, Client.join, Client.join_space, Client.list_folder, Client.names, Client.open_stream, Client.peers, Client.pin,
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
         Space.entry, Space.get, Space.keys, Space.leave, Space.forget, Space.members, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
-        Space.writers, Space.rekey*, Folder.rekey*, Space.conflicts, Space.dismiss, Folder.check, Folder.configure, Folder.confirm, Folder.empty_trash,
+        Space.writers, Space.set_voters, Space.rekey*, Folder.rekey*, Space.conflicts, Space.dismiss, Folder.check, Folder.configure, Folder.confirm, Folder.empty_trash,
         Folder.conflicts, Folder.resolve, Folder.revert, Folder.scan, Folder.leave, Folder.compare, Client.offers, Client.decline_offer,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }

@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -61,7 +62,8 @@ def run_with_two_nodes(script, origins=(), **settings):
         options = ["--space", "todo", "--space", "notes", "--space", "own", "--space", "_default", "--topic", "news", "--files", *(f"--origin={o}" for o in origins)]
         settings.update(nodes=[{"url": n.api, "token": new_token(n, "app", *options)} for n in (node, other)], dataDir=node.dir, origins=origins)
         rule = ("INPUT", "-p", "udp", "-j", "DROP")
-        actions = {"stop": node.stop, "kill": node.kill, "start": lambda: node.start().wait_ready(),
+        actions = {"stop": node.stop, "kill": node.kill, "freeze": lambda: node.process.send_signal(signal.SIGSTOP),
+                   "thaw": lambda: node.process.send_signal(signal.SIGCONT), "start": lambda: node.start().wait_ready(),
                    "partition": lambda: run("iptables", "-A", *rule), "heal": lambda: run("iptables", "-D", *rule),
                    "revoke": lambda: node.json("DELETE", "/v1/tokens/app", expect=(204,))}
         with subprocess.Popen(["timeout", "150", "node", script, json.dumps(settings)], cwd=APP, text=True,
@@ -128,6 +130,10 @@ def the_package_works_in_node():
     run_with_two_nodes("in_node.mjs")
 
 
+def a_lock_is_exclusive_and_reports_its_loss():
+    run_with_two_nodes("locks.mjs")
+
+
 def the_package_and_the_example_work_in_chromium():
     shutil.copy(SOURCE / "examples/todo/index.html", APP)
     run_with_two_nodes("in_chromium.mjs", [serve_pages(), serve_pages()], unlisted=serve_pages(), guide=block_of_guide("html"),
@@ -152,4 +158,5 @@ if __name__ == "__main__":
         sys.exit(77)
     main(npm_pack_builds_the_package_with_strict_types, returned_bytes_have_the_type_that_a_blob_requires,
          eslint_accepts_the_package, the_methods_have_the_names_of_the_python_package, a_subscription_reports_the_losses_of_a_burst,
-         the_program_of_the_guide_finds_the_local_node, the_package_works_in_node, the_package_and_the_example_work_in_chromium, in_order=True)
+         the_program_of_the_guide_finds_the_local_node, the_package_works_in_node, a_lock_is_exclusive_and_reports_its_loss,
+         the_package_and_the_example_work_in_chromium, in_order=True)

@@ -42,6 +42,7 @@ COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfe
 MODELS = {
     ghostnet.SpaceInfo: ("get", "/v1/spaces", "spaces"),
     ghostnet.Writer: ("get", "/v1/spaces/{space}/writers", "writers"),
+    ghostnet.Voter: ("put", "/v1/spaces/{space}/voters", "voters"),
     ghostnet.KeyInfo: ("get", "/v1/kv/{space}", "entries"),
     ghostnet.Written: ("delete", "/v1/kv/{space}/{key}", None),
     ghostnet.Change: ("get", "/v1/kv/{space}/{key}", "data"),
@@ -59,7 +60,7 @@ MODELS = {
     ghostnet.Status: ("get", "/v1/node", None),
     ghostnet.PeerInfo: ("get", "/v1/peers", "peers"),
 }
-PARTIAL_MODELS = (ghostnet.Status, ghostnet.PeerInfo)
+PARTIAL_MODELS = (ghostnet.Status, ghostnet.PeerInfo, ghostnet.Voter)
 
 
 def raises(kind, function, *args, **kwargs):
@@ -546,6 +547,9 @@ def requests_of_all_methods():
             raises(Recorded, asyncio.run, method(**arguments))
     for owner in client.space(), client.folder("x"):  # With all of its arguments, this method requests an invitation instead.
         raises(Recorded, asyncio.run, owner.ticket(name="x"))
+
+    lock = unittest.mock.Mock(held=True, _error=None, _http=client._http, _request=next(r for r in requests if "/locks/" in r.route))
+    raises(Recorded, asyncio.run, aio.Lock.release(lock))
 
     async def finish_transfer(*_):
         return types.SimpleNamespace(root="x")

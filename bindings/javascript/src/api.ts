@@ -67,6 +67,11 @@ export class Api {
 
   constructor(private readonly transport: Transport, private readonly timeout = 60) {}
 
+  /** False for the node's socket, which shares the node's clock, and closes with the process. */
+  get isRemote(): boolean {
+    return /^https?:/.test(this.transport.address);
+  }
+
   newExchange(timeout: number): Exchange {
     return new Exchange(this.transport.address, timeout);
   }

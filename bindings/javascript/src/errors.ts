@@ -14,10 +14,12 @@ export class GhostnetError extends Error {
 export class Invalid extends GhostnetError { override name = "Invalid"; }
 /** The key, space or file does not exist. */
 export class NotFound extends GhostnetError { override name = "NotFound"; }
-/** A file or name is already in use. */
+/** A file or name is already in use, or a job that must run once has been started before. */
 export class Exists extends GhostnetError { override name = "Exists"; }
 /** The condition of a write does not hold. */
 export class Conflict extends GhostnetError { override name = "Conflict"; }
+/** A lock has ended before its release, so another machine may hold it now. */
+export class LockLost extends GhostnetError { override name = "LockLost"; }
 /** The token or the node lacks the required permission. */
 export class Denied extends GhostnetError { override name = "Denied"; }
 /** A watch cannot resume without losing changes. Discard your copy of the keys, and read them again. */

@@ -2,6 +2,7 @@
 import type { Api, RequestOf, ResponseOf } from "./api.js";
 import { type Bytes, type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
 import { ignoreNotFound, Incomplete, INCOMPLETE, NotFound, ONLY_OWN } from "./errors.js";
+import { Lock, type LockOptions } from "./lock.js";
 import type { Schemas } from "./schema.js";
 import { Stream } from "./stream.js";
 import { type Message, type SubscribeOptions, Subscription } from "./subscription.js";
@@ -125,6 +126,16 @@ export class Space {
     }));
     const request = { path: { space: this.id }, query: replicationQuery(options), body: { operations: encoded } };
     return (await this.#api.call("writeBatch", request)).versions;
+  }
+
+  /** Waits for a lock that no other program holds on any member. The space needs voters. */
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return Lock.acquire(this.#api, { space: this.id, name }, options);
+  }
+
+  /** Names the members that grant locks, and ends all held locks. `force` proceeds without the unreachable members, which must stay off. */
+  async setVoters(voters: string[], { force = false } = {}): Promise<Schemas["Voter"][]> {
+    return (await this.#api.call("setSpaceVoters", { path: { space: this.id }, body: { voters, force } })).voters;
   }
 
   /** Returns the keys that start with `prefix`, in sorted order. */

@@ -82,6 +82,33 @@ class Hold:
         self.close()
 
 
+class Lock:
+    __doc__ = aio.Lock.__doc__
+
+    def __init__(self, lock: aio.Lock) -> None:
+        self._aio = lock
+        self.fence = lock.fence
+
+    wait = _blocking(aio.Lock.wait)
+    release = _blocking(aio.Lock.release)
+
+    @property
+    def remaining(self) -> float:
+        """The seconds for which the lock is certain without a further renewal, or 0 if the lock was lost or released."""
+        return self._aio.remaining
+
+    @property
+    def held(self) -> bool:
+        """False after the lock was lost or released."""
+        return self._aio.held
+
+    def __enter__(self) -> Lock:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        run_blocking(self._aio.__aexit__(*exception))
+
+
 class Announcement:
     __doc__ = aio.Announcement.__doc__
 
@@ -178,6 +205,8 @@ class Space:
     delete_prefix = _blocking(aio.Space.delete_prefix)
     batch = _blocking(aio.Space.batch)
     hold = _wrapping(aio.Space.hold, Hold)
+    lock = _wrapping(aio.Space.lock, Lock)
+    set_voters = _blocking(aio.Space.set_voters)
     keys = _blocking(aio.Space.keys)
     entries = _blocking(aio.Space.entries)
     watch = _wrapping(aio.Space.watch, Stream[Change])

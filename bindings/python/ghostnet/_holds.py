@@ -113,11 +113,11 @@ class Holder:
         self.number = secrets.randbits(53) + 1
         self.pid = os.getpid()
         self._http = http
-        self._ttls: dict[Hold, float] = {}
+        self._ttls: dict[Lease, float] = {}
         self._changed = threading.Condition()
         self._interval: float | None = None  # The seconds between heartbeats, or None while the thread is not running.
 
-    def add(self, hold: Hold, ttl: float) -> None:
+    def add(self, hold: Lease, ttl: float) -> None:
         with self._changed:
             self._ttls[hold] = ttl
             if self._interval is None:
@@ -126,7 +126,7 @@ class Holder:
                 self._interval = ttl / HEARTBEATS_PER_TTL
                 self._changed.notify()
 
-    def _await_next(self, since: float) -> dict[Hold, float]:
+    def _await_next(self, since: float) -> dict[Lease, float]:
         """Waits until a heartbeat is due, and returns the open holds. The thread must end if there are none."""
         with self._changed:
             while self._interval and (seconds := since + min(self._interval, 60) - time.monotonic()) > 0:

@@ -12,6 +12,7 @@ import os
 import select
 import socket
 import ssl
+import threading
 import time
 import urllib.parse
 import weakref
@@ -65,6 +66,9 @@ class Waiter(Protocol):
     async def run(self, function: Callable[[], None]) -> None:
         """Calls a function that blocks."""
 
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> object:
+        """Runs a coroutine in the background. The caller must keep the result until the coroutine has ended."""
+
 
 def _set_all(events: set[asyncio.Event]) -> None:
     for event in events:
@@ -85,6 +89,9 @@ class AsyncioWaiter:
 
     async def run(self, function: Callable[[], None]) -> None:
         await asyncio.to_thread(function)
+
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> object:
+        return asyncio.create_task(coroutine)
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         loop = asyncio.get_running_loop()
@@ -123,6 +130,11 @@ class BlockingWaiter:
 
     async def run(self, function: Callable[[], None]) -> None:
         function()
+
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> object:
+        thread = threading.Thread(target=run_blocking, args=(coroutine,), name="ghostnet", daemon=True)
+        thread.start()
+        return thread
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         is_ready(fd, write, None if seconds is None else min(seconds, 3600))
@@ -314,6 +326,7 @@ class Request:
         self.method, self.route, self.segments = method, route, segments
         self.query, self.headers = without_none(query or {}), without_none(headers or {})
         self.query.update({name: whole_seconds(self.query[name]) for name in ("ttl", "timeout") if name in self.query})
+        self.may_wait_forever = False  # True if the client's timeout does not apply to the wait for the response.
         self.upgrade: dict[str, str] = {}  # The headers that ask for a WebSocket.
         self.body = without_none(body) if isinstance(body, Mapping) else body
 
@@ -455,7 +468,7 @@ class Transport:
 
     def _patience_for(self, request: Request) -> float | None:
         """Adds the time for which the request asks the node to wait to the client's own timeout."""
-        return None if self.timeout is None else self.timeout + request.query.get("timeout", 0)
+        return None if self.timeout is None or request.may_wait_forever else self.timeout + request.query.get("timeout", 0)
 
     async def fetch(self, request: Request) -> tuple[bytes, dict[str, str]]:
         """Returns the body and headers of the response."""

@@ -15,15 +15,16 @@ from . import _streams, errors
 from ._child import ChildPeer, start_peer
 from ._holds import DEFAULT_TTL, Announcement, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, whole_seconds, without_none
+from ._locks import Lock, now
 from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._shared import SharedPeer
 from ._streams import Server
 from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
                      Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo,
-                     Takeover, TopicInfo, Transfer, TrashedFile, Writer, Written, decode)
+                     Takeover, TopicInfo, Transfer, TrashedFile, Voter, Writer, Written, decode)
 
-__all__ = ["Announcement", "Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
+__all__ = ["Announcement", "Client", "Folder", "Hold", "Lock", "Mirror", "Peer", "Server", "Space", "Stream"]
 
 T = TypeVar("T")
 KeyT = TypeVar("KeyT", KeyInfo, Entry)
@@ -368,6 +369,37 @@ class Space:
         except BaseException:
             connection.close()
             raise
+
+    async def lock(self, name: str, *, once: bool = False, timeout: float | None = None) -> Lock:
+        """Waits for a lock that no other program holds on any member. The space needs voters (see `set_voters`).
+
+        Raises Timeout after `timeout` seconds. With `once`, raises Exists if any member has started this job in the last 30 days.
+        Only members can read the name, but a public space publishes the key that `once` writes.
+        """
+        holder = self._client._holder()
+        query = {"once": int(once), "timeout": None if timeout is None else timeout or 1, "holder": holder and holder.number}
+        request = Request("POST", "/v1/spaces/{space}/locks/{name}", self.id, name, query=query)
+        request.may_wait_forever = timeout is None
+        asked_at = now()
+        connection = await self._http.stream(request)
+        try:
+            first = await connection.read_object(deadline_after(self._http.timeout))
+            lock = Lock(connection, first, asked_at, request, self._http, self._client)
+            if holder:
+                holder.add(lock, DEFAULT_TTL)
+            return lock
+        except BaseException:
+            connection.close()
+            raise
+
+    async def set_voters(self, voters: Iterable[str], *, force: bool = False) -> list[Voter]:
+        """Names the members that grant locks, and ends all held locks. Each is an id, a name, a host name or "self".
+
+        `force` proceeds without the unreachable members. Those machines must stay off.
+        """
+        body = {"voters": [voters] if isinstance(voters, str) else list(voters), "force": force}
+        found = await self._http.call(Request("PUT", "/v1/spaces/{space}/voters", self.id, body=body))
+        return [decode(Voter, voter) for voter in found["voters"]]
 
     async def _list(self, route: str, prefix: str, after: str, limit: int | None,
                     convert: Callable[[dict[str, Any]], KeyT], writers: bool = True) -> Listing[KeyT]:

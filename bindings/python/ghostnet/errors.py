@@ -19,11 +19,15 @@ class NotFound(Error):
 
 
 class Exists(Error):
-    """A file, name, port or data folder is already in use."""
+    """A file, name, port or data folder is already in use, or a job that must run once has been started before."""
 
 
 class Conflict(Error):
     """The condition of a write does not hold, or another write has replaced a held key."""
+
+
+class LockLost(Error):
+    """A lock has ended before its release, so another machine may hold it now."""
 
 
 class Denied(Error):

@@ -76,6 +76,14 @@ class Member:
 
 
 @dataclass(frozen=True)
+class Voter:
+    """A member that grants locks. `state` is "voting", "waiting", "lost", "unreachable" or "unknown"."""
+    id: str
+    name: str | None
+    state: str
+
+
+@dataclass(frozen=True)
 class Name:
     """A local name. `kind` is "peer" or "space"."""
     name: str
