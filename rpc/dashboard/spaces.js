@@ -93,6 +93,31 @@ export async function ofDownMembers() {
   });
 }
 
+const nodeCell = (id, name, isSelf) => h("span", {}, h("code", { title: id }, short(id)), " ", isSelf ? "this node" : swarmLabel(id) ?? name ?? "");
+
+// Creates the tables of a space's voters and held locks. `show` receives the list of members, which has both.
+function locks() {
+  const voters = new Table("Voters", [
+    { name: "Voter", kind: "most", stamp: (v) => v.id + v.name, cell: (v) => nodeCell(v.id, v.name, v.self) },
+    { name: "State", stamp: (v) => v.state, cell: (v) => h(["lost", "unreachable"].includes(v.state) ? "strong" : "span", {}, v.state) },
+  ], (v) => v.id, "cards");
+  const held = new Table("Held locks", [
+    { name: "Lock", kind: "most wrap", sort: (l) => l.name ?? "", cell: (l) => l.name ?? "(encrypted)" },
+    { name: "Holder", stamp: (l) => l.holder + l.holder_name, cell: (l) => nodeCell(l.holder, l.holder_name, l.self) },
+    { name: "Fence", kind: "number", cell: (l) => String(l.fence) },
+  ], (l) => `${l.fence} ${l.holder} ${l.name}`, "cards");
+  const none = h("p", { class: "empty" }, "No lock is held.");
+  const element = h("div", { hidden: true }, h("h3", {}, "Voters and locks"), voters.element, held.element, none);
+  function show(found) {
+    voters.show(found.voters);
+    held.show(found.locks);
+    attribute(element, "hidden", found.voters.length === 0);
+    attribute(held.element, "hidden", found.locks.length === 0);
+    none.hidden = found.locks.length > 0;
+  }
+  return { element, show };
+}
+
 // Creates the table of a space's other members. The node lists the members with a problem first.
 function members(space, isLeaving) {
   const table = new Table("Members", [
@@ -116,14 +141,16 @@ function members(space, isLeaving) {
   const summary = h("span"), again = h("button", { type: "button", class: "quiet" }, "Check again");
   again.addEventListener("click", act(again, () => load("?ask=1")));
   const element = h("div", { hidden: true }, h("h3", {}, "Other members"), h("p", {}, summary, " ", again), table.element);
+  const locking = locks();
   async function load(query = "") {
-    const found = (await api.get(`/v1/spaces/${space.id}/members${query}`)).members;
+    const response = await api.get(`/v1/spaces/${space.id}/members${query}`), found = response.members;
+    locking.show(response);
     table.show(found.map((member, rank) => ({ ...member, rank })));
     text(summary, `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.`);
     attribute(element, "hidden", found.length === 0);
   }
   load("?ask=1").catch(() => {});
-  return { element, stop: repeat(async () => isLeaving() || load(), 2000) };
+  return { element: h("div", {}, element, locking.element), stop: repeat(async () => isLeaving() || load(), 2000) };
 }
 
 class View {

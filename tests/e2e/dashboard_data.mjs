@@ -309,6 +309,20 @@ async function theTrashNamesTheMembersThatHaveTheOtherFiles() {
   await tab.inspect("trash");
 }
 
+async function aSpaceShowsItsVotersAndHeldLocks() {
+  const id = await newSpace("locked");
+  await node.ask("PUT", `/v1/spaces/${id}/voters`, { voters: ["self"] });
+  const tab = await openTab(node, `/spaces?id=${id}`);
+  await tab.row("voting").getByText("this node").waitFor();
+  await tab.sees("No lock is held.");
+  const response = await fetch(`${node.api}/v1/spaces/${id}/locks/%3Cb%3Ebackup`, { method: "POST", headers: { Authorization: `Bearer ${node.token}` } });
+  const { fence } = JSON.parse(Buffer.from((await response.body.getReader().read()).value).toString().split("\n")[0]).held;
+  await tab.row("<b>backup").getByText(String(fence)).waitFor();
+  await tab.inspect("locks");
+  await node.ask("DELETE", `/v1/spaces/${id}/locks/%3Cb%3Ebackup?fence=${fence}`);
+  await tab.sees("No lock is held.");
+}
+
 async function aReadOnlyTokenIsToldWhatItCannotSee() {
   const tab = await openTab(node, "/devices", node.run("token", "new", "viewer", "--read-only"));
   await tab.sees(/cannot list the others, or any permissions: a limited token cannot/);
@@ -370,4 +384,4 @@ await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplac
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
   aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles, aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
-  aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode);
+  aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode);
