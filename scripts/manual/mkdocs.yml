@@ -46,10 +46,12 @@ nav:
       - Guides:
           - docs/guides/spaces.md
           - docs/recipes/key-value-store.md
+          - docs/recipes/one-machine.md
           - Publish and subscribe to messages: docs/guides/topics.md
           - docs/guides/worker-pool.md
       - Reference:
           - docs/reference/spaces.md
+          - docs/reference/locks.md
           - docs/reference/redis.md
           - docs/reference/topics.md
   - Share files:
