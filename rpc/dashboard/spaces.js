@@ -126,6 +126,7 @@ function members(space, isLeaving) {
     { name: "Address", sort: (m) => padded(m.address), cell: (m) => m.address ?? "unknown" },
     { name: "Version", sort: (m) => padded(m.version), cell: (m) => m.version ?? "unknown" },
     { name: "State", sort: (m) => m.rank, stamp: (m) => m.state, cell: (m) => h(isDown(m) ? "strong" : "span", {}, m.state) },
+    { name: "Decider", sort: (m) => Number(!m.decider), cell: (m) => (m.decider ? "yes" : "no") },
     { name: "Last contact", kind: "number", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
     { name: "Lag", kind: "number", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
     { name: "", stamp: (m) => m.state, cell: (member) => {
@@ -146,7 +147,8 @@ function members(space, isLeaving) {
     const response = await api.get(`/v1/spaces/${space.id}/members${query}`), found = response.members;
     locking.show(response);
     table.show(found.map((member, rank) => ({ ...member, rank })));
-    text(summary, `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.`);
+    const ownRole = response.decider ? " This node is a decider." : "";
+    text(summary, `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.${ownRole}`);
     attribute(element, "hidden", found.length === 0);
   }
   load("?ask=1").catch(() => {});

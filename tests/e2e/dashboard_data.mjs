@@ -309,6 +309,15 @@ async function theTrashNamesTheMembersThatHaveTheOtherFiles() {
   await tab.inspect("trash");
 }
 
+async function aSpaceShowsItsDeciders() {
+  const id = await newSpace("decided"), { ticket } = await node.ask("POST", `/v1/spaces/${id}/tickets`, { right: "write" });
+  await other.ask("POST", "/v1/spaces", { ticket });
+  const tab = await openTab(node, `/spaces?id=${id}`);
+  await tab.row(other.id.slice(0, 8)).getByText("yes", { exact: true }).waitFor();
+  await tab.sees(/This node is a decider/);
+  await tab.inspect("deciders");
+}
+
 async function aSpaceShowsItsVotersAndHeldLocks() {
   const id = await newSpace("locked");
   await node.ask("PUT", `/v1/spaces/${id}/voters`, { voters: ["self"] });
@@ -384,4 +393,4 @@ await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplac
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
   aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles, aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
-  aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode);
+  aSpaceShowsItsDeciders, aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode);
