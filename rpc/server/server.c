@@ -195,14 +195,27 @@ static void match_with_slashes(struct gn_rpc_task *t, unsigned kept)
         gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, gn_slice_of(path, len));
 }
 
+static bool is_path_of_lock(struct gn_slice path)
+{
+    static const char spaces[] = "/v1/spaces/";
+    if (!has_prefix(path, spaces))
+        return false;
+    size_t end = strlen(spaces);
+    while (end < path.len && path.data[end] != '/')
+        end++;
+    return has_prefix(gn_slice_of(path.data + end, path.len - end), "/locks/");
+}
+
 static void dispatch_task(struct gn_rpc_task *t)
 {
     const struct gn_exchange_request *req = &t->x->request;
     gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, req->path);
     if (t->match.status == 404 && has_prefix(req->path, "/v1/kv/"))
-        match_with_slashes(t, 4); /* Keys and topic names may contain slashes. */
+        match_with_slashes(t, 4); /* Keys, and the names of topics and locks, may contain slashes. */
     else if (t->match.status == 404 && has_prefix(req->path, "/v1/topics/"))
         match_with_slashes(t, 3);
+    else if (t->match.status == 404 && is_path_of_lock(req->path))
+        match_with_slashes(t, 5);
     if (t->match.status == 200)
         t->route = t->server->routes[t->match.route->id];
     if (!check_guard(t)) /* Authenticate first, so that a 404 does not reveal which routes exist. */

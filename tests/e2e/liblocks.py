@@ -14,7 +14,7 @@ class Lock:
     """One request for a lock. A thread collects the lines of its response."""
 
     def __init__(self, node: Node, space: str, name: str, query: str = "") -> None:
-        self.node, self.path = node, f"/v1/spaces/{space}/locks/{name.replace('/', '%2F')}"
+        self.node, self.path = node, f"/v1/spaces/{space}/locks/{name}"
         self.renewals: list[dict[str, int]] = []
         self.outcome: str | None = None  # This is "released", "disconnected" or the code of an error.
         self.detail = ""

@@ -39,7 +39,7 @@ def holders_take_turns_and_each_job_starts_once() -> None:
         list(pool.map(work, nodes))
         check(steps == sorted(steps) and len(set(steps)) == 45, steps)
 
-        holder, waiter = Lock(nodes[1], space, "a/b").wait(), Lock(nodes[2], space, "a/b", "?timeout=1")
+        holder, waiter = Lock(nodes[1], space, "a/b").wait(), Lock(nodes[2], space, "a%2Fb", "?timeout=1")
         check(5000 <= holder.renewals[0]["trust_ms"] <= 9000, holder.renewals)
         for node in nodes:
             wait_for("the listing", lambda: held_locks(node, space) == [("a/b", nodes[1].id, holder.fence)])
