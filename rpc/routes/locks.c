@@ -88,9 +88,10 @@ static GN_JSON_TABLE(voters_json, struct gn_api_voters, NULL, GN_FIELD_LIST("vot
 
 const struct gn_rpc_route gn_rpc_locks_routes[] = {
     {GN_HTTP_POST, "/v1/spaces/{space}/locks/{name}", "acquireLock",
-     "Wait for a lock, and report its renewals until it is released or lost", .right = GN_RPC_RIGHT_SPACE_WRITE,
-     .op = GN_RPC_OP(lock_acquire), .request = acquire_json, .response = gn_json_none, .part_name = "held",
-     .part = held_json, .begin = begin_acquire},
+     "Wait for a lock, and report its renewals until it is released or lost. Only members can read the name, but a "
+     "public space publishes the key that once writes",
+     .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(lock_acquire), .request = acquire_json,
+     .response = gn_json_none, .part_name = "held", .part = held_json, .begin = begin_acquire},
     {GN_HTTP_DELETE, "/v1/spaces/{space}/locks/{name}", "releaseLock", "Release a lock after its work has stopped",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(lock_release, release_json, gn_json_none), .status = 204},
     {GN_HTTP_PUT, "/v1/spaces/{space}/voters", "setSpaceVoters", "Name the members that grant the locks of a space",
