@@ -9,6 +9,7 @@ import sys
 import time
 
 from folders import Member, say, settle, tree
+from held_keys import open_stream
 from libdays import preloaded
 from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
@@ -139,7 +140,9 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             (m.root / "stolen").write_text("stolen")
         settle(home, desk)
         check(home.status()["received_bytes"] == received, "files were transferred again")
-        check(member.json("GET", f"/v1/kv/{space}")["cursor"] == cursor, "the rekey has changed entries")
+        connection, changes = open_stream(member, "GET", f"/v1/kv/{space}/watch?after={cursor}&mark=1")
+        check(json.loads(changes.readline())["type"] == "kv.caught_up", "the rekey has changed entries")
+        connection.close()
         for m in (desk, home):
             put(m.node, space, f"secret-key{m.node.index}", "secret-value")
             put(m.node, space, f"secret-large{m.node.index}", "secret-value " * 4000, wait=2)
