@@ -31,6 +31,7 @@ struct loan {
     gn_time_us arrived_at;   /* The arrival of the first round with this stamp. */
     gn_time_us asked_at;     /* The arrival of the last round. */
     gn_time_us lent_since;   /* The first grant of any round, or GN_TIME_NEVER. */
+    gn_time_us granted_at;   /* The grant of the last round, if the request is LENT. */
     bool is_recalled;        /* True if this round has had its AGAIN. */
     bool is_orphan;          /* True if the asker's stream has ended, so that its later bytes mean nothing. */
     uint8_t keys[];
@@ -243,12 +244,13 @@ void gn_lender_lose(struct gn_lender *l, const struct gn_id *asker)
     }
 }
 
-/* A large value or a slow disk can delay a RETURN for longer than the lease, so any bytes extend the loan. */
+/* A large value or a slow disk can delay a RETURN for longer than the lease, so any bytes extend the loan.
+ * The limit counts from the last grant, because the earlier rounds may have used it up to deliver the old value. */
 static bool has_lapsed(const struct gn_lender *l, const struct loan *r, gn_time_us now)
 {
     if (r->state != LENT || now < r->asked_at + r->ask.lease)
         return false;
-    return r->is_orphan || has_been_lent_for(r, GN_TURN_LOAN_MAX, now) ||
+    return r->is_orphan || now - r->granted_at >= GN_TURN_LOAN_MAX ||
            now >= l->config.heard_at(l->config.data, &r->asker) + r->ask.lease;
 }
 
@@ -299,6 +301,7 @@ static void grant_loan(struct gn_lender *l, struct loan *r, gn_time_us now)
         place->borrower = r;
     }
     r->state = LENT;
+    r->granted_at = now;
     r->lent_since = gn_time_min(r->lent_since, now);
     queue_reply(l, r, GN_TURN_GRANT);
 }

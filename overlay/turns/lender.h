@@ -6,10 +6,11 @@
  * 2. Requests are served in the order of their stamps and then of their askers, which is the same at every lender.
  * 3. If an older request waits for a lent key, the borrower gets AGAIN. Its next round surrenders the loan, so two
  *    requests that each have one of two lenders cannot wait for each other.
- * 4. A loan lasts at least for the lease of its last ASK. It ends when the asker has been silent for that long.
+ * 4. A loan lasts at least for the lease of its last ASK. It ends when the asker has been silent for that long,
+ *    or GN_TURN_LOAN_MAX after its grant.
  * 5. No asker can keep another one waiting for ever. A request gets LATE, and must queue again with a new stamp, if it
- *    would overtake a request that has waited for long, if it was first granted GN_TURN_LOAN_MAX ago, or if its asker
- *    has just ended a long loan.
+ *    would overtake a request that has waited for long, if it asks again GN_TURN_LOAN_MAX after its first grant, or if
+ * its asker has just ended a long loan.
  */
 #ifndef GN_OVERLAY_TURNS_LENDER_H
 #define GN_OVERLAY_TURNS_LENDER_H

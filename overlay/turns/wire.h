@@ -18,7 +18,8 @@
 /* A lender ends a loan after this much silence. An asker chooses the time, which is longer on a slow link. */
 #define GN_TURN_LEASE_MIN GN_SECONDS(2)
 #define GN_TURN_LEASE_MAX GN_SECONDS(10)
-#define GN_TURN_LOAN_MAX GN_SECONDS(30) /* A request that was first granted this long ago loses its turn. */
+/* A request can start new rounds for this long after its first grant, and can keep its last grant for this long. */
+#define GN_TURN_LOAN_MAX GN_SECONDS(30)
 
 /* These values are sent on the wire. */
 enum gn_turn_type {

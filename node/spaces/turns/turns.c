@@ -19,7 +19,7 @@
 #define STALL GN_MS(400)
 #define UNKNOWN_WRITER_PAUSE GN_MS(100)
 /* A lender that responds to pings but grants nothing for longer than any loan lasts is skipped. */
-#define PROGRESS_MAX (GN_TURN_LOAN_MAX + GN_SECONDS(5))
+#define PROGRESS_MAX (2U * GN_TURN_LOAN_MAX + GN_SECONDS(5))
 #define IN_FLIGHT_MS 1000U /* An entry that is this much later than a skip was not merely on its way. */
 
 enum turn_phase {
@@ -40,8 +40,9 @@ struct turn {
     enum gn_err error;      /* The reason why this node could not store a lender's entry. */
     gn_time_us pause_until; /* If this is not 0, the round has missed an entry, and is repeated at this time. */
     uint64_t lost;          /* The value of gn_spaces_store_lost at the start of the round. */
+    uint64_t known_change;  /* The store's last change at the grant, and before that at `progress_at`. */
+    gn_time_us progress_at; /* When the round began, or when other members were last found to use the keys. */
     /* The remaining fields describe a turn that has been granted. */
-    uint64_t granted_change; /* The store's last change at that time. */
     gn_time_us granted_at;
     uint64_t writes; /* The number of requests that have used the turn in order to write. */
     bool is_kept;    /* True if a request has read, and is expected to write. */
@@ -203,6 +204,8 @@ static void send_ask(struct gn_turns *t, const struct gn_turn_outbox *out, struc
     gn_asker_begin_round(a, lenders, gn_lending_next_stamp(t->lending), lease, gn_os_clock_now());
     turn->lost = gn_spaces_store_lost(t->store);
     turn->pause_until = 0;
+    turn->known_change = gn_spaces_store_last_change(t->store);
+    turn->progress_at = a->asked_at;
     const struct gn_turn_message ask = {.type = GN_TURN_ASK,
                                         .request = a->request,
                                         .round = a->round,
@@ -238,14 +241,21 @@ static bool read_new_entry(const struct gn_turns *t, struct gn_replica_slot *slo
                            size_t index)
 {
     return gn_turn_outbox_read(t->config.replica, slot, &turn->places.items[index]) == GN_OK && slot->found &&
-           slot->change > turn->granted_change;
+           slot->change > turn->known_change;
+}
+
+static bool has_new_entry(const struct gn_turns *t, const struct turn *turn)
+{
+    struct gn_replica_slot slot;
+    for (size_t i = 0; i < turn->places.len; i++)
+        if (read_new_entry(t, &slot, turn, i))
+            return true;
+    return false;
 }
 
 static bool check_written(const struct gn_turns *t, struct turn *turn)
 {
-    struct gn_replica_slot slot;
-    for (size_t i = 0; i < turn->places.len && !turn->is_written; i++)
-        turn->is_written = read_new_entry(t, &slot, turn, i);
+    turn->is_written = turn->is_written || has_new_entry(t, turn);
     return turn->is_written;
 }
 
@@ -378,7 +388,7 @@ static void hold_turn(struct gn_turns *t, struct turn *turn, const struct gn_tur
 {
     turn->phase = HELD;
     turn->granted_at = gn_os_clock_now();
-    turn->granted_change = gn_spaces_store_last_change(t->store);
+    turn->known_change = gn_spaces_store_last_change(t->store);
     check_protection(t, turn, lenders);
     finish_waits(turn, GN_OK, NULL);
 }
@@ -465,14 +475,27 @@ static void on_work_alarm(void *owner)
 
 /* ---- Lenders that are slow or silent ---- */
 
+/* While the keys change, the lenders are serving a long queue, and skipping them would give a wrong result. */
+static bool check_stuck(const struct gn_turns *t, struct turn *turn, gn_time_us now)
+{
+    if (turn->phase != ASKING || now - turn->progress_at < PROGRESS_MAX)
+        return false;
+    if (!has_new_entry(t, turn))
+        return true;
+    turn->known_change = gn_spaces_store_last_change(t->store);
+    turn->progress_at = now;
+    return false;
+}
+
 static void probe_lenders(struct gn_turns *t, struct turn *turn, gn_time_us now)
 {
     const struct gn_asker *a = &turn->asker;
+    const bool is_stuck = check_stuck(t, turn, now);
     for (size_t i = 0; i < a->asked.len; i++) {
         const struct gn_id *lender = &a->asked.ids[i];
         if (is_own_id(t, lender) || gn_skips_has(t->skips, lender))
             continue;
-        if (gn_asker_awaits(a, i) && now - a->asked_at >= PROGRESS_MAX)
+        if (gn_asker_awaits(a, i) && is_stuck)
             gn_asker_receive(
                 &turn->asker, lender,
                 &(struct gn_turn_message){.type = GN_TURN_DECLINE, .request = a->request, .round = a->round});

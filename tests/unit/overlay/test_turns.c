@@ -145,6 +145,22 @@ static void a_loan_ends_after_silence_or_at_its_limit(void **state)
     gn_lender_free(l);
 }
 
+static void a_late_round_has_the_whole_limit_for_its_return(void **state)
+{
+    struct gn_lender *l = new_lender();
+    (void)state;
+    heard = GN_SECONDS(100);
+    ask(l, 1, 1, 1);
+    ask(l, 2, 1, 2);
+    expect_replies(l, "G1");
+    now = GN_TURN_LOAN_MAX - 1U;
+    ask(l, 1, 1, 1);
+    expect_replies(l, "G1");
+    expect_at(l, now + GN_TURN_LOAN_MAX - 1U, "");
+    expect_at(l, now + 1U, "L1G2");
+    gn_lender_free(l);
+}
+
 static void an_asker_that_asks_without_end_loses_its_place(void **state)
 {
     struct gn_lender *l = new_lender();
@@ -359,6 +375,7 @@ int main(void)
         cmocka_unit_test(keys_are_lent_together_and_in_the_order_of_stamps),
         cmocka_unit_test(a_claim_of_a_live_key_waits_only_for_the_current_loan),
         cmocka_unit_test(a_loan_ends_after_silence_or_at_its_limit),
+        cmocka_unit_test(a_late_round_has_the_whole_limit_for_its_return),
         cmocka_unit_test(an_asker_that_asks_without_end_loses_its_place),
         cmocka_unit_test(an_asker_needs_fresh_grants_of_one_round_from_its_current_lenders),
         cmocka_unit_test(a_hello_is_valid_only_for_its_key_and_its_two_nodes),
