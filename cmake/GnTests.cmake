@@ -173,7 +173,7 @@ function(gn_scripts kind timeout)
         gn_test_name(name ${kind} ${script})
         if(script MATCHES "\\.py$")
             gn_register(${name} ${kind} ${timeout} ${Python3_EXECUTABLE} ${script})
-            if(kind STREQUAL "e2e" OR name MATCHES "^(sim_whole|lint_tidy)$") # tests/runner asks these scripts for their cases.
+            if(kind STREQUAL "e2e" OR name MATCHES "^(sim_whole|sim_turn_costs|lint_tidy)$") # tests/runner asks these for their cases.
                 set_property(TEST ${name} APPEND PROPERTY LABELS cases)
             endif()
         else()
