@@ -93,6 +93,12 @@ static void end_request(struct gn_holder *h, struct lock_request *r, enum gn_hol
     report_event(h, r, event);
 }
 
+/* A client whose job has not started knows of no lock, so it cannot be told of a loss. */
+static void lose_lock(struct gn_holder *h, struct lock_request *r, enum gn_holder_event_type cause)
+{
+    end_request(h, r, r->phase == HOLDING ? cause : GN_HOLDER_UNCONFIRMED);
+}
+
 /* Ends the request and returns true if the local key shows that the job must not start. */
 static bool end_if_key_exists(struct gn_holder *h, struct lock_request *r, const struct gn_lock_key *key)
 {
@@ -274,7 +280,7 @@ static void tick_request(struct gn_holder *h, struct lock_request *r, gn_time_us
 {
     const bool awaits_key = r->phase == CHECKING || r->phase == MARKING;
     if (r->phase != ENDING && has_lapsed(r, now))
-        end_request(h, r, GN_HOLDER_LAPSED);
+        lose_lock(h, r, GN_HOLDER_LAPSED);
     else if (awaits_key && now >= r->gives_up_at)
         end_request(h, r, GN_HOLDER_UNCONFIRMED);
     else if (r->phase != ENDING && now >= r->next_round_at)
@@ -312,7 +318,7 @@ void gn_holder_change_voters(struct gn_holder *h)
             r->granted = 0;
             r->next_round_at = 0;
         } else if (r->phase != ENDING) {
-            end_request(h, r, GN_HOLDER_SUPERSEDED);
+            lose_lock(h, r, GN_HOLDER_SUPERSEDED);
         }
     }
 }

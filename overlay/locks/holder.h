@@ -17,7 +17,7 @@ enum gn_holder_event_type {
     GN_HOLDER_SUPERSEDED,  /* The voters have changed. */
     GN_HOLDER_HAS_RUN,     /* The job has been started before. */
     GN_HOLDER_FOREIGN_KEY, /* The key has a value that is not the mark of a job. */
-    GN_HOLDER_UNCONFIRMED, /* The key could not be exchanged with a majority in time. */
+    GN_HOLDER_UNCONFIRMED, /* The key could not be exchanged with a majority in time, or before the lock ended. */
 };
 
 struct gn_holder_event {

@@ -228,7 +228,10 @@ static void handle_event(struct lock_node *n, const struct gn_holder_event *even
             report_fault(w, "a fence fell");
         c->works_until = true_time(n, event->until);
     } else {
-        c->losses += c->state == LOCK_WORKING && event->type != GN_HOLDER_RELEASED;
+        const bool is_loss = event->type == GN_HOLDER_LAPSED || event->type == GN_HOLDER_SUPERSEDED;
+        if (is_loss && c->state != LOCK_WORKING)
+            report_fault(w, "a client lost a lock that it never had");
+        c->losses += is_loss;
         make_idle(w, c);
     }
 }
