@@ -278,6 +278,47 @@ def only_the_boot_clock_counts_a_suspend() -> None:
     check(run["checks"]["boot"] == {"count": 4, "ok": 4} and run["p95_ms"] > 9000, run)
 
 
+def a_free_lock_takes_one_round_trip_and_its_loss_is_noticed_in_virtual_time() -> None:
+    """Three machines vote, and the fourth takes locks. A round trip takes 400 ms, plus up to 42 ms on the access links."""
+    program = """
+        if machine.number == 0:
+            machine.shared["ticket"] = await (await node.create_space("app")).ticket("write")
+        else:
+            await node.join_space(await machine.shared.wait("ticket"), "app")
+        space = node.space("app")
+        await space.wait_synced(3600)
+        machine.shared[f"id {machine.number}"] = (await node.status()).id
+        if machine.number == 0:
+            ids = [await machine.shared.wait(f"id {number}") for number in range(4)]
+            await space.set_voters(ids[:3])
+            await space.put("synced", "", wait=4)
+            machine.shared["voters"] = True
+            fence = await machine.shared.wait("fence")
+            async with await space.lock("cut") as lock:
+                machine.check("exclusive", "lost" in machine.shared and lock.fence > fence)
+        if machine.number == 3:
+            await machine.shared.wait("voters")
+            await asyncio.sleep(machine.begin - machine.now)
+            await (await space.lock("connect")).release()
+            for number in range(20):
+                began = machine.now
+                async with await space.lock(f"free {number % 4}"):
+                    machine.check("one-round-trip", 0.4 <= machine.now - began < 0.5, machine.now - began)
+            lock = await space.lock("cut")
+            machine.shared["fence"] = lock.fence
+            await lock.wait(12)
+            machine.isolate(3, 30)
+            try:
+                await lock.wait(9)
+            except ghostnet.LockLost:
+                machine.shared["lost"] = True
+        await asyncio.sleep(machine.end - machine.now)
+    """
+    pathlib.Path("far.csv").write_text("400\n")
+    run = result("run", scenario(program, nodes=4), "--set=network.latency=far.csv", "--set=network.jitter=0%")["workload"]
+    check(run["checks"] == {"one-round-trip": {"count": 20, "ok": 20}, "exclusive": {"count": 1, "ok": 1}}, run)
+
+
 @extended
 def hashes_and_monotonic_clocks_differ_between_machines_and_starts() -> None:
     program = """
@@ -952,5 +993,6 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early, the_order_of_a_set_of_tasks_is_not_the_order_of_creation,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
          the_program_sees_only_its_own_tasks_and_can_pickle_a_clock, a_slow_disk_delays_writes,
+         a_free_lock_takes_one_round_trip_and_its_loss_is_noticed_in_virtual_time,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
