@@ -3,7 +3,6 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -169,16 +168,17 @@ static void publish_voters(struct gn_lock_driver *d, gn_time_us now)
     const struct gn_kv_ticket *ticket = gn_replica_ticket(d->parts.replica);
     const struct gn_voter_list *list = gn_voter_latest(d->machine.voter);
     const bool is_voter = ticket->can_write && gn_voter_role(d->machine.voter, now) == GN_LOCK_VOTING;
-    const bool is_published = memcmp(list->signature, d->entry.signature, sizeof list->signature) == 0;
-    if (list->len == 0 || is_published || !(ticket->is_owner || is_voter) || now < d->publish_at)
+    if (list->len == 0 || !(ticket->is_owner || is_voter) || now < d->publish_at)
+        return;
+    uint8_t bytes[GN_VOTER_LIST_BYTES_MAX], published[GN_VOTER_LIST_BYTES_MAX];
+    const struct gn_slice value = gn_voter_list_encode(bytes, list);
+    if (gn_slice_eq(value, gn_voter_list_encode(published, &d->entry)))
         return;
     d->publish_at = now + PUBLISH_INTERVAL;
     if (gn_voter_list_cmp(list, &d->entry) == 0 && gn_voter_list_verify(&d->entry, &d->env.space, d->env.crypto) &&
         d->entry.ready)
         return; /* Another owner has finished the same change. */
-    uint8_t bytes[GN_VOTER_LIST_BYTES_MAX];
     const struct gn_kv_hidden_key key = gn_kv_hidden_key(GN_KV_HIDDEN_VOTERS, NULL);
-    const struct gn_slice value = gn_voter_list_encode(bytes, list);
     (void)!gn_writes_hidden(d->parts.writes, &key, &value); /* After an error, a later tick tries again. */
 }
 
