@@ -172,11 +172,12 @@ def a_hanging_node_loses_its_command_before_the_next_holder_starts() -> None:
         check_lost(client)
 
 
-def a_stopping_node_ends_the_command_immediately() -> None:
-    with voting_members(1) as (node,), running(node, "trap 'echo terminated; exit 0' TERM; echo; sleep 60 & wait") as (client, _):
-        node.stop()
-        client.wait(3 * PATIENCE)
-        check_lost(client)
+def a_stopping_or_killed_node_ends_the_command_immediately() -> None:
+    for end in Node.stop, Node.kill:
+        with voting_members(1) as (node,), running(node, "trap 'echo terminated; exit 0' TERM; echo; sleep 60 & wait") as (client, _):
+            end(node)
+            client.wait(3 * PATIENCE)
+            check_lost(client)
 
 
 class Shell:
@@ -270,5 +271,5 @@ if __name__ == "__main__":
     main(mistakes_are_reported_and_start_no_command, the_command_keeps_its_arguments_streams_and_exit_code,
          three_members_take_turns_with_rising_fences, a_job_with_once_runs_on_one_member, a_command_keeps_the_lock_while_it_shuts_down,
          a_killed_client_takes_its_command_with_it, a_stopped_client_loses_its_command_before_the_next_holder_starts,
-         a_hanging_node_loses_its_command_before_the_next_holder_starts, a_stopping_node_ends_the_command_immediately,
+         a_hanging_node_loses_its_command_before_the_next_holder_starts, a_stopping_or_killed_node_ends_the_command_immediately,
          the_terminal_works_as_without_a_lock, python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)
