@@ -130,12 +130,13 @@ static bool detach_member(const void *data)
     const int null = open("/dev/null", O_RDONLY);
     const bool detached = null >= 0 && dup2(null, STDIN_FILENO) >= 0 && setsid() >= 0 && chdir("/") == 0;
     const char *pool = getenv("UV_THREADPOOL_SIZE");
+    const bool has_default_pool = pool && strcmp(pool, GN_JOB_POOL_SIZE) == 0;
     char ids[GN_SWARM_FOLDER_PATH_MAX];
 
     close_inherited_fds();
     gn_swarm_folder_ids_path(ids, m->folder);
     (void)setenv(GN_SWARM_IDS_VARIABLE, ids, 1);
-    if (pool && strcmp(pool, GN_JOB_POOL_SIZE) == 0) /* With the program's default, fewer nodes would fit. */
+    if (has_default_pool) /* With the program's default, fewer nodes would fit. */
         (void)setenv("UV_THREADPOOL_SIZE", "4", 1);
     (void)unsetenv("NOTIFY_SOCKET");
     /* If the command was killed before this claim, `swarm down` may already have looked for the node. */

@@ -27,7 +27,8 @@ static double read_resident_bytes(void)
     FILE *f = fopen("/proc/self/statm", "re");
     if (!f)
         return 0;
-    bool read = fscanf(f, "%llu %llu", &all, &pages) == 2; /* NOLINT(cert-err34-c): the kernel writes numbers */
+    /* NOLINTNEXTLINE(cert-err34-c,bugprone-unchecked-string-to-number-conversion): the kernel writes numbers */
+    bool read = fscanf(f, "%llu %llu", &all, &pages) == 2;
     (void)fclose(f);
     return read ? (double)pages * (double)sysconf(_SC_PAGESIZE) : 0;
 }

@@ -15,6 +15,7 @@
 #ifndef GN_OVERLAY_SPACES_GROUP_H
 #define GN_OVERLAY_SPACES_GROUP_H
 
+#include "base/check.h"
 #include "overlay/spaces/entry.h"
 
 #define GN_KV_GROUP_FORMAT 3U /* The first byte of an encoded group. */
@@ -35,6 +36,7 @@ struct gn_kv_proof {
 
 static inline uint64_t gn_kv_group_bit(unsigned index)
 {
+    GN_CHECK(index < GN_KV_GROUP_MAX);
     return UINT64_C(1) << index;
 }
 

@@ -176,5 +176,5 @@ struct gn_patch_ref gn_files_listing_read_patch(struct gn_store *store, const st
     gn_files_listing_key(key, &entry->id);
     if (gn_store_meta_get(store, &bytes, key) || gn_files_listing_decode(&listing, &buffer, bytes, true))
         return (struct gn_patch_ref){.length = 0};
-    return listing.patch;
+    return listing.patch; /* NOLINT(clang-analyzer-core.StackAddressEscape): the reference has no pointer. */
 }

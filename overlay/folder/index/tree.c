@@ -217,7 +217,7 @@ static enum gn_err probe_attributes(struct gn_folder_tree *t, const char *path, 
     enum gn_err err = t->disk.set_attributes(t->disk.ctx, path, mode, mtime_ns);
     if (err == GN_OK || is_refusal(err))
         err = t->disk.stat(t->disk.ctx, path, &st);
-    if (err == GN_OK && (st.mode | (~mode & GN_FOLDER_MODE_PRIVATE)) != (mode | GN_FOLDER_MODE_PRIVATE))
+    if (err == GN_OK && (st.mode | (~(unsigned)mode & GN_FOLDER_MODE_PRIVATE)) != (mode | GN_FOLDER_MODE_PRIVATE))
         t->stores_modes = false; /* The comparison allows for a umask that keeps every file private. */
     if (err == GN_OK && (st.mode != mode || st.mtime_ns != mtime_ns))
         t->stores_attributes = false;

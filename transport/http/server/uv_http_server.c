@@ -35,6 +35,7 @@ struct gn_uv_http_server {
     void *done_data;
 };
 
+/* NOLINTNEXTLINE(bugprone-tagged-union-member-count): libuv's handles begin with their base types. */
 struct listener {
     union {
         uv_stream_t stream;
