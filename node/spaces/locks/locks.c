@@ -59,6 +59,7 @@ static bool is_this_node(const struct gn_locks *l, const struct gn_id *id)
 static void finish_client(struct lock_client *c, enum gn_err err, const char *detail)
 {
     struct gn_api_call *call = c->call;
+    GN_CHECK(call != NULL);
     gn_holder_abandon(machine_of(c->locks)->holder, c);
     gn_alarm_stop(&c->timeout);
     gn_list_remove(&c->node);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "base/os_remove.h"
 #include "node/spaces/locks/vote_file.h"
@@ -24,7 +25,7 @@ static size_t saved_len;
 static size_t read_bytes(const char *name, uint8_t *out, size_t cap)
 {
     FILE *f = fopen(name, "rb");
-    assert_non_null(f);
+    GN_CHECK(f != NULL);
     const size_t len = fread(out, 1, cap, f);
     assert_int_equal(fclose(f), 0);
     return len;
@@ -34,7 +35,7 @@ static size_t read_bytes(const char *name, uint8_t *out, size_t cap)
 static void write_bytes(const char *name, const uint8_t *bytes, size_t len)
 {
     FILE *f = fopen(name, "wb");
-    assert_non_null(f);
+    GN_CHECK(f != NULL);
     assert_int_equal(fwrite(bytes, 1, len, f), len);
     assert_int_equal(fclose(f), 0);
 }
