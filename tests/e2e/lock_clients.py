@@ -229,6 +229,14 @@ def the_terminal_works_as_without_a_lock() -> None:
         shell.type("fg; echo code $?\n", "code 6")
 
 
+def ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal() -> None:
+    script = 'trap "read word; echo got \\$word; exit" TSTP; sleep 60 & echo asking; wait'
+    with voting_members(1) as (node,), contextlib.closing(Shell(node)) as shell:
+        shell.type(f"$lock sh -c '{script}' | cat\n", "asking")
+        shell.type("\x1a", "Stopped")
+        shell.type("fg\nblue\n", "got blue")
+
+
 def python_holds_a_lock_over_the_socket_and_over_tcp() -> None:
     with voting_members(1) as (node,), ThreadPoolExecutor(1) as pool:
         token = node.cli("token", "new", "app", "--space", "jobs").stdout.decode()
@@ -272,4 +280,5 @@ if __name__ == "__main__":
          three_members_take_turns_with_rising_fences, a_job_with_once_runs_on_one_member, a_command_keeps_the_lock_while_it_shuts_down,
          a_killed_client_takes_its_command_with_it, a_stopped_client_loses_its_command_before_the_next_holder_starts,
          a_hanging_node_loses_its_command_before_the_next_holder_starts, a_stopping_or_killed_node_ends_the_command_immediately,
-         the_terminal_works_as_without_a_lock, python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)
+         the_terminal_works_as_without_a_lock, ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal,
+         python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)

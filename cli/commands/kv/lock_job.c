@@ -25,6 +25,7 @@ struct gn_lock_job {
     int terminal;        /* The controlling terminal, or -1. */
     bool wants_terminal; /* The command gets the terminal whenever this process is in the foreground. */
     bool has_forwarded_interrupt;
+    bool awaits_suspension; /* True if this process has forwarded SIGTSTP, and the command has not stopped since. */
 };
 
 /* ---- The terminal ---- */
@@ -85,8 +86,11 @@ static void continue_command(const struct gn_lock_job *j)
 
 static void on_command_stopped(struct gn_lock_job *j, int number)
 {
-    if (number == SIGTTIN || number == SIGTTOU) {
-        j->wants_terminal = true;
+    const bool needs_terminal = number == SIGTTIN || number == SIGTTOU, was_awaited = j->awaits_suspension;
+    j->wants_terminal |= needs_terminal;
+    j->awaits_suspension = false;
+    /* After Ctrl-Z, the rest of a pipeline has stopped, and SIGCONT would discard the command's pending SIGTSTP. */
+    if (needs_terminal && !was_awaited) {
         if (is_in_foreground(j, getpgrp()))
             continue_command(j);
         else
@@ -94,7 +98,7 @@ static void on_command_stopped(struct gn_lock_job *j, int number)
         return;
     }
     const bool had_terminal = reclaim_terminal(j);
-    const bool is_suspended_by_user = had_terminal || number == SIGTSTP;
+    const bool is_suspended_by_user = had_terminal || was_awaited || number == SIGTSTP;
     if (is_suspended_by_user) {
         raise_blocked(SIGTSTP, had_terminal);
         continue_command(j); /* Without a shell, the kernel ignores SIGTSTP, and no SIGCONT follows. */
@@ -107,6 +111,7 @@ void gn_lock_job_handle_signals(struct gn_lock_job *j)
     while (read(j->signals, &received, sizeof received) == (ssize_t)sizeof received) {
         const int number = (int)received.ssi_signo;
         j->has_forwarded_interrupt |= number == SIGINT;
+        j->awaits_suspension = number == SIGTSTP || (j->awaits_suspension && number != SIGCONT);
         if (number == SIGCONT)
             continue_command(j);
         else if (number != SIGCHLD && number != SIGTTOU)
