@@ -1,5 +1,6 @@
 """Conditional operations of connected members give the results of one server, and a member that is cut off still writes."""
 import concurrent.futures
+import os
 import re
 import signal
 from typing import Any, Callable, Sequence, TypeVar
@@ -142,6 +143,29 @@ def a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind() -> str | Non
 
 
 @extended
+def a_counter_stays_exact_beside_a_full_decider() -> None:
+    def count(node: Node) -> list[int]:
+        client = connect(node, space)
+        return [client.call("INCR n") for _ in range(100)]
+
+    with Swarm(REDIS) as swarm:
+        full, = swarm.start(1)
+        check(full.cli("config", "set", "storage.spaces-max", "4MiB").returncode == 0, "the limit was not set")
+        full.stop()
+        full.start().wait_ready()
+        space = full.json("POST", "/v1/spaces", {})["id"]
+        others = swarm.start(2)
+        join(full, space, others[0], "write")
+        wait_for_deciders([full, others[0]], space)
+        join(full, space, others[1], "write")
+        check(full.id in wait_for_deciders([full, *others], space), "the small member is no decider")
+        connect(others[0], space).pipeline(*(["SET", f"filler{i}", os.urandom(60000)] for i in range(100)))
+        wait_for("the full store", lambda: full.json("GET", "/v1/replicas")["replicas"][0]["behind"], 30)
+        numbers = sum(together(count, others), [])
+        check(sorted(numbers) == list(range(1, 201)), f"{len(set(numbers))} different numbers")
+
+
+@extended
 def a_writer_with_a_new_ticket_still_gets_its_turns() -> None:
     with Swarm(REDIS) as swarm:
         (owner, writer), space = make_team(swarm, ["write"])
@@ -179,4 +203,5 @@ def a_counter_stays_exact_during_a_rolling_restart() -> None:
 if __name__ == "__main__":
     main(redis_commands_are_atomic_from_the_first_moment, conditions_batches_and_the_latest_value_agree_between_members,
          a_cut_off_member_writes_and_reports_that, hidden_entries_are_not_shown, a_writer_with_a_new_ticket_still_gets_its_turns,
-         a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind, a_counter_stays_exact_during_a_rolling_restart)
+         a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind, a_counter_stays_exact_during_a_rolling_restart,
+         a_counter_stays_exact_beside_a_full_decider)

@@ -51,7 +51,12 @@ def homes_behind_nat_stay_exact_after_their_connections_were_idle() -> str:
     return "; ".join(simulate("idle", HOMES.format(kind), minutes=40) for kind in ("port_restricted", "symmetric"))
 
 
+@extended
+def one_claim_wins_in_a_large_space() -> str:
+    return simulate("crowd", "[group near]\nnodes = 20\nplace = site1\n[group far]\nnodes = 20\nplace = site2\n")
+
+
 if __name__ == "__main__":
     main(a_distant_member_gets_half_of_an_equal_share, a_distant_member_needs_one_round_trip_for_each_write,
          a_member_that_is_cut_off_waits_only_once, large_values_stay_exact_on_a_slow_line,
-         homes_behind_nat_stay_exact_after_their_connections_were_idle)
+         homes_behind_nat_stay_exact_after_their_connections_were_idle, one_claim_wins_in_a_large_space)

@@ -85,6 +85,19 @@ async def idle(space: aio.Space, machine: sim.Machine) -> None:
     print(f"result: {longest:.1f} s")
 
 
+async def crowd(space: aio.Space, machine: sim.Machine) -> None:
+    try:
+        await space.put("job", "mine", if_version=0)
+        has_won = True
+    except Conflict:
+        has_won = False
+    machine.shared[f"claim/{machine.number}"] = has_won, machine.now - machine.begin
+    if machine.number == 0:
+        wins, waits = zip(*[await machine.shared.wait(f"claim/{number}") for number in range(machine.count)])
+        machine.check("one-winner", sum(wins) == 1 and max(waits) <= 5, f"{sum(wins)} claims have won, in {max(waits)} s")
+        print(f"result: {max(waits):.1f} s")
+
+
 async def main(node: aio.Client, machine: sim.Machine) -> None:
     if machine.number == 0:
         space = await node.create_space(large_values=True)
@@ -92,4 +105,4 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
     else:
         space = await node.join_space(await machine.shared.wait("ticket"))
     await asyncio.sleep(machine.begin - machine.now)
-    await {trial.__name__: trial for trial in (share, alone, cut_off, large, idle)}[sys.argv[1]](space, machine)
+    await {trial.__name__: trial for trial in (share, alone, cut_off, large, idle, crowd)}[sys.argv[1]](space, machine)
