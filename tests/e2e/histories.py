@@ -1,0 +1,147 @@
+#!/usr/bin/env python3
+"""An independent judge checks the histories of clients that count, claim and lock, on real and on simulated nodes."""
+import asyncio
+import contextlib
+import json
+import pathlib
+import sys
+import tempfile
+import time
+
+from libswarm import PATIENCE, SANITIZED, Unix, check, extended, main, run, wait_for
+from swarm_commands import swarm, swarm_folder
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "bindings/python"), str(ROOT / "tests/histories")]
+from clients import Client  # noqa: E402 - The import needs the path above.
+from ghostnet import aio  # noqa: E402
+from judge import Operation, violations  # noqa: E402
+
+
+def the_judge_accepts_right_histories_and_names_each_fault():
+    def verdict(kind, *operations):
+        return violations(Operation(kind, "name", "client", *operation) for operation in operations)
+
+    for right in (("increment", (0, 5, 2), (1, 2, 1), (3, 3, None), (6, 7, 4)), ("increment", (0, 1, 1, "left"), (2, 3, 1, "right")),
+                  ("claim", (0, 2, 0), (1, 3, 1)), ("claim", (0, 0, None), (1, 2, 0)), ("hold", (0, 1, 5), (1, 2, 9)), ("job", (0, 0, 1))):
+        check(not verdict(*right), f"{right}: {verdict(*right)}")
+    for fault, *wrong in (("same number", "increment", (0, 2, 1), (1, 3, 1)), ("lower number", "increment", (0, 1, 3), (0, 9, 2), (2, 3, 1)),
+                          ("counted from 1 to 3", "increment", (0, 1, 1), (2, 3, 3)), ("several claims", "claim", (0, 1, 1), (2, 3, 1)),
+                          ("lost to nobody", "claim", (0, 1, 0), (2, 3, 1)), ("at once", "hold", (0, 9, 1), (2, 3, 2)),
+                          ("not risen", "hold", (0, 1, 2), (2, 3, 2)), ("more than once", "job", (0, 0, 1), (5, 5, 2))):
+        check(any(fault in violation for violation in verdict(*wrong)), f"{wrong}: {verdict(*wrong)}")
+
+
+def check_history(history):
+    found = violations(history)
+    check(not found, f"{len(found)} violations, such as: {found[:1]}")
+
+
+@contextlib.asynccontextmanager
+async def clients_of_a_swarm(folder, size):
+    """Yields one client for each node and their history, and judges that history at the end."""
+    swarm(folder, "up", str(size))
+    swarm(folder, "exec", "0", "kv", "space", "new", "--name", "app")
+    ticket = swarm(folder, "exec", "0", "kv", "space", "invite", "app", "--write")["ticket"]
+    for number in range(1, size):
+        swarm(folder, "exec", str(number), "kv", "space", "join", ticket)
+    swarm(folder, "exec", "0", "kv", "put", "app/ready", "yes", "--wait", str(size))
+    history = {}
+    async with contextlib.AsyncExitStack() as stack:
+        nodes = [await stack.enter_async_context(aio.Client(f"{folder}/node{number}")) for number in range(size)]
+        yield [Client(str(number), node.space("app"), time.monotonic, lambda operation: history.update({id(operation): operation}))
+               for number, node in enumerate(nodes)], history.values()
+    check_history(history.values())
+
+
+async def count_and_claim(clients, history, group):
+    async def work(client):
+        client.group = group
+        for slot in range(20):
+            await client.claim(f"{group}/{slot}")
+            await client.increment("counter")
+
+    await asyncio.gather(*map(work, clients))
+    results = [operation.result for operation in history if operation.group == group]
+    check(len(results) == 40 * len(clients) and None not in results, f"an operation has failed in the group '{group}'")
+    check_history(history)
+
+
+@extended
+def conditions_are_exact_before_a_cut_on_both_sides_and_after_it():
+    def deciders_of(folder, number, own_id):
+        with contextlib.closing(Unix(f"{folder}/node{number}/api.sock", 10 * PATIENCE)) as connection:
+            connection.request("GET", "/v1/spaces/app/members")
+            listing = json.load(connection.getresponse())
+        return frozenset([member["id"] for member in listing["members"] if member["decider"]] + [own_id] * listing["decider"])
+
+    def is_whole(folder):
+        return len({deciders_of(folder, number, node["id"]) for number, node in enumerate(swarm(folder, "status")["nodes"])}) == 1
+
+    async def scenario(folder):
+        async with clients_of_a_swarm(folder, 5) as (clients, history):
+            await count_and_claim(clients, history, "before")
+            swarm(folder, "cut", "0,3")
+            await asyncio.gather(count_and_claim([clients[0], clients[3]], history, "left"),
+                                 count_and_claim([clients[1], clients[2], clients[4]], history, "right"))
+            swarm(folder, "heal")
+            swarm(folder, "exec", "0", "kv", "put", "app/healed", "yes", "--wait", "5", "--timeout", "50s")
+            wait_for("the same deciders", lambda: is_whole(folder), 60)
+            await count_and_claim(clients, history, "after")
+
+    with swarm_folder() as folder:
+        asyncio.run(scenario(folder))
+
+
+@extended
+def a_lock_passes_to_the_majority_only_after_its_holder_has_stopped():
+    async def until(what, condition):
+        deadline = time.monotonic() + 60 * PATIENCE
+        while not condition():
+            check(time.monotonic() < deadline, f"waited in vain for {what}")
+            await asyncio.sleep(0.05)
+
+    async def scenario(folder):
+        async with clients_of_a_swarm(folder, 3) as (clients, history):
+            await clients[0].space.set_voters([node["id"] for node in swarm(folder, "status")["nodes"]])
+            holder = asyncio.create_task(clients[0].hold("lock", 600, timeout=60))
+            await until("the first holder", lambda: history)
+            await asyncio.to_thread(swarm, folder, "cut", "0")
+            jobs = [client.run_once("job", timeout=15) for client in clients]
+            await asyncio.gather(holder, *jobs, *(client.hold("lock", 0.5, timeout=60) for client in clients[1:]))
+            swarm(folder, "heal")
+            await asyncio.gather(clients[0].hold("lock", 0.5, timeout=60), clients[0].run_once("job", timeout=60))
+            holders = [operation.client for operation in history if operation.kind == "hold"]
+            check(holders in (list("0120"), list("0210")) and any(operation.kind == "job" for operation in history), list(history))
+
+    with swarm_folder() as folder:
+        asyncio.run(scenario(folder))
+
+
+def simulate(scenario, seeds, least):
+    """`least` has the fewest completed operations of each kind, because an idle history would always pass."""
+    if SANITIZED:
+        return "SKIPPED: whole nodes are not built with sanitizers"
+    for seed in seeds:
+        with tempfile.TemporaryDirectory() as folder:  # A failed run saves its plan in the working directory.
+            done = run("sim", "run", str(ROOT / "tests/histories" / scenario), "--seed", str(seed), "--json", timeout=300, cwd=folder)
+        check(done.returncode == 0, f"seed {seed}: {done.stdout[-1500:]} {done.stderr[-1500:]}")
+        counters = json.loads(done.stdout)["workload"]["counters"]
+        check(all(counters.get(kind, 0) >= count for kind, count in least.items()), f"seed {seed}: {counters}")
+    return ""
+
+
+@extended
+def simulated_conditions_are_exact_during_a_rolling_restart():
+    return simulate("conditions.ini", range(1, 3), {"increment": 200, "claim": 50})
+
+
+@extended
+def simulated_locks_are_exclusive_during_all_faults():
+    return simulate("locks.ini", range(1, 3), {"hold": 10, "job": 10, "changes-of-voters": 2})
+
+
+if __name__ == "__main__":
+    main(the_judge_accepts_right_histories_and_names_each_fault, conditions_are_exact_before_a_cut_on_both_sides_and_after_it,
+         a_lock_passes_to_the_majority_only_after_its_holder_has_stopped, simulated_conditions_are_exact_during_a_rolling_restart,
+         simulated_locks_are_exclusive_during_all_faults)

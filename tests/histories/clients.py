@@ -1,0 +1,72 @@
+"""clients.py - programs that count, claim and lock through Python's asyncio client, and record what they see."""
+import asyncio
+import contextlib
+import dataclasses
+from typing import Callable
+
+import ghostnet
+from ghostnet import aio
+from judge import Operation
+
+WORK_STEP_S = 0.1
+FAULTS = (ghostnet.Timeout, ghostnet.Unavailable)
+
+
+@dataclasses.dataclass
+class Client:
+    """`record` is called when an operation begins, and after each change, because a crash can end the client at any time."""
+    name: str
+    space: aio.Space
+    now: Callable[[], float]
+    record: Callable[[Operation], None]
+    group: str = ""
+
+    def begin(self, kind: str, name: str, group: str = "") -> Operation:
+        operation = Operation(kind, name, self.name, self.now(), self.now(), group=group)
+        self.record(operation)
+        return operation
+
+    def update(self, operation: Operation, result: int) -> None:
+        operation.ended, operation.result = self.now(), result
+        self.record(operation)
+
+    async def read_counter(self, key: str) -> tuple[int, int]:
+        try:
+            entry = await self.space.entry(key)
+        except ghostnet.NotFound:
+            return 0, 0
+        return int(entry.value), entry.version
+
+    async def increment(self, key: str) -> None:
+        operation = self.begin("increment", key, self.group)
+        with contextlib.suppress(*FAULTS):
+            while operation.result is None:
+                number, version = await self.read_counter(key)
+                with contextlib.suppress(ghostnet.Conflict):
+                    await self.space.put(key, str(number + 1), if_version=version)
+                    self.update(operation, number + 1)
+
+    async def claim(self, key: str) -> None:
+        operation = self.begin("claim", key, self.group)
+        with contextlib.suppress(*FAULTS):
+            try:
+                await self.space.put(key, self.name, if_version=0)
+                self.update(operation, 1)
+            except ghostnet.Conflict:
+                self.update(operation, 0)
+
+    async def hold(self, name: str, seconds: float, timeout: float) -> None:
+        """Works for this time, or until the lock is lost."""
+        with contextlib.suppress(ghostnet.LockLost, *FAULTS):
+            async with await self.space.lock(name, timeout=timeout) as lock:
+                operation = None
+                while lock.held and (not operation or operation.ended < operation.began + seconds):
+                    operation = operation or self.begin("hold", name)
+                    self.update(operation, lock.fence)
+                    await asyncio.sleep(WORK_STEP_S)
+
+    async def run_once(self, name: str, timeout: float) -> None:
+        """The job's key is a write, which a node with a wrong clock refuses with Denied."""
+        with contextlib.suppress(ghostnet.Exists, ghostnet.Denied, ghostnet.LockLost, *FAULTS):
+            async with await self.space.lock(name, once=True, timeout=timeout) as lock:
+                self.update(self.begin("job", name), lock.fence)
