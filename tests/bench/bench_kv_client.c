@@ -9,9 +9,7 @@
  * Each client waits for a response before it sends its next request. If SECONDS is 0, every request is sent once.
  * Otherwise the requests are repeated for that time. An error, or a response body of fewer than RESPONSE-MIN bytes,
  * ends the run with status 1. The result is one line of JSON. */
-#include <arpa/inet.h>
 #include <fcntl.h>
-#include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 #include <poll.h>
 #include <stdio.h>
@@ -21,6 +19,8 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "tests/bench/kv_sockets.h"
 
 enum { CLIENTS_MAX = 256, SAMPLES_MAX = 1 << 22, RESPONSE_MAX = 1 << 22, PATIENCE_MS = 120000 };
 
@@ -40,41 +40,6 @@ struct run {
     float *samples;
     struct client clients[CLIENTS_MAX];
 };
-
-static void require(bool condition, const char *failure)
-{
-    if (!condition) {
-        (void)fprintf(stderr, "bench_kv_client: %s\n", failure);
-        exit(1);
-    }
-}
-
-static double seconds_of(clockid_t clock)
-{
-    struct timespec t;
-    clock_gettime(clock, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
-static int connect_to(uint16_t port)
-{
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    int on = 1;
-    require(fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof to) == 0, "cannot connect");
-    require(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0, "cannot set TCP_NODELAY");
-    return fd;
-}
-
-static void send_all(int fd, const uint8_t *bytes, size_t size)
-{
-    while (size > 0) {
-        ssize_t sent = send(fd, bytes, size, MSG_NOSIGNAL);
-        require(sent > 0, "cannot send");
-        bytes += sent;
-        size -= (size_t)sent;
-    }
-}
 
 /* Assigns the next request to a client. Returns false at the end of the run. */
 static bool start_request(struct run *r, struct client *c)
@@ -161,20 +126,11 @@ static ssize_t read_message(nghttp2_session *session, int32_t stream, uint8_t *t
     return (ssize_t)size;
 }
 
-static nghttp2_nv field(const char *name, const char *value)
-{
-    return (nghttp2_nv){(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name), strlen(value), 0};
-}
-
 static void start_call(struct run *r, struct client *c, nghttp2_session *session)
 {
-    nghttp2_nv fields[] = {field(":method", "POST"), field(":scheme", "http"),
-                           field(":path", r->path),  field(":authority", "127.0.0.1"),
-                           field("te", "trailers"),  field("content-type", "application/grpc")};
-    nghttp2_data_provider body = {.source.ptr = c, .read_callback = read_message};
+    const nghttp2_data_provider body = {.source.ptr = c, .read_callback = read_message};
     if (start_request(r, c))
-        require(nghttp2_submit_request(session, NULL, fields, sizeof fields / sizeof *fields, &body, c) > 0,
-                "cannot start a call");
+        submit_call(session, r->path, &body);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp2 defines the parameters. */
@@ -204,23 +160,6 @@ static int on_stream_close(nghttp2_session *session, int32_t stream, uint32_t er
     finish_request(data, c, c->received);
     start_call(data, c, session);
     return 0;
-}
-
-/* Sends all pending frames with as few system calls as possible. */
-static void send_frames(nghttp2_session *session, int fd)
-{
-    static uint8_t buffer[1 << 18];
-    const uint8_t *frame;
-    size_t used = 0;
-    for (ssize_t size; (size = nghttp2_session_mem_send(session, &frame)) != 0; used += (size_t)size) {
-        require(size > 0 && (size_t)size <= sizeof buffer, "cannot encode a frame");
-        if (used + (size_t)size > sizeof buffer) {
-            send_all(fd, buffer, used);
-            used = 0;
-        }
-        memcpy(buffer + used, frame, (size_t)size);
-    }
-    send_all(fd, buffer, used);
 }
 
 static void run_grpc(struct run *r, uint16_t port)

@@ -11,6 +11,8 @@
     stall    reads, pings and a stream's echo during writes, with and without 0.5 s added to each sync
     large    the time to import 1,000,000 keys relative to their first tenth, disk use, a new member's first sync, and overwrites
     redis    one node and Redis with appendfsync always, both driven by redis-benchmark
+    turns    increments of one key by 24 clients, conditional writes without contention, and hand-overs of a lock among the members
+    far      the same with a 40 ms round trip between the members (requires root)
     idle     the traffic of 64 idle spaces (not run by default)
 
 Keys have 12 bytes and values have 64 bytes. The data is stored below TMPDIR. The systems alternate in each round, and the final
@@ -22,6 +24,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import csv
+import functools
 import json
 import os
 import random
@@ -30,7 +33,7 @@ import sys
 import time
 from typing import Any, Callable
 
-from libkvclusters import BATCH, ETCD, SYSTEMS, Swarm, check, cpu_seconds, disk_bytes, free_ports, join, shared_space, start, wait_equal
+from libkvclusters import BATCH, ETCD, HOSTS, SYSTEMS, Swarm, check, cpu_seconds, disk_bytes, free_ports, join, shared_space, start, wait_equal
 from liblines import Line
 from libredis import Client, real_redis, serve, token_of  # type: ignore[import]
 from libstreams import Echo, expose, forward  # type: ignore[import]
@@ -49,7 +52,10 @@ REDIS_LOADS = {"one node: reads, 1 client": ("get", 1, 1, 10000), "one node: rea
 RATIO_GOALS = {"import": 1.1, "writes, 1 client": 1.0, "writes, 64 clients": 1.5, "overwrites, 64 clients, p99": 1.0, "40 ms line: import": 1.0,
                "40 ms line: writes, 64 clients": 1.0, "40 ms line: writes, 64 clients, p99": 1.0, **dict.fromkeys(REDIS_LOADS, 1.0),
                "40 ms line: values of 4 kB": 1.0, "40 ms line: values of 60 kB": 1.0, "syncs of 10 ms: writes, 64 clients": 1.0,
-               "slow line: writes, 4 clients": 0.9, "slow line: catching up": 0.9}
+               "slow line: writes, 4 clients": 0.9, "slow line: catching up": 0.9,
+               "contended increments": 2.0, "hand-overs of a lock": 2.0, "conditional writes, 1 client": 1.0, "conditional writes, 24 clients": 1.0,
+               "40 ms line: contended increments": 1.0, "40 ms line: hand-overs of a lock": 1.0,
+               "40 ms line: conditional writes, 1 client": 1.0, "40 ms line: conditional writes, 24 clients": 1.0}
 LOWER_LIMITS = {"first sync": 39750}
 UPPER_LIMITS = {"import time for 10 times the keys": 12, "disk per key after the import": 343, "disk per key after the first sync": 343}
 
@@ -113,6 +119,18 @@ def measure_single(report: Report, system: str, o: argparse.Namespace) -> None:
         if system == "ghostnet":
             cluster.replicas = 1
             measure_writes(report, cluster, "writes with wait=1", unused, o.seconds / 3)
+
+
+def measure_turns(report: Report, system: str, o: argparse.Namespace, round_trip_ms: float = 0) -> None:
+    """The 24 clients are spread evenly over the members. The single client uses etcd's leader."""
+    label, hosts = f"{round_trip_ms} ms line: " if round_trip_ms else "", HOSTS * 8
+    own_keys = [(host, f"own-{number}") for number, host in enumerate(hosts)]
+    with start(system, round_trip_ms) as cluster:
+        cluster.prepare_contenders(["shared", "single", *(key for _, key in own_keys)])
+        report(f"{label}contended increments", cluster.contend("count", [(host, "shared") for host in hosts], o.seconds), "1/s")
+        report(f"{label}conditional writes, 1 client", cluster.contend("count", [(cluster.host, "single")], o.seconds), "1/s")
+        report(f"{label}conditional writes, 24 clients", cluster.contend("count", own_keys, o.seconds), "1/s")
+        report(f"{label}hand-overs of a lock", cluster.contend("lock", [(host, "lock") for host in HOSTS], o.seconds), "1/s")
 
 
 def measure_line(report: Report, system: str, o: argparse.Namespace) -> None:
@@ -251,6 +269,7 @@ ROWS = {"import": (measure_import, ["ghostnet", "etcd"], ["etcd-json"]), "single
         "line": (measure_line, ["ghostnet", "etcd"], []), "large": (measure_large, ["ghostnet"], ["etcd"]),
         "values": (measure_values, ["ghostnet", "etcd"], []), "branch": (measure_branch, ["ghostnet", "etcd"], []),
         "disk": (measure_disk, ["ghostnet", "etcd"], []), "stall": (measure_stall, [], ["ghostnet"]),
+        "turns": (measure_turns, ["ghostnet", "etcd"], []), "far": (functools.partial(measure_turns, round_trip_ms=40), ["ghostnet", "etcd"], []),
         "redis": (measure_redis, ["ghostnet", "redis"], []), "idle": (measure_idle, [], ["ghostnet"])}
 
 
@@ -285,11 +304,11 @@ def main() -> None:
     options.add_argument("--in-flight", type=int, default=1, help=f"concurrent batches of {BATCH} keys in an import")
     options.add_argument("--idle", type=float, default=3600, help="seconds to settle, and then to measure idle traffic")
     options.add_argument("--only", choices=[*SYSTEMS, "redis"])
-    options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "line", "values", "branch", "disk", "stall", "large", "redis"])
+    options.add_argument("rows", nargs="*", metavar="ROW", default=[row for row in ROWS if row != "idle"])
     o = options.parse_args()
     if not set(o.rows) <= set(ROWS):
         options.error(f"unknown row: expected {', '.join(ROWS)}")
-    for row in [row for row in o.rows if row in ("line", "values", "branch") and os.geteuid() != 0]:
+    for row in [row for row in o.rows if row in ("line", "values", "branch", "far") and os.geteuid() != 0]:
         print(f"skipping the row {row}, because it requires root", file=sys.stderr)
         o.rows.remove(row)
     if not ETCD.exists() and o.rows != ["redis"]:

@@ -1,5 +1,6 @@
 """libkvclusters.py - three members of a ghostnet space or of etcd, and the encoded requests that kv.py sends to them."""
 import base64
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -8,6 +9,7 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 from dataclasses import dataclass
 from typing import Any, Callable, Iterable, Iterator, Optional, Sequence
 
@@ -20,6 +22,7 @@ ETCD = pathlib.Path(__file__).resolve().parents[2] / "build/tools/usr/bin/etcd"
 VALUE = b"v" * 64
 BATCH = 4096
 HOSTS = ("a", "b", "c")
+CONTENDERS_START_S = 1.5  # All clients must have connected within this time.
 
 
 def key_of(i: int) -> bytes:
@@ -82,6 +85,35 @@ class Cluster:
         """Waits until all members have all keys."""
         raise NotImplementedError
 
+    def prepare_contenders(self, counters: Iterable[str]) -> None:
+        """Lets every member count these keys from 0, and acquire locks."""
+
+    def contender_arguments(self, host: str) -> list[object]:
+        """Returns the port of this member, and the optional arguments of bench_kv_contender."""
+        raise NotImplementedError
+
+    def count_of(self, counter: str) -> int:
+        raise NotImplementedError
+
+    def contend(self, work: str, clients: Sequence[tuple[str, str]], seconds: float) -> float:
+        """Runs one bench_kv_contender for each host and name, and returns their operations per second."""
+        def run_client(host: str, name: str) -> int:
+            port, *optional = arguments[host]
+            output = self.run(host, BUILD / "bench_kv_contender", work, port, name, began, began + seconds, *optional)
+            check(output, f"a client failed during the work '{work}'")
+            return int(output)
+
+        arguments = {host: self.contender_arguments(host) for host in HOSTS}
+        began = time.monotonic() + CONTENDERS_START_S
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            completed = sum(pool.map(run_client, *zip(*clients)))
+        rate = completed / (time.monotonic() - began)
+        self.settle()
+        if work == "count":
+            counted = sum(map(self.count_of, {name for _, name in clients}))
+            check(counted == completed, f"{completed} increments have counted to {counted}")
+        return rate
+
     def run(self, host: str, *command: object) -> str:
         if self.lab:
             return self.lab.run(host, *command, check=False)
@@ -110,6 +142,15 @@ class Cluster:
 
 def state(node: Any, space: str) -> Any:
     return next(s for s in node.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
+
+
+def port_of(node: Any) -> int:
+    return int(node.api.rsplit(":", 1)[1].strip("/"))
+
+
+def fields_of(node: Any) -> str:
+    token = pathlib.Path(node.dir, "api.token").read_text().strip()
+    return f"Host: 127.0.0.1:{port_of(node)}\r\nAuthorization: Bearer {token}\r\n"
 
 
 def wait_equal(nodes: list[Any], space: str) -> None:
@@ -148,9 +189,8 @@ class Ghostnet(Cluster):
         node = self.nodes[HOSTS.index(host)]
         if host != HOSTS[0]:
             node.json("POST", "/v1/spaces", {"ticket": self.nodes[0].cli("kv", "space", "invite", self.space, "--write").stdout.decode().strip()})
-        self.host, self.port, self.data = host, int(node.api.rsplit(":", 1)[1].strip("/")), f"{node.dir}/spaces"
-        token = pathlib.Path(node.dir, "api.token").read_text().strip()
-        self.fields = f"Host: 127.0.0.1:{self.port}\r\nAuthorization: Bearer {token}\r\n"
+        self.host, self.port, self.data = host, port_of(node), f"{node.dir}/spaces"
+        self.fields = fields_of(node)
 
     def put(self, i: int) -> bytes:
         return http("PUT", f"/v1/kv/{self.space}/{key_of(i).decode()}?wait={self.replicas}", self.value,
@@ -165,6 +205,21 @@ class Ghostnet(Cluster):
 
     def settle(self) -> None:
         wait_equal(self.nodes, self.space)
+
+    def prepare_contenders(self, counters: Iterable[str]) -> None:
+        for host in reversed(HOSTS):
+            self.use(host)
+        for counter in counters:
+            check(self.nodes[0].ask("PUT", f"/v1/kv/{self.space}/{counter}", b"0", {"Content-Type": "application/octet-stream"})[0] == 200, counter)
+        self.nodes[0].json("PUT", f"/v1/spaces/{self.space}/voters", {"voters": [node.id for node in self.nodes]})
+        self.contend("lock", [(host, "first") for host in HOSTS], 0.5)  # New voters grant nothing for some seconds.
+
+    def contender_arguments(self, host: str) -> list[object]:
+        node = self.nodes[HOSTS.index(host)]
+        return [port_of(node), self.space, fields_of(node)]
+
+    def count_of(self, counter: str) -> int:
+        return int(self.nodes[0].ask("GET", f"/v1/kv/{self.space}/{counter}")[2])
 
 
 # ---- etcd ----
@@ -218,9 +273,19 @@ class Etcd(Cluster):
     def use(self, host: str) -> None:
         self.host, self.port = host, self.ports[host]
 
+    def post(self, host: str, route: str, body: object) -> Any:
+        return json.loads(self.run(host, "curl", "-sf", "-m", 10, "--noproxy", "*", "-d", json.dumps(body),
+                                   f"http://127.0.0.1:{self.ports[host]}/v3/{route}") or "{}")
+
     def status(self, host: str) -> Any:
-        return json.loads(self.run(host, "curl", "-sf", "-m", 10, "--noproxy", "*", "-d", "{}",
-                                   f"http://127.0.0.1:{self.ports[host]}/v3/maintenance/status") or "{}")
+        return self.post(host, "maintenance/status", {})
+
+    def contender_arguments(self, host: str) -> list[object]:
+        return [self.ports[host]]
+
+    def count_of(self, counter: str) -> int:
+        entry = self.post(self.host, "kv/range", {"key": base64.b64encode(counter.encode()).decode()})["kvs"][0]
+        return int(base64.b64decode(entry["value"]))
 
     def grpc_method(self, operation: str) -> str:
         return "/etcdserverpb.KV/" + {"put": "Put", "get": "Range", "batch": "Txn"}[operation]
