@@ -20,7 +20,7 @@ cmd_deb13() {
     syntax) command=(/src/scripts/chroot.sh check-syntax) ;;
     *) die "invalid argument '$1' for deb13: expected none, or syntax" ;;
     esac
-    make_tree trixie "$deb13_tree"
+    make_build_tree trixie "$deb13_tree"
     copy_source "$deb13_tree/src"
     in_tree "$deb13_tree" "${command[@]}"
 }
@@ -35,7 +35,7 @@ cmd_bare() {
     esac
     [ "$(id -u)" = 0 ] || die "creating a Debian chroot requires root. Run: sudo ./dev bare $1"
     rm -rf "$tree"
-    make_tree "$suite" "$tree"
+    make_build_tree "$suite" "$tree"
     in_tree "$tree" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends git' >"$(log_of "bare-$1")" 2>&1 ||
         die "apt-get failed in the chroot: see build/log/bare-$1.log"
     say "fresh clone of $(git rev-parse --short HEAD) into $tree/src"

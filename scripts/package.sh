@@ -47,7 +47,7 @@ build_tarballs() {
 cmd_package() {
     case ${1:-} in
     13)
-        make_tree trixie "$deb13_tree"
+        make_build_tree trixie "$deb13_tree"
         copy_source "$deb13_tree/src"
         stamp_changelog "$deb13_tree/src"
         [ "${2:-}" != test ] || unpack_commit 073f41e "$deb13_tree/src/build/mixed/073f41e"

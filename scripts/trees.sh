@@ -70,6 +70,13 @@ make_tree() {
     touch "$2/etc/gn-tree-ready"
 }
 
+# make_build_tree SUITE TREE: also copies micromamba into TREE, so that ./dev can install GCC and CMake there.
+make_build_tree() {
+    command -v micromamba >/dev/null || die "a chroot gets GCC and CMake from conda-forge. Install micromamba, and try again"
+    make_tree "$1" "$2"
+    as_root install "$(command -v micromamba)" "$2/usr/local/bin/"
+}
+
 list_source() {
     if git rev-parse HEAD >/dev/null 2>&1; then
         git ls-files -z --cached --others --exclude-standard
