@@ -27,9 +27,11 @@ install_gcc() {
     [ "$(uname -m)" = x86_64 ] || platform=linux-$(uname -m)
     install_from_conda_forge gcc --no-deps {binutils,ld}_impl_"$platform" {libgcc,libgomp,libsanitizer,libstdcxx}=$gcc_version \
         {gcc_impl,gxx_impl,libgcc-devel,libstdcxx-devel}_"$platform=$gcc_version"
+    rm -f "$toolchain"/gcc/lib/gcc/*/*/specs # This file would add the environment to the RPATH of every program.
     prefix=$toolchain/gcc/bin/$(uname -m)-conda-linux-gnu
-    for name in gcc-ar gcc-nm gcc-ranlib gcov; do
-        ln -sf "$prefix-$name" "$toolchain/bin/$name"
+    ln -sf "$prefix-gcov" "$toolchain/bin/gcov"
+    for name in ar ranlib; do # The system's versions cannot index the objects of link-time optimisation.
+        ln -sf "$prefix-gcc-$name" "$toolchain/bin/$name"
     done
     for name in c++ cc g++ gcc; do
         printf '#!/bin/bash\nexec %q --sysroot=/ "$@"\n' "$prefix-$name" >"$toolchain/bin/$name"
