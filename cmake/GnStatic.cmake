@@ -8,6 +8,11 @@ if(GN_LTO) # This build has no program that is linked without LTO.
     target_compile_options(gn_flags INTERFACE -fno-fat-lto-objects)
 endif()
 
+# These options keep the program within its size limit. No function of the program unwinds the stack, and the code of the
+# command line is not on a hot path.
+target_compile_options(gn_cli PRIVATE -Os)
+target_compile_options(gn_flags INTERFACE -fno-asynchronous-unwind-tables -fno-unwind-tables -ffunction-sections -fdata-sections)
+
 # Debian has no archive of libqrencode, so the library is compiled from Debian's source.
 file(GLOB sources ${GN_STATIC_SYSROOT}/qrencode/*.c)
 list(FILTER sources EXCLUDE REGEX "/qrenc\\.c$")
@@ -41,3 +46,4 @@ target_compile_options(ghostnet-static PRIVATE -fPIE)
 target_link_options(ghostnet-static PRIVATE -static-pie -B${archives} ${pkcs11}
     LINKER:--gc-sections,-Map=ghostnet-static.map)
 gn_link_options_if_supported(ghostnet-static PRIVATE -Wl,-z,pack-relative-relocs) # This option saves 350 kB on amd64.
+gn_link_options_if_supported(ghostnet-static PRIVATE -fno-link-libatomic) # GCC would add an unused archive from outside the sysroot.

@@ -36,15 +36,12 @@ def read_index(sysroot: pathlib.Path, suite: str) -> dict[pathlib.Path, sbom.Pac
 def linked_packages(link_map: str, sysroot: pathlib.Path, suite: str) -> dict[sbom.Package, pathlib.Path]:
     """Returns each linked package, with its copyright file."""
     owners = read_index(sysroot, suite)
-    packages = {owners[sysroot / "usr/include/qrencode.h"]: sysroot}  # This library is compiled from source.
+    packages = {owners[sysroot / "usr/include/qrencode.h"]}  # This library is compiled from source.
     for path in {pathlib.Path(name).resolve() for name in re.findall(r"^LOAD (/.*\.a)$", link_map, re.M)}:
-        if path in owners:
-            packages[owners[path]] = sysroot
-        elif path.name.startswith("libgcc"):
-            packages[sbom.installed_package(sbom.packages_of([str(path)])[str(path)])] = pathlib.Path("/")
-        else:
+        if path not in owners:
             sys.exit(f"static_notices.py: the linker used {path}: expected only archives in {sysroot}")
-    return {package: root / "usr/share/doc" / package.name / "copyright" for package, root in sorted(packages.items())}
+        packages.add(owners[path])
+    return {package: sysroot / "usr/share/doc" / package.name / "copyright" for package in sorted(packages)}
 
 
 def licenses(packages: dict[sbom.Package, pathlib.Path]) -> str:

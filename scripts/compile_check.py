@@ -14,6 +14,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 FOLDERS = ("base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli")
+CLANG = "clang-22"
 TARGET = "x86_64-linux-musl"
 HEADER_FOLDERS = (TARGET, "generic-musl", "x86-linux-any", "any-linux-any")  # These folders belong to zig.
 
@@ -35,7 +36,7 @@ def link_library_headers(folder: pathlib.Path, packages: list[str]) -> None:
 def errors_of(options: list[str], path: pathlib.Path) -> str:
     """Compiles one file with the definitions that cmake/GnFolder.cmake gives it, and returns the diagnostics."""
     uses_system = path.parts[0] in ("node", "cli") or path.name.startswith(("os_", "uv_", "lmdb_"))
-    command = ["clang", *options, *(["-D_GNU_SOURCE"] if uses_system else []), str(path)]
+    command = [CLANG, *options, *(["-D_GNU_SOURCE"] if uses_system else []), str(path)]
     run = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     return (run.stdout or f"{path}: clang exited with {run.returncode}\n") if run.returncode else ""
 
@@ -52,9 +53,9 @@ def main() -> int:
         link_library_headers(pathlib.Path(libraries), args.packages)
         pathlib.Path(libraries, "fingerprint.h").write_text('#define GN_FINGERPRINT "0"\n')  # CMake generates this file.
         pathlib.Path(libraries, "commit.h").write_text('#define GN_COMMIT "0"\n')
-        system_folders = [f"{output_of('clang', '-print-resource-dir')}/include", libraries,
+        system_folders = [f"{output_of(CLANG, '-print-resource-dir')}/include", libraries,
                           *(str(args.zig / "lib/zig/libc/include" / name) for name in HEADER_FOLDERS)]
-        options = ["-target", TARGET, "-std=c11", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
+        options = ["-target", TARGET, "-std=c23", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
                    "-Werror", "-fno-caret-diagnostics", '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1", "-DGN_SLOW_CHECKS",
                    f'-DGN_VERSION="{(ROOT / "CMakeLists.txt").read_text().split("ghostnet VERSION ")[1].split()[0]}"',
                    '-DGN_LIBEXEC="libexec"', *(f"-isystem{folder}" for folder in system_folders)]

@@ -12,7 +12,7 @@ compile_check() {
     if [ ! -d build/tools/zig/lib/zig/libc ]; then
         command -v micromamba >/dev/null || die "the headers of musl come from conda-forge. Install micromamba, and try again"
         say "installing zig into build/tools"
-        micromamba create -y -p "$root/build/tools/zig" -c conda-forge zig=0.15 >"$(log_of zig)" 2>&1 ||
+        micromamba create -y -p "$root/build/tools/zig" --override-channels -c conda-forge zig=0.15 >"$(log_of zig)" 2>&1 ||
             die "cannot install zig: see build/log/zig.log"
     fi
     # shellcheck disable=SC2046 # each package is one word

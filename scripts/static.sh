@@ -34,7 +34,7 @@ pack_static() {
 build_static() {
     local folder=$root/build/static-$1
     check_architecture "$1"
-    [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, with whose compiler it is tested"
+    [ "$(debian_version)" = 12 ] || die "the static program can be built only on Debian 12, where that build is tested"
     sysroot_suite=trixie # Debian 12's libraries lack upstream fixes that were never announced as security fixes.
     need build
     install_missing bzip2
@@ -81,8 +81,6 @@ test_static() {
         build_static "$arch"
         pack_wheel "$arch"
     done
-    # The audit also covers libgcc, which comes from this machine.
-    apt-get update >"$(log_of apt-update)" 2>&1 || die "apt-get update failed: see build/log/apt-update.log"
     GN_QUIC_SOURCES=$quic_sources python3 -B packaging/audit.py "build/static/$(package_name amd64).spdx.json" || die "the static program lacks updates of its libraries"
     build release ghostnet
     GN_PROGRAM=$root/build/release/ghostnet python3 tests/package/static.py

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # ./dev sets root
 # sysroot.sh - functions that prepare a cross compiler and the libraries of another architecture. Source ./dev first.
 
-# triplet_of ARCH: prints the prefix of Debian's cross compiler.
+# triplet_of ARCH: prints the prefix of Debian's binutils for ARCH.
 triplet_of() {
     case $1 in
     amd64) echo x86_64-linux-gnu ;;
@@ -16,12 +16,15 @@ sysroot_suite= # The libraries come from this suite of Debian, or from this mach
 
 sysroot_of() { echo "$root/build/sysroot/$1${sysroot_suite:+-$sysroot_suite}"; }
 
+# Prints the version of GCC's runtime library in a sysroot. That library belongs to the sysroot's C library.
+libgcc_version() { case ${sysroot_suite:-$(debian_version)} in 12) echo 12 ;; *) echo 14 ;; esac; }
+
 # make_sysroot ARCH: downloads the current development packages of ARCH and unpacks them. Nothing is installed on this machine.
 # Each package has a file in the folder "index", with its control fields, an empty line and its paths.
 # The file "packages" lists the unpacked versions, and the file "suites" lists Debian's suites from which apt has chosen them.
 # If apt cannot list the packages, an existing sysroot is kept, and the list of suites is empty.
 make_sysroot() {
-    local sysroot state log package versions libraries=()
+    local sysroot state log package versions libraries=("libgcc-$(libgcc_version)-dev")
     sysroot=$(sysroot_of "$1")
     state=$sysroot.apt
     log=$(log_of "sysroot-$1")
@@ -68,10 +71,11 @@ unpack_sysroot() {
     local sysroot=$1 package link
     rm -rf "$sysroot"
     mkdir -p "$sysroot/index"
-    for package in "$2"/lib*.deb "$2"/*-dev_*.deb "$2"/zlib*.deb; do
+    for package in "$2"/lib*.deb "$2"/*-dev_*.deb "$2"/zlib*.deb "$2"/gcc-*-base_*.deb; do
         { dpkg-deb -f "$package" && echo && dpkg-deb -X "$package" "$sysroot"; } >"$sysroot/index/$(basename "$package" .deb)"
     done
     [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"
+    [ -e "$sysroot/lib64" ] || ln -s usr/lib64 "$sysroot/lib64"
     # An absolute link would point into this machine's own file system.
     find "$sysroot" -type l -lname '/*' | while read -r link; do
         ln -sfnr "$sysroot$(readlink "$link")" "$link"
@@ -80,19 +84,25 @@ unpack_sysroot() {
     find "$sysroot" -type f -exec touch {} +
 }
 
-# configure_cross ARCH FOLDER OPTION...: installs the cross compiler, and runs cmake with the options. Call make_sysroot first.
+# configure_cross ARCH FOLDER OPTION...: installs the compiler, and runs cmake with the options. Call make_sysroot first.
+# Clang compiles for other architectures, because neither Debian nor conda-forge has a recent cross compiler of GCC.
 configure_cross() {
-    local arch=$1 folder=$2 triplet sysroot libraries
+    local arch=$1 folder=$2 triplet sysroot libraries compiler=(-DCMAKE_C_COMPILER=gcc)
     shift 2
     triplet=$(triplet_of "$arch")
     sysroot=$(sysroot_of "$arch")
     libraries=$sysroot/usr/lib/${triplet/i686/i386}
     need build
     prepare_quic_sources release
-    command -v "$triplet-gcc" >/dev/null || install_missing "gcc-${triplet//_/-}"
+    if [ "$arch" != "$(dpkg --print-architecture)" ]; then
+        need clang
+        install_missing "binutils-${triplet//_/-}"
+        compiler=(-DCMAKE_C_COMPILER=clang-22 -DCMAKE_C_COMPILER_TARGET="$triplet")
+    fi
     export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$libraries/pkgconfig:$sysroot/usr/share/pkgconfig
-    cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER="$triplet-gcc" -DCMAKE_SYSROOT="$sysroot" \
+    cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux "${compiler[@]}" -DCMAKE_SYSROOT="$sysroot" \
         -DCMAKE_LIBRARY_ARCHITECTURE="${triplet/i686/i386}" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DGN_QUIC_SOURCES="$quic_sources" \
+        -DCMAKE_EXE_LINKER_FLAGS="-L$sysroot/usr/lib/gcc/$triplet/$(libgcc_version)" \
         >"$(log_of "configure-$arch")" 2>&1 || die "cmake failed for $arch: see build/log/configure-$arch.log"
     unset PKG_CONFIG_SYSROOT_DIR PKG_CONFIG_LIBDIR
 }
