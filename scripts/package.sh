@@ -29,7 +29,8 @@ stamp_changelog() {
 # build_packages FOLDER: builds FOLDER/*.deb from the source in FOLDER/src.
 build_packages() {
     say "building packages in $1"
-    (cd "$1/src" && DEB_BUILD_OPTIONS="parallel=$jobs ${DEB_BUILD_OPTIONS:-}" dpkg-buildpackage -b -us -uc) >"$(log_of package)" 2>&1 || {
+    (cd "$1/src" && DEB_BUILD_OPTIONS="parallel=$jobs ${DEB_BUILD_OPTIONS:-}" \
+        dpkg-buildpackage -b -us -uc --build-profiles=pkg.ghostnet.own-toolchain) >"$(log_of package)" 2>&1 || {
         tail -n 30 build/log/package.log >&2
         die "building the packages failed: see build/log/package.log"
     }

@@ -1,6 +1,7 @@
 # Runs a ghostnet node in a container. Podman keeps the image's health check only with --format docker.
 #
-#   podman build --format docker -f packaging/container/Dockerfile -t ghostnet .
+#   podman build --format docker --build-context micromamba="$(dirname "$(command -v micromamba)")" \
+#       -f packaging/container/Dockerfile -t ghostnet .
 #   podman run -d --name node -p 4747:4747/udp -v ghostnet:/data ghostnet --announce 203.0.113.7:4747
 #   podman exec node ghostnet id
 #   podman run --rm ghostnet version
@@ -9,16 +10,20 @@
 # options after the image name, or as variables such as GHOSTNET_SET_NETWORK. The node's identity is stored in /data, so never
 # mount that volume in two containers. To upgrade, remove the container and run the new image with the same volume.
 #
-# This image was tested with Podman 4.3 and runc, also with a read-only root and without capabilities. Docker accepts the
-# same commands without --format, but was not tested.
+# The build gets GCC and CMake from conda-forge, with the program micromamba from the second context.
+#
+# The node was tested in a container with Podman 4.3 and runc, also with a read-only root and without capabilities. Docker
+# accepts the same commands without --format, but was not tested.
 ARG BASE=debian:13-slim
 FROM $BASE AS build
+COPY --from=micromamba micromamba /usr/local/bin/
 COPY . /src
 # The context has only the references of .git. With an empty folder of objects, git can resolve them to the commit.
 RUN if [ -d /src/.git ]; then mkdir -p /src/.git/objects /src/.git/refs; fi
+ENV DEB_BUILD_PROFILES=pkg.ghostnet.own-toolchain
 RUN apt-get update && apt-get install -y --no-install-recommends devscripts equivs git \
     && cd /src && mk-build-deps --install --remove --tool 'apt-get -y --no-install-recommends' debian/control \
-    && DEB_BUILD_OPTIONS='noautodbgsym nocheck' dpkg-buildpackage -b -us -uc
+    && DEB_BUILD_OPTIONS='noautodbgsym nocheck' bash -c '. ./dev; need_toolchain; dpkg-buildpackage -b -us -uc'
 
 FROM $BASE
 COPY --from=build /ghostnet_*.deb /tmp/
