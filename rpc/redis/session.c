@@ -16,7 +16,7 @@
 #define GROUP_BYTES ((size_t)1 << 20)
 #define WAIT_MEMBERS_MAX 32  /* A node tracks the writes of this many other members. */
 #define TURN_TIME GN_MS(5)   /* After this time, the session lets the event loop do other work. */
-#define LONG_WAIT GN_MS(500) /* A client that closes its side after this much waiting may have timed out. */
+#define LONG_WAIT GN_MS(100) /* A client that closes its side after this much waiting may have timed out. */
 #define ABANDONED "the command was not run, because the client closed its side of the connection during a wait"
 
 struct transaction {
@@ -47,6 +47,7 @@ struct gn_redis_session {
     size_t next_size;             /* The minimum size of the incomplete command at the start of `input`, or 0. */
     size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
     void (*wake)(void *owner);
+    bool (*has_hung_up)(void *owner);
     void *owner;
 };
 
@@ -343,6 +344,10 @@ static void record_refusal(struct gn_redis_session *s)
     struct transaction *t = &s->transaction;
     t->state = t->state == QUEUING ? REJECTED : t->state;
     t->lacks_watch |= gn_resp_is(name, "watch");
+    if (t->state != NO_TRANSACTION && gn_resp_is(name, "exec") && s->context.batch.error[0]) {
+        t->state = NO_TRANSACTION; /* The client expects that, and would take QUEUED for a later command's result. */
+        end_watch(t);
+    }
     s->lacks_database |= gn_resp_is(name, "select");
 }
 
@@ -445,6 +450,8 @@ static void add_keys_of_commands(struct gn_redis_session *s, struct gn_redis_tur
 static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_session *s = call->asker;
+    /* A client that has timed out may repeat its command, which would then count twice. */
+    s->is_abandoned |= gn_redis_session_has_waited(s) && s->has_hung_up(s->owner);
     s->asked_at = 0;
     on_call_finished(call, err, detail, result);
     if (!err) /* Only a failure can arrive before kv_await_turn has returned. */
@@ -738,7 +745,8 @@ void gn_redis_session_break_deadlock(struct gn_redis_session *s)
                   "and the later commands were not run");
 }
 
-struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner), void *owner)
+struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner),
+                                              bool (*has_hung_up)(void *owner), void *owner)
 {
     struct gn_redis_session *s = gn_alloc_zeroed(NULL, 1, sizeof *s);
     if (!s)
@@ -750,6 +758,7 @@ struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, 
         (struct gn_redis_subscriber){.context = &s->context, .output = &s->output, .wake = wake, .owner = owner};
     gn_redis_subscriber_init(&s->subscriber);
     s->wake = wake;
+    s->has_hung_up = has_hung_up;
     s->owner = owner;
     return s;
 }

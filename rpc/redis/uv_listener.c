@@ -213,12 +213,18 @@ static bool send_output(struct connection *c)
     return len > 0 && (size_t)len == output.len;
 }
 
+static bool has_client_hung_up(void *connection)
+{
+    const struct connection *c = connection;
+    return c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd);
+}
+
 /* May close the connection. */
 static void serve_connection(struct connection *c)
 {
     gn_list_remove(&c->woken_node);
     /* A client that has timed out cannot be distinguished from a half-closed client, and may repeat its commands. */
-    if (gn_redis_session_has_waited(c->session) && (c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd)))
+    if (gn_redis_session_has_waited(c->session) && has_client_hung_up(c))
         gn_redis_session_abandon(c->session);
     charge_connection(c);
     const enum gn_redis_state state = gn_redis_session_run(c->session);
@@ -299,7 +305,7 @@ static void open_connection(struct gn_redis_listener *l, int fd)
     c->holder =
         (struct gn_rpc_holder){.disconnect = disconnect_holder, .refresh = refresh_holder, .resume = resume_holder};
     c->poll.data = c;
-    c->session = gn_redis_session_new(&l->backend, wake_connection, c);
+    c->session = gn_redis_session_new(&l->backend, wake_connection, has_client_hung_up, c);
     if (!c->session) {
         uv_close((uv_handle_t *)&c->poll, free_connection);
         return;

@@ -170,6 +170,12 @@ static void space_subscribe(void *self, struct gn_api_call *call, const struct g
     call->cancel = on_unsubscribe;
 }
 
+static bool never_hangs_up(void *owner)
+{
+    (void)owner;
+    return false;
+}
+
 static void on_wake(void *owner)
 {
     ((struct rig *)owner)->is_woken = true;
@@ -233,7 +239,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gn_rpc_server api = {.config = {.services = services, .peek = &peek, .node = &r}};
     gn_auth_secret(&api.secret, gn_slice_str("t"));
     gn_redis_backend_init(&backend, &api, "app", size % 4U != 0);
-    r.session = gn_redis_session_new(&backend, on_wake, &r);
+    r.session = gn_redis_session_new(&backend, on_wake, never_hangs_up, &r);
     GN_CHECK(r.session != NULL);
     for (size_t at = 1; at < size; at += chunk) {
         GN_CHECK(gn_redis_session_wants_input(r.session));
