@@ -226,6 +226,18 @@ def flasks_counters_and_jobs_are_exact_on_three_machines():
 
 
 @needs("django")
+def adding_an_existing_key_returns_false_on_a_member_that_cannot_write():
+    with Swarm() as swarm:
+        (owner, reader), space = make_team(swarm, ["read"])
+        with django_site(owner.dir, space=space) as (cache, _):
+            cache.set("job", 1)
+        with django_site(reader.dir, space=space) as (cache, _):
+            wait_for("the key", lambda: cache.get("job"))
+            check(cache.add("job", 2) is False, "the key was added again")
+            raises(ghostnet.Denied, cache.add, "missing", 1)
+
+
+@needs("django")
 def a_login_takes_no_turn_and_a_counter_continues_while_the_other_machine_hangs():
     with Swarm() as swarm:
         (node, other), space = start_machines(swarm, 2)
@@ -533,4 +545,5 @@ if __name__ == "__main__":
          small_values_leave_the_last_tenth_to_logins_and_a_full_store_allows_a_logout, a_machine_that_has_missed_a_logout_or_a_value_undoes_nothing,
          a_renewal_of_an_old_flask_session_undoes_no_logout, add_and_touch_need_not_load_the_old_value,
          a_missing_key_and_a_lost_condition_keep_the_connection, an_earlier_change_does_not_replace_a_flask_session_without_a_stamp,
-         a_replica_that_has_never_synced_serves_the_sessions_and_values_that_it_has)
+         a_replica_that_has_never_synced_serves_the_sessions_and_values_that_it_has,
+         adding_an_existing_key_returns_false_on_a_member_that_cannot_write)

@@ -11,6 +11,7 @@ import hmac
 import logging
 import math
 import pickle
+import random
 import struct
 import time
 import weakref
@@ -254,6 +255,7 @@ class PickleStore:
     def _swap(self, key: str, change: Callable[[Found | None], Found | None]) -> bool:
         """Atomically replaces a pickle and its expiry with the result of `change`. Returns false if that result is None."""
         name, started = self._name_of(key), time.monotonic()
+        has_retried = False
         while True:
             found, version = self._read_versioned(name, latest=True)
             changed = change(found)
@@ -262,9 +264,14 @@ class PickleStore:
             try:
                 self._put(name, self._seal(name, *changed), changed[1], version)
                 return True
-            except errors.Conflict:  # The node keeps the key's turn for a moment, so a pause would only waste that turn.
-                if time.monotonic() - started > CONTENTION_SECONDS:
+            except errors.Conflict:
+                waited = time.monotonic() - started
+                if waited > CONTENTION_SECONDS:
                     raise
+                # The node keeps the key's turn for the first retry. A turn does not order the processes of one machine.
+                if has_retried:
+                    time.sleep(random.uniform(0, min(waited, 0.05)))
+                has_retried = True
 
     def increment(self, key: str, delta: int, first_expiry: float | None) -> Any:
         """Returns the new value. A missing value counts as 0 and gets `first_expiry`, or gives MISSING if that is None."""
@@ -296,4 +303,9 @@ class PickleStore:
         except errors.Conflict:
             if self._read(name):  # The failed write has brought the latest value, which may be forged, cleared or expired.
                 return False
+        except errors.Error as error:
+            may_have_written = isinstance(error, (errors.Timeout, errors.Unavailable))
+            if not may_have_written and self._read(name):  # A member that cannot write still knows that the key exists.
+                return False
+            raise
         return self._swap(key, lambda found: None if found else (pickled, expiry_after(seconds)))
