@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/replica/dates.h"
+#include "overlay/spaces/hidden.h"
 
 /* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
 #define NOTE_ABSENCE "absence"
@@ -135,9 +136,10 @@ static gn_wall_s first_date_of(const struct gn_kv_entry *e)
 enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key)
 {
     uint8_t place[GN_KV_PLACE];
+    const bool is_hidden = gn_kv_is_hidden(key);
     gn_kv_entry_place(place, &gn_replica_ticket(r)->space, key, gn_replica_crypto(r));
     const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
-    absence_of(r)->withdrawn += err == GN_OK;
+    absence_of(r)->withdrawn += err == GN_OK && !is_hidden;
     return err ? err : GN_E_STALE;
 }
 
