@@ -276,6 +276,7 @@ bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const str
 struct gn_spaces_parts {
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_channel *channel;
     struct gn_locks *locks;
     struct gn_rng *rng;
 };

@@ -35,6 +35,16 @@ def wait_for_deciders(nodes: Sequence[Node], space: str) -> set[str]:
     return deciders_of(nodes[0], space)
 
 
+def poll_members(node: Node, space: str) -> None:
+    node.json("GET", f"/v1/spaces/{space}/members?ask=1")
+    wait_for("the syncs", lambda: node.json("GET", f"/v1/spaces/{space}/members")["pending"] == 0)
+
+
+def cursor_of(node: Node, space: str) -> int:
+    """The cursor also advances when a hidden entry arrives."""
+    return int(node.json("GET", f"/v1/kv/{space}")["cursor"])
+
+
 def unprotected_writes(node: Node) -> int:
     return sum(map(int, re.findall(rb"\nghostnet_space_unprotected_writes_total\S* (\d+)", node.ask("GET", "/metrics")[2])))
 
@@ -135,11 +145,107 @@ def a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind() -> str | Non
         wait_for_deciders([owner, fast], space)
         move(7200)  # A decider takes that for a suspend, after which it lists itself again.
         check(fast.ask("GET", f"/v1/kv/{space}/first?latest=1")[2] == b"1", "the read")
-        owner.json("GET", f"/v1/spaces/{space}/members?ask=1")
-        wait_for("the sync", lambda: owner.json("GET", f"/v1/spaces/{space}/members")["pending"] == 0)
+        poll_members(owner, space)
         listed = owner.cli("kv", "list", "--space", space)
         check(listed.returncode == 0, listed)
     return None
+
+
+def increment_impatiently(node: Node, space: str) -> bool:
+    client = connect(node, space)
+    with client.socket, client.input:
+        client.socket.settimeout(0.25)
+        try:
+            return not is_error(client.call("INCR n"))
+        except TimeoutError:
+            return False
+
+
+def a_client_that_times_out_and_tries_again_counts_once() -> None:
+    with Swarm(REDIS) as swarm:
+        (node, other), space = make_team(swarm, ["write"])
+        wait_for_deciders([node, other], space)
+        connect(node, space).expect("INCR n", 1)
+        other.process.send_signal(signal.SIGSTOP)
+        wait_for("the increment", lambda: increment_impatiently(node, space))
+        counted = int(connect(node, space).call("GET n"))
+        check(counted in (2, 3), f"the counter is {counted}")  # One try may time out while its write is being committed.
+        other.process.send_signal(signal.SIGCONT)
+
+
+def a_transaction_ends_when_its_turn_fails() -> None:
+    with Swarm(REDIS) as swarm:
+        nodes, space = make_team(swarm, ["write"])
+        wait_for_deciders(nodes, space)
+        client = connect(nodes[0], space)
+        replies = client.pipeline("MULTI", "INCR n", ["EXISTS", *range(20001)], "EXEC", "INCR n")
+        check(is_error(replies[3]) and replies[4] == 1, replies)
+
+
+def a_listing_leaves_no_member_with_a_slow_clock_behind() -> str | None:
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {move}"
+        (owner, writer), space = make_team(swarm, ["write"], env=env)
+        slow, = swarm.start(1)
+        join(owner, space, slow, "read")
+        wait_for_deciders([owner, writer, slow], space)
+        move(600)
+        writer.kill()
+        cursor = cursor_of(owner, space)
+        writer.start().wait_ready()
+        poll_members(writer, space)
+        wait_for("the new listing", lambda: cursor_of(owner, space) != cursor)
+        poll_members(slow, space)
+        listed = slow.cli("kv", "list", "--space", space)
+        check(listed.returncode == 0, listed)
+    return None
+
+
+def a_revoked_writer_is_no_decider() -> None:
+    with Swarm() as swarm:
+        (owner, revoked), space = make_team(swarm, ["write"])
+        wait_for_deciders([owner, revoked], space)
+        third, = swarm.start(1)
+        join(owner, space, third, "write")
+        check(wait_for_deciders([owner, revoked, third], space) == {owner.id, revoked.id}, "the deciders")
+        check(owner.cli("kv", "space", "revoke", space, revoked.writer).returncode == 0, "the revocation")
+        wait_for("the new deciders", lambda: deciders_of(owner, space) == deciders_of(third, space) == {owner.id, third.id})
+
+
+def short_jobs_list_nothing_and_still_count_exactly() -> None:
+    def count(node: Node) -> list[int]:
+        client = connect(node, space)
+        return [client.call("INCR n") for _ in range(300)]
+
+    with Swarm(REDIS) as swarm:
+        (server,), space = make_team(swarm, [])
+        jobs = swarm.start(2, ["--ephemeral", "yes"])
+        for job in jobs:
+            join(server, space, job, "write")
+        wait_for("the decider", lambda: all(server.id in deciders_of(job, space) for job in jobs))
+        check(sorted(sum(together(count, [server, *jobs]), [])) == list(range(1, 901)), "an increment is lost")
+        check(deciders_of(server, space) == {server.id}, "a job has listed itself")
+
+
+@extended
+def a_rekey_reports_no_dropped_entry_of_an_idle_writer() -> None:
+    with Swarm() as swarm:
+        (owner, absent, removed), space = make_team(swarm, ["write", "write"])
+        wait_for_deciders([owner, absent, removed], space)
+        absent.kill()
+        removed.kill()
+        check(owner.cli("kv", "space", "rekey", space, "--without", removed.id, "--force").returncode == 0, "the rekey")
+        owner.process.send_signal(signal.SIGSTOP)
+        for node in removed, absent:  # These two members list themselves again with their old keys, when they lend to each other.
+            node.start().wait_ready()
+        check(absent.ask("GET", f"/v1/kv/{space}/first?latest=1")[0] == 200, "the read")
+        poll_members(absent, space)
+        owner.process.send_signal(signal.SIGCONT)
+        wait_for("the new key", lambda: absent.cli("kv", "put", "--space", space, "late", "1", "--wait", "2").returncode == 0, 30)
+        wait_for("the deciders", lambda: deciders_of(owner, space) == deciders_of(absent, space) == {owner.id, absent.id})
+        check(not any(b"spaces.dropped" in node.cli("doctor").stdout for node in (owner, absent)), "a false report")
 
 
 @extended
@@ -204,4 +310,6 @@ if __name__ == "__main__":
     main(redis_commands_are_atomic_from_the_first_moment, conditions_batches_and_the_latest_value_agree_between_members,
          a_cut_off_member_writes_and_reports_that, hidden_entries_are_not_shown, a_writer_with_a_new_ticket_still_gets_its_turns,
          a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind, a_counter_stays_exact_during_a_rolling_restart,
-         a_counter_stays_exact_beside_a_full_decider)
+         a_counter_stays_exact_beside_a_full_decider, a_client_that_times_out_and_tries_again_counts_once, a_transaction_ends_when_its_turn_fails,
+         a_listing_leaves_no_member_with_a_slow_clock_behind, a_revoked_writer_is_no_decider, short_jobs_list_nothing_and_still_count_exactly,
+         a_rekey_reports_no_dropped_entry_of_an_idle_writer)

@@ -14,6 +14,8 @@
 
 #define FRAME_HEADER 4U
 #define WRITE_BYTES 16384U
+#define SMALL_BACKLOG 16384U /* A stream may always buffer this much, so that other streams cannot silence it. */
+#define WRITER_UNREAD_MAX ((size_t)8 << 20U)
 #define OPENER_IDLE GN_SECONDS(15)
 #define RESPONDER_IDLE GN_SECONDS(60) /* The opener normally ends the stream, so that no request crosses the end. */
 #define SWEEP_INTERVAL GN_SECONDS(5)
@@ -158,7 +160,8 @@ static enum gn_err send_frame(struct channel_stream *st, unsigned type, struct g
     struct gn_channel_server *s = st->channel->server;
     const size_t len = FRAME_HEADER + body.len;
     GN_CHECK(body.len <= message_max(st->channel));
-    if (st->out.len + len > GN_CHANNEL_BACKLOG_MAX || s->backlog + len > 2U * GN_CHANNEL_BACKLOG_MAX)
+    const bool is_node_full = s->backlog + len > 2U * GN_CHANNEL_BACKLOG_MAX;
+    if (st->out.len + len > (is_node_full ? SMALL_BACKLOG : GN_CHANNEL_BACKLOG_MAX))
         return GN_E_FULL;
     uint8_t *room = gn_buffer_room(&st->out, s->env->alloc, len);
     if (!room)
@@ -217,7 +220,11 @@ static void handle_frame(struct channel_stream *st, unsigned type, struct gn_sli
     if (type < FRAME_FIRST_PROTOCOL || protocol >= GN_CHANNEL_PROTOCOLS || !c->listeners[protocol].received)
         return;
     st->peer.is_writer = is_valid_writer(c, &st->writer);
-    c->listeners[protocol].received(c->listeners[protocol].owner, &st->peer, body);
+    /* A member that asks and never reads would otherwise fill the backlog that all spaces share. */
+    if (st->peer.is_opener && st->out.len > (st->peer.is_writer ? WRITER_UNREAD_MAX : SMALL_BACKLOG))
+        gn_link_abort(st->link, GN_LINK_BUSY);
+    else
+        c->listeners[protocol].received(c->listeners[protocol].owner, &st->peer, body);
 }
 
 static enum gn_err read_response_hello(struct channel_stream *st)

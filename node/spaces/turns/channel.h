@@ -14,7 +14,8 @@
 
 /* The size of the largest message. GN_KV_LIMIT raises this limit in a space with large values. */
 #define GN_CHANNEL_MESSAGE_MAX 655360U
-/* A node buffers at most this many unsent bytes for one stream, and twice as many for all streams. */
+/* A node buffers at most this many unsent bytes for one stream, and twice as many for all streams. Beyond that, each
+ * stream can still buffer 16 KiB. */
 #define GN_CHANNEL_BACKLOG_MAX ((size_t)48 << 20U)
 /* A further stream of the node replaces the stream that has been idle for longest. */
 #define GN_CHANNEL_STREAMS_MAX 2048U

@@ -11,7 +11,8 @@
 #define DECIDERS 2U
 #define CANDIDATES 5U /* The list should have this many running members. */
 #define CATCH_UP_MAX GN_MINUTES(5)
-#define SUSPEND_MS 5000U /* A longer pause between two ticks counts as a suspend. */
+#define EPHEMERAL_AGE GN_MINUTES(10) /* An ephemeral node that has run this long is no short job. */
+#define SUSPEND_MS 5000U             /* A longer pause between two ticks counts as a suspend. */
 #define STALE_MS UINT64_C(86400000)
 #define WRITE_RETRY GN_SECONDS(30)
 
@@ -50,7 +51,9 @@ static bool is_listed_before(const struct listing *a, const struct listing *b)
 static void insert_listing(void *data, const struct gn_kv_entry *e, const struct gn_space_entry *row)
 {
     struct gn_deciders *d = data;
-    struct listing item = {.version = e->version, .is_withdrawn = (e->flags & GN_KV_TOMBSTONE) != 0};
+    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(d->config.replica), &e->writer);
+    const bool is_of_revoked = grant && grant->until == GN_KV_UNTIL_HEIR; /* The owner has signed the entry again. */
+    struct listing item = {.version = e->version, .is_withdrawn = (e->flags & GN_KV_TOMBSTONE) || is_of_revoked};
     (void)row;
     if (!gn_kv_hidden_parse(&item.id, GN_KV_HIDDEN_DECIDER, e->key))
         return;
@@ -103,15 +106,30 @@ static bool is_self(const struct gn_deciders *d, const struct gn_id *id)
     return gn_id_eq(id, d->self);
 }
 
+/* A retired key is not revoked, because its member gets a new key in the rekey. */
+static bool is_revoked_member(const struct gn_deciders *d, const struct gn_member *m)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(d->config.replica);
+    return !gn_id_is_zero(&m->writer) && !gn_kv_writers_is_retired(writers, &m->writer) &&
+           gn_kv_writers_check(writers, &m->writer, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
+}
+
+/* A revoked writer counts too, because it must have no influence on the other members' writes. */
 static bool has_left(const struct gn_deciders *d, const struct gn_id *id)
 {
     const struct gn_member *m = gn_members_record(d->config.members, id);
-    return (m && gn_members_has_left(m)) || gn_replica_refuses(d->config.replica, id);
+    return (m && (gn_members_has_left(m) || is_revoked_member(d, m))) || gn_replica_refuses(d->config.replica, id);
 }
 
 static bool seems_to_run(const struct gn_deciders *d, const struct gn_id *id)
 {
     return is_self(d, id) || (!has_left(d, id) && !gn_skips_has(d->config.skips, id));
+}
+
+bool gn_deciders_is_listed(struct gn_deciders *d, const struct gn_id *id)
+{
+    read_list(d);
+    return is_listed(d, id);
 }
 
 uint64_t gn_deciders_mark(struct gn_deciders *d)
@@ -207,7 +225,7 @@ bool gn_deciders_have_rivals(struct gn_deciders *d)
     for (size_t i = 0; i < gn_members_len(d->config.members); i++) {
         const struct gn_member *m = gn_members_at(d->config.members, i);
         /* A member that has withdrawn its entry has stopped, or is not needed as a decider. */
-        if (!gn_id_is_zero(&m->writer) && !gn_members_has_left(m) && !find_listing(d, &m->id))
+        if (!gn_id_is_zero(&m->writer) && !has_left(d, &m->id) && !find_listing(d, &m->id))
             return true;
     }
     return false;
@@ -275,11 +293,19 @@ void gn_deciders_note_running(struct gn_deciders *d)
         d->must_renew = is_listed(d, d->self) && !write_listing(d, d->self, false);
 }
 
+/* Each short job would leave a tombstone behind. The writers of a small space can ask each other without a list. */
+static bool is_needless_job(const struct gn_deciders *d)
+{
+    const bool is_young = gn_os_clock_now() - d->started_at < EPHEMERAL_AGE;
+    const bool is_needed = count_running_before_self(d) < DECIDERS && gn_members_len(d->config.members) >= CANDIDATES;
+    return gn_replica_env(d->config.replica)->is_ephemeral && is_young && !is_needed;
+}
+
 static bool may_volunteer(const struct gn_deciders *d)
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(d->config.replica);
     const bool is_writer = ticket->is_owner || ticket->can_write;
-    return is_writer && gn_members_known_len(d->config.members) > 0 &&
+    return is_writer && !is_needless_job(d) && gn_members_known_len(d->config.members) > 0 &&
            !gn_first_sync_lacks_entries(d->config.replica, d->config.members);
 }
 

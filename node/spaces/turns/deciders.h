@@ -39,6 +39,8 @@ void gn_deciders_withdraw(struct gn_deciders *d);
 
 /* Fills `out` with the deciders alone, which may include this node. */
 void gn_deciders_list(struct gn_deciders *d, struct gn_turn_lenders *out);
+/* Returns true if the member has an entry in the list. */
+bool gn_deciders_is_listed(struct gn_deciders *d, const struct gn_id *id);
 /* Fills `out` with all members that must grant a request that the members in `declined` have declined. */
 void gn_deciders_choose(struct gn_deciders *d, struct gn_turn_lenders *out, const struct gn_turn_lenders *declined);
 /* Probes the members that would replace a silent decider, so that a member that is cut off waits only once. */

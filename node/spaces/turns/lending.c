@@ -147,7 +147,12 @@ static void receive_ask(struct gn_lending *l, const struct gn_id *asker, bool is
     if (is_admitted && gn_lender_ask(l->lender, asker, ask, now) == GN_OK)
         return;
     gn_lender_return(l->lender, asker, ask->request, now);
-    send_reply(l, asker, GN_TURN_DECLINE, ask);
+    /* A member that cannot write gets no entries, so that its requests cost this node no memory. */
+    const struct gn_turn_message bare = {.type = GN_TURN_ASK,
+                                         .request = ask->request,
+                                         .round = ask->round,
+                                         .list_mark = gn_deciders_mark(l->config.deciders)};
+    send_reply(l, asker, GN_TURN_DECLINE, is_writer ? ask : &bare);
 }
 
 static void store_returned_item(const struct gn_lending *l, const struct gn_id *asker, struct gn_slice item)

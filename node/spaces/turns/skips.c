@@ -12,6 +12,7 @@
 #define DIAL_SILENCE GN_SECONDS(3)
 #define RETRY_MIN GN_SECONDS(1)
 #define RETRY_MAX GN_SECONDS(60)
+#define SHUN_TIME GN_MINUTES(10)
 #define RELEASE_CHECK_DELAY GN_SECONDS(2) /* A current writer of a small space lists itself within this time. */
 
 struct skip {
@@ -22,6 +23,8 @@ struct skip {
     gn_time_us skipped_at; /* 0 unless the member is skipped. */
     uint64_t skipped_ms;
     gn_time_us retry_at;
+    gn_time_us delay, delay_ended_at; /* The sum of the waits without progress, and the end of the last one. */
+    gn_time_us shunned_until;
     uint64_t version; /* The version of the member's entry in the list, or 0. */
     bool is_outdated;
     bool is_release_checked;
@@ -85,7 +88,7 @@ bool gn_skips_has(struct gn_skips *s, const struct gn_id *id)
     struct skip *skip = find_skip(s, id);
     if (skip && skip->skipped_at && !skip->is_outdated && last_heard_at(s, id) > skip->skipped_at)
         skip->skipped_at = 0;
-    return (skip && skip->skipped_at) || is_unreachable_by_sync(s, id);
+    return (skip && (skip->skipped_at || gn_os_clock_now() < skip->shunned_until)) || is_unreachable_by_sync(s, id);
 }
 
 uint64_t gn_skips_since_ms(const struct gn_skips *s, const struct gn_id *id)
@@ -139,6 +142,27 @@ bool gn_skips_is_overdue(const struct gn_skips *s, const struct gn_id *id)
     const struct skip *skip = find_skip(s, id);
     const bool is_ping_overdue = skip && skip->probed_at && gn_os_clock_now() - skip->probed_at >= PING_OVERDUE;
     return is_ping_overdue || (skip && skip->skipped_at);
+}
+
+void gn_skips_note_delay(struct gn_skips *s, const struct gn_id *id, gn_time_us since, gn_time_us limit)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct skip *skip = need_skip(s, id);
+    if (!skip)
+        return;
+    skip->delay += now - gn_time_max(since, skip->delay_ended_at); /* Concurrent waits count once. */
+    skip->delay_ended_at = now;
+    if (skip->delay >= limit) {
+        skip->delay = 0;
+        skip->shunned_until = now + SHUN_TIME;
+    }
+}
+
+void gn_skips_note_progress(struct gn_skips *s, const struct gn_id *id)
+{
+    struct skip *skip = find_skip(s, id);
+    if (skip)
+        skip->delay = 0;
 }
 
 void gn_skips_note_stall(struct gn_skips *s)

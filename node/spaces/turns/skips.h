@@ -28,6 +28,11 @@ bool gn_skips_is_outdated(const struct gn_skips *s, const struct gn_id *id);
 void gn_skips_probe(struct gn_skips *s, const struct gn_id *id);
 /* Returns true if the member is late in responding to that ping, so that it will probably be skipped. */
 bool gn_skips_is_overdue(const struct gn_skips *s, const struct gn_id *id);
+/* Records that a request has waited for the member since `since`, while no member has written its keys. If such waits
+ * add up to `limit`, the member is skipped for ten minutes, even if it responds to pings. */
+void gn_skips_note_delay(struct gn_skips *s, const struct gn_id *id, gn_time_us since, gn_time_us limit);
+/* Forgets those waits, because the member has served a request. */
+void gn_skips_note_progress(struct gn_skips *s, const struct gn_id *id);
 /* Restarts the probes, because a stall of this node is not the silence of another member. */
 void gn_skips_note_stall(struct gn_skips *s);
 /* Skips a member because of `err`, which is an error of the channel. */

@@ -19,7 +19,10 @@
 #define STALL GN_MS(400)
 #define UNKNOWN_WRITER_PAUSE GN_MS(100)
 /* A lender that responds to pings but grants nothing for longer than any loan lasts is skipped. */
-#define PROGRESS_MAX (2U * GN_TURN_LOAN_MAX + GN_SECONDS(5))
+#define WRITER_DELAY_MAX (2U * GN_TURN_LOAN_MAX + GN_SECONDS(5))
+#define READER_DELAY_MAX GN_SECONDS(6) /* A reader is asked only after a start, and must not be able to stop writes. \
+                                        */
+#define PROGRESS_INTERVAL GN_SECONDS(1)
 #define IN_FLIGHT_MS 1000U /* An entry that is this much later than a skip was not merely on its way. */
 
 enum turn_phase {
@@ -40,8 +43,8 @@ struct turn {
     enum gn_err error;      /* The reason why this node could not store a lender's entry. */
     gn_time_us pause_until; /* If this is not 0, the round has missed an entry, and is repeated at this time. */
     uint64_t lost;          /* The value of gn_spaces_store_lost at the start of the round. */
-    uint64_t known_change;  /* The store's last change at the grant, and before that at `progress_at`. */
-    gn_time_us progress_at; /* When the round began, or when other members were last found to use the keys. */
+    uint64_t known_change;  /* The store's last change at the grant, and before that at `checked_at`. */
+    gn_time_us checked_at;  /* The first round, or the last run of check_progress. */
     /* The remaining fields describe a turn that has been granted. */
     gn_time_us granted_at;
     uint64_t writes; /* The number of requests that have used the turn in order to write. */
@@ -204,8 +207,10 @@ static void send_ask(struct gn_turns *t, const struct gn_turn_outbox *out, struc
     gn_asker_begin_round(a, lenders, gn_lending_next_stamp(t->lending), lease, gn_os_clock_now());
     turn->lost = gn_spaces_store_lost(t->store);
     turn->pause_until = 0;
-    turn->known_change = gn_spaces_store_last_change(t->store);
-    turn->progress_at = a->asked_at;
+    if (a->round == 1) {
+        turn->known_change = gn_spaces_store_last_change(t->store);
+        turn->checked_at = a->asked_at;
+    }
     const struct gn_turn_message ask = {.type = GN_TURN_ASK,
                                         .request = a->request,
                                         .round = a->round,
@@ -393,6 +398,12 @@ static void hold_turn(struct gn_turns *t, struct turn *turn, const struct gn_tur
     finish_waits(turn, GN_OK, NULL);
 }
 
+static void note_progress(const struct gn_turns *t, const struct turn *turn)
+{
+    for (size_t i = 0; i < turn->asker.asked.len; i++)
+        gn_skips_note_progress(t->skips, &turn->asker.asked.ids[i]);
+}
+
 static void advance_asking(struct gn_turns *t, const struct gn_turn_outbox *out, struct turn *turn)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -402,6 +413,8 @@ static void advance_asking(struct gn_turns *t, const struct gn_turn_outbox *out,
     gn_deciders_choose(t->deciders, &lenders, &turn->asker.declined);
     enum gn_asker_step step = turn->pause_until ? GN_ASKER_ASK : gn_asker_decide(&turn->asker, &lenders, now);
     const bool has_all_replies = step == GN_ASKER_HOLD || step == GN_ASKER_EXISTS;
+    if (has_all_replies)
+        note_progress(t, turn);
     if (has_all_replies && !has_kept_entries(t, turn))
         step = GN_ASKER_ASK;
     if (step == GN_ASKER_WAIT || turn->error)
@@ -475,31 +488,36 @@ static void on_work_alarm(void *owner)
 
 /* ---- Lenders that are slow or silent ---- */
 
-/* While the keys change, the lenders are serving a long queue, and skipping them would give a wrong result. */
-static bool check_stuck(const struct gn_turns *t, struct turn *turn, gn_time_us now)
+static gn_time_us delay_limit_of(const struct gn_turns *t, const struct gn_id *lender)
 {
-    if (turn->phase != ASKING || now - turn->progress_at < PROGRESS_MAX)
-        return false;
-    if (!has_new_entry(t, turn))
-        return true;
-    turn->known_change = gn_spaces_store_last_change(t->store);
-    turn->progress_at = now;
-    return false;
+    const struct gn_member *m = gn_members_record(t->config.members, lender);
+    const bool is_writer = (m && !gn_id_is_zero(&m->writer)) || gn_deciders_is_listed(t->deciders, lender);
+    return is_writer ? WRITER_DELAY_MAX : READER_DELAY_MAX;
 }
 
-static void probe_lenders(struct gn_turns *t, struct turn *turn, gn_time_us now)
+/* While the keys change, the lenders are serving a long queue, and skipping them would give a wrong result. */
+static void check_progress(struct gn_turns *t, struct turn *turn, gn_time_us now)
 {
     const struct gn_asker *a = &turn->asker;
-    const bool is_stuck = check_stuck(t, turn, now);
-    for (size_t i = 0; i < a->asked.len; i++) {
-        const struct gn_id *lender = &a->asked.ids[i];
-        if (is_own_id(t, lender) || gn_skips_has(t->skips, lender))
-            continue;
-        if (gn_asker_awaits(a, i) && is_stuck)
-            gn_asker_receive(
-                &turn->asker, lender,
-                &(struct gn_turn_message){.type = GN_TURN_DECLINE, .request = a->request, .round = a->round});
-        gn_skips_probe(t->skips, lender);
+    if (turn->phase != ASKING || now - turn->checked_at < PROGRESS_INTERVAL)
+        return;
+    /* A suspend of this node is no delay of a lender. */
+    const gn_time_us since = gn_time_max(turn->checked_at, gn_time_sub(now, 2U * PROGRESS_INTERVAL));
+    if (has_new_entry(t, turn))
+        note_progress(t, turn);
+    for (size_t i = 0; i < a->asked.len; i++)
+        if (gn_asker_awaits(a, i) && !is_own_id(t, &a->asked.ids[i]))
+            gn_skips_note_delay(t->skips, &a->asked.ids[i], since, delay_limit_of(t, &a->asked.ids[i]));
+    turn->known_change = gn_spaces_store_last_change(t->store);
+    turn->checked_at = now;
+}
+
+static void probe_lenders(struct gn_turns *t, const struct turn *turn)
+{
+    for (size_t i = 0; i < turn->asker.asked.len; i++) {
+        const struct gn_id *lender = &turn->asker.asked.ids[i];
+        if (!is_own_id(t, lender) && !gn_skips_has(t->skips, lender))
+            gn_skips_probe(t->skips, lender);
     }
 }
 
@@ -529,7 +547,8 @@ static void on_probe_alarm(void *owner)
         if (turn->asker.round == 0 || (turn->asker.round == 1 && now - turn->asker.asked_at < GN_SKIPS_PROBE_INTERVAL))
             continue;
         is_slow = true;
-        probe_lenders(t, turn, now);
+        check_progress(t, turn, now);
+        probe_lenders(t, turn);
     }
     if (is_slow)
         gn_deciders_probe_candidates(t->deciders);

@@ -1,0 +1,113 @@
+/* tests/unit/node/test_spaces_lenders.c - a member that misuses the channel delays the other members only for a bounded
+ * time, and ties up little of their memory. */
+#include "node/spaces/turns/channel.h"
+#include "overlay/turns/wire.h"
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/spaces_world.h"
+
+#define REQUEST_TIMEOUT_S 20U
+
+static struct spaces_world sw;
+static struct spaces_answer a;
+static struct gn_id space;
+
+static const struct gn_id *id_of(unsigned member)
+{
+    return gn_host_id(sw.w.nodes[member].host);
+}
+
+static struct gn_channel *channel_of(unsigned member)
+{
+    return spaces_parts(&sw, member, &space).channel;
+}
+
+static bool is_decider(void *member)
+{
+    return gn_spaces_is_decider(sw.members[0].spaces, &space, id_of(*(unsigned *)member));
+}
+
+static void start(enum gn_api_space_right right)
+{
+    sw = (struct spaces_world){0};
+    spaces_world_start(&sw, NULL);
+    assert_int_equal(spaces_make(&sw, 0, &a, false), GN_OK);
+    space = a.space.id;
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, right), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    assert_true(world_run_until(&sw.w, is_decider, &(unsigned){right == GN_API_SPACE_WRITE ? 1U : 0U}));
+}
+
+static void on_claimed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    (void)call;
+    (void)detail;
+    (void)result;
+    a.err = err;
+    a.over = true;
+}
+
+static enum gn_err claim(const char *key)
+{
+    const struct gn_api_kv_write_request req = {
+        .space = space, .key = gn_slice_str(key), .cond = GN_API_KV_IF_ABSENT, .timeout_s = REQUEST_TIMEOUT_S};
+    a = (struct spaces_answer){.call.finish = on_claimed};
+    gn_spaces_write_key(sw.members[0].spaces, &a.call, &req, false);
+    assert_true(world_run(&sw.w, &a.over));
+    return a.err;
+}
+
+static void a_decider_that_responds_only_to_pings_is_skipped(void **state)
+{
+    (void)state;
+    start(GN_API_SPACE_WRITE);
+    gn_channel_listen(channel_of(1), GN_CHANNEL_TURNS, &(struct gn_channel_listener){0});
+    for (unsigned i = 0; i < 2U * GN_TURN_LOAN_MAX / GN_SECONDS(REQUEST_TIMEOUT_S); i++)
+        assert_int_equal(claim("first"), GN_E_TIMEOUT); /* Another member's loan may last that long. */
+    assert_int_equal(claim("first"), GN_OK);
+    assert_false(is_decider(&(unsigned){1}));
+    assert_int_equal(claim("second"), GN_OK);
+    spaces_world_end(&sw);
+}
+
+static size_t largest_backlog;
+
+static void reply_at_length(void *owner, const struct gn_channel_peer *peer, struct gn_slice message)
+{
+    static const uint8_t reply[GN_CHANNEL_MESSAGE_MAX];
+    (void)owner;
+    (void)message;
+    assert_int_equal(gn_channel_reply(channel_of(0), &peer->id, GN_CHANNEL_TURNS, gn_slice_of(reply, sizeof reply)),
+                     GN_OK);
+    const size_t backlog = gn_channel_status(channel_of(0), &peer->id, true).backlog;
+    largest_backlog = backlog > largest_backlog ? backlog : largest_backlog;
+}
+
+static void on_closed(void *has_closed, const struct gn_channel_peer *peer, enum gn_err err)
+{
+    (void)peer;
+    *(bool *)has_closed = err == GN_E_FULL;
+}
+
+static void a_reader_that_asks_faster_than_it_reads_loses_its_stream(void **state)
+{
+    bool has_closed = false;
+    (void)state;
+    start(GN_API_SPACE_READ);
+    gn_channel_listen(channel_of(0), GN_CHANNEL_TURNS, &(struct gn_channel_listener){.received = reply_at_length});
+    gn_channel_listen(channel_of(1), GN_CHANNEL_TURNS,
+                      &(struct gn_channel_listener){.closed = on_closed, .owner = &has_closed});
+    for (unsigned i = 0; i < 200U; i++)
+        assert_int_equal(gn_channel_send(channel_of(1), id_of(0), GN_CHANNEL_TURNS, gn_slice_str("?")), GN_OK);
+    assert_true(world_run(&sw.w, &has_closed));
+    assert_in_range(largest_backlog, 1, 2U * GN_CHANNEL_MESSAGE_MAX);
+    spaces_world_end(&sw);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_reader_that_asks_faster_than_it_reads_loses_its_stream),
+        cmocka_unit_test(a_decider_that_responds_only_to_pings_is_skipped),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
