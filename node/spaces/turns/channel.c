@@ -137,7 +137,8 @@ static void flush_stream(void *user)
     struct channel_stream *st = user;
     struct gn_channel_server *s = st->channel->server;
     while (st->out.len > 0 && st->peer.is_member && is_stream_live(st)) {
-        const struct gn_slice part = gn_slice_of(gn_buffer_slice(&st->out).data, gn_min(st->out.len, WRITE_BYTES));
+        const size_t len = (size_t)gn_min(st->out.len, WRITE_BYTES);
+        const struct gn_slice part = gn_slice_of(gn_buffer_slice(&st->out).data, len);
         const enum gn_err err = gn_link_write(st->link, part, false);
         if (err == GN_E_FULL)
             return;
