@@ -103,6 +103,7 @@ def the_command_keeps_its_arguments_streams_and_exit_code() -> None:
         with running(node, "(sleep 0.2; echo flushed; exec sleep 60) & echo $!") as (client, leftover):
             check(client.wait(WAIT) == 0 and not is_running(leftover), "a process has outlived the lock")
             check(client.stdout.read() == "flushed\n" and is_free(node), "the process had no time to finish its output")
+            check("were terminated" in client.stderr.read(), "the process was ended silently")
 
 
 def three_members_take_turns_with_rising_fences() -> None:
@@ -141,8 +142,7 @@ def a_job_with_once_runs_on_one_member() -> None:
 
 def a_command_keeps_the_lock_while_it_shuts_down() -> None:
     with voting_members(1) as (node,), running(node, "trap 'echo stopping' TERM; echo $$; read a || read b; exit 3") as (client, command):
-        children = pathlib.Path(f"/proc/{client.pid}/task/{client.pid}/children").read_text().split()
-        for pid in {client.pid, *map(int, children)} - {int(command)}:  # A service manager signals every process.
+        for pid in {client.pid, *children_of(client.pid)} - {int(command)}:  # A service manager signals every process.
             os.kill(pid, signal.SIGTERM)
         check(client.stdout.readline() == "stopping\n", "the signal was not forwarded")
         check(not is_free(node, LEASE + 2), "the lock was not renewed")
@@ -163,6 +163,57 @@ def a_stopped_client_loses_its_command_before_the_next_holder_starts() -> None:
         check(is_free(node, 25) and not is_running(process), "the command has outlived its lock")
         client.send_signal(signal.SIGCONT)
         check_lost(client)
+
+
+def children_of(pid: int) -> list[int]:
+    return [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def a_kill_by_name_spares_the_guard() -> None:
+    def is_matched(pid: int) -> bool:
+        texts = pathlib.Path(f"/proc/{pid}/comm").read_bytes() + pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()
+        return any(word in texts for word in (b"ghostnet", b"kv\0lock", b"sleep"))
+
+    with voting_members(1) as (node,), running(node, STUBBORN) as (client, process):
+        matched = [client.pid, *filter(is_matched, children_of(client.pid))]
+        for number in signal.SIGSTOP, signal.SIGKILL:  # No process gets the time to react to the death of another.
+            for pid in reversed(matched):
+                os.kill(pid, number)
+        wait_for("the end of the command", lambda: not is_running(process), 2)
+
+
+@contextlib.contextmanager
+def waiting(node: Node, *options: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Yields a `kv lock` of jobs/a whose request has had the time to reach the node."""
+    with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "lock", "jobs/a", *options, "--", "echo", "ran"], stdout=subprocess.PIPE,
+                          preexec_fn=os.setpgrp) as client:
+        try:
+            wait_for("the renewer", lambda: children_of(client.pid))
+            check(not is_free(node), "nobody holds the lock")
+            yield client
+        finally:
+            client.kill()
+
+
+def a_suspended_waiter_gives_way_and_asks_again() -> None:
+    with voting_members(1) as (node,):
+        for number, options, seconds in (signal.SIGSTOP, [], 20), (signal.SIGTSTP, ["--once"], 1):
+            with running(node, "echo; read line") as (holder, _), waiting(node, *options) as client:
+                os.killpg(client.pid, number)
+                os.waitpid(client.pid, os.WUNTRACED)
+                holder.communicate("\n", WAIT)
+                check(is_free(node, seconds), f"a waiter keeps the lock after {number.name}")
+                os.killpg(client.pid, signal.SIGCONT)
+                check((client.communicate(timeout=WAIT)[0], client.returncode) == (b"ran\n", 0), f"the command has not run after {number.name}")
+
+
+def a_command_that_cannot_start_does_not_use_up_the_job() -> None:
+    with voting_members(1) as (node,):
+        for command, code in ("no-such-program", 127), ("./no-such-program", 127), ("", 127), (node.dir, 126), (f"{node.dir}/api.token", 126):
+            done = node.cli("kv", "lock", "jobs/monday", "--once", "--", command)
+            check(done.returncode == code and b"cannot start" in done.stderr, f"{done}")
+        for name, command in ("monday", "echo"), ("tuesday", "/bin/echo"):
+            check(node.cli("kv", "lock", f"jobs/{name}", "--once", "--", command, "ran").stdout == b"ran\n", f"{command} has not run")
 
 
 def a_hanging_node_loses_its_command_before_the_next_holder_starts() -> None:
@@ -279,6 +330,7 @@ if __name__ == "__main__":
     main(mistakes_are_reported_and_start_no_command, the_command_keeps_its_arguments_streams_and_exit_code,
          three_members_take_turns_with_rising_fences, a_job_with_once_runs_on_one_member, a_command_keeps_the_lock_while_it_shuts_down,
          a_killed_client_takes_its_command_with_it, a_stopped_client_loses_its_command_before_the_next_holder_starts,
+         a_kill_by_name_spares_the_guard, a_suspended_waiter_gives_way_and_asks_again, a_command_that_cannot_start_does_not_use_up_the_job,
          a_hanging_node_loses_its_command_before_the_next_holder_starts, a_stopping_or_killed_node_ends_the_command_immediately,
          the_terminal_works_as_without_a_lock, ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal,
          python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)

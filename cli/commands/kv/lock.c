@@ -3,10 +3,14 @@
  * This process has three children. The renewer keeps the blocking request for the lock open, and prints each renewal.
  * The job runs the user's command. The guard ends that command unless this process keeps passing the renewals on.
  */
+#include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "base/os_clock.h"
 #include "cli/commands/common/cmd.h"
@@ -19,6 +23,8 @@
 #define KILL_MARGIN GN_MS(500)         /* It gets SIGKILL this long before, which allows for a late guard. */
 #define LEFTOVER_GRACE GN_SECONDS(1)   /* A process that outlives the command, such as tee, may need to flush. */
 #define LEFTOVER_POLL GN_MS(10)        /* No signal announces the end of such a process. */
+#define WAITER_PULSE GN_SECONDS(1) /* While this process waits for the lock, it shows the guard that it still runs. */
+#define WAITER_PATIENCE GN_SECONDS(5)
 
 struct lock_run {
     struct gn_cli *cli;
@@ -167,7 +173,8 @@ static bool end_group(struct lock_run *run, gn_time_us grace)
     }
 }
 
-/* Lets the next holder start now. After a failure, that holder waits until the lock has lapsed. */
+/* Ends the request, and lets the next holder start now. After a failure, that holder waits until the lock has lapsed.
+ */
 static void release_lock(struct lock_run *run)
 {
     char fence[24];
@@ -179,19 +186,27 @@ static void release_lock(struct lock_run *run)
     (void)snprintf(fence, sizeof fence, "%" PRIu64, run->fence);
     gn_rpc_target_query(&target, "fence", gn_slice_str(fence));
     const struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .timeout_us = RELEASE_TIMEOUT};
-    if (gn_cli_has_node(run->cli))
+    if (run->until > 0 && gn_cli_has_node(run->cli))
         (void)!gn_rpc_call(run->cli->client, &response, &request);
+}
+
+/* Replaces the previous guard only when the new one is ready, so that this process is never without a guard. */
+static enum gn_err start_guard(struct lock_run *run, pid_t group)
+{
+    struct gn_os_child *previous = run->guard;
+    const struct gn_lock_guard_config config = {
+        .group = group, .renewer = gn_os_child_pid(run->renewer), .deadlines = run->deadlines};
+    run->guard = NULL;
+    const enum gn_err err = gn_lock_guard_start(&run->guard, config);
+    gn_os_child_free(previous);
+    return err;
 }
 
 static enum gn_err prepare_job(struct lock_run *run, const char *const *argv)
 {
     run->deadlines = deadlines_before(run->until);
     const enum gn_err err = gn_lock_job_new(&run->job, argv, run->fence);
-    if (err)
-        return err;
-    const struct gn_lock_guard_config config = {
-        .group = gn_lock_job_group(run->job), .renewer = gn_os_child_pid(run->renewer), .deadlines = run->deadlines};
-    return gn_lock_guard_start(&run->guard, config);
+    return err ? err : start_guard(run, gn_lock_job_group(run->job));
 }
 
 static int run_job(struct lock_run *run, const char *const *argv)
@@ -205,28 +220,93 @@ static int run_job(struct lock_run *run, const char *const *argv)
     }
     gn_lock_job_begin(run->job);
     const bool was_held = supervise_command(run);
-    if (end_group(run, was_held ? LEFTOVER_GRACE : 0))
+    const bool is_gone = end_group(run, was_held ? LEFTOVER_GRACE : 0);
+    const bool has_ended_leftovers = time_to_termination(run) == 0;
+    if (is_gone)
         release_lock(run);
     if (!was_held || !gn_lock_job_has_ended(run->job, &result))
         return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: the lock %s/%s was lost, so the command may not have finished",
                            run->space, run->name);
+    if (has_ended_leftovers)
+        gn_cli_warn("kv lock: processes that the command had left running were terminated");
     if (result.signal == SIGINT)
         gn_lock_job_pass_on_interrupt(run->job);
     return result.code;
 }
 
-static int run_under_lock(struct lock_run *run, const char *const *argv)
+/* ---- Waiting for the lock ---- */
+
+/* The node would grant and renew the lock for a stopped client too, so a guard ends the request of such a client. */
+static struct gn_lock_deadlines deadlines_of_waiter(void)
 {
-    struct gn_os_child_exit result;
+    const gn_time_us at = gn_os_clock_boot() + WAITER_PATIENCE;
+    return (struct gn_lock_deadlines){at, at};
+}
+
+static enum gn_err start_request(struct lock_run *run)
+{
     /* An event loop must not be shared with a child, so each process opens its own connection. */
     gn_rpc_client_free(run->cli->client);
     run->cli->client = NULL;
-    enum gn_err err = gn_os_child_start(
+    run->until = 0;
+    run->deadlines = deadlines_of_waiter();
+    const enum gn_err err = gn_os_child_start(
         &run->renewer, &(struct gn_os_child_config){.run = run_renewer, .data = run, .pipes_stdout = true});
-    while (!err && run->until == 0 && read_renewals(run, -1, GN_TIME_NEVER))
-        continue;
-    if (run->until > 0)
+    return err ? err : start_guard(run, 0);
+}
+
+/* Returns true when the lock is held or the renewer has ended. Returns false if this process was stopped, or if
+ * `suspensions` shows that it must stop now. */
+static bool follow_request(struct lock_run *run, int suspensions)
+{
+    for (;;) {
+        const bool is_open = read_renewals(run, suspensions, gn_os_clock_now() + WAITER_PULSE);
+        if (!move_deadlines(run, deadlines_of_waiter()))
+            return false;
+        if (!is_open || run->until > 0)
+            return true;
+        if (poll(&(struct pollfd){.fd = suspensions, .events = POLLIN}, 1, 0) > 0)
+            return false;
+    }
+}
+
+/* Withdraws the request during a suspension, and asks again afterwards. Returns GN_E_EXPIRED if the key of --once was
+ * stored for this process while it was stopped. After GN_OK, the lock is held or the renewer has ended. */
+static enum gn_err await_lock(struct lock_run *run)
+{
+    struct gn_cli *cli = run->cli;
+    const gn_time_us timeout = cli->timeout_us, began_at = gn_os_clock_now();
+    sigset_t suspension;
+    (void)sigemptyset(&suspension);
+    (void)sigaddset(&suspension, SIGTSTP);
+    (void)sigprocmask(SIG_BLOCK, &suspension, NULL);
+    const int suspensions = signalfd(-1, &suspension, SFD_CLOEXEC);
+    if (suspensions < 0)
+        return gn_err_from_errno(errno);
+    enum gn_err err = start_request(run);
+    while (!err && !follow_request(run, suspensions)) {
+        release_lock(run);
+        (void)sigprocmask(SIG_UNBLOCK, &suspension, NULL); /* A pending SIGTSTP stops this process here. */
+        (void)sigprocmask(SIG_BLOCK, &suspension, NULL);
+        if (timeout)
+            cli->timeout_us = gn_time_max(gn_time_sub(timeout, gn_os_clock_now() - began_at), GN_SECONDS(1));
+        const bool has_used_job = run->until > 0 && gn_cli_value(cli, "once");
+        err = has_used_job ? GN_E_EXPIRED : start_request(run);
+    }
+    (void)close(suspensions);
+    return err;
+}
+
+static int run_under_lock(struct lock_run *run, const char *const *argv)
+{
+    struct gn_os_child_exit result = {0};
+    enum gn_err err = await_lock(run);
+    if (err == GN_E_EXPIRED)
+        return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: the command was not started: the lock was lost");
+    if (!err && run->until > 0)
         return run_job(run, argv);
+    gn_os_child_free(run->guard);
+    run->guard = NULL;
     if (!err)
         err = gn_os_child_finish(run->renewer, &result, GN_TIME_NEVER);
     return err ? gn_cli_fail(GN_EXIT_FAILED, "kv lock: cannot wait for the lock: %s", gn_err_text(err)) : result.code;
@@ -261,6 +341,8 @@ static int cmd_kv_lock(struct gn_cli *cli)
 {
     struct lock_run run = {.cli = cli};
     int code = parse_lock(&run);
+    if (!code) /* A command that cannot start must not use up a job of --once. */
+        code = gn_lock_job_check(cli->args[1]);
     if (code)
         return code;
     const char **argv = calloc((size_t)cli->args_len, sizeof *argv);
@@ -293,7 +375,8 @@ const struct gn_cli_command gn_cli_cmd_kv_lock = {
             "lock too. Processes that remain in the group after COMMAND has exited are also ended.\n\n"
             "The variable GHOSTNET_FENCE has a number that is higher for each new holder. A command can outlive\n"
             "its lock if its machine is suspended, or if it leaves its process group or runs as another user.\n"
-            "Other systems are then protected only if they refuse a lower fence.\n\n" GN_CLI_SPACE_HELP,
+            "Other systems are then protected only if they refuse a lower fence. In a script, 'timeout' leaves\n"
+            "the process group unless it has the option --foreground.\n\n" GN_CLI_SPACE_HELP,
     .options = kv_lock_options,
     .args_min = 2,
     .args_max = -1,

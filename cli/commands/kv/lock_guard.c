@@ -1,14 +1,22 @@
 /* cli/commands/kv/lock_guard.c - waits for new deadlines, and signals the command's process group when they pass. */
 #include "cli/commands/kv/lock_guard.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
 
+#define GUARD_NAME "lock-guard"
+#define STAT_ARG_START 48U /* The number of the field arg_start in proc_pid_stat(5). The field arg_end follows. */
 /* The timeout of poll does not count a suspend, so the guard reads the clock at least this often. */
 #define CLOCK_CHECK GN_MS(100)
 
@@ -41,6 +49,40 @@ static bool await_deadline(struct gn_lock_deadlines *deadlines, const gn_time_us
     }
 }
 
+/* Returns the size of the arguments that start at `first`, as the kernel knows them, or 0 if that size is unknown. */
+static size_t size_of_arguments(const char *first)
+{
+    char text[1024] = "", *rest = NULL;
+    const int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    (void)!read(fd, text, sizeof text - 1U);
+    (void)close(fd);
+    const char *field = strrchr(text, ')'); /* The second field is the name, which may contain spaces. */
+    for (unsigned number = 2; field && number < STAT_ARG_START; number++)
+        field = strchr(field + 1, ' ');
+    if (!field)
+        return 0;
+    const uintmax_t start = strtoumax(field, &rest, 10), end = strtoumax(rest, NULL, 10);
+    return start == (uintptr_t)first && end > start ? (size_t)(end - start) : 0;
+}
+
+/* A user who kills this program or the command by name, as with pkill, must not kill the guard too. */
+static void rename_guard(void)
+{
+    char *title = program_invocation_name;
+    const size_t size = size_of_arguments(title);
+    memset(title, 0, size);
+    (void)snprintf(title, size, "%s", GUARD_NAME);
+    (void)prctl(PR_SET_NAME, GUARD_NAME);
+}
+
+static void signal_command(const struct gn_lock_guard_config *config, int number)
+{
+    if (config->group)
+        (void)kill(-config->group, number);
+}
+
 static int run_guard(void *data)
 {
     struct gn_lock_guard_config *config = data;
@@ -48,15 +90,16 @@ static int run_guard(void *data)
     sigset_t all;
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
+    rename_guard();
     (void)!write(STDOUT_FILENO, "\n", 1);
     if (await_deadline(deadlines, &deadlines->terminate_at)) {
-        (void)kill(-config->group, SIGTERM);
+        signal_command(config, SIGTERM);
         if (gn_os_clock_boot() < deadlines->kill_at) /* A stopped command may clean up only while it has the lock. */
-            (void)kill(-config->group, SIGCONT);
+            signal_command(config, SIGCONT);
         (void)kill(config->renewer, SIGKILL);
         (void)await_deadline(deadlines, &deadlines->kill_at);
     }
-    (void)kill(-config->group, SIGKILL);
+    signal_command(config, SIGKILL);
     return EXIT_SUCCESS;
 }
 
@@ -73,7 +116,8 @@ static enum gn_err await_guard(struct gn_os_child *guard, gn_time_us deadline)
 
 enum gn_err gn_lock_guard_start(struct gn_os_child **out, struct gn_lock_guard_config config)
 {
-    GN_CHECK(config.group > 1 && config.renewer > 1); /* kill gives smaller numbers a far wider meaning. */
+    /* kill gives smaller numbers a far wider meaning. */
+    GN_CHECK((config.group == 0 || config.group > 1) && config.renewer > 1);
     const struct gn_os_child_config child = {
         .run = run_guard, .data = &config, .pipes_stdin = true, .pipes_stdout = true, .outlives_parent = true};
     const enum gn_err err = gn_os_child_start(out, &child);

@@ -1,7 +1,7 @@
 /* cli/commands/kv/lock_guard.h - the process that ends the command of `kv lock` before its lock can lapse.
  *
- * The guard has its own process group, and blocks all signals. It therefore meets its deadlines when `kv lock` is
- * stopped or hangs. If `kv lock` dies, the guard kills the command's process group immediately.
+ * The guard has its own name and process group, and blocks all signals. It therefore meets its deadlines when `kv lock`
+ * is stopped or hangs. If `kv lock` dies, the guard kills the command's process group immediately.
  */
 #ifndef GN_CLI_COMMANDS_KV_LOCK_GUARD_H
 #define GN_CLI_COMMANDS_KV_LOCK_GUARD_H
@@ -14,7 +14,7 @@ struct gn_lock_deadlines {
 };
 
 struct gn_lock_guard_config {
-    pid_t group;   /* The command's process group, which gets SIGTERM and SIGKILL. */
+    pid_t group;   /* The command's process group, which gets SIGTERM and SIGKILL, or 0 during the wait for the lock. */
     pid_t renewer; /* The node renews the lock while this process lives, so it is killed together with the SIGTERM. */
     struct gn_lock_deadlines deadlines;
 };

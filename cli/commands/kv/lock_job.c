@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -129,6 +131,47 @@ void gn_lock_job_pass_on_interrupt(struct gn_lock_job *j)
 
 /* ---- Starting and ending ---- */
 
+static int fail_to_start(const char *program, int error)
+{
+    return gn_cli_fail(error == ENOENT ? GN_OS_CHILD_NOT_RUN : NOT_EXECUTABLE, "kv lock: cannot start '%.200s': %s",
+                       program, strerror(error));
+}
+
+/* Returns 0, or the errno value with which exec would refuse the file. */
+static int check_executable(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return errno;
+    return S_ISREG(st.st_mode) && access(path, X_OK) == 0 ? 0 : EACCES;
+}
+
+/* Searches as execvp does. An empty directory in PATH stands for the current directory. */
+static int search_executable(const char *name)
+{
+    const char *directory = getenv("PATH");
+    int error = ENOENT;
+    for (directory = directory ? directory : "/bin:/usr/bin";; directory++) {
+        char path[PATH_MAX];
+        const size_t len = strcspn(directory, ":");
+        (void)snprintf(path, sizeof path, "%.*s%s%s", (int)len, directory, len ? "/" : "", name);
+        const int refusal = check_executable(path);
+        if (refusal == 0)
+            return 0;
+        error = refusal == EACCES ? EACCES : error;
+        directory += len;
+        if (!*directory)
+            return error;
+    }
+}
+
+int gn_lock_job_check(const char *program)
+{
+    const bool is_path = strchr(program, '/') || !*program;
+    const int error = is_path ? check_executable(program) : search_executable(program);
+    return error ? fail_to_start(program, error) : GN_EXIT_DONE;
+}
+
 static int exec_command(void *data)
 {
     const struct gn_lock_job *j = data;
@@ -139,8 +182,7 @@ static int exec_command(void *data)
     (void)snprintf(fence, sizeof fence, "%" PRIu64, j->fence);
     if (setenv("GHOSTNET_FENCE", fence, 1) == 0)
         gn_os_child_exec(j->argv[0], j->argv);
-    return gn_cli_fail(errno == ENOENT ? GN_OS_CHILD_NOT_RUN : NOT_EXECUTABLE, "kv lock: cannot start '%.200s': %s",
-                       j->argv[0], strerror(errno));
+    return fail_to_start(j->argv[0], errno);
 }
 
 static enum gn_err start_command(struct gn_lock_job *j)

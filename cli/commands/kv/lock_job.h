@@ -10,6 +10,9 @@
 
 struct gn_lock_job;
 
+/* Returns 0 if `program` is an executable file. Otherwise prints the reason, and returns the exit code of a shell. */
+int gn_lock_job_check(const char *program);
+
 /* Gives a job whose command waits for gn_lock_job_begin. Borrows `argv`, which ends with NULL. From now on, this
  * process blocks the signals that it forwards. Returns the system's error. */
 GN_MUST_CHECK enum gn_err gn_lock_job_new(struct gn_lock_job **out, const char *const *argv, uint64_t fence);
