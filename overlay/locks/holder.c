@@ -18,6 +18,7 @@
 #define POLL_FIRST GN_MS(2)     /* The pause between the rounds that wait for a key doubles from this time. */
 #define POLL_SYNC GN_MS(100)    /* After this pause, gossip has evidently not delivered the key. */
 #define KEY_PATIENCE GN_SECONDS(30)
+#define RENEWALS 4U /* The replies to an earlier renewal would arrive after the end of the trust. */
 
 enum request_phase {
     ACQUIRING,
@@ -30,6 +31,13 @@ enum request_phase {
 struct vote {
     uint64_t number, version;
     bool is_durable;
+};
+
+/* A round of a held lock. It surrenders no grant, so its replies still count after the next round has started. */
+struct renewal {
+    uint64_t round;
+    gn_time_us sent_at;
+    unsigned granted;
 };
 
 struct lock_request {
@@ -45,6 +53,7 @@ struct lock_request {
     gn_time_us sent_at, next_round_at;
     unsigned granted; /* The seats that have granted the latest round. */
     struct vote votes[GN_VOTERS_MAX];
+    struct renewal renewals[RENEWALS]; /* The index is the round modulo RENEWALS. */
 
     uint64_t base; /* The version of the deleted or expired entry that the mark replaces, or 0. */
     gn_time_us pause, gives_up_at;
@@ -121,6 +130,8 @@ static void start_round(struct gn_holder *h, struct lock_request *r, gn_time_us 
     r->sent_at = now;
     r->next_round_at = now + GN_LOCK_ROUND;
     h->due = gn_time_min(h->due, r->next_round_at);
+    if (r->phase == HOLDING)
+        r->renewals[r->round % RENEWALS] = (struct renewal){.round = r->round, .sent_at = now};
     send_to_voters(h, &(struct gn_lock_message){.type = GN_LOCK_ASK,
                                                 .request = r->id,
                                                 .round = r->round,
@@ -207,7 +218,7 @@ static bool is_floor_above_grants(const struct gn_holder *h, const struct lock_r
 static void complete_round(struct gn_holder *h, struct lock_request *r, uint64_t number, gn_time_us now)
 {
     const gn_time_us until = r->sent_at + GN_LOCK_TRUST;
-    const bool is_stale = r->phase != HOLDING && now + TRUST_MIN > until;
+    const bool is_stale = now + TRUST_MIN > until;
     const bool numbers_differ = r->phase == ACQUIRING && !is_granted_by_majority(h, r, number);
     if (is_stale || (numbers_differ && is_floor_above_grants(h, r)))
         start_round(h, r, now);
@@ -223,10 +234,17 @@ static void complete_round(struct gn_holder *h, struct lock_request *r, uint64_t
         check_key(h, r, now);
     else if (r->phase == MARKING)
         confirm_mark(h, r, now);
-    else if (until > r->until)
+    else
         report_event(h, r, GN_HOLDER_HELD);
     if (r->phase != ENDING)
         r->until = until;
+}
+
+/* Makes this node's next request queue behind the waiters that the voter knows. */
+static void note_stamp(struct gn_holder *h, const struct gn_lock_message *m, struct gn_lock_time t)
+{
+    if (!gn_kv_version_is_ahead(m->stamp, t.wall_ms))
+        h->clock = gn_max(h->clock, m->stamp);
 }
 
 static void receive_grant(struct gn_holder *h, struct lock_request *r, size_t seat, const struct gn_lock_message *m,
@@ -234,14 +252,29 @@ static void receive_grant(struct gn_holder *h, struct lock_request *r, size_t se
 {
     if (m->number == 0 || m->number == GN_KV_VERSION_MAX)
         return;
-    if (!gn_kv_version_is_ahead(m->stamp, t.wall_ms)) /* This node's next request queues behind the known waiters. */
-        h->clock = gn_max(h->clock, m->stamp);
+    note_stamp(h, m, t);
     if (m->number < gn_voter_list_ceiling(h->list, t.wall_ms)) /* All voters can agree on this floor. */
         r->floor = gn_max(r->floor, m->number + 1U);
     r->granted |= 1U << seat;
     r->votes[seat] = (struct vote){.number = m->number, .version = m->version, .is_durable = m->is_durable};
     if (gn_voter_list_is_majority(h->list, r->granted))
         complete_round(h, r, m->number, t.now);
+}
+
+static void receive_renewal(struct gn_holder *h, struct lock_request *r, size_t seat, const struct gn_lock_message *m,
+                            struct gn_lock_time t)
+{
+    struct renewal *renewal = &r->renewals[m->round % RENEWALS];
+    if (m->type != GN_LOCK_GRANT || renewal->round != m->round)
+        return;
+    GN_CHECK(t.now < r->until);
+    note_stamp(h, m, t);
+    renewal->granted |= 1U << seat;
+    const gn_time_us until = renewal->sent_at + GN_LOCK_TRUST;
+    if (gn_voter_list_is_majority(h->list, renewal->granted) && until > r->until) {
+        r->until = until;
+        report_event(h, r, GN_HOLDER_HELD);
+    }
 }
 
 static bool has_lapsed(const struct lock_request *r, gn_time_us now)
@@ -255,13 +288,15 @@ void gn_holder_receive(struct gn_holder *h, const struct gn_id *from, const stru
     const size_t seat = gn_voter_list_find(h->list, from);
     GN_LIST_FOR (n, &h->requests) {
         struct lock_request *r = REQUEST(n);
-        /* Each round surrenders the grants of the previous rounds. */
-        const bool is_current = r->id == m->request && r->round == m->round && seat < h->list->len;
-        if (!is_current || r->phase == ENDING || has_lapsed(r, t.now))
+        if (r->id != m->request || seat == h->list->len || r->phase == ENDING || has_lapsed(r, t.now))
             continue;
-        if (m->type == GN_LOCK_GRANT)
+        /* Each round of a waiter surrenders the grants of the previous rounds. */
+        const bool is_current = r->round == m->round;
+        if (r->phase == HOLDING)
+            receive_renewal(h, r, seat, m, t);
+        else if (is_current && m->type == GN_LOCK_GRANT)
             receive_grant(h, r, seat, m, t);
-        else if (r->phase == ACQUIRING)
+        else if (is_current && r->phase == ACQUIRING)
             start_round(h, r, t.now);
     }
 }

@@ -354,6 +354,17 @@ static void a_rollout_or_the_loss_of_one_voter_ends_no_lock(void **state)
     finish_world(w);
 }
 
+static void a_lock_outlives_round_trips_that_are_longer_than_a_round(void **state)
+{
+    struct lock_world *w = new_world_with_voters();
+    (void)state;
+    assert_true(acquires_within(w, 3, GN_SECONDS(1)));
+    w->delay = GN_MS(2200);
+    assert_false(acquires_within(w, 0, GN_SECONDS(60)));
+    assert_int_equal(plain_client(w, 3)->losses, 0);
+    finish_world(w);
+}
+
 static void a_lock_ends_without_a_majority_or_with_its_voters(void **state)
 {
     struct lock_world *w = new_world_with_voters();
@@ -499,6 +510,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(waiters_get_the_lock_in_the_order_of_their_requests),
         cmocka_unit_test(a_dead_holder_is_replaced_within_13_seconds),
         cmocka_unit_test(a_rollout_or_the_loss_of_one_voter_ends_no_lock),
+        cmocka_unit_test(a_lock_outlives_round_trips_that_are_longer_than_a_round),
         cmocka_unit_test(a_lock_ends_without_a_majority_or_with_its_voters),
         cmocka_unit_test(a_change_that_cannot_succeed_ends_no_lock),
         cmocka_unit_test(force_is_needed_without_a_majority_or_a_sync_with_every_member),
