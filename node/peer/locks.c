@@ -47,7 +47,7 @@ static void ignore_release(struct gn_api_call *call, enum gn_err err, const char
 static void release_peer_lock(struct gn_peer_op *op, bool cancelled)
 {
     struct lock_state *state = op->state;
-    const struct gn_api_lock_release request = {state->request.space, state->request.name, state->held.fence};
+    const struct gn_api_lock_release request = {state->request.space, state->request.name, state->held.secret};
     (void)cancelled;
     gn_peer_op_set_error(op, GN_E_CANCELLED, NULL);
     state->release = (struct gn_api_call){.finish = ignore_release};

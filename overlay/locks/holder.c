@@ -371,7 +371,8 @@ enum gn_err gn_holder_acquire(struct gn_holder *h, const struct gn_holder_reques
         return GN_E_NO_MEMORY;
     r->client = request->client;
     r->is_once = request->is_once;
-    r->id = gn_rng_u64(h->env->rng); /* A request of an earlier run may still hold a lock. */
+    /* A request of an earlier run may still hold a lock. The id is also the secret, and JSON is exact up to 53 bits. */
+    r->id = gn_rng_u64(h->env->rng) >> 11U;
     r->stamp = r->floor = gn_min(gn_kv_version_next(&h->clock, t.wall_ms), GN_KV_VERSION_MAX);
     r->pause = POLL_FIRST;
     r->key = gn_slice_of(memcpy(r->bytes, key.data, key.len), key.len);
@@ -393,12 +394,12 @@ void gn_holder_abandon(struct gn_holder *h, const void *client)
     }
 }
 
-bool gn_holder_release(struct gn_holder *h, struct gn_slice key, uint64_t fence)
+bool gn_holder_release(struct gn_holder *h, struct gn_slice key, uint64_t secret)
 {
     GN_LIST_FOR (n, &h->requests) {
         struct lock_request *r = REQUEST(n);
         const bool was_reported = r->phase == HOLDING || (r->phase == ENDING && r->until > 0);
-        if (was_reported && r->fence == fence && gn_slice_eq(r->key, key)) {
+        if (was_reported && r->id == secret && gn_slice_eq(r->key, key)) {
             if (r->phase == HOLDING)
                 end_request(h, r, GN_HOLDER_RELEASED);
             r->until = h->due = 0;
@@ -414,7 +415,8 @@ bool gn_holder_next(struct gn_holder *h, struct gn_holder_event *out)
     if (!n)
         return false;
     struct lock_request *r = GN_CONTAINER_OF(n, struct lock_request, event_node);
-    *out = (struct gn_holder_event){.type = r->event, .client = r->client, .fence = r->fence, .until = r->until};
+    *out = (struct gn_holder_event){
+        .type = r->event, .client = r->client, .fence = r->fence, .secret = r->id, .until = r->until};
     if (r->phase == ENDING) {
         r->client = NULL;
         h->due = 0;

@@ -24,6 +24,7 @@ struct gn_holder_event {
     enum gn_holder_event_type type;
     void *client;
     uint64_t fence;
+    uint64_t secret;  /* Releases the lock. Unlike the fence, this number appears in no listing of the API. */
     gn_time_us until; /* No other request holds the lock before this time, unless the client releases it. */
 };
 
@@ -43,7 +44,7 @@ GN_MUST_CHECK enum gn_err gn_holder_acquire(struct gn_holder *h, const struct gn
 /* Ends the events of a request. Its client may still be working, so a held lock is kept until it lapses. */
 void gn_holder_abandon(struct gn_holder *h, const void *client);
 /* Frees a lock whose client has stopped working, also if it was abandoned. Returns false if there is no such lock. */
-bool gn_holder_release(struct gn_holder *h, struct gn_slice key, uint64_t fence);
+bool gn_holder_release(struct gn_holder *h, struct gn_slice key, uint64_t secret);
 
 /* Handles a GRANT or an AGAIN. */
 void gn_holder_receive(struct gn_holder *h, const struct gn_id *from, const struct gn_lock_message *m,

@@ -19,13 +19,14 @@ struct gn_api_lock_request {
 /* The progress report after the lock was acquired, and after each renewal. */
 struct gn_api_lock_held {
     uint64_t fence;
+    uint64_t secret;  /* Only the holder learns this number, which a release must name. */
     gn_time_us until; /* The lock is certain until this time of gn_os_clock_boot. */
 };
 
 struct gn_api_lock_release {
     struct gn_id space;
     struct gn_slice name;
-    uint64_t fence;
+    uint64_t secret;
 };
 
 struct gn_api_voters_request {

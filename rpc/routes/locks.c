@@ -18,12 +18,12 @@ static GN_JSON_TABLE(acquire_json, struct acquire_request, NULL, GN_FIELD_AS("sp
 
 /* A line can wait in a buffer, so it states its own time relative to the request, whose time the client knows. */
 struct held_line {
-    uint64_t fence;
+    uint64_t fence, secret;
     gn_time_us at, trust;
 };
 
-static GN_JSON_TABLE(held_json, struct held_line, "LockHeld", GN_FIELD(fence), GN_FIELD_AS("at_ms", at, GN_AS_MS),
-                     GN_FIELD_AS("trust_ms", trust, GN_AS_MS));
+static GN_JSON_TABLE(held_json, struct held_line, "LockHeld", GN_FIELD(fence), GN_FIELD(secret),
+                     GN_FIELD_AS("at_ms", at, GN_AS_MS), GN_FIELD_AS("trust_ms", trust, GN_AS_MS));
 
 struct lock_stream {
     gn_time_us began_at;
@@ -35,7 +35,7 @@ static void on_lock_held(struct gn_rpc_task *t, const void *part)
     const struct gn_api_lock_held *held = part;
     const struct lock_stream *stream = t->route_state;
     const gn_time_us now = gn_os_clock_boot();
-    const struct held_line line = {held->fence, now - stream->began_at, gn_time_sub(held->until, now)};
+    const struct held_line line = {held->fence, held->secret, now - stream->began_at, gn_time_sub(held->until, now)};
     const bool is_first = !t->started;
     t->lines = true; /* Switch to a streamed response only now, so that an earlier error gets its own HTTP status. */
     gn_rpc_task_line(t, t->route->part_name, gn_json_write(held_json, &line), false);
@@ -72,7 +72,7 @@ static void begin_acquire(struct gn_rpc_task *t, void *request)
 }
 
 static GN_JSON_TABLE(release_json, struct gn_api_lock_release, NULL, GN_FIELD(space, GN_AS_PATH),
-                     GN_FIELD(name, GN_AS_PATH), GN_FIELD(fence, GN_AS_QUERY));
+                     GN_FIELD(name, GN_AS_PATH), GN_FIELD(secret, GN_AS_QUERY));
 
 static GN_JSON_TABLE(set_voters_json, struct gn_api_voters_request, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD_VALUES("voters", voters, voters_len, .max = GN_API_VOTERS_MAX),

@@ -173,7 +173,7 @@ def ask_about_locks(api):
     api.ask("PUT", "/v1/spaces/{space}/voters", {"voters": ["self"]}, space=space)
     lock = Lock(api.node, space, "job", "?once=1").wait()
     check(api.ask("GET", "/v1/spaces/{space}/members", space=space)["locks"], "the held lock is missing")
-    api.ask("DELETE", "/v1/spaces/{space}/locks/{name}", space=space, name="job", query=f"?fence={lock.fence}")
+    api.ask("DELETE", "/v1/spaces/{space}/locks/{name}", space=space, name="job", query=f"?secret={lock.secret}")
     check(api.ask("POST", "/v1/spaces/{space}/locks/{name}", space=space, name="job", query="?once=1")["code"] == "EXISTS", "a second start")
 
 

@@ -325,10 +325,10 @@ async function aSpaceShowsItsVotersAndHeldLocks() {
   await tab.row("voting").getByText("this node").waitFor();
   await tab.sees("No lock is held.");
   const response = await fetch(`${node.api}/v1/spaces/${id}/locks/%3Cb%3Ebackup`, { method: "POST", headers: { Authorization: `Bearer ${node.token}` } });
-  const { fence } = JSON.parse(Buffer.from((await response.body.getReader().read()).value).toString().split("\n")[0]).held;
+  const { fence, secret } = JSON.parse(Buffer.from((await response.body.getReader().read()).value).toString().split("\n")[0]).held;
   await tab.row("<b>backup").getByText(String(fence)).waitFor();
   await tab.inspect("locks");
-  await node.ask("DELETE", `/v1/spaces/${id}/locks/%3Cb%3Ebackup?fence=${fence}`);
+  await node.ask("DELETE", `/v1/spaces/${id}/locks/%3Cb%3Ebackup?secret=${secret}`);
   await tab.sees("No lock is held.");
 }
 

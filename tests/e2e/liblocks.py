@@ -46,6 +46,10 @@ class Lock:
     def fence(self) -> int:
         return self.renewals[0]["fence"]
 
+    @property
+    def secret(self) -> int:
+        return self.renewals[0]["secret"]
+
     def wait(self, seconds: float = 5) -> "Lock":
         self.responded.wait(seconds * PATIENCE)
         check(self.is_held, f"node {self.node.index} does not get the lock: {self.outcome} {self.detail}")
@@ -60,7 +64,7 @@ class Lock:
         check(self.is_held, f"the lock has ended: {self.outcome} {self.detail}")
 
     def release(self) -> int:
-        self.node.json("DELETE", f"{self.path}?fence={self.fence}", expect=(204,))
+        self.node.json("DELETE", f"{self.path}?secret={self.secret}", expect=(204,))
         return self.fence
 
 

@@ -44,7 +44,9 @@ def holders_take_turns_and_each_job_starts_once() -> None:
         for node in nodes:
             wait_for("the listing", lambda: held_locks(node, space) == [("a/b", nodes[1].id, holder.fence)])
         check(waiter.wait_for_end() == "TIMEOUT", waiter.outcome)
-        nodes[1].json("DELETE", f"{holder.path}?fence={holder.release()}", expect=(404,))
+        nodes[1].json("DELETE", f"{holder.path}?secret={holder.fence}", expect=(404,))  # The listing lets nobody release the lock.
+        holder.release()
+        nodes[1].json("DELETE", f"{holder.path}?secret={holder.secret}", expect=(404,))
         check(holder.wait_for_end() == "released", holder.outcome)
 
         for slot in range(10):

@@ -226,6 +226,7 @@ static void handle_event(struct lock_node *n, const struct gn_holder_event *even
             start_work(w, c, event->fence);
         else if (event->fence != w->fences[c->key])
             report_fault(w, "a fence fell");
+        c->secret = event->secret;
         c->works_until = true_time(n, event->until);
     } else {
         const bool is_loss = event->type == GN_HOLDER_LAPSED || event->type == GN_HOLDER_SUPERSEDED;
@@ -255,7 +256,7 @@ void lock_world_release(struct lock_node *n, enum lock_client_kind kind)
     struct lock_client *c = &n->clients[kind];
     c->works_until = 0;
     c->acts_at = GN_TIME_NEVER;
-    (void)gn_holder_release(n->machine.holder, gn_slice_of(&c->key, 1), c->fence);
+    (void)gn_holder_release(n->machine.holder, gn_slice_of(&c->key, 1), c->secret);
     n->due = 0;
 }
 

@@ -22,7 +22,7 @@ struct lock_client {
     gn_time_us acts_at;     /* When the client next acquires or ends a lock, or GN_TIME_NEVER. */
     gn_time_us works_until; /* A client that has lost its node works until the end of its trust. */
     gn_time_us acquired_at;
-    uint64_t fence;
+    uint64_t fence, secret;
     unsigned acquisitions, losses;
 };
 

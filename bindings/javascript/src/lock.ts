@@ -38,6 +38,7 @@ export class Lock {
   #origin = 0;
   #reportedAt = 0;
   #until = 0;
+  #secret = 0;
   #hasEnded = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -67,6 +68,7 @@ export class Lock {
       this.api.call("sendHeartbeat", { path: { holder: String(this.holder) } }).catch(() => undefined); // The stream reports a failure.
     }
     this.fence = held.fence;
+    this.#secret = held.secret;
     this.#reportedAt = held.at_ms;
     this.#until = this.#origin + held.at_ms + held.trust_ms;
     clearTimeout(this.#timer);
@@ -111,6 +113,6 @@ export class Lock {
     this.#end();
     this.signal.throwIfAborted();
     // After a failure, the lock lapses within ten seconds.
-    if (wasHeld) await this.api.call("releaseLock", { path: this.path, query: { fence: this.fence } }).catch(() => undefined);
+    if (wasHeld) await this.api.call("releaseLock", { path: this.path, query: { secret: this.#secret } }).catch(() => undefined);
   }
 }

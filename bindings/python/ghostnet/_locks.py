@@ -27,6 +27,7 @@ class Lock(Lease):
     def __init__(self, connection: Connection, first: dict[str, Any], asked_at: float, request: Request, http: Transport,
                  client: object) -> None:
         self.fence = int(first["held"]["fence"])
+        self._secret = first["held"]["secret"]
         self._request, self._http = request, http
         self._origin = asked_at  # The node's times count from its receipt of the request, which was no earlier than this.
         self._reported_at = self._until = 0.0
@@ -80,7 +81,7 @@ class Lock(Lease):
             raise self._error
         if was_held:
             with contextlib.suppress(errors.Error):  # The lock then lapses within ten seconds.
-                await self._http.call(Request("DELETE", self._request.route, *self._request.segments, query={"fence": self.fence}))
+                await self._http.call(Request("DELETE", self._request.route, *self._request.segments, query={"secret": self._secret}))
 
     async def __aexit__(self, *exception: object) -> None:
         try:

@@ -31,7 +31,7 @@ struct lock_run {
     const char *space, *name;    /* The two parts of the argument, as the user has typed them. */
     struct gn_rpc_target target; /* The API path of the lock. */
     gn_time_us asked_at;
-    uint64_t fence;
+    uint64_t fence, secret;
     gn_time_us until; /* The lock is certain until this time of gn_os_clock_boot. It is 0 before the first grant. */
 
     struct gn_os_child *renewer, *guard;
@@ -50,8 +50,9 @@ static enum gn_err print_renewal(void *data, struct gn_slice line)
         return GN_OK;
     const double certain_ms = gn_cli_number(held, "at_ms") + gn_cli_number(held, "trust_ms");
     run->until = run->asked_at + (gn_time_us)(certain_ms * 1000);
-    (void)printf("[%" JSON_INTEGER_FORMAT ",%" PRIu64 "]\n", json_integer_value(json_object_get(held, "fence")),
-                 run->until);
+    (void)printf("[%" JSON_INTEGER_FORMAT ",%" PRIu64 ",%" JSON_INTEGER_FORMAT "]\n",
+                 json_integer_value(json_object_get(held, "fence")), run->until,
+                 json_integer_value(json_object_get(held, "secret")));
     return gn_cli_end_line(run->cli);
 }
 
@@ -112,6 +113,7 @@ static bool read_renewals(struct lock_run *run, int wake_fd, gn_time_us deadline
         json_auto_t *renewal = json_loads(line, 0, NULL);
         run->fence = (uint64_t)json_integer_value(json_array_get(renewal, 0));
         run->until = (gn_time_us)json_integer_value(json_array_get(renewal, 1));
+        run->secret = (uint64_t)json_integer_value(json_array_get(renewal, 2));
     }
     return (!err || err == GN_E_TIMEOUT) && gn_os_child_fd(run->renewer, GN_OS_CHILD_STDOUT) >= 0;
 }
@@ -177,14 +179,14 @@ static bool end_group(struct lock_run *run, gn_time_us grace)
  */
 static void release_lock(struct lock_run *run)
 {
-    char fence[24];
+    char secret[24];
     struct gn_rpc_target target = run->target;
     struct gn_rpc_response response;
     gn_os_child_free(run->guard);
     gn_os_child_free(run->renewer);
     run->guard = run->renewer = NULL;
-    (void)snprintf(fence, sizeof fence, "%" PRIu64, run->fence);
-    gn_rpc_target_query(&target, "fence", gn_slice_str(fence));
+    (void)snprintf(secret, sizeof secret, "%" PRIu64, run->secret);
+    gn_rpc_target_query(&target, "secret", gn_slice_str(secret));
     const struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .timeout_us = RELEASE_TIMEOUT};
     if (run->until > 0 && gn_cli_has_node(run->cli))
         (void)!gn_rpc_call(run->cli->client, &response, &request);

@@ -131,7 +131,8 @@ static void report_holder_event(const struct gn_holder_event *event)
     gn_alarm_stop(&c->timeout);
     switch (event->type) {
     case GN_HOLDER_HELD:
-        gn_api_part(c->call, &(struct gn_api_lock_held){.fence = event->fence, .until = event->until});
+        gn_api_part(c->call,
+                    &(struct gn_api_lock_held){.fence = event->fence, .secret = event->secret, .until = event->until});
         break;
     case GN_HOLDER_MARK:
         write_mark(c);
@@ -284,12 +285,12 @@ void gn_locks_release(struct gn_locks *l, struct gn_api_call *call, const struct
     struct gn_slice key;
     if (!need_lock_key(l, call, bytes, &key, req->name))
         return;
-    const bool was_held = gn_holder_release(machine_of(l)->holder, key, req->fence);
+    const bool was_held = gn_holder_release(machine_of(l)->holder, key, req->secret);
     gn_lock_driver_run(l->driver);
     if (was_held)
         gn_api_done(call, NULL);
     else
-        gn_api_fail(call, GN_E_NOT_FOUND, "this node holds no lock with that name and fence");
+        gn_api_fail(call, GN_E_NOT_FOUND, "this node holds no lock with that name and secret");
 }
 
 static void start_change(struct gn_locks *l, struct gn_api_call *call, struct gn_voter_change_request request)

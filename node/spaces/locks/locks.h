@@ -23,7 +23,7 @@ void gn_locks_tick(struct gn_locks *l);
  * - GN_E_EXPIRED: the lock was lost.
  * - GN_E_TIMEOUT, GN_E_REFUSED, GN_E_INVALID, GN_E_LIMIT, and the errors of a write. */
 void gn_locks_acquire(struct gn_locks *l, struct gn_api_call *call, const struct gn_api_lock_request *req);
-/* Finishes `call` before it returns. Fails with GN_E_NOT_FOUND if this node does not have that lock and fence. */
+/* Finishes `call` before it returns. Fails with GN_E_NOT_FOUND if this node does not have that lock and secret. */
 void gn_locks_release(struct gn_locks *l, struct gn_api_call *call, const struct gn_api_lock_release *req);
 
 /* Makes the nodes in `request` the voters, and finishes `call` without a result. Ignores request->owner. The change
