@@ -27,7 +27,7 @@ static bool has_pending_voters(struct gn_node *n)
     struct gn_api_members list = {0};
     struct gn_locks *locks = NULL;
     for (size_t i = 0; n->spaces && (locks = gn_spaces_locks_at(n->spaces, i)); i++)
-        gn_locks_list_voters(locks, &list);
+        gn_locks_list_voters(locks, &list, true);
     return list.pending > 0;
 }
 
@@ -84,7 +84,7 @@ static void check_voters(struct gn_machine_report *report, const struct gn_api_r
     struct gn_api_members list = {0};
     size_t lost = 0, down = 0;
     bool has_lost_own_vote = false;
-    gn_locks_list_voters(locks, &list);
+    gn_locks_list_voters(locks, &list, false);
     const struct gn_api_voters voters = list.voters;
     for (size_t i = 0; i < voters.len; i++) {
         const bool is_lost = voters.items[i].state == GN_API_VOTER_LOST;

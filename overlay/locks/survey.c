@@ -9,7 +9,7 @@
 
 struct surveyed_voter {
     gn_time_us replied_at; /* This is 0 before the first reply. */
-    bool is_awaited;
+    bool is_awaited, was_silent;
     enum gn_lock_role role;
     size_t grants_len;
     uint8_t grants[GN_LOCK_LISTED_BYTES_MAX];
@@ -39,20 +39,23 @@ void gn_lock_survey_free(struct gn_lock_survey *s)
         gn_alloc_free(s->env->alloc, s);
 }
 
-void gn_lock_survey_refresh(struct gn_lock_survey *s, gn_time_us now)
+bool gn_lock_survey_refresh(struct gn_lock_survey *s, gn_time_us now)
 {
     if (s->ends_at && now < s->ends_at + POLLING_TIME)
-        return;
+        return false;
+    const bool is_repeated = now < s->ends_at + GN_LOCK_LEASE;
     s->query = gn_rng_u64(s->env->rng);
     s->ends_at = now + GN_LOCK_SURVEY_PATIENCE;
     const struct gn_lock_message m = {
         .type = GN_LOCK_QUERY, .request = s->query, .list = *s->list, .wants_grants = true};
     for (size_t i = 0; i < s->list->len; i++) {
+        s->voters[i].was_silent = s->voters[i].is_awaited && is_repeated;
         if (s->voters[i].is_awaited)
             s->voters[i].replied_at = 0;
         s->voters[i].is_awaited = true;
         s->env->send(s->env->data, &s->list->seats[i].id, &m);
     }
+    return true;
 }
 
 void gn_lock_survey_receive(struct gn_lock_survey *s, const struct gn_id *from, const struct gn_lock_message *status,
@@ -81,8 +84,10 @@ struct gn_lock_survey_seat gn_lock_survey_seat(const struct gn_lock_survey *s, s
     const struct surveyed_voter *v = &s->voters[seat];
     const bool is_pending = v->is_awaited && now < s->ends_at;
     const bool is_recent = v->replied_at && now < v->replied_at + GN_LOCK_LEASE;
-    return (struct gn_lock_survey_seat){
-        .is_pending = is_pending, .has_replied = !v->is_awaited || (is_pending && is_recent), .role = v->role};
+    return (struct gn_lock_survey_seat){.is_pending = is_pending,
+                                        .has_replied = !v->is_awaited || (is_pending && is_recent),
+                                        .is_silent = v->is_awaited && (!is_pending || v->was_silent),
+                                        .role = v->role};
 }
 
 static struct gn_reader read_grants(const struct gn_lock_survey *s, size_t seat, gn_time_us now)

@@ -11,14 +11,16 @@ struct gn_lock_survey;
 struct gn_lock_survey_seat {
     bool is_pending;  /* True if the voter may still reply to the latest QUERY. */
     bool has_replied; /* True if the voter has replied to that QUERY, or to the previous one while it is pending. */
+    bool is_silent;   /* True if the voter has missed that QUERY, or a recent one while it is pending. */
     enum gn_lock_role role;
 };
 
 /* Borrows `env` and `list`. Free the survey when the list names other voters. Returns NULL if there is no memory. */
 struct gn_lock_survey *gn_lock_survey_new(const struct gn_lock_env *env, const struct gn_voter_list *list);
 void gn_lock_survey_free(struct gn_lock_survey *s); /* `s` may be NULL. */
-/* Queries the voters, unless a client may still be polling for the result of the previous call. */
-void gn_lock_survey_refresh(struct gn_lock_survey *s, gn_time_us now);
+/* Queries the voters, unless a client may still be polling for the result of the previous call. Returns true if it
+ * has sent a query. */
+bool gn_lock_survey_refresh(struct gn_lock_survey *s, gn_time_us now);
 void gn_lock_survey_receive(struct gn_lock_survey *s, const struct gn_id *from, const struct gn_lock_message *status,
                             gn_time_us now);
 

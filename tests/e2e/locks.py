@@ -58,6 +58,32 @@ def holders_take_turns_and_each_job_starts_once() -> None:
         check(Lock(nodes[1], space, "data", "?once=1").wait_for_end() == "CONFLICT", "another value was replaced")
 
 
+def a_slow_poll_of_the_members_ends_with_the_state_of_each_voter() -> None:
+    def poll(query: str) -> list[str]:
+        for _ in range(40):
+            found = nodes[0].json("GET", f"/v1/spaces/{space}/members{query}")
+            if found["pending"] == 0:
+                return sorted(voter["state"] for voter in found["voters"])
+            query = ""
+            time.sleep(0.7)  # A node asks the voters again after half a second.
+        return ["pending"]
+
+    with Swarm() as swarm:
+        nodes, space = make_voters(swarm, ["write", "write"])
+        check(poll("?ask=1") == ["voting"] * 3, "the poll has not ended")
+        nodes[2].kill()
+        wait_for("the dead voter", lambda: poll("?ask=1") == ["unreachable", "voting", "voting"], 30)
+
+
+def a_revoked_waiter_is_refused() -> None:
+    with Swarm() as swarm:
+        nodes, space = make_voters(swarm, ["write", "write"])
+        holder, waiter = Lock(nodes[0], space, "a").wait(), Lock(nodes[1], space, "a")
+        holder.wait_for_renewals(1)
+        nodes[0].json("DELETE", f"/v1/spaces/{space}/writers/{nodes[1].writer}", expect=(204,))
+        check(waiter.wait_for_end(10) == "REFUSED" and holder.is_held, waiter.outcome)
+
+
 def impossible_requests_name_their_cause() -> None:
     with Swarm() as swarm:
         (owner, writer, reader), space = make_team(swarm, ["write", "read"])
@@ -164,4 +190,5 @@ def a_restored_or_copied_node_stops_voting_until_it_is_named_again() -> None:
 
 if __name__ == "__main__":
     main(holders_take_turns_and_each_job_starts_once, impossible_requests_name_their_cause, a_dead_holder_is_replaced_within_13_seconds,
+         a_slow_poll_of_the_members_ends_with_the_state_of_each_voter, a_revoked_waiter_is_refused,
          only_the_loss_of_a_majority_ends_a_lock, a_restored_or_copied_node_stops_voting_until_it_is_named_again)

@@ -162,7 +162,7 @@ static void call_as_client(struct world *w, unsigned byte)
     if (gn_holder_list(m->holder, grants, GN_LOCK_LISTED_MAX) > 0)
         (void)gn_holder_release(m->holder, request.key, grants[0].request);
     m->survey = m->survey ? m->survey : gn_lock_survey_new(&w->env, gn_voter_latest(m->voter));
-    gn_lock_survey_refresh(m->survey, w->t.now);
+    (void)gn_lock_survey_refresh(m->survey, w->t.now);
     (void)gn_lock_survey_list(m->survey, grants, 0, w->t.now);
 }
 

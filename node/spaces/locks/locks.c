@@ -11,6 +11,7 @@
 #include "node/names/names.h"
 
 #define MARK_TTL_S (UINT64_C(30) * 86400U)
+#define NO_WRITER "this node may not write to the space, so it cannot take a lock"
 #define FORCE_ADVICE ". If the unreachable members will stay off, use --force"
 
 static_assert(GN_API_VOTERS_MAX == GN_VOTERS_MAX && GN_API_LOCKS_LISTED_MAX == GN_LOCK_LISTED_MAX,
@@ -21,6 +22,7 @@ struct gn_locks {
     struct gn_lock_driver *driver;
     struct gn_list clients;
     bool is_closed;
+    bool is_survey_awaited; /* True if a client has asked for the current survey, and polls until it has ended. */
 
     struct gn_api_call *change_call; /* The call of the running change, which signs with the next two fields. */
     struct gn_sodium_identity owner;
@@ -34,7 +36,7 @@ struct lock_client {
     struct gn_api_call *call;
     struct gn_alarm timeout;
     struct gn_api_call write;
-    bool is_writing;
+    bool is_writing, was_granted;
     struct gn_slice name;
     uint8_t bytes[];
 };
@@ -129,6 +131,7 @@ static void report_holder_event(const struct gn_holder_event *event)
 {
     struct lock_client *c = event->client;
     gn_alarm_stop(&c->timeout);
+    c->was_granted = true;
     switch (event->type) {
     case GN_HOLDER_HELD:
         gn_api_part(c->call,
@@ -272,7 +275,7 @@ void gn_locks_acquire(struct gn_locks *l, struct gn_api_call *call, const struct
     if (l->is_closed)
         gn_api_fail(call, GN_E_CLOSED, NULL);
     else if (!may_write(l))
-        gn_api_fail(call, GN_E_REFUSED, "this node may not write to the space, so it cannot take a lock");
+        gn_api_fail(call, GN_E_REFUSED, NO_WRITER);
     else if (!gn_locks_has_voters(l))
         gn_api_fail(call, GN_E_UNSUPPORTED, "the space has no voters, which locks need");
     else if (need_lock_key(l, call, bytes, &key, req->name))
@@ -324,7 +327,7 @@ void gn_locks_set_voters(struct gn_locks *l, struct gn_api_call *call, const str
 static enum gn_api_voter_state describe_seat(struct gn_lock_survey_seat seat)
 {
     if (!seat.has_replied)
-        return seat.is_pending ? GN_API_VOTER_UNKNOWN : GN_API_VOTER_UNREACHABLE;
+        return seat.is_silent ? GN_API_VOTER_UNREACHABLE : GN_API_VOTER_UNKNOWN;
     if (seat.role == GN_LOCK_WAITING)
         return GN_API_VOTER_WAITING;
     return seat.role == GN_LOCK_VOTING ? GN_API_VOTER_VOTING : GN_API_VOTER_LOST;
@@ -343,13 +346,13 @@ bool gn_locks_has_voters(struct gn_locks *l)
     return voters_of(l)->len > 0;
 }
 
-static void start_survey(const struct gn_locks *l)
+static void start_survey(struct gn_locks *l, bool is_awaited)
 {
     struct gn_lock_machine *m = machine_of(l);
     if (!m->survey)
         m->survey = gn_lock_survey_new(gn_lock_driver_env(l->driver), gn_voter_latest(m->voter));
-    if (m->survey)
-        gn_lock_survey_refresh(m->survey, gn_lock_driver_time().now);
+    const bool is_new = m->survey && gn_lock_survey_refresh(m->survey, gn_lock_driver_time().now);
+    l->is_survey_awaited = is_awaited || (l->is_survey_awaited && !is_new);
     gn_lock_driver_run(l->driver);
 }
 
@@ -364,16 +367,16 @@ static void list_seats(const struct gn_locks *l, struct gn_api_members *list)
     }
 }
 
-void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list)
+void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list, bool is_awaited)
 {
     if (!l->is_closed && gn_locks_has_voters(l))
-        start_survey(l);
+        start_survey(l, is_awaited);
     list_seats(l, list);
     const struct gn_lock_survey *survey = machine_of(l)->survey;
     for (size_t i = 0; survey && i < list->voters.len; i++) {
         const struct gn_lock_survey_seat seat = gn_lock_survey_seat(survey, i, gn_lock_driver_time().now);
         list->voters.items[i].state = describe_seat(seat);
-        list->pending += seat.is_pending;
+        list->pending += seat.is_pending && l->is_survey_awaited;
     }
 }
 
@@ -397,10 +400,10 @@ static const char *show_lock_name(const struct gn_locks *l, char out[GN_KV_ENTRY
     return memcpy(out, name.data, name.len);
 }
 
-void gn_locks_describe(struct gn_locks *l, struct gn_api_members *list, struct gn_locks_listing *held)
+void gn_locks_describe(struct gn_locks *l, struct gn_api_members *list, struct gn_locks_listing *held, bool is_awaited)
 {
     struct gn_lock_grant grants[GN_LOCK_LISTED_MAX];
-    gn_locks_list_voters(l, list);
+    gn_locks_list_voters(l, list, is_awaited);
     const struct gn_lock_machine *m = machine_of(l);
     size_t len = gn_holder_list(m->holder, grants, GN_LOCK_LISTED_MAX);
     if (m->survey)
@@ -431,8 +434,19 @@ struct gn_locks *gn_locks_new(const struct gn_lock_parts *parts)
     return NULL;
 }
 
+static struct lock_client *first_waiter(const struct gn_locks *l)
+{
+    GN_LIST_FOR (n, &l->clients)
+        if (!GN_CONTAINER_OF(n, struct lock_client, node)->was_granted)
+            return GN_CONTAINER_OF(n, struct lock_client, node);
+    return NULL;
+}
+
 void gn_locks_tick(struct gn_locks *l)
 {
+    /* The voters ignore a revoked writer, so its wait would never end. */
+    for (struct lock_client *c; (c = first_waiter(l)) && !may_write(l);)
+        finish_client(c, GN_E_REFUSED, NO_WRITER);
     gn_lock_driver_run(l->driver);
 }
 

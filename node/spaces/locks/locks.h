@@ -32,8 +32,9 @@ void gn_locks_set_voters(struct gn_locks *l, struct gn_api_call *call, const str
 
 bool gn_locks_has_voters(struct gn_locks *l);
 /* Sets list->voters from the voters' last replies, with the names that the members in `list` have. Asks the voters
- * again, and adds the replies that may still arrive to list->pending. */
-void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list);
+ * again. list->pending counts the missing replies only if some call has set `is_awaited` for that query, so that a
+ * client's polling ends. */
+void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list, bool is_awaited);
 /* Sets list->voters from the replies that have ended a change. Call this when gn_locks_set_voters reports success. */
 void gn_locks_list_new_voters(struct gn_locks *l, struct gn_api_members *list);
 
@@ -42,6 +43,6 @@ struct gn_locks_listing {
     char names[GN_API_LOCKS_LISTED_MAX][GN_KV_ENTRY_KEY_MAX + 1U];
 };
 /* Works like gn_locks_list_voters, and also sets list->locks, which then borrows `held`. */
-void gn_locks_describe(struct gn_locks *l, struct gn_api_members *list, struct gn_locks_listing *held);
+void gn_locks_describe(struct gn_locks *l, struct gn_api_members *list, struct gn_locks_listing *held, bool is_awaited);
 
 #endif
