@@ -12,6 +12,8 @@
 #include "node/spaces/replica/hidden.h"
 
 #define PUBLISH_INTERVAL GN_SECONDS(1)
+#define STATUS_BACKLOG_MAX 16384U /* Any member can ask for a STATUS, and not only a writer. */
+#define GRANT_BACKLOG_MAX 262144U /* This has room for a round of all requests of one node. */
 
 struct gn_lock_driver {
     struct gn_lock_parts parts;
@@ -45,6 +47,13 @@ static const char *format_vote_path(char out[PATH_MAX], const struct gn_lock_dri
 
 /* ---- The services of the state machines ---- */
 
+/* A member that asks and does not read must not fill the backlog that all streams of the node share. */
+static bool has_room_for_reply(const struct gn_lock_driver *d, const struct gn_id *to, enum gn_lock_type type)
+{
+    const size_t limit = type == GN_LOCK_STATUS ? STATUS_BACKLOG_MAX : GRANT_BACKLOG_MAX;
+    return gn_channel_status(d->parts.channel, to, true).backlog < limit;
+}
+
 /* A message that cannot be sent is lost, and the next round repeats it. */
 static void send_lock_message(void *data, const struct gn_id *to, const struct gn_lock_message *message)
 {
@@ -54,10 +63,10 @@ static void send_lock_message(void *data, const struct gn_id *to, const struct g
     gn_store_u32(frame, (uint32_t)bytes.len);
     if (gn_id_eq(to, &d->env.self))
         (void)!gn_buffer_append(&d->own_messages, d->env.alloc, frame, 4U + bytes.len);
-    else if (gn_lock_wire_is_reply(message->type))
-        (void)!gn_channel_reply(d->parts.channel, to, GN_CHANNEL_LOCKS, bytes);
-    else
+    else if (!gn_lock_wire_is_reply(message->type))
         (void)!gn_channel_send(d->parts.channel, to, GN_CHANNEL_LOCKS, bytes);
+    else if (has_room_for_reply(d, to, message->type))
+        (void)!gn_channel_reply(d->parts.channel, to, GN_CHANNEL_LOCKS, bytes);
 }
 
 static bool is_node_ephemeral(void *data)
