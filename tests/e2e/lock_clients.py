@@ -305,6 +305,10 @@ def python_holds_a_lock_over_the_socket_and_over_tcp() -> None:
 
 
 def python_notices_a_loss_without_the_node() -> None:
+    def exit_under(lock: ghostnet.Lock) -> None:
+        with contextlib.suppress(SystemExit), lock:
+            sys.exit(0)
+
     async def lose(node: Node) -> None:
         async with ghostnet.aio.Client(node.dir) as client, await client.space("jobs").lock("b") as lock:
             node.process.send_signal(signal.SIGSTOP)
@@ -315,10 +319,11 @@ def python_notices_a_loss_without_the_node() -> None:
 
     with voting_members(1) as (node,):
         space = ghostnet.Client(node.dir).space("jobs")
-        idle = space.lock("a")
+        idle, exiting = space.lock("a"), space.lock("d")
         raises(ghostnet.LockLost, lambda: asyncio.run(lose(node)))
         check(not idle.held, "the lock counts as held although the node hangs")
         raises(ghostnet.LockLost, idle.release)
+        raises(ghostnet.LockLost, lambda: exit_under(exiting))
         node.process.send_signal(signal.SIGCONT)
         with contextlib.suppress(ZeroDivisionError), space.lock("c") as lock:
             node.stop()

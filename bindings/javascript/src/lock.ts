@@ -19,10 +19,16 @@ export interface LockOptions {
   timeout?: number;
 }
 
-/** Returns a function that gives the milliseconds since this call. Only the wall clock counts a suspend, but that clock can be set back. */
+/** Returns the milliseconds of a clock that counts a suspend. A browser has only the wall clock, which can be set. */
+function readSuspendClock(): number {
+  const os = (globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule?.("node:os");
+  return os ? os.uptime() * 1000 : Date.now();
+}
+
+/** Returns a function that gives the milliseconds since this call. */
 function startStopwatch(): () => number {
-  const monotonic = performance.now(), wall = Date.now();
-  return () => Math.max(performance.now() - monotonic, Date.now() - wall);
+  const monotonic = performance.now(), withSuspend = readSuspendClock();
+  return () => Math.max(performance.now() - monotonic, readSuspendClock() - withSuspend);
 }
 
 /** A lock that the node renews until it is released or lost. */
@@ -52,6 +58,7 @@ export class Lock {
     try {
       const lines = await api.lines<"acquireLock", Line>(lock.exchange, "acquireLock", { path, query: { once: Number(once), timeout: seconds, holder } });
       lock.#renew((await lines.next()).value);
+      if (!lock.held) lock.signal.throwIfAborted();
       void lock.#readRenewals(lines);
       return lock;
     } catch (error) {

@@ -87,5 +87,7 @@ class Lock(Lease):
         try:
             await self.release()
         except errors.LockLost:
-            if not any(exception):  # The block's own exception, such as a cancellation, must not be replaced.
+            _, error, _ = exception
+            is_success = error is None or (isinstance(error, SystemExit) and not error.code)
+            if is_success:  # The block's own failure, such as a cancellation, must not be replaced.
                 raise

@@ -14,6 +14,8 @@ await local.put("synced", "", { wait: 2 }); // The other member then knows the v
 const first = await remote.lock("a");
 await fails(local.lock("a", { timeout: 0 }), "Timeout");
 const waiter = local.lock("a");
+const trueNow = Date.now;
+Date.now = () => trueNow() + 60000; // A step of the wall clock ends no lock.
 // This is longer than a grant, than the limit for heartbeats, and than the waiter's timeout.
 assert.equal(await Promise.race([waiter, sleep(13000, "waiting")]), "waiting");
 assert.ok(first.held && first.remaining > 5 && first.remaining <= 9);
