@@ -9,6 +9,8 @@
 #include "node/spaces/locks/locks.h"
 #include "node/spaces/spaces.h"
 
+#define SHORT_ID_MIN 6U
+
 static void start_lock(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                        bool once)
 {
@@ -69,13 +71,28 @@ static size_t match_members(struct gn_id *id, const struct gn_api_members *list,
     return matches;
 }
 
+/* Works like match_members for the beginning of an id, as messages print it. */
+static size_t match_short_id(struct gn_id *id, const struct gn_api_members *list, const char *text)
+{
+    size_t matches = 0;
+    for (size_t i = 0; i < list->len && strlen(text) >= SHORT_ID_MIN; i++) {
+        char whole[GN_ID_TEXT_LEN + 1U];
+        gn_id_print(whole, &list->items[i].id);
+        if (strncmp(whole, text, strlen(text)) == 0) {
+            *id = list->items[i].id;
+            matches++;
+        }
+    }
+    return matches;
+}
+
 static enum gn_err resolve_voter(const struct gn_node *n, struct gn_id *id, char why[GN_API_DETAIL_MAX],
                                  const struct gn_api_members *list, const char *text)
 {
     *id = *gn_host_id(n->host);
     if (strcmp(text, "self") == 0 || gn_id_parse(id, text, strlen(text)) == GN_OK)
         return GN_OK;
-    const size_t matches = match_members(id, list, text);
+    const size_t named = match_members(id, list, text), matches = named ? named : match_short_id(id, list, text);
     if (matches == 1)
         return GN_OK;
     (void)snprintf(why, GN_API_DETAIL_MAX,

@@ -36,7 +36,7 @@ def voting_members(count: int) -> Iterator[list[Node]]:
             node.json("POST", "/v1/spaces", {"name": "jobs", "ticket": ticket})
             node.json("GET", "/v1/spaces/jobs/synced?timeout=30", expect=(204,))
         wait_for("the members", lambda: len(owner.json("GET", "/v1/spaces/jobs/members")["members"]) == len(others))
-        done = owner.cli("kv", "space", "voters", "jobs", "self", *(node.id for node in others))
+        done = owner.cli("kv", "space", "voters", "jobs", "self", *(node.id[:8] for node in others))
         check(done.returncode == 0 and done.stdout.count(b": voting\n") == count, f"{done}")
         for node in nodes:
             wait_for("the voters", lambda: node.cli("kv", "lock", "jobs/ready", "--", "true").returncode == 0, 30)
