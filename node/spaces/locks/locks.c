@@ -157,7 +157,8 @@ static void report_holder_event(const struct gn_holder_event *event)
         break;
     case GN_HOLDER_UNCONFIRMED:
         finish_client(c, GN_E_TIMEOUT,
-                      "the job was not started, because its key could not be synced with a majority of the voters");
+                      "the job was not started, because its key could not be synced with a majority of the voters. "
+                      "If that key was stored, later attempts skip the job until you delete the key with 'kv del'");
         break;
     }
 }
