@@ -39,9 +39,9 @@ static void *count_realloc(void *ctx, void *p, size_t size)
 {
     (void)ctx;
     heap -= malloc_usable_size(p);
-    p = realloc(p, size);
-    heap += malloc_usable_size(p);
-    return p;
+    void *resized = realloc(p, size);
+    heap += malloc_usable_size(resized);
+    return resized;
 }
 
 static void count_free(void *ctx, void *p)
