@@ -34,7 +34,8 @@ install_gcc() {
         ln -sf "$prefix-gcc-$name" "$toolchain/bin/$name"
     done
     for name in c++ cc g++ gcc; do
-        printf '#!/bin/bash\nexec %q --sysroot=/ "$@"\n' "$prefix-$name" >"$toolchain/bin/$name"
+        # The prefix map keeps this folder out of the debugging information, so that packages are reproducible.
+        printf '#!/bin/bash\nexec %q --sysroot=/ -ffile-prefix-map=%q=/usr "$@"\n' "$prefix-$name" "$toolchain/gcc" >"$toolchain/bin/$name"
         chmod +x "$toolchain/bin/$name"
     done
 }
