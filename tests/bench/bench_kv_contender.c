@@ -111,10 +111,10 @@ static void lock_in_ghostnet(struct contender *c)
     send_all(c->lock_fd, (const uint8_t *)request, strlen(request));
     while (!text_after(&stream, "}"))
         receive_more(&stream, c->lock_fd);
-    const uint64_t fence = number_after(&stream, "\"fence\":");
-    require(fence > 0, (const char *)stream.bytes);
-    (void)snprintf(request, sizeof request, "DELETE /v1/spaces/%s/locks/%s?fence=%" PRIu64 " HTTP/1.1\r\n%s\r\n",
-                   c->space, c->name, fence, c->fields);
+    const uint64_t secret = number_after(&stream, "\"secret\":");
+    require(secret > 0, (const char *)stream.bytes);
+    (void)snprintf(request, sizeof request, "DELETE /v1/spaces/%s/locks/%s?secret=%" PRIu64 " HTTP/1.1\r\n%s\r\n",
+                   c->space, c->name, secret, c->fields);
     require(exchange(c, request, &response) == 204, (const char *)response.bytes);
     while (!text_after(&stream, "\r\n0\r\n\r\n"))
         receive_more(&stream, c->lock_fd);
