@@ -466,8 +466,9 @@ def express_keeps_its_sessions_when_a_member_is_killed() -> str:
         nodes, space = make_team(swarm, ["write", "write"], sealed=True)
         for node in nodes:
             wait_for("all members", lambda: node.json("GET", "/v1/spaces")["spaces"][0]["reached"] == 2, 90)
-        app = stack.enter_context(subprocess.Popen(["node", HERE / "redis_sessions.cjs", *(f"redis://{space}:{token_of(n)}@{n.redis}" for n in nodes)],
-                                                   stdout=subprocess.PIPE, env={**os.environ, "NODE_PATH": str(NODE_MODULES)}))
+        script = stack.enter_context((HERE / "redis_sessions.mjs").open())  # A module on the input imports from the working directory.
+        app = stack.enter_context(subprocess.Popen(["node", "--input-type=module", "-", *(f"redis://{space}:{token_of(n)}@{n.redis}" for n in nodes)],
+                                                   stdin=script, stdout=subprocess.PIPE, cwd=NODE_MODULES.parent))
         stack.callback(app.kill)
         ports = [int(app.stdout.readline()) for _ in nodes]
         cookies = {f"user{i}": visit(i % 3, f"/login/user{i}")[1] for i in range(6)}

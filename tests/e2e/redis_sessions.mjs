@@ -1,14 +1,15 @@
 // Starts an Express server for each Redis URL in the arguments, and prints its port. The servers keep their sessions in connect-redis.
-const { once } = require("node:events");
-const { RedisStore } = require("connect-redis");
-const express = require("express");
-const session = require("express-session");
-const Redis = require("ioredis");
+import { once } from "node:events";
+import { RedisStore } from "connect-redis";
+import express from "express";
+import session from "express-session";
+import { createClient } from "redis";
 
 async function serve(url) {
   // The client does not reconnect, because another test may receive the port of a killed member.
-  const client = new Redis(url, { retryStrategy: null });
-  await once(client, "ready");
+  const client = createClient({ url, socket: { reconnectStrategy: false } });
+  client.on("error", (error) => console.error(error.message));
+  await client.connect();
   const store = new RedisStore({ client });
   const app = express();
   app.use(session({ store, secret: "test", resave: false, saveUninitialized: false, rolling: true, cookie: { maxAge: 3600000 } }));
@@ -24,4 +25,4 @@ async function serve(url) {
   return server.address().port;
 }
 
-Promise.all(process.argv.slice(2).map(serve)).then((ports) => console.log(ports.join("\n")));
+console.log((await Promise.all(process.argv.slice(2).map(serve))).join("\n"));
