@@ -12,6 +12,7 @@
 
 static uint64_t subtree_bits(unsigned first, unsigned len)
 {
+    GN_CHECK(first < GN_KV_GROUP_MAX);
     return (len == GN_KV_GROUP_MAX ? UINT64_MAX : gn_kv_group_bit(len) - 1U) << first;
 }
 

@@ -151,7 +151,9 @@ static void end_verify(struct gn_files_verify *v, enum gn_err err)
     clear_verify(v);
 }
 
-static void on_repair_started(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+/* GCC would guess that every call in this file ends here, and then warn about the result of another call. */
+[[gnu::noinline]] static void on_repair_started(struct gn_api_call *call, enum gn_err err, const char *detail,
+                                                const void *result)
 {
     struct gn_files_verify *v = call->asker;
     (void)detail;
