@@ -38,7 +38,7 @@ struct gn_redis_session {
     bool has_waited, is_abandoned;
     bool awaits_start;   /* `call` waits until the replica has caught up. */
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
-    gn_time_us asked_at; /* When `call` began to wait for a turn, or 0. */
+    gn_time_us asked_at; /* When the latest wait for a turn began. */
     struct gn_api_call call;
     struct gn_buffer input;
     struct gn_buffer messages; /* The queue of publisher.h, which is sent after the group's commit. */
@@ -47,7 +47,7 @@ struct gn_redis_session {
     size_t next_size;             /* The minimum size of the incomplete command at the start of `input`, or 0. */
     size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
     void (*wake)(void *owner);
-    bool (*has_hung_up)(void *owner);
+    bool (*has_given_up)(void *owner);
     void *owner;
 };
 
@@ -451,8 +451,8 @@ static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const ch
 {
     struct gn_redis_session *s = call->asker;
     /* A client that has timed out may repeat its command, which would then count twice. */
-    s->is_abandoned |= gn_redis_session_has_waited(s) && s->has_hung_up(s->owner);
-    s->asked_at = 0;
+    const bool has_waited_long = gn_os_clock_now() - s->asked_at >= LONG_WAIT;
+    s->is_abandoned |= has_waited_long && s->has_given_up(s->owner);
     on_call_finished(call, err, detail, result);
     if (!err) /* Only a failure can arrive before kv_await_turn has returned. */
         (void)gn_redis_session_run(s);
@@ -720,7 +720,7 @@ void gn_redis_session_discard_output(struct gn_redis_session *s)
 
 bool gn_redis_session_has_waited(const struct gn_redis_session *s)
 {
-    return s->has_waited || (s->asked_at && gn_os_clock_now() - s->asked_at >= LONG_WAIT);
+    return s->has_waited;
 }
 
 void gn_redis_session_abandon(struct gn_redis_session *s)
@@ -746,7 +746,7 @@ void gn_redis_session_break_deadlock(struct gn_redis_session *s)
 }
 
 struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner),
-                                              bool (*has_hung_up)(void *owner), void *owner)
+                                              bool (*has_given_up)(void *owner), void *owner)
 {
     struct gn_redis_session *s = gn_alloc_zeroed(NULL, 1, sizeof *s);
     if (!s)
@@ -758,7 +758,7 @@ struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, 
         (struct gn_redis_subscriber){.context = &s->context, .output = &s->output, .wake = wake, .owner = owner};
     gn_redis_subscriber_init(&s->subscriber);
     s->wake = wake;
-    s->has_hung_up = has_hung_up;
+    s->has_given_up = has_given_up;
     s->owner = owner;
     return s;
 }

@@ -16,10 +16,10 @@ enum gn_redis_state {
     GN_REDIS_ENDED,      /* No more commands run. The owner sends the remaining output, and closes the connection. */
 };
 
-/* Borrows `backend`. After `wake`, the owner must call gn_redis_session_run from the event loop. `has_hung_up` returns
- * true if the client has closed its side. Returns NULL if allocation fails. */
+/* Borrows `backend`. After `wake`, the owner must call gn_redis_session_run from the event loop. `has_given_up` returns
+ * true if the client has closed its side while it was waiting for a reply. Returns NULL if allocation fails. */
 struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner),
-                                              bool (*has_hung_up)(void *owner), void *owner);
+                                              bool (*has_given_up)(void *owner), void *owner);
 /* The state must be GN_REDIS_ENDED. */
 void gn_redis_session_free(struct gn_redis_session *s);
 

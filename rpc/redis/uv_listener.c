@@ -20,6 +20,8 @@
 #define DEADLOCK_S 10U  /* A client that accepts no output for this long may be blocked in sending. */
 #define ACCEPTS_MAX 64U /* The number of connections that one loop iteration accepts. */
 #define SENDS_MAX 64U   /* The number of pieces that one loop iteration sends to a connection. */
+/* A pipe closes together with its last command, whereas a client that times out closes later. */
+#define PIPE_CLOSE GN_MS(50)
 
 struct gn_redis_listener {
     struct gn_redis_backend backend;
@@ -47,6 +49,8 @@ struct connection {
         DROPPED,     /* The connection closes as soon as its session has ended. */
     } state;
     unsigned grace_s, stalled_s;
+    gn_time_us received_at;
+    bool is_pipe;
     struct gn_rpc_holder holder;
     size_t reserved; /* The bytes of further input that the budget has granted. */
     bool is_throttled;
@@ -186,12 +190,14 @@ static void receive_input(struct connection *c)
         return;
     const ssize_t len = recv(c->fd, l->received, size, 0);
     if (len > 0) {
+        c->received_at = gn_os_clock_now();
         l->counters->bytes_in += (size_t)len;
         gn_rpc_budget_progress(&c->holder, (size_t)len);
         gn_redis_session_receive(c->session, gn_slice_of(l->received, (size_t)len));
         c->reserved = (size_t)gn_min(c->reserved, gn_redis_session_missing_bytes(c->session));
     } else if (len == 0 && c->state == OPEN) {
         c->state = HALF_CLOSED;
+        c->is_pipe = gn_os_clock_now() - c->received_at < PIPE_CLOSE;
     } else if (len == 0 || (errno != EAGAIN && errno != EINTR)) {
         drop_connection(c);
     }
@@ -213,10 +219,15 @@ static bool send_output(struct connection *c)
     return len > 0 && (size_t)len == output.len;
 }
 
-static bool has_client_hung_up(void *connection)
+static bool has_client_hung_up(const struct connection *c)
+{
+    return c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd);
+}
+
+static bool has_client_given_up(void *connection)
 {
     const struct connection *c = connection;
-    return c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd);
+    return !c->is_pipe && has_client_hung_up(c);
 }
 
 /* May close the connection. */
@@ -305,7 +316,7 @@ static void open_connection(struct gn_redis_listener *l, int fd)
     c->holder =
         (struct gn_rpc_holder){.disconnect = disconnect_holder, .refresh = refresh_holder, .resume = resume_holder};
     c->poll.data = c;
-    c->session = gn_redis_session_new(&l->backend, wake_connection, has_client_hung_up, c);
+    c->session = gn_redis_session_new(&l->backend, wake_connection, has_client_given_up, c);
     if (!c->session) {
         uv_close((uv_handle_t *)&c->poll, free_connection);
         return;
