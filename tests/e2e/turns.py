@@ -1,14 +1,17 @@
 """Conditional operations of connected members give the results of one server, and a member that is cut off still writes."""
 import concurrent.futures
+import contextlib
 import os
 import re
 import signal
+import socket
+import time
 from typing import Any, Callable, Sequence, TypeVar
 
 from kv_conflicts import losers, make_team, wait_same
 from libdays import movable_clock
-from libredis import OK, Client, is_error, token_of
-from libswarm import Node, Swarm, check, extended, main, wait_for
+from libredis import OK, Client, encode, is_error, token_of
+from libswarm import Node, Swarm, Unix, check, extended, main, wait_for
 from spaces import join
 
 REDIS = ["--redis", "127.0.0.1:0"]
@@ -173,6 +176,19 @@ def a_client_that_times_out_and_tries_again_counts_once() -> None:
         other.process.send_signal(signal.SIGCONT)
 
 
+def a_pipe_that_closes_with_its_last_command_survives_a_slow_turn() -> None:
+    with Swarm(REDIS) as swarm:
+        (node, other), space = make_team(swarm, ["write"])
+        wait_for_deciders([node, other], space)
+        client = connect(node, space)
+        other.process.send_signal(signal.SIGSTOP)
+        client.socket.sendall(b"".join(map(encode, ["SET a 1", "EXPIRE a 60", "SET b 2"])))
+        client.socket.shutdown(socket.SHUT_WR)
+        replies = client.input.read()
+        other.process.send_signal(signal.SIGCONT)
+        check(replies == b"+OK\r\n:1\r\n+OK\r\n", replies)
+
+
 def a_transaction_ends_when_its_turn_fails() -> None:
     with Swarm(REDIS) as swarm:
         nodes, space = make_team(swarm, ["write"])
@@ -214,17 +230,40 @@ def a_revoked_writer_is_no_decider() -> None:
         wait_for("the new deciders", lambda: deciders_of(owner, space) == deciders_of(third, space) == {owner.id, third.id})
 
 
+@extended
+def a_discarded_listing_expires_no_cursor() -> str | None:
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {move}"
+        (owner, writer), space = make_team(swarm, ["write"], env=env)
+        wait_for_deciders([owner, writer], space)
+        cursor = cursor_of(owner, space)
+        writer.stop()
+        wait_for("the withdrawn listing", lambda: cursor_of(owner, space) != cursor)
+        check(owner.cli("kv", "space", "forget", space, writer.id).returncode == 0, "forget")
+        for step, days in enumerate(sorted((31, 40, 50, 400, 410, 420) * 2), 1):  # Each jump of the clock starts a grace period.
+            move(days * 86400, 1000 * step)
+            owner.json("GET", "/v1/node")
+            time.sleep(1.2)  # No route reports that hidden entries have been discarded.
+        with contextlib.closing(Unix(f"{owner.dir}/api.sock", 30)) as connection:
+            connection.request("GET", f"/v1/kv/{space}/watch?after={cursor}&mark=1", headers={"Accept": "application/x-ndjson"})
+            check(connection.getresponse().status == 200, "the cursor has expired")
+    return None
+
+
 def short_jobs_list_nothing_and_still_count_exactly() -> None:
     def count(node: Node) -> list[int]:
         client = connect(node, space)
         return [client.call("INCR n") for _ in range(300)]
 
     with Swarm(REDIS) as swarm:
-        (server,), space = make_team(swarm, [])
+        (server, *_), space = make_team(swarm, ["read"] * 4)
         jobs = swarm.start(2, ["--ephemeral", "yes"])
         for job in jobs:
             join(server, space, job, "write")
         wait_for("the decider", lambda: all(server.id in deciders_of(job, space) for job in jobs))
+        wait_for("the readers", lambda: all(len(job.json("GET", f"/v1/spaces/{space}/members")["members"]) == 6 for job in jobs), 60)
         check(sorted(sum(together(count, [server, *jobs]), [])) == list(range(1, 901)), "an increment is lost")
         check(deciders_of(server, space) == {server.id}, "a job has listed itself")
 
@@ -312,4 +351,5 @@ if __name__ == "__main__":
          a_fast_clock_of_a_member_that_only_reads_leaves_nobody_behind, a_counter_stays_exact_during_a_rolling_restart,
          a_counter_stays_exact_beside_a_full_decider, a_client_that_times_out_and_tries_again_counts_once, a_transaction_ends_when_its_turn_fails,
          a_listing_leaves_no_member_with_a_slow_clock_behind, a_revoked_writer_is_no_decider, short_jobs_list_nothing_and_still_count_exactly,
-         a_rekey_reports_no_dropped_entry_of_an_idle_writer)
+         a_rekey_reports_no_dropped_entry_of_an_idle_writer, a_pipe_that_closes_with_its_last_command_survives_a_slow_turn,
+         a_discarded_listing_expires_no_cursor)

@@ -204,8 +204,10 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     gn_space_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_space_groups_release(&groups, row->group, &row->hash);
     err = err ? err : gn_space_groups_close(&groups);
-    /* A hidden deletion must not make the old writes of absent members suspect. */
-    if (!err && r && !gn_kv_is_hidden(e.key))
+    /* No watch reports a hidden entry, and its deletion must not make the old writes of absent members suspect. */
+    if (!err && gn_kv_is_hidden(e.key))
+        return gn_lmdb_space_remove(db, x->passed.space, row->place);
+    if (!err && r)
         err = is_early ? gn_undo_store_keep_purged(r, row->place) : gn_absence_forget(r, row);
     if (!err && is_early && !(e.flags & GN_KV_TOMBSTONE) && row->ends > x->cursor.ends)
         err = gn_lmdb_space_forget(db, x->passed.space); /* The watches have missed this expiry. */

@@ -293,11 +293,21 @@ void gn_deciders_note_running(struct gn_deciders *d)
         d->must_renew = is_listed(d, d->self) && !write_listing(d, d->self, false);
 }
 
+static size_t count_running_writers(const struct gn_deciders *d)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < gn_members_len(d->config.members); i++) {
+        const struct gn_member *m = gn_members_at(d->config.members, i);
+        count += !gn_id_is_zero(&m->writer) && seems_to_run(d, &m->id);
+    }
+    return count;
+}
+
 /* Each short job would leave a tombstone behind. The writers of a small space can ask each other without a list. */
 static bool is_needless_job(const struct gn_deciders *d)
 {
     const bool is_young = gn_os_clock_now() - d->started_at < EPHEMERAL_AGE;
-    const bool is_needed = count_running_before_self(d) < DECIDERS && gn_members_len(d->config.members) >= CANDIDATES;
+    const bool is_needed = count_running_before_self(d) < DECIDERS && count_running_writers(d) >= CANDIDATES;
     return gn_replica_env(d->config.replica)->is_ephemeral && is_young && !is_needed;
 }
 
