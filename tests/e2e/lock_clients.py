@@ -23,6 +23,8 @@ WAIT = 20 * PATIENCE
 LEASE = 10  # A voter keeps a grant for this many seconds.
 # This command prints the id of a process that is not the group's leader, and that only SIGKILL can end.
 STUBBORN = "(trap '' TERM; exec sleep 60) & trap 'echo terminated; exit 0' TERM; echo $!; wait"
+# The child reports that it is ready, because a signal between its fork and its exec would reach the parent's trap, and be lost.
+OBEDIENT = "trap 'echo terminated; exit 0' TERM; sh -c 'echo; exec sleep 60' & wait"
 
 
 @contextlib.contextmanager
@@ -225,7 +227,7 @@ def a_hanging_node_loses_its_command_before_the_next_holder_starts() -> None:
 
 def a_stopping_or_killed_node_ends_the_command_immediately() -> None:
     for end in Node.stop, Node.kill:
-        with voting_members(1) as (node,), running(node, "trap 'echo terminated; exit 0' TERM; echo; sleep 60 & wait") as (client, _):
+        with voting_members(1) as (node,), running(node, OBEDIENT) as (client, _):
             end(node)
             client.wait(3 * PATIENCE)
             check_lost(client)

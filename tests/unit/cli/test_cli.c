@@ -153,8 +153,8 @@ static void a_line_ends_with_the_code_and_the_hint(void **state)
         {"kv space --dry-run leave team", 2, "no effect on 'kv space leave'"},
         {"kv space lsit", 2, "Did you mean 'list'?"},
         {"kv space frobnicate", 2,
-         "expected new, join, list, wait, offline, members, forget, invite, writers, revoke, rekey, leave, name or "
-         "unname"},
+         "expected new, join, list, wait, offline, members, voters, forget, invite, writers, revoke, rekey, leave, "
+         "name or unname"},
         {"kv get k --space scf6zatd6a3tsebzu4blkmvketm2adka47xazbzgwibx6", 2, "expected 52 characters, got 45"},
         {"find 1111111111111111111111111111111111111111111111111111", 2, "characters of base32"},
         {"kv watch --space own", 4, "no node is running"},
