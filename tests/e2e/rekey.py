@@ -181,6 +181,7 @@ def an_offline_member_follows_through_another_member_and_keeps_its_writes():
         away = swarm.start(1)[0]
         join(away, space, lost.ticket)
         put(lost, space, "old", "from the laptop", wait=4)
+        wait_for("the owner's meeting with the new member", lambda: any(m["id"] == away.id and m["role"] == "writer" for m in state(owner, space)["members"]), 20)
         for node in (owner, relay, lost):
             node.stop()
         put(away, space, "unsent", "from away")
