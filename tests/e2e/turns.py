@@ -230,6 +230,17 @@ def a_revoked_writer_is_no_decider() -> None:
         wait_for("the new deciders", lambda: deciders_of(owner, space) == deciders_of(third, space) == {owner.id, third.id})
 
 
+def cursor_before_withdrawal(owner: Node, writer: Node, space: str) -> int | None:
+    """Stops the writer. A stop does not wait for hidden entries, so the withdrawal may not arrive, and the result is then None."""
+    if not writer.running:
+        writer.start().wait_ready()
+    wait_for_deciders([owner, writer], space)
+    wait_same([owner, writer], space)
+    cursor = cursor_of(owner, space)
+    writer.stop()
+    return cursor if cursor_of(owner, space) != cursor else None
+
+
 @extended
 def a_discarded_listing_expires_no_cursor() -> str | None:
     with Swarm() as swarm:
@@ -237,10 +248,7 @@ def a_discarded_listing_expires_no_cursor() -> str | None:
         if not env:
             return f"SKIPPED: {move}"
         (owner, writer), space = make_team(swarm, ["write"], env=env)
-        wait_for_deciders([owner, writer], space)
-        cursor = cursor_of(owner, space)
-        writer.stop()
-        wait_for("the withdrawn listing", lambda: cursor_of(owner, space) != cursor)
+        cursor = wait_for("the withdrawn listing", lambda: cursor_before_withdrawal(owner, writer, space), 60)
         check(owner.cli("kv", "space", "forget", space, writer.id).returncode == 0, "forget")
         for step, days in enumerate(sorted((31, 40, 50, 400, 410, 420) * 2), 1):  # Each jump of the clock starts a grace period.
             move(days * 86400, 1000 * step)
