@@ -20,8 +20,8 @@
 #define UNKNOWN_WRITER_PAUSE GN_MS(100)
 /* A lender that responds to pings but grants nothing for longer than any loan lasts is skipped. */
 #define WRITER_DELAY_MAX (2U * GN_TURN_LOAN_MAX + GN_SECONDS(5))
-#define READER_DELAY_MAX GN_SECONDS(6) /* A reader is asked only after a start, and must not be able to stop writes. \
-                                        */
+/* A reader is asked only after a start, and must not be able to stop writes. */
+#define READER_DELAY_MAX GN_SECONDS(6)
 #define PROGRESS_INTERVAL GN_SECONDS(1)
 #define IN_FLIGHT_MS 1000U /* An entry that is this much later than a skip was not merely on its way. */
 
