@@ -13,7 +13,7 @@ msgpack=msgpackc # Debian 13 has another name
 quic_sources=$(sed -n 's/^GN_QUIC_SOURCES:PATH=//p' "$GN_BUILD_DIR/CMakeCache.txt")
 quic=(-isystem "$quic_sources/include" "$GN_BUILD_DIR/libgn_quic_library.a")
 [ -n "$quic_sources" ] || quic=(-lngtcp2_crypto_gnutls -lngtcp2)
-libraries=(-lsodium "-l$msgpack" "${quic[@]}" -lgnutls -lnettle)
+libraries=(-lsodium -lunistring "-l$msgpack" "${quic[@]}" -lgnutls -lnettle)
 
 # gcc, optimised and with slow checks, is what the tests are built with
 flags=(-std=c23 -D_GNU_SOURCE -I. -Iinclude -w)

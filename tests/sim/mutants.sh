@@ -22,7 +22,7 @@ link() {
     done
     gcc -O1 -std=c23 -D_GNU_SOURCE -DGN_SLOW_CHECKS -I. -Iinclude -w -o "$program" "${sources[@]}" \
         "$GN_BUILD_DIR"/libgn_{sim,storage,transport,overlay,base}.a -luv -lnettle \
-        -lsodium "-l$msgpack" "${quic[@]}" -lgnutls
+        -lsodium -lunistring "-l$msgpack" "${quic[@]}" -lgnutls
 }
 
 # mutate SOURCE FROM TO [FROM TO]...: each FROM must be there once.
