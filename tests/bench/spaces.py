@@ -23,6 +23,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
 from libswarm import Node, Swarm, check, wait_for  # noqa: E402
 
 CONNECTIONS = 200  # writes that wait together share a commit
+VALUE_MAX = 65536  # The records of a few packages exceed this limit of a space.
 
 
 async def put_some(path, space, keys, value):
@@ -166,8 +167,10 @@ def large(keys, tell):
 def package_records(count: int) -> list[str]:
     """Returns records from all parts of the alphabet, because neighbouring packages resemble each other."""
     texts = subprocess.check_output(["apt-cache", "dumpavail"], text=True).strip().split("\n\n")
-    check(len(texts) >= count, f"expected {count} packages in apt's lists, found {len(texts)}. Run 'apt-get update'")
-    return [json.dumps(dict(email.message_from_string(text))) for text in texts[::len(texts) // count][:count]]
+    records = [json.dumps(dict(email.message_from_string(text))) for text in texts]
+    records = [record for record in records if len(record) <= VALUE_MAX]
+    check(len(records) >= count, f"expected {count} packages in apt's lists, found {len(records)}. Run 'apt-get update'")
+    return records[::len(records) // count][:count]
 
 
 def first_sync_of_records(count: int, tell: Callable[[str, float, str], None]) -> None:
