@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-#define GN_VERSION "0.8.0" /* The version of these headers. */
+#define GN_VERSION "0.9.0" /* The version of these headers. */
 
 /* Returns the version of the library that the program is running with, as a static string. */
 GN_EXPORT const char *gn_version(void);

@@ -15,7 +15,7 @@ from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, Fol
                      LostWrite, Member, MemberHealth, Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation,
                      ShareProgress, SpaceInfo, Status, TokenInfo, Takeover, TopicInfo, Transfer, TrashedFile, Voter, Writer, Written)
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 __all__ = [
     "aio", "Channel", "Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream",
     "Conflict", "Denied", "Error", "Exists", "Incomplete", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
