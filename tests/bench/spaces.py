@@ -130,8 +130,7 @@ def state(node, space):
 
 
 def wait_equal(one, other, space):
-    want = state(other, space)["mark"]
-    wait_for("equal replicas", lambda: state(one, space)["mark"] == want, 600)
+    wait_for("equal replicas", lambda: state(one, space)["mark"] == state(other, space)["mark"], 600)
 
 
 def large(keys, tell):
