@@ -150,8 +150,7 @@ def large(keys, tell):
         for t in turns:
             t.begin()
         joiner.json("POST", "/v1/spaces", {"ticket": ticket})
-        want = state(first, space)["mark"]
-        while state(joiner, space)["mark"] != want:
+        while state(joiner, space)["mark"] != state(first, space)["mark"]:
             most = max(most, private_kb(joiner))
             time.sleep(0.5)
         tell(f"first sync of {keys} keys", time.monotonic() - began, "s")
