@@ -1,8 +1,9 @@
-/* tests/unit/transport/test_quic_patched.c - the known ways to crash ngtcp2 cost at most the connection.
+/* tests/unit/transport/test_quic_patched.c - the known ways to crash ngtcp2 and nghttp3 cost at most the connection.
  *
- * The first five cases need transport/quic/patches/ngtcp2.patch, and the
+ * The first seven cases need transport/quic/patches, and the
  * others crash ngtcp2 0.12. A system's library therefore skips all cases. */
 #include "tests/support/gn_cmocka.h"
+#include "tests/support/h3_pair.h"
 #include "tests/support/quic_walk.h"
 #include "transport/quic/compat.h"
 
@@ -64,6 +65,74 @@ static void a_long_header_with_a_length_near_4_gib_is_malformed(void **state)
     assert_int_equal(hd.len, sizeof packet - HEADER_BYTES);
     gn_store_u32(packet + HEADER_BYTES - 4, UINT32_MAX - HEADER_BYTES + 1U);
     assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), NGTCP2_ERR_INVALID_ARGUMENT);
+}
+
+/* A peer needs 2^31 packets to reach the last packet number, so the test calls this internal function of ngtcp2. */
+#if GN_COMPAT_BUILT_IN
+int64_t ngtcp2_pkt_adjust_pkt_num(int64_t largest, int64_t truncated, size_t truncated_len);
+#endif
+
+static void a_packet_number_cannot_pass_the_end_of_its_range(void **state)
+{
+    (void)state;
+#if GN_COMPAT_BUILT_IN
+    const int64_t last = (INT64_C(1) << 62U) - 1;
+
+    assert_int_equal(ngtcp2_pkt_adjust_pkt_num(last - 257, 0, 1), last - 255);
+    assert_int_equal(ngtcp2_pkt_adjust_pkt_num(last - 1, 0xff, 1), last);
+    assert_int_equal(ngtcp2_pkt_adjust_pkt_num(last - 1, 0, 1), last - 255);
+#else
+    skip();
+#endif
+}
+
+static int64_t send_on_new_stream(const struct quic_side *side, struct gn_slice bytes, bool is_request)
+{
+    int64_t stream = 0;
+
+    assert_int_equal(is_request ? gn_quic_stream_open(side->q, &stream, side->conn)
+                                : gn_quic_stream_open_oneway(side->q, &stream, side->conn),
+                     GN_OK);
+    assert_int_equal(gn_quic_stream_write(side->q, side->conn, stream, bytes, is_request), GN_OK);
+    return stream;
+}
+
+/* nghttp3 keeps a closed stream until it can decode the request. It then calls the handler, and frees the stream. */
+static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_dropped(void **state)
+{
+    /* The request is GET /hello, and its authority is the first entry of the dynamic table. */
+    const struct gn_slice request = BYTES("\x01\x0d\x02\x00\xd1\xd7\x51\x06/hello\x80");
+    const struct gn_slice encoder_stream = BYTES("\x02\x3f\xe1\x1f\xc0\x09localhost");
+    static struct h3_pair p;
+    const struct quic_side *client = &p.quic.side[0], *server = &p.quic.side[1];
+
+    (void)state;
+    if (!GN_COMPAT_BUILT_IN)
+        skip();
+    for (unsigned is_stopped = 0; is_stopped < 2; is_stopped++) {
+        h3_pair_begin(&p, 1);
+        p.raw = true;
+        assert_true(h3_pair_start(&p));
+        const int64_t stream = send_on_new_stream(client, request, true);
+
+        h3_pair_run(&p, GN_SECONDS(1));
+        if (is_stopped)
+            assert_int_equal(gn_quic_stream_stop(client->q, client->conn, stream, 0), GN_OK);
+        h3_pair_run(&p, GN_SECONDS(1));
+        assert_int_equal(server->events[GN_QUIC_STREAM_CLOSED], is_stopped);
+        assert_int_equal(p.requests, 0);
+        (void)send_on_new_stream(client, encoder_stream, false);
+        h3_pair_run(&p, GN_SECONDS(1));
+        assert_int_equal(p.closed, 1);
+        assert_int_equal(p.raw_len == 0, is_stopped);
+
+        p.raw_len = 0;
+        (void)send_on_new_stream(client, request, true);
+        h3_pair_run(&p, GN_SECONDS(1));
+        assert_int_not_equal(p.raw_len, 0);
+        assert_int_equal(p.incomplete, is_stopped);
+        h3_pair_finish(&p);
+    }
 }
 
 static void handshake_done_before_the_clients_finished_message_closes_the_connection(void **state)
@@ -187,6 +256,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_header_with_a_length_near_4_gib_is_malformed),
+        cmocka_unit_test(a_packet_number_cannot_pass_the_end_of_its_range),
+        cmocka_unit_test(a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_dropped),
         cmocka_unit_test(handshake_done_before_the_clients_finished_message_closes_the_connection),
         cmocka_unit_test(a_move_with_too_many_unacknowledged_retirements_closes_the_connection),
         cmocka_unit_test(a_probe_with_too_many_unacknowledged_retirements_closes_the_connection),
