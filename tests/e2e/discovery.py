@@ -227,7 +227,9 @@ def slips_are_refused_and_a_timeout_ends_the_watch():
         fleet.await_text("exec.out", "ran")
         fleet.await_text("plain.out", "caught up")
         node.json("DELETE", "/v1/spaces/fleet", expect=(200, 204))
-        check([command.wait(20 * PATIENCE) for command in commands] == [3, 3], "a watch outlives its space")
+        check([command.wait(20 * PATIENCE) for command in commands] == [1, 1], "a watch outlives its space")
+        for text in fleet.text("exec.err"), fleet.text("plain.err"):
+            check("has left the space" in text and "stopped" not in text, f"the watch names another cause: {text}")
         node.stop()
         for words in (("put", "k", "v", "--hold", "--check", "true"), ("watch", "--exec", "true"), ("watch",)):
             check(node.cli("kv", *words).returncode == 4, f"{words} waits for a node that was never there")

@@ -16,6 +16,7 @@
 #include "cli/commands/common/value.h"
 #include "cli/commands/files/follow_job.h"
 #include "cli/commands/kv/kv_view.h"
+#include "cli/commands/kv/kv_watch.h"
 #include "rpc/api/replicas.h"
 
 #define QUIET_TIME GN_MS(200)    /* The keys are read when no change has arrived for this long. */
@@ -75,7 +76,7 @@ static int request_events(void *data)
     int code = await_replica(r, "", FIRST_SYNC_WAIT_S, NULL);
     if (!code)
         code = gn_cli_request(r->cli, &request, 0, NULL, NULL);
-    return code ? code : GN_CLI_NODE_STOPPED;
+    return code ? code : gn_kv_watch_explain_end(r->cli, r->space);
 }
 
 static int run_watch(void *data)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/commands/common/reconnect.h"
+#include "cli/commands/common/value.h"
 
 /* A heartbeat has the current cursor, which keeps that of a quiet prefix from becoming too old. */
 #define HEARTBEAT_S "60"
@@ -43,6 +44,18 @@ static enum gn_err on_watch_line(void *data, struct gn_slice line)
     return gn_cli_end_line(cli);
 }
 
+int gn_kv_watch_explain_end(struct gn_cli *cli, const char *space)
+{
+    if (!gn_cli_has_node(cli))
+        return GN_CLI_NODE_STOPPED;
+    cli->is_optional = true; /* A node that is stopping can fail the request in any way. */
+    const int code = gn_cli_requestf(cli, NULL, GN_CLI_LOOKUP_TIMEOUT, "GET", "/v1/spaces/%s/members", space);
+    cli->is_optional = false;
+    if (code == GN_EXIT_NOT_FOUND)
+        return gn_cli_fail(GN_EXIT_FAILED, "kv watch: this node has left the space");
+    return gn_rpc_client_interrupted(cli->client) ? GN_EXIT_INTERRUPTED : GN_CLI_NODE_STOPPED;
+}
+
 static int request_changes(void *data)
 {
     struct stream *s = data;
@@ -64,6 +77,8 @@ static int request_changes(void *data)
     if (cli->write_error == EPIPE)
         return GN_EXIT_DONE;
     code = code ? code : s->code;
+    if (code == GN_EXIT_DONE && cli->outlives_node)
+        return gn_kv_watch_explain_end(cli, strrchr(s->config.space->text, '/') + 1);
     const bool has_node_stopped = code == GN_EXIT_DONE || code == GN_CLI_NODE_STOPPED;
     if (!has_node_stopped)
         return code;

@@ -17,4 +17,8 @@ struct gn_kv_watch {
  */
 int gn_kv_watch_run(const struct gn_kv_watch *config);
 
+/* Call this after the node has ended the watch of a replica, which it does when it stops or leaves that space. Returns
+ * GN_CLI_NODE_STOPPED if the watch can be resumed, and an exit code otherwise. */
+int gn_kv_watch_explain_end(struct gn_cli *cli, const char *space);
+
 #endif
