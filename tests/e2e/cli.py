@@ -674,7 +674,7 @@ def run_beside_release(version, *args):
 
     def answer(request):
         asked.append(" ".join(request.decode(errors="replace").split()[:2]))
-        if re.match(r"GET /v1/(limits|folders|gateway|replicas)", asked[-1]):
+        if re.match(r"GET /v1/(limits|folders|gateway|replicas)|POST /v1/copies", asked[-1]):
             return http_answer(b'{"status":404,"code":"NOT_FOUND","detail":"no such resource"}', "application/problem+json", "404 Not Found", version)
         if b"Accept: application/x-ndjson" in request:
             return http_answer(b'{"type":"message","data":{"text":"hello"}}\n', "application/x-ndjson", version=version)
@@ -700,6 +700,11 @@ def a_supported_node_gets_no_request_for_its_version():
     for version in "0.8.0", "0.8.1", "0.10.0", "1.0.0-rc1", None:
         done, asked = run_beside_release(version, "put", "x")
         check(done.returncode == 0 and len(asked) == 1 and b"Restart" not in done.stderr, f"{version}: {done}, after {asked}")
+
+
+def a_request_that_the_node_does_not_know_is_a_failure():
+    done, _ = run_beside_release("0.8.0", "providers", f"ghost:{KEY}")
+    check(done.returncode == 1 and b"restart the node" in done.stderr, f"{done}")
 
 
 def an_outdated_node_can_be_examined_and_stopped():
@@ -1007,7 +1012,7 @@ if __name__ == "__main__":
              a_value_gets_a_final_newline_only_on_a_terminal,
              colours_and_bars_only_on_a_terminal, lists_have_headings_and_fit_the_terminal, a_fetch_says_that_it_searches, a_node_that_says_nothing_is_exit_5_in_time, ctrl_c_ends_a_command_cleanly,
              nonsense_from_the_socket_is_an_error_not_a_crash, a_long_list_is_asked_for_page_by_page,
-             an_outdated_node_is_refused_at_its_first_response, a_supported_node_gets_no_request_for_its_version,
+             an_outdated_node_is_refused_at_its_first_response, a_supported_node_gets_no_request_for_its_version, a_request_that_the_node_does_not_know_is_a_failure,
              an_outdated_node_can_be_examined_and_stopped,
              config_check_names_every_wrong_line, config_show_tells_what_is_in_force_and_from_where,
              a_second_node_on_the_folder_is_refused_with_the_pid_of_the_first, a_node_leaves_no_core_dump_with_its_keys, a_used_port_is_named,

@@ -156,7 +156,7 @@ int gn_cli_report_request_error(struct gn_cli *cli, enum gn_err err, const struc
                            cli->command->name, detail);
     if ((err == GN_E_NOT_FOUND && strcmp(detail, "no such resource") == 0) || response->status == 405)
         return gn_cli_fail(
-            gn_cli_exit_of(err),
+            GN_EXIT_FAILED, /* GN_EXIT_NOT_FOUND would be a statement about the key or the link. */
             "%s: the running node does not know this request. If ghostnet was upgraded, restart the node",
             cli->command->name);
     /* The commands send only ids, "own" and the word for the default space. */
