@@ -200,6 +200,21 @@ def a_follower_is_reported_until_it_stops():
             check([status for status, _ in findings_of_follow(node)] == ["warn"], "an interrupted run has left no finding")
 
 
+def a_follower_whose_terminal_is_closed_is_forgotten():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        found_fleet([node])
+        publish(node, "1")
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The test may run under nohup.
+        with follow(node, "true") as process:
+            await_follow(node, "ok", "1 follower")
+            deadline = time.monotonic() + 10 * PATIENCE
+            while process.poll() is None and time.monotonic() < deadline:  # A terminal causes more than one signal.
+                os.killpg(process.pid, signal.SIGHUP)
+                time.sleep(0.001)
+            check(process.poll() == 0 and not findings_of_follow(node), f"exit code {process.poll()}, {findings_of_follow(node)}")
+
+
 @extended
 def a_silent_follower_fails_and_makes_room_for_a_running_one():
     with Swarm() as swarm:
@@ -263,4 +278,4 @@ if __name__ == "__main__":
     main(one_call_names_a_full_replica_a_failing_release_and_a_stopped_node, the_healthy_ones_of_twelve_members_stay_unmarked,
          only_current_writers_of_the_named_space_get_a_report, the_setting_applies_without_a_restart_and_a_report_quotes_no_file,
          a_report_has_the_warnings_about_the_machines_relay, a_follower_is_reported_until_it_stops, a_silent_follower_fails_and_makes_room_for_a_running_one,
-         a_host_name_selects_a_member_but_grants_no_access)
+         a_follower_whose_terminal_is_closed_is_forgotten, a_host_name_selects_a_member_but_grants_no_access)

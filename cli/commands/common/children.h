@@ -5,8 +5,8 @@
 #include "base/os_child.h"
 #include "cli/commands/common/cmd.h"
 
-/* Blocks SIGINT, SIGTERM and SIGCHLD, and returns a non-blocking descriptor that receives them. Returns -1 after it has
- * printed an error. */
+/* Blocks SIGINT, SIGTERM, SIGHUP and SIGCHLD, and returns a non-blocking descriptor that receives them. Returns -1
+ * after it has printed an error. */
 int gn_cli_open_signals(const struct gn_cli *cli);
 /* Reads the pending signals, and returns how many of them ask the command to stop. */
 unsigned gn_cli_read_signals(int signals);

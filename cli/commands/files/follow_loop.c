@@ -19,7 +19,7 @@ struct gn_follow_loop {
     struct gn_cli *cli;
     struct gn_follow_dir *dir;
     bool is_once;
-    int signals; /* A non-blocking descriptor that receives SIGINT, SIGTERM and SIGCHLD. */
+    int signals; /* A non-blocking descriptor that receives SIGINT, SIGTERM, SIGHUP and SIGCHLD. */
 
     struct gn_follow_job watch;
     struct gn_follow_retry watch_retry;

@@ -1,6 +1,7 @@
 /* cli/commands/files/follow_post.c - sends the requests of /v1/followers. */
 #include "cli/commands/files/follow_post.h"
 
+#include <signal.h>
 #include <stdlib.h>
 
 #include "base/os_clock.h"
@@ -73,6 +74,8 @@ static void await_post(struct gn_follow_poster *p, gn_time_us deadline)
 void gn_follow_post_finish(struct gn_follow_poster *p, const struct gn_follow_progress *result)
 {
     const gn_time_us deadline = gn_os_clock_now() + FINISH_TIMEOUT;
+    /* When a terminal is closed, both the shell and the kernel send SIGHUP. The second signal must not end the post. */
+    (void)signal(SIGHUP, SIG_IGN);
     await_post(p, deadline);
     start_post(p, result ? format_post(p, result, true) : NULL);
     await_post(p, deadline);
