@@ -17,6 +17,7 @@ OLD = os.path.abspath(sys.argv.pop(1))
 COMMAND = sys.argv.pop(1) if len(sys.argv) > 1 else None
 NEW = os.path.abspath(libswarm.PROGRAM)
 MIB = 1 << 20
+OLDEST_PROVIDER = (0, 6)  # A current node does not download from an earlier release, so such a provider is upgraded too.
 
 
 def write_file(path: str, size: int) -> str:
@@ -41,6 +42,11 @@ def transfer(node: libswarm.Node, number: int) -> dict:
     return node.json("GET", f"/v1/transfers/{number}")
 
 
+def release_of(status: dict) -> tuple[int, int]:
+    major, minor = status["version"].split(".")[:2]
+    return int(major), int(minor)
+
+
 def identity_values_spaces_shares_and_downloads_outlive_an_upgrade():
     with Swarm() as swarm:
         libswarm.PROGRAM = OLD
@@ -62,6 +68,10 @@ def identity_values_spaces_shares_and_downloads_outlive_an_upgrade():
         if COMMAND:
             subprocess.run(COMMAND, shell=True, check=True, stdout=subprocess.DEVNULL)
         libswarm.PROGRAM = NEW
+        if release_of(before) < OLDEST_PROVIDER:
+            other.stop()
+            other.start().wait_ready()
+            node.options += ["--bootstrap", other.address]
         node.start().wait_ready()
         after = node.json("GET", "/v1/node")
         check(after["id"] == before["id"], "it is another node")
