@@ -17,7 +17,7 @@ OLD = os.path.abspath(sys.argv.pop(1))
 COMMAND = sys.argv.pop(1) if len(sys.argv) > 1 else None
 NEW = os.path.abspath(libswarm.PROGRAM)
 MIB = 1 << 20
-OLDEST_PROVIDER = (0, 6)  # A current node does not download from an earlier release, so such a provider is upgraded too.
+OLDEST_SUPPORTED = (0, 8)  # The nodes of earlier releases must be upgraded together.
 
 
 def write_file(path: str, size: int) -> str:
@@ -68,7 +68,7 @@ def identity_values_spaces_shares_and_downloads_outlive_an_upgrade():
         if COMMAND:
             subprocess.run(COMMAND, shell=True, check=True, stdout=subprocess.DEVNULL)
         libswarm.PROGRAM = NEW
-        if release_of(before) < OLDEST_PROVIDER:
+        if release_of(before) < OLDEST_SUPPORTED:
             other.stop()
             other.start().wait_ready()
             node.options += ["--bootstrap", other.address]
