@@ -100,7 +100,9 @@ static void act(struct quic_pair *p, struct plan *plan)
         (void)gn_quic_close(s->q, s->conn, plan->b, p->now);
         break;
     case RESET:
-        (void)gn_quic_stream_reset(s->q, s->conn, plan->b % 8U, 1);
+        if (!s->echo) { /* A side that has reset a stream cannot write its echo. */
+            (void)gn_quic_stream_reset(s->q, s->conn, plan->b % 8U, 1);
+        }
         break;
     case RESTART:
         quic_pair_restart(p, plan->a & 1U);
