@@ -3,7 +3,7 @@
 #include "base/check.h"
 
 #define VECTORS 16U
-#define TABLE_MAX 4096U  /* Size of the QPACK dynamic table in each direction. */
+#define TABLE_MAX 4096U  /* Size of the QPACK dynamic table that the peer's encoder may use. */
 #define BLOCKED_MAX 16U  /* Maximum streams that may be blocked on QPACK table updates. */
 #define PIECE_MAX 65536U /* Maximum body bytes per write, so that streams share the connection fairly. */
 
@@ -74,7 +74,9 @@ static enum gn_err create_nghttp3_conn(struct gn_h3_core *c, const struct gn_h3_
     nghttp3_settings_default(&settings);
     settings.max_field_section_size = config->head_max < INT32_MAX ? config->head_max : INT32_MAX;
     settings.qpack_max_dtable_capacity = TABLE_MAX;
-    settings.qpack_encoder_max_dtable_capacity = TABLE_MAX;
+    /* With a dynamic table, nghttp3's encoder queues any amount of data for a peer that does not read it. After 255
+     * entries, it also writes references that a peer with a larger table cannot decode. */
+    settings.qpack_encoder_max_dtable_capacity = 0;
     settings.qpack_blocked_streams = BLOCKED_MAX;
     settings.enable_connect_protocol = config->streams_max > 0;
     int rv = config->streams_max > 0 ? nghttp3_conn_server_new(&c->conn, &callbacks, &settings, &c->mem, c)
