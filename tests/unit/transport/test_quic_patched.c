@@ -1,7 +1,11 @@
-/* tests/unit/transport/test_quic_patched.c - the known ways to crash ngtcp2 and nghttp3 cost at most the connection.
+/* tests/unit/transport/test_quic_patched.c - the known faults of ngtcp2 and nghttp3 cost at most the connection.
  *
- * The first seven cases need transport/quic/patches, and the
- * others crash ngtcp2 0.12. A system's library therefore skips all cases. */
+ * Most cases need transport/quic/patches, and the last three crash ngtcp2 0.12. A system's library skips all cases. */
+#include <nghttp3/nghttp3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/h3_pair.h"
 #include "tests/support/quic_walk.h"
@@ -135,6 +139,243 @@ static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_drop
     }
 }
 
+static void start_raw_client(struct h3_pair *p, const struct gn_alloc *server_alloc)
+{
+    if (!GN_COMPAT_BUILT_IN)
+        skip();
+    h3_pair_begin(p, 1);
+    p->raw = true;
+    p->config.http.alloc = server_alloc;
+    assert_true(h3_pair_start(p));
+}
+
+/* Requests /late, and responds with one header field. Afterwards, the client's `got` holds only the bytes of that
+ * exchange. */
+static int64_t exchange_field(struct h3_pair *p, const char *name, const char *value)
+{
+    const struct gn_http_header field = gn_http_header_of(name, value);
+    const int64_t stream =
+        send_on_new_stream(&p->quic.side[0], BYTES("\x01\x0e\0\0\xd1\xd7\x51\x05/late\x50\x01h"), true);
+
+    h3_pair_run(p, GN_MS(25));
+    assert_non_null(p->late);
+    p->quic.side[0].got_len = 0;
+    gn_exchange_respond(p->late, 204, (struct gn_http_headers){&field, 1}, gn_slice_of(NULL, 0));
+    h3_pair_run(p, GN_MS(25));
+    return stream;
+}
+
+/* With a dynamic table, each response would displace the entry of the previous one, and add to the encoder stream. */
+static void a_client_that_never_reads_the_encoder_stream_occupies_no_further_memory(void **state)
+{
+    static struct h3_pair p;
+    struct gn_failing_alloc memory;
+    char policy[1000] = {0};
+    uint64_t blocks = 0;
+
+    (void)state;
+    gn_failing_alloc_init(&memory, 0);
+    start_raw_client(&p, &memory.alloc);
+    (void)send_on_new_stream(&p.quic.side[0], BYTES("\0\x04\x03\x01\x45\xdc"), false); /* The table has 1,500 bytes. */
+    for (unsigned i = 0; i < 600; i++) {
+        memset(policy, i % 2 ? '<' : '>', sizeof policy - 1);
+        (void)exchange_field(&p, "content-security-policy", policy);
+        blocks = i == 400 ? memory.live : blocks;
+    }
+    assert_in_range(memory.live, 1, blocks);
+    h3_pair_finish(&p);
+}
+
+/* Decodes the latest response's HEADERS frame. Returns the number of fields whose value is `stream` + 1. */
+static unsigned decode_response(nghttp3_qpack_decoder *decoder, const struct h3_pair *p, int64_t stream)
+{
+    nghttp3_qpack_stream_context *context = NULL;
+    const uint8_t *at = p->raw_answer + 2, *end = at + p->raw_answer[1];
+    unsigned fields = 0;
+
+    assert_in_range(p->raw_answer[1], 2, p->raw_len - 2);
+    assert_int_equal(nghttp3_qpack_stream_context_new(&context, stream, nghttp3_mem_default()), 0);
+    for (uint8_t flags = 0; !(flags & NGHTTP3_QPACK_DECODE_FLAG_FINAL);) {
+        nghttp3_qpack_nv field;
+        const nghttp3_ssize len =
+            nghttp3_qpack_decoder_read_request(decoder, context, &field, &flags, at, (size_t)(end - at), 1);
+
+        assert_true(len >= 0 && !(flags & NGHTTP3_QPACK_DECODE_FLAG_BLOCKED));
+        at += len;
+        if (flags & NGHTTP3_QPACK_DECODE_FLAG_EMIT) {
+            const nghttp3_vec value = nghttp3_rcbuf_get_buf(field.value);
+
+            fields += strtoll((const char *)value.base, NULL, 10) == stream + 1;
+            nghttp3_rcbuf_decref(field.name);
+            nghttp3_rcbuf_decref(field.value);
+        }
+    }
+    nghttp3_qpack_stream_context_del(context);
+    return fields;
+}
+
+/* nghttp3 encodes the Required Insert Count modulo its own table's size, instead of the peer's (RFC 9204 section
+ * 4.5.1.1). With a dynamic table of 4 KiB, the two would differ from the 256th entry. */
+static void a_client_with_a_table_of_64_kib_can_decode_every_response(void **state)
+{
+    static struct h3_pair p;
+    const struct quic_side *client = &p.quic.side[0];
+    nghttp3_qpack_decoder *decoder = NULL;
+
+    (void)state;
+    start_raw_client(&p, gn_alloc_default());
+    assert_int_equal(nghttp3_qpack_decoder_new(&decoder, 65536, 16, nghttp3_mem_default()), 0);
+    (void)send_on_new_stream(client, BYTES("\0\x04\x07\x01\x80\x01\0\0\x07\x10"), false);
+    const int64_t decoder_stream = send_on_new_stream(client, BYTES("\x03"), false);
+
+    for (unsigned i = 0; i < 300; i++) {
+        uint8_t bytes[32];
+        nghttp3_buf reply = {.begin = bytes, .end = bytes + sizeof bytes, .pos = bytes, .last = bytes};
+        char number[16];
+
+        (void)snprintf(number, sizeof number, "%u", 4 * i + 1);
+        const int64_t stream = exchange_field(&p, "last-modified", number);
+
+        /* The bytes of the encoder stream precede the response. */
+        assert_true(nghttp3_qpack_decoder_read_encoder(decoder, client->got, client->got_len - p.raw_len) >= 0);
+        assert_int_equal(decode_response(decoder, &p, stream), 1);
+        nghttp3_qpack_decoder_write_decoder(decoder, &reply);
+        assert_int_equal(gn_quic_stream_write(client->q, client->conn, decoder_stream,
+                                              gn_slice_of(bytes, nghttp3_buf_len(&reply)), false),
+                         GN_OK);
+    }
+    nghttp3_qpack_decoder_del(decoder);
+    h3_pair_finish(&p);
+}
+
+/* nghttp3 scans an invalid field and drops it without a callback. Each byte of the request refers to 4,000 bytes. */
+static void dropped_fields_count_towards_the_size_of_a_header_section(void **state)
+{
+    static const uint8_t insertion[] = {0x02, 0x3f, 0xe1, 0x1f, 0x41, 'a', 0x7f, 0xa1, 0x1e};
+    static const uint8_t head[] = "\x01\x80\0\0\0\x02\0\xd1\xd7\x51\x06/hello\x50\x01h";
+    static uint8_t bytes[200000];
+    static struct h3_pair p;
+
+    (void)state;
+    for (unsigned is_hostile = 0; is_hostile < 2; is_hostile++) {
+        const size_t len = is_hostile ? sizeof bytes : sizeof head + 1;
+
+        start_raw_client(&p, gn_alloc_default());
+        memset(bytes, 'x', sizeof bytes);
+        memcpy(bytes, insertion, sizeof insertion);
+        bytes[sizeof insertion + 3998] = '\n';
+        (void)send_on_new_stream(&p.quic.side[0], gn_slice_of(bytes, sizeof insertion + 4000), false);
+        h3_pair_run(&p, GN_SECONDS(1));
+        memset(bytes, 0x80, sizeof bytes);
+        memcpy(bytes, head, sizeof head - 1);
+        gn_store_u32(bytes + 1, 0x80000000U | (uint32_t)(len - 5));
+        (void)send_on_new_stream(&p.quic.side[0], gn_slice_of(bytes, len), true);
+        h3_pair_run(&p, GN_SECONDS(2));
+        assert_int_equal(p.requests, !is_hostile);
+        assert_int_equal(p.quic.side[0].events[GN_QUIC_STREAM_RESET], is_hostile);
+        assert_int_equal(p.quic.side[0].events[GN_QUIC_CLOSED], 0);
+        h3_pair_finish(&p);
+    }
+}
+
+/* The server keeps a 1-RTT packet until the client's Finished message arrives. Meanwhile, it repeats its first flight,
+ * and that datagram also has the 1-RTT packet number 1. A negative round trip would disable the idle timeout. */
+static void an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_change_the_timers(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        const struct quic_walk w = begin(QUIC_WALK_SERVER, i & 1U);
+        const bool is_hostile = i & 2U;
+
+        quic_walk_step(QUIC_WALK_CONNECT, 1, gn_slice_of(NULL, 0));
+        quic_walk_wait(GN_MS(5));
+        step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS);
+        quic_walk_step(QUIC_WALK_FRAMES, 0, is_hostile ? BYTES("\x02\x01\0\0\x01") : BYTES("\x02\0\0\0\0"));
+        step(QUIC_WALK_KEEP, 0);
+        step(QUIC_WALK_REPLAY, 0);
+        quic_walk_wait(GN_MS(1200));
+        step(QUIC_WALK_OUTAGE, 0);
+        quic_walk_wait(GN_SECONDS(3));
+        assert_int_equal(w.victim->events[GN_QUIC_CONNECTED], 1);
+        assert_int_equal(w.victim->events[GN_QUIC_CLOSED], 0);
+        step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS);
+        quic_walk_wait(GN_SECONDS(3600));
+        expect_closed(&w, 1);
+    }
+}
+
+static void write_byte(const struct quic_side *side, int64_t stream)
+{
+    assert_int_equal(gn_quic_stream_write(side->q, side->conn, stream, BYTES("x"), false), GN_OK);
+}
+
+/* The packet with only a FIN is overtaken. One acknowledgement declares it lost, and the next one covers it before the
+ * server can send again. No packet is then in flight, so no timer would wake a sender that has stopped. */
+static void a_late_acknowledgement_of_a_fin_does_not_stop_other_streams(void **state)
+{
+    (void)state;
+    const struct quic_walk w = begin(QUIC_WALK_SERVER, false);
+    const struct gn_slice none = gn_slice_of(NULL, 0);
+    int64_t streams[2];
+
+    step(QUIC_WALK_CONNECT, 0);
+    quic_walk_wait(GN_SECONDS(1));
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(gn_quic_stream_open(w.victim->q, &streams[i], w.victim->conn), GN_OK);
+        write_byte(w.victim, streams[i]);
+    }
+    quic_walk_wait(GN_SECONDS(1));
+    quic_walk_step(QUIC_WALK_KEEP, 3, none);
+    assert_int_equal(gn_quic_stream_write(w.victim->q, w.victim->conn, streams[0], none, true), GN_OK);
+    quic_walk_wait(GN_MS(5));
+    write_byte(w.victim, streams[1]);
+    quic_walk_step(QUIC_WALK_KEEP, 2, none);
+    quic_walk_wait(GN_MS(15));
+    quic_walk_step(QUIC_WALK_REPLAY, 1, none);
+    quic_walk_step(QUIC_WALK_KEEP, 2, none);
+    quic_walk_wait(GN_MS(10));
+    quic_walk_step(QUIC_WALK_REPLAY, 1, none);
+    quic_walk_step(QUIC_WALK_REPLAY, 0, none);
+    const unsigned deliveries = w.peer->events[GN_QUIC_STREAM_DATA];
+
+    write_byte(w.victim, streams[1]);
+    quic_walk_wait(GN_SECONDS(1));
+    assert_int_equal(w.peer->events[GN_QUIC_STREAM_DATA], deliveries + 1);
+    expect_closed(&w, 0);
+}
+
+/* The server may send nothing to the client's new address, but its application keeps writing. If each write began a
+ * round of the validation and doubled its timeout, two lost challenges would leave the path unvalidated forever. */
+static void writes_at_the_amplification_limit_do_not_delay_the_validation_of_a_path(void **state)
+{
+    (void)state;
+    const struct quic_walk w = begin(QUIC_WALK_SERVER, false);
+    int64_t stream = 0;
+
+    step(QUIC_WALK_CONNECT, 0);
+    quic_walk_wait(GN_SECONDS(1));
+    assert_int_equal(gn_quic_stream_open(w.victim->q, &stream, w.victim->conn), GN_OK);
+    step(QUIC_WALK_OUTAGE, SERVER_DATAGRAMS);
+    quic_walk_step(QUIC_WALK_MOVE, 1, gn_slice_of(NULL, 0));
+    quic_walk_wait(GN_MS(1));
+    quic_walk_step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS, gn_slice_of(NULL, 0));
+    quic_walk_wait(GN_MS(15));
+    (void)quic_pair_send(w.pair, 1, 1000);
+    for (unsigned i = 0; i < 30; i++) {
+        quic_walk_wait(GN_MS(50));
+        write_byte(w.victim, stream);
+    }
+    step(QUIC_WALK_OUTAGE, SERVER_DATAGRAMS);
+    step(QUIC_WALK_MOVE, 1);
+    step(QUIC_WALK_OUTAGE, 0);
+    for (unsigned i = 0; i < 20; i++) {
+        step(QUIC_WALK_MOVE, 1);
+        quic_walk_wait(GN_MS(500));
+    }
+    assert_int_equal(w.victim->events[GN_QUIC_PATH_CHANGED], 1);
+    expect_closed(&w, 0);
+}
+
 static void handshake_done_before_the_clients_finished_message_closes_the_connection(void **state)
 {
     (void)state;
@@ -258,6 +499,12 @@ int main(void)
         cmocka_unit_test(a_long_header_with_a_length_near_4_gib_is_malformed),
         cmocka_unit_test(a_packet_number_cannot_pass_the_end_of_its_range),
         cmocka_unit_test(a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_dropped),
+        cmocka_unit_test(a_client_that_never_reads_the_encoder_stream_occupies_no_further_memory),
+        cmocka_unit_test(a_client_with_a_table_of_64_kib_can_decode_every_response),
+        cmocka_unit_test(dropped_fields_count_towards_the_size_of_a_header_section),
+        cmocka_unit_test(an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_change_the_timers),
+        cmocka_unit_test(a_late_acknowledgement_of_a_fin_does_not_stop_other_streams),
+        cmocka_unit_test(writes_at_the_amplification_limit_do_not_delay_the_validation_of_a_path),
         cmocka_unit_test(handshake_done_before_the_clients_finished_message_closes_the_connection),
         cmocka_unit_test(a_move_with_too_many_unacknowledged_retirements_closes_the_connection),
         cmocka_unit_test(a_probe_with_too_many_unacknowledged_retirements_closes_the_connection),
