@@ -346,15 +346,17 @@ static bool attend(struct member *m, struct problem *out)
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
             client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
+    /* A scan requests unavailable content again, so the status after it would hide such a path. */
+    const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
+    replace_unavailable(m, json_object_get(r->json, "problems"));
     client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/scan", folder.id);
     note_digests(&observer);
-    const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
+    r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
     excuse_notices(m, r);
     if (accept_status(&observer, r))
         return true;
-    replace_unavailable(m, json_object_get(r->json, "problems"));
     folder.owner_forgot = folder.owner_forgot || (r->status == 404 && !m->ticket && folder.was_restored);
     if (r->status == 404 && m->ticket)
         add(m);
