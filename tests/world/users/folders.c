@@ -346,7 +346,7 @@ static bool attend(struct member *m, struct problem *out)
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
             client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
-    /* A scan requests unavailable content again, so the status after it would hide such a path. */
+    /* The problems are read before the scan, which retries unavailable files and briefly hides their problems. */
     const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     replace_unavailable(m, json_object_get(r->json, "problems"));
     client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/scan", folder.id);
