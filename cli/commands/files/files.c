@@ -26,6 +26,7 @@
 #include "node/files/fetch/target.h"
 #include "overlay/files/link.h"
 #include "rpc/api/files.h"
+#include "rpc/json/json.h"
 
 #define NAME_SHOWN 256U   /* The most bytes of a file name that are printed. */
 #define LABEL_SHOWN 2560U /* The size of a file name together with the names of 64 peers. */
@@ -56,7 +57,7 @@ static json_t *with_peers(const struct gn_cli *cli, json_t *body)
     }
     for (size_t i = 0; to && i < cli->given_len; i++) {
         if (strcmp(cli->given[i].option->name, "to") == 0)
-            (void)json_array_append_new(to, json_string(cli->given[i].value));
+            (void)json_array_append_new(to, gn_json_text(cli->given[i].value));
     }
     if (to && json_object_set_new(body, "to", to) != 0) {
         json_decref(body);

@@ -46,9 +46,8 @@ static int collect_garbage(struct gn_cli *cli)
 {
     const bool dry = gn_cli_value(cli, "dry-run") != NULL;
     json_t *answer = NULL;
-    json_t *body = json_pack("{s:b,s:b}", "dry_run", (int)dry, "force", gn_cli_value(cli, "force") != NULL);
-    if (body && gn_cli_value(cli, "down-to"))
-        (void)json_object_set_new(body, "keep", json_string(gn_cli_value(cli, "down-to")));
+    json_t *body = json_pack("{s:b,s:b,s:s*}", "dry_run", (int)dry, "force", gn_cli_value(cli, "force") != NULL, "keep",
+                             gn_cli_value(cli, "down-to"));
     const int code =
         gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/clean"}, GN_MINUTES(30), body, &answer);
     if (code)

@@ -166,7 +166,7 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
     if (name)
         (void)json_object_set_new(body, "name", gn_json_text(name));
     if (ticket)
-        (void)json_object_set_new(body, "ticket", json_string(ticket));
+        (void)json_object_set_new(body, "ticket", gn_json_text(ticket));
     else
         (void)json_object_set_new(body, "public", json_boolean(gn_cli_value(cli, "public") != NULL));
     if (!ticket)
@@ -360,10 +360,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space_list = {
 static int request_ticket(struct gn_cli *cli, const char *space, const char *right, const char *name, json_t **answer)
 {
     struct gn_rpc_target target;
-    json_t *body = json_object();
-    (void)json_object_set_new(body, "right", json_string(right));
-    if (name)
-        (void)json_object_set_new(body, "name", json_string(name));
+    json_t *body = json_pack("{s:s,s:s*}", "right", right, "name", name);
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(space));
     gn_rpc_target_raw(&target, "/tickets");

@@ -6,6 +6,7 @@
 
 #include "base/os_file.h"
 #include "cli/commands/common/cmd.h"
+#include "rpc/json/json.h"
 
 /* Builds the path of an exported file. Returns false unless the name is a plain file name and the path fits. */
 static bool join_export_path(char out[PATH_MAX], const char *folder, const json_t *file)
@@ -51,7 +52,7 @@ static void print_export(const struct gn_cli *cli, const char *folder, json_t *a
     (void)join_export_path(path, folder, json_array_get(json_object_get(answer, "files"), 0));
     if (cli->json) {
         (void)json_object_del(answer, "files");
-        (void)json_object_set_new(answer, "scenario", json_string(path));
+        (void)json_object_set_new(answer, "scenario", gn_json_text(path));
         gn_cli_print_json(answer);
         return;
     }

@@ -14,6 +14,7 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/secret_output.h"
 #include "node/system/os_owner.h"
+#include "rpc/json/json.h"
 
 #define DEFAULT_FILE "network.key"
 #define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* The key is 256 random bits in base32, followed by a newline. */
@@ -58,7 +59,7 @@ static void print_written_path(const struct gn_cli *cli, const char *path)
     if (gn_cli_absolute(absolute, path) != GN_EXIT_DONE)
         return;
     if (cli->json) {
-        json_t *answer = json_pack("{s:s}", "file", absolute);
+        json_t *answer = json_pack("{s:o}", "file", gn_json_text(absolute));
         gn_cli_print_json(answer);
         json_decref(answer);
         return;
