@@ -1,4 +1,4 @@
-/* rpc/json/kv_file.c - parses KEY=VALUE lines, and prints them and JSON Lines. */
+/* rpc/json/kv_file.c - parses KEY=VALUE lines and tables, and prints KEY=VALUE lines and JSON Lines. */
 #include "rpc/json/kv_file.h"
 
 #include <stdlib.h>
@@ -16,6 +16,10 @@
 #define ESCAPED "\n\r\t\"\\$`"
 /* The punctuation that an exported value can have without quotes. Earlier releases used the same set for keys. */
 #define UNQUOTED "_./:@,+-"
+#define DELIMITERS "\t,;"
+#define CSV_ADVICE "A CSV file must start with the row key,value"
+#define LOOKS_LIKE_CSV \
+    "the line looks like CSV: expected KEY=VALUE. " CSV_ADVICE ". Put a key in quotes if it contains ',', ';' or '|'"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 static enum gn_err reject(struct gn_kv_file *f, const char *problem)
@@ -91,6 +95,14 @@ static bool contains_any(struct gn_slice text, const char *set)
     return span_until(text, set) < text.len;
 }
 
+static bool has_only(struct gn_slice text, const char *set)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (!is_one_of(text.data[i], set))
+            return false;
+    return true;
+}
+
 /* Returns true if `word` has only letters, digits and the characters of `punctuation`. */
 static bool is_plain(struct gn_slice word, const char *punctuation)
 {
@@ -140,8 +152,7 @@ static const char *foreign_syntax(struct gn_slice key)
         if (has_prefix(at, end, at == key.data ? "- " : ": "))
             return "the line looks like YAML or a title: expected KEY=VALUE";
     if (contains_any(key, ",;|\""))
-        return "the line looks like CSV: expected KEY=VALUE, or a key, a tab and a value. Put the key in quotes if it "
-               "contains ',', ';' or '|'";
+        return LOOKS_LIKE_CSV;
     if (has_prefix(key.data, end, "$env:") || has_prefix(key.data, end, "$Env:") ||
         (word.len < key.len &&
          is_listed(word, "set @set setx setenv rem :: // -- env arg local alias declare typeset")))
@@ -161,8 +172,7 @@ static enum gn_err check_plain_key(struct gn_kv_file *f, struct gn_kv_file_item 
     if (!is_table && contains_any(out->key, " "))
         out->warning = "the key contains a space. If this line is a title, start it with '#'";
     else if (!is_table && contains_any(out->key, ","))
-        out->warning =
-            "the key includes the comma, because CSV is not supported. Put the key in quotes if that is intended";
+        out->warning = "the key includes the comma. Put the key in quotes if that is intended. " CSV_ADVICE;
     else if (!is_table && ends_with_operator(out->key))
         out->warning = "the key includes the sign before '=', because '+=', ':=' and '?=' are not supported";
     else if (gn_plain_has_hidden(out->key))
@@ -175,8 +185,6 @@ static enum gn_err check_plain_value(struct gn_kv_file *f, struct gn_kv_file_ite
     const uint8_t *start = out->value.data, *end = start + out->value.len;
     if (is_table && contains_any(out->value, "\t"))
         return suspect(f, out, "the row has more than two columns: expected a key, a tab and a value");
-    if (is_table && start == end && !f->separator)
-        return suspect(f, out, "the first row has no value, and looks like a title. Write KEY= for an empty value");
     if (is_shell &&
         (has_prefix(start, end, "$'") || has_prefix(start, end, "(") ||
          (contains_any(out->value, " ") && contains_any(out->value, "=")) || (start < end && end[-1] == ';')))
@@ -265,13 +273,17 @@ static enum gn_err parse_key(struct gn_kv_file *f, struct gn_kv_file_item *out)
     if (!sign)
         return reject(f, is_one_of(*start, "[{") ? "expected KEY=VALUE, one JSON object per line, or a JSON array of "
                                                    "objects. Sections are not supported"
-                         : contains_any(out->key, ",;:")
-                             ? "expected KEY=VALUE, or a key, a tab and a value. CSV and YAML are not supported"
+                         : contains_any(out->key, ",;") ? "expected KEY=VALUE. " CSV_ADVICE
+                         : contains_any(out->key, ":")
+                             ? "expected KEY=VALUE. YAML is not supported"
                              : "expected KEY=VALUE. A title or a comment must start with '#'");
     f->at = sign;
-    if (is_one_of(*start, "\"'") &&
-        suspect(f, out, "expected '=' or a tab after a key in quotes. CSV is not supported"))
+    if (is_one_of(*start, "\"'") && suspect(f, out, "expected '=' or a tab after a key in quotes. " CSV_ADVICE))
         return GN_E_MALFORMED;
+    /* A row of CSV whose value is base64 has its only '=' signs at the end. */
+    const bool is_padding = *sign == '=' && has_only(trim_end(sign, line_end(f)), "=");
+    if (!f->separator && is_padding && contains_any(out->key, ","))
+        return suspect(f, out, LOOKS_LIKE_CSV);
     if (*sign == '=' && *after == '\t' && !f->separator && sign + 1 < f->end && !is_one_of(sign[1], " \t\n"))
         out->warning = "the '=' after the tab is read as the separator. Put the value in quotes if it starts with '='";
     else if (*sign == '=' && f->separator == '\t' && memchr(sign, '\t', (size_t)(line_end(f) - sign)))
@@ -362,12 +374,6 @@ static enum gn_err parse_value(struct gn_kv_file *f, struct gn_kv_file_item *out
     return check_plain_value(f, out, is_table, is_shell);
 }
 
-static bool is_header_row(struct gn_slice key_title, struct gn_slice value_title)
-{
-    return is_listed(key_title, "key keys name setting variable parameter property option field") &&
-           is_listed(value_title, "value values");
-}
-
 static enum gn_err parse_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
     const uint8_t *start = f->at;
@@ -378,15 +384,145 @@ static enum gn_err parse_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
     const uint8_t separator = *f->at;
     if (out->key.len == 0)
         return reject(f, "the key is empty");
-    if (parse_value(f, out, is_shell))
-        return GN_E_MALFORMED;
+    const enum gn_err err = parse_value(f, out, is_shell);
     f->separator = separator;
-    if (separator == '\t' && is_header_row(out->value, out->key))
+    return err;
+}
+
+/* ---- Parsing tables ---- */
+
+static bool is_header_row(struct gn_slice key_title, struct gn_slice value_title)
+{
+    return is_listed(key_title, "key keys name setting variable parameter property option field") &&
+           is_listed(value_title, "value values");
+}
+
+static uint8_t *find_any(uint8_t *start, const uint8_t *end, const char *set)
+{
+    return start + span_until(gn_slice_of(start, (size_t)(end - start)), set);
+}
+
+/* Returns the title of the column that starts at `start`, without its spaces and quotes. */
+static struct gn_slice title_at(uint8_t *start, const uint8_t *end)
+{
+    start = skip_spaces(start, end);
+    start += has_prefix(start, end, "\"");
+    return trim_end(start, find_any(start, end, DELIMITERS "\""));
+}
+
+/* Returns the delimiter of the table whose first row is the text from `start` to `end`, or 0 if that row starts no
+ * table. Commas and semicolons are common in keys and values, so only a header shows that they are delimiters. */
+static uint8_t find_delimiter(uint8_t *start, const uint8_t *end)
+{
+    uint8_t *delimiter = find_any(start, end, DELIMITERS), *tab = find_any(start, end, "\t");
+    const uint8_t *sign = find_any(start, end, "=");
+    if (delimiter == end)
+        return 0;
+    const struct gn_slice first = title_at(start, end), second = title_at(delimiter + 1, end);
+    if (is_header_row(first, second) || is_header_row(second, first))
+        return *delimiter;
+    /* The '=' of a URL or of base64 is inside the second cell, whereas "KEY<tab>= VALUE" is an aligned pair. */
+    const bool is_sign_in_value =
+        is_alnum(*start) && skip_shell_word(start, end) == start && skip_spaces(tab, end) < sign;
+    return tab < end && (sign == end || is_sign_in_value) ? '\t' : 0;
+}
+
+/* Returns the quote that closes the cell which starts with the quote at `open`, or NULL. */
+static uint8_t *closing_cell_quote(uint8_t *open, const uint8_t *end)
+{
+    uint8_t *at = find_any(open + 1, end, "\"");
+    while (has_prefix(at, end, "\"\""))
+        at = find_any(at + 2, end, "\"");
+    return at < end ? at : NULL;
+}
+
+struct cell {
+    uint8_t *start, *end; /* The text, with its quotes and without the spaces around it. */
+    bool is_quoted;
+};
+
+/* Finds the cell at f->at, and stops at the delimiter or the end of the line that follows the cell. Several tabs count
+ * as one, because people align columns with them. */
+static enum gn_err find_cell(struct gn_kv_file *f, struct gn_kv_file_item *out, struct cell *cell)
+{
+    const char ends[] = {(char)f->delimiter, '\n', '\0'};
+    uint8_t *start = skip_spaces(f->at, f->end);
+    f->at = find_any(start, f->end, ends);
+    *cell = (struct cell){.start = start, .end = start + trim_end(start, f->at).len};
+    if (!has_prefix(start, f->end, "\""))
+        return GN_OK;
+    uint8_t *close = closing_cell_quote(start, f->end), *after = close ? find_any(close + 1, f->end, ends) : NULL;
+    if (!close || trim_end(close + 1, after).len > 0)
+        return suspect(f, out,
+                       "the closing quote is missing, or text follows it. Put the entire cell in quotes, and double "
+                       "each quote inside it");
+    *cell = (struct cell){.start = start, .end = close + 1, .is_quoted = true};
+    f->at = after;
+    return GN_OK;
+}
+
+/* Decodes `cell` in place, and counts its lines. */
+static struct gn_slice decode_cell(struct gn_kv_file *f, const struct cell *cell)
+{
+    uint8_t *to = cell->start;
+    if (!cell->is_quoted)
+        return gn_slice_of(cell->start, (size_t)(cell->end - cell->start));
+    for (const uint8_t *at = cell->start + 1; at < cell->end - 1;) {
+        const uint8_t c = *at;
+        at += c == '"' ? 2 : 1;
+        f->lines += c == '\n';
+        *to++ = c;
+    }
+    return gn_slice_of(cell->start, (size_t)(to - cell->start));
+}
+
+/* Parses the row of a table at f->at. Returns GN_E_NOT_FOUND if all of its cells are empty. */
+static enum gn_err parse_row(struct gn_kv_file *f, struct gn_kv_file_item *out)
+{
+    const bool is_first = !f->separator;
+    struct cell key, value;
+    if (find_cell(f, out, &key))
+        return GN_E_MALFORMED;
+    const bool has_one_cell = f->at == f->end || *f->at == '\n';
+    if (has_one_cell && is_one_of(*key.start, "#;")) {
+        out->warning = "the line has only one cell, and is skipped as a comment";
+        return GN_OK;
+    }
+    if (has_one_cell)
+        return reject(f, "the row has only one cell: expected a key and a value, because the file starts as a table");
+    f->at++;
+    if (find_cell(f, out, &value))
+        return GN_E_MALFORMED;
+    const struct gn_slice rest = trim_end(f->at, line_end(f));
+    if (!has_only(rest, DELIMITERS " \"")) {
+        const char *problem = "the row has more than two columns: expected a key and a value";
+        if (f->delimiter == '\t' ? suspect(f, out, problem) : reject(f, problem))
+            return GN_E_MALFORMED;
+        value = (struct cell){.start = value.start, .end = f->at + rest.len};
+    }
+    f->separator = f->delimiter;
+    out->key = decode_cell(f, &key);
+    out->value = decode_cell(f, &value);
+    if (out->key.len == 0)
+        return out->value.len ? reject(f, "the key is empty: expected the keys in the first column") : GN_E_NOT_FOUND;
+    if (is_first && out->value.len == 0 && !value.is_quoted)
+        return suspect(f, out, "the first row has no value, and looks like a title. Start with the header key, value");
+    return check_plain_key(f, out, true);
+}
+
+/* ---- Lines ---- */
+
+/* Skips the header of a table, and checks the encoding of the value. */
+static enum gn_err check_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
+{
+    const bool is_row = f->separator != '=';
+    if (is_row && is_header_row(out->value, out->key))
         return suspect(f, out, "the header has the value before the key: expected the keys in the first column");
-    if (separator == '\t' && is_header_row(out->key, out->value)) {
-        out->key.len = f->mode == GN_KV_FILE_STRICT ? 0 : out->key.len;
-        out->warning = out->key.len ? "the row looks like the header of a table, but is stored as a key"
-                                    : "skipping the header of the table";
+    if (is_row && is_header_row(out->key, out->value)) {
+        const bool is_skipped = f->mode == GN_KV_FILE_STRICT || f->separator != '\t';
+        out->key.len = is_skipped ? 0 : out->key.len;
+        out->warning = is_skipped ? "skipping the header of the table"
+                                  : "the row looks like the header of a table, but is stored as a key";
     }
     for (size_t i = 0, len = 0; i < out->value.len; i += len) {
         len = out->value.data[i] < 0x80U ? 1U : gn_utf8_char_len(out->value.data + i, out->value.len - i);
@@ -395,6 +531,21 @@ static enum gn_err parse_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
                            "the value is not UTF-8. Save the file as UTF-8, or use --literal to keep the bytes");
     }
     return GN_OK;
+}
+
+static bool is_json_object(uint8_t *start, const uint8_t *end)
+{
+    return *start == '{' && has_prefix(skip_spaces(start + 1, end), end, "\"");
+}
+
+/* Decides whether the file is a table, unless the line from f->at to `end` is a comment. A row such as "#101<tab>Sales"
+ * is not a comment. */
+static void decide_form(struct gn_kv_file *f, const uint8_t *end)
+{
+    const uint8_t delimiter = is_json_object(f->at, end) ? 0 : find_delimiter(f->at, end);
+    const bool is_comment = is_one_of(*f->at, "#;") && !(delimiter && is_alnum(f->at[1]));
+    f->has_first_row = !is_comment;
+    f->delimiter = is_comment ? 0 : delimiter;
 }
 
 /* Splits the line at f->at at its first '=' or tab. The key is empty if the line is not such a pair. */
@@ -422,25 +573,34 @@ static enum gn_err parse_line(struct gn_kv_file *f, struct gn_kv_file_item *out)
     const bool must_warn = f->mode == GN_KV_FILE_LENIENT && literal.key.len > 0;
     uint8_t *end = line_end(f);
     *out = (struct gn_kv_file_item){.line = literal.line};
-    if (f->at == end || *f->at == '#')
-        return GN_E_NOT_FOUND;
-    if (memchr(f->at, '\0', (size_t)(end - f->at)))
+    const bool starts_with_hash = has_prefix(f->at, end, "#");
+    if (!starts_with_hash && memchr(f->at, '\0', (size_t)(end - f->at)))
         return reject(f, "the line contains a NUL byte: expected text");
     if (f->mode == GN_KV_FILE_LITERAL) {
         *out = literal;
-        return literal.key.len ? GN_OK : reject(f, "expected KEY=VALUE");
+        return f->at == end || starts_with_hash ? GN_E_NOT_FOUND
+               : literal.key.len                ? GN_OK
+                                                : reject(f, "expected KEY=VALUE");
     }
     f->at = skip_spaces(f->at, end);
-    if (f->at == end || is_one_of(*f->at, "#;")) {
+    if (f->at == end || (!f->has_first_row && has_only(trim_end(f->at, end), DELIMITERS)))
+        return GN_E_NOT_FOUND;
+    if (!f->has_first_row)
+        decide_form(f, end);
+    if (f->delimiter) {
+        const enum gn_err err = parse_row(f, out);
+        return err || out->key.len == 0 ? err : check_pair(f, out);
+    }
+    if (is_one_of(*f->at, "#;")) {
         out->warning = "the line is skipped as a comment. Use --literal to store it";
-        return must_warn && f->at < end ? GN_OK : GN_E_NOT_FOUND;
+        return must_warn ? GN_OK : GN_E_NOT_FOUND;
     }
     /* `export -p` also lists the variables that are not set. */
     if (has_prefix(f->at, end, "declare -x ") && !memchr(f->at, '=', (size_t)(end - f->at)))
         return GN_E_NOT_FOUND;
-    if (*f->at == '{' && has_prefix(skip_spaces(f->at + 1, end), end, "\""))
+    if (is_json_object(f->at, end))
         return gn_kv_json_entry(f, out, (size_t)(end - f->at));
-    if (parse_pair(f, out))
+    if (parse_pair(f, out) || check_pair(f, out))
         return GN_E_MALFORMED;
     if (must_warn && !out->warning && !(is_same_text(out->key, literal.key) && is_same_text(out->value, literal.value)))
         out->warning = "quotes, a comment, 'export' or surrounding spaces are removed. Use --literal to keep them";
@@ -456,7 +616,9 @@ enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
         if (!f->document && !is_literal && has_prefix(f->at, f->end, BYTE_ORDER_MARK))
             f->at += strlen(BYTE_ORDER_MARK);
         uint8_t *start = skip_spaces(f->at, f->end);
-        if (f->document || (!is_literal && start < f->end && is_one_of(*start, "[{") && gn_kv_json_is_document(f))) {
+        const bool may_be_json = !is_literal && !f->delimiter && start < f->end && is_one_of(*start, "[{");
+        if (f->document || (may_be_json && gn_kv_json_is_document(f))) {
+            f->has_first_row = true;
             f->at = f->document ? f->at : start;
             err = gn_kv_json_next(f, out);
         } else {
@@ -545,6 +707,8 @@ static enum gn_err collect_item(struct gn_kv_file *f, json_t *by_key, json_t *wa
     const uint64_t ttl_s = item->expires ? item->expires - now : item->ttl_s;
     if (has_expired)
         warning = "the key has expired, and is skipped";
+    else if (item->is_leased)
+        warning = "the key has a lease or a session, and is skipped. 'ghostnet kv import --ttl' would store it";
     else if (item->is_saved && !f->has_saved)
         warning = "the file comes from a backup or from leaving a space, and replaces newer values. 'ghostnet kv "
                   "import' would keep those values";
@@ -555,7 +719,7 @@ static enum gn_err collect_item(struct gn_kv_file *f, json_t *by_key, json_t *wa
         return GN_E_NO_MEMORY;
     if (json_array_size(warnings) > GN_API_KV_BATCH_MAX)
         return reject(f, "the text causes more than 4,096 warnings. Use 'ghostnet kv import'");
-    if (has_expired || item->key.len == 0)
+    if (has_expired || item->is_leased || item->key.len == 0)
         return GN_OK;
     json_t *operation = gn_kv_file_json(item->key, item->value);
     if (json_object_setn_new(by_key, key, item->key.len, operation) ||

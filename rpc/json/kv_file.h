@@ -1,6 +1,6 @@
 /* rpc/json/kv_file.h - reads and writes the files of `kv import` and `kv export`.
  *
- * A file has KEY=VALUE lines or JSON. docs/reference/spaces.md, "Import files", describes the forms.
+ * A file has KEY=VALUE lines, a table or JSON. docs/reference/spaces.md, "Import files", describes the forms.
  */
 #ifndef GN_RPC_JSON_KV_FILE_H
 #define GN_RPC_JSON_KV_FILE_H
@@ -22,6 +22,7 @@ struct gn_kv_file_item {
     unsigned line;     /* Number of the input line on which the item starts. */
     unsigned entry;    /* Position of the item in a JSON array, starting at 1, or 0 outside an array. */
     bool is_sealed;    /* The key and the value are encrypted. */
+    bool is_leased;    /* The key has a lease of etcd or a session of Consul, whose end the file does not state. */
     const char *warning; /* A static text that says how the author may have meant the item differently, or NULL. */
 };
 
@@ -53,7 +54,9 @@ struct gn_kv_file {
     bool accepts_sealed; /* The caller can decrypt the lines that a storage-only member has saved. */
     bool has_saved;      /* gn_kv_file_batch has warned of a saved line. */
     unsigned lines;      /* Number of input lines that have been consumed. */
-    uint8_t separator;   /* The '=' or tab of the previous pair, or 0 before the first pair. */
+    uint8_t separator;   /* The separator of the previous pair, or 0 before the first pair. */
+    bool has_first_row;  /* The first row has been seen, and has decided whether the file is a table. */
+    uint8_t delimiter;   /* The tab, ',' or ';' between the cells of a table, or 0 if the file is not a table. */
     enum { GN_KV_FILE_NO_DOCUMENT, GN_KV_FILE_ARRAY, GN_KV_FILE_ETCD } document; /* The open JSON document. */
     unsigned entries;                                                            /* Entries read from that document. */
     char problem[200];

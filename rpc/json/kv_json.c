@@ -4,15 +4,27 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/name.h"
 #include "base/utf8.h"
 #include "rpc/json/json.h"
 #include "rpc/json/load.h"
 
 #define ENTRY_VALUES_MAX 64U /* An entry of any known form has fewer fields than this. */
+#define FIELD_SHOWN 64U      /* The size of the buffer for a field's name in a message. */
 
 static enum gn_err reject(struct gn_kv_file *f, const char *problem)
 {
     (void)snprintf(f->problem, sizeof f->problem, "%s", problem);
+    return GN_E_MALFORMED;
+}
+
+static enum gn_err reject_unknown_field(struct gn_kv_file *f, struct gn_slice name, const char *expected)
+{
+    char shown[FIELD_SHOWN];
+    (void)snprintf(shown, sizeof shown, "%.*s", (int)(name.len < sizeof shown ? name.len : sizeof shown),
+                   (const char *)name.data);
+    gn_name_mask(shown, false);
+    (void)snprintf(f->problem, sizeof f->problem, "unknown field \"%s\": expected %s", shown, expected);
     return GN_E_MALFORMED;
 }
 
@@ -53,8 +65,9 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
         if (!strcmp(name, "saved"))
             continue;
         if (!is_string && !is_number)
-            return reject(f, "unknown field: expected only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\", "
-                             "\"version\" and \"saved\"");
+            return reject_unknown_field(f, gn_slice_str(name),
+                                        "only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\", "
+                                        "\"version\" and \"saved\"");
         if (is_string ? json_is_string(value) : json_is_integer(value) && json_integer_value(value) >= 0)
             continue;
         (void)snprintf(f->problem, sizeof f->problem, "invalid field \"%.20s\": expected %s", name,
@@ -129,9 +142,8 @@ static enum gn_err read_etcd_entry(struct gn_kv_file *f, struct gn_kv_file_item 
     if (decode_field(&out->key, f->at, json_object_get(object, "key"), true) ||
         decode_field(&out->value, f->at + out->key.len, json_object_get(object, "value"), true))
         return reject(f, "invalid entry of etcd: expected \"key\" and \"value\" in base64");
-    if (is_set(json_object_get(object, "lease")))
-        out->warning = "the key has a lease in etcd, but the file has no expiry time. The lease is not imported";
-    else if (!json_object_get(object, "value"))
+    out->is_leased = is_set(json_object_get(object, "lease"));
+    if (!json_object_get(object, "value"))
         out->warning = "the entry has no value, so an empty value is stored. Do not export with --keys-only";
     return GN_OK;
 }
@@ -158,6 +170,7 @@ static enum gn_err read_consul_entry(struct gn_kv_file *f, struct gn_kv_file_ite
         f->with_flags.has_encoded = true;
     else if (text.len > 0)
         f->with_flags.has_plain = true;
+    out->is_leased = json_string_length(consul_field(object, "session", "Session")) > 0;
     if (is_set(consul_field(object, "flags", "Flags")))
         out->warning = "the key has flags in Consul. The flags are not imported";
     return GN_OK;
@@ -243,6 +256,16 @@ bool gn_kv_json_is_document(const struct gn_kv_file *f)
            (accept_token(&probe, "\"header\"") || accept_token(&probe, "\"kvs\"") || accept_token(&probe, "\"count\""));
 }
 
+/* Returns the text at f->at up to the next quote, without an opening quote. */
+static struct gn_slice field_name_at(struct gn_kv_file *f)
+{
+    size_t len = 0;
+    (void)accept_token(f, "\"");
+    while (len < (size_t)(f->end - f->at) && f->at[len] != '"' && f->at[len] != '\n')
+        len++;
+    return gn_slice_of(f->at, len);
+}
+
 /* Skips the fields of etcd's response. Returns GN_OK at the start of the array "kvs", and GN_E_NOT_FOUND at the end of
  * the response. */
 static enum gn_err find_etcd_entries(struct gn_kv_file *f, bool is_first)
@@ -255,8 +278,9 @@ static enum gn_err find_etcd_entries(struct gn_kv_file *f, bool is_first)
                                                                 : reject(f, "invalid field \"kvs\": expected an array");
         const bool is_more = accept_token(f, "\"more\""), is_count = !is_more && accept_token(f, "\"count\"");
         if (!is_more && !is_count && !accept_token(f, "\"header\""))
-            return reject(f, "unknown field: expected the output of 'etcdctl get -w json', with \"header\", \"kvs\", "
-                             "\"more\" and \"count\"");
+            return reject_unknown_field(f, field_name_at(f),
+                                        "the output of 'etcdctl get -w json', with \"header\", \"kvs\", "
+                                        "\"more\" and \"count\"");
         if (!accept_token(f, ":"))
             return reject(f, "invalid JSON: expected ':' after the name of a field");
         if (is_more && accept_token(f, "true"))

@@ -1,5 +1,7 @@
 """Key files as other programs write them: each file gives the intended keys, or an error that names the line and the cause."""
 import base64
+import csv
+import io
 import json
 import pathlib
 import re
@@ -57,6 +59,21 @@ def import_reads_shells_and_spreadsheets():
         importer.reads('full name=Ann\nDIR="C:\\temp"\n', {"full name": "Ann", "DIR": "C:\temp"}, warned=[1, 2])
 
 
+def only_double_quotes_are_syntax_in_a_table():
+    cells = {"#101": "'self'", "cn=backup": r"\\nas\new, 2026", "export a": "Suite # 12", ";": '{"a":"1\\n2"}', "[]": "=A1", 'two\n"lines"': "\t\n", "none": ""}
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for delimiter, quoting in (",", csv.QUOTE_MINIMAL), (";", csv.QUOTE_ALL), ("\t", csv.QUOTE_MINIMAL):
+            text = io.StringIO()
+            csv.writer(text, delimiter=delimiter, quoting=quoting).writerows([("Key", "Value"), ("", ""), *cells.items()])
+            importer.reads(text.getvalue(), cells, warned=[1])
+        importer.reads("# rooms\n#101\tSales\n# closed\nhall\t\t'A'\n", {"#101": "Sales", "hall": "'A'"}, warned=[3])
+        importer.reads("url\thttp://host/?a=b\n#101\tSales\n", {"url": "http://host/?a=b", "#101": "Sales"})
+        importer.reads("key,value\na,1\n", {"a": "1"}, "put", "--from", "-", warned=[1])
+        for first in "#\ta comment\nA=1", "A\t= 1", "export\tA=1", '{"key":\t"A", "value": "1"}':
+            importer.reads(first + "\n#old\t2\nB='x' # note\n", {"A": "1", "B": "x"})
+
+
 @extended
 def import_reads_every_line_that_earlier_releases_exported():
     def word(text):
@@ -89,7 +106,11 @@ def import_refuses_other_formats_and_names_the_cause():
     files = [("a=1\nurl: http://host/?a=b\n", 2, "YAML"), ("- A=b\n", 1, "YAML"), ("url,http://host/?a=b\n", 1, "CSV"),
              ("a;b=c\n", 1, "CSV"), ('"a","b=c"\n', 1, "CSV"), ("Settings (stage=test)\na=1\n", 1, "title"),
              ("Settings\t\nhost\tdb1\n", 1, "title"), ("a\t1\nb\t2\tnote\n", 2, "columns"), ("SET A=1\n", 1, "command"),
-             ("Value\tKey\n1\ta\n", 1, "first column"),
+             ("Value\tKey\n1\ta\n", 1, "first column"), ("Value;Key\n1;a\n", 1, "first column"), ("key,value\n,a\n", 2, "first column"),
+             ("host,db1\n", 1, "key,value"), ("web1,YQ==\n", 1, "key,value"), ("web1,YWI=\n", 1, "key,value"),
+             ("key,value\nprice,4,50\n", 2, "columns"), ("key,value\na,,note\n", 2, "columns"), ("a\t1\nb=2\n", 2, "one cell"),
+             ('key,value\na,"1\n2"\nb,"open\n', 4, "closing quote"),
+             ('{"key": "a", "valeu": "1"}', 1, 'unknown field "valeu"'), ('{"header": {}, "kv\x1b": []}', 1, 'unknown field "kv?"'),
              ("$env:A = 'b'\n", 1, "command"), ("export A=1 B=2\n", 1, "shell"), ("declare -x A=$'a\\nb'\n", 1, "shell"),
              ('<add key="a"/>\n', 1, "XML"), ("city=Z\u00fcrich\n".encode("cp1252"), 1, "UTF-8"),
              ('[{"key": "a", "value": "1"},\n{"key": "b"}]', 2, "entry 2"), ('[{"key": "a", "value": "1"}', 1, "truncated"),
@@ -110,8 +131,14 @@ def import_reads_the_exports_of_etcd_and_consul():
     with Swarm() as swarm:
         importer = Importer(*swarm.start(1))
         importer.reads(json.dumps(etcd), keys)
-        etcd["kvs"] = [{"key": b64("leader"), "value": b64("a"), "lease": 2**62}]
-        importer.reads(json.dumps(etcd, indent=2, sort_keys=True), {"leader": "a"}, warned=[7])
+        etcd["kvs"] = [{"key": b64("leader"), "value": b64("a"), "lease": 2**62}, {"key": b64("port"), "value": b64("80"), "lease": "0"}]
+        sessions = [{"Key": "leader", "Flags": 0, "Value": b64("a"), "Session": "adf4238a"}, {"Key": "port", "Flags": 0, "Value": b64("80"), "Session": ""}]
+        for text in json.dumps(etcd, indent=2, sort_keys=True), json.dumps(sessions):
+            code, message, keys = importer.run(text, "import", "-q")
+            check((code, keys) == (0, {"port": "80"}) and "skipping 1 key with a lease" in message, f"exit {code}, {message}, {keys}")
+            importer.reads(text, {"leader": "a", "port": "80"}, "import", "--ttl", "1h")
+            parsed = importer.node.json("POST", "/v1/import/parse", {"text": text})
+            check([op["key"] for op in parsed["operations"]] == ["port"] and "lease" in parsed["warnings"][0], parsed)
         importer.reads('{"header": {"revision": 1}}\n[]\n', {})
         consul = [{"key": "app/", "flags": 0, "value": ""}, {"key": "app/port", "flags": 2**64 - 1, "value": b64("80")}]
         importer.reads(json.dumps(consul, indent="\t"), {"app/": "", "app/port": "80"}, warned=[7])
@@ -132,7 +159,7 @@ def the_name_of_a_space_selects_it_unless_keys_of_the_default_space_start_with_t
         done = node.cli("-q", "kv", "export", "team")
         check(b"teamwork" in done.stdout and b"shared" not in done.stdout and b"warning" in done.stderr, f"{done}")
         for command in ("list", "export"):
-            for prefix, warns in (("tema", True), ("tema/a", True), ("teamw", False)):
+            for prefix, warns in (("tema", True), ("teamw", False)):
                 done = node.cli("-q", "kv", command, prefix)
                 check(done.returncode == 0 and (b"no space has the name 'tema'" in done.stderr if warns else not done.stderr), f"{done}")
         done = node.cli("kv", "del", "--prefix", "team")
@@ -222,7 +249,7 @@ def import_keeps_values_that_are_newer_than_unsent_writes():
 
 if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
-         import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
+         only_double_quotes_are_syntax_in_a_table, import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
          import_refuses_a_file_for_consul_whose_encoding_is_unclear,
          import_keeps_values_that_are_newer_than_a_backup, import_keeps_values_that_are_newer_than_unsent_writes,

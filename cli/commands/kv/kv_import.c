@@ -204,7 +204,7 @@ static bool is_guarded(const struct import *im, const struct gn_kv_file_item *it
 static int parse_file(struct import *im, struct gn_kv_file *f)
 {
     struct gn_kv_file_item item;
-    size_t expired = 0, warnings = 0;
+    size_t expired = 0, leased = 0, warnings = 0;
     char position[40];
     for (enum gn_err err; (err = gn_kv_file_next(f, &item)) != GN_E_NOT_FOUND;) {
         const int code = !err && item.is_sealed && !im->has_cipher ? load_cipher(im) : GN_EXIT_DONE;
@@ -219,18 +219,24 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
         im->has_saved |= item.is_saved && item.key.len > 0;
         if (item.expires && item.expires <= gn_os_clock_wall())
             expired++;
+        else if (item.is_leased && !im->ttl_s) /* Nothing would delete the key when its owner ends. */
+            leased++;
         else if (item.key.len && !add_item(im, &item))
             return fail_for_memory(im);
     }
     if (gn_kv_file_ambiguity(f))
         return gn_cli_fail(GN_EXIT_USAGE, "%s: %s. No keys were stored", im->file, gn_kv_file_ambiguity(f));
-    if (im->len + expired == 0)
+    if (im->len + expired + leased == 0)
         gn_cli_warn("%s has no keys. Check the program that produced the input", im->file);
     if (warnings > WARNINGS_SHOWN)
         gn_cli_warn("%s: %zu more warning%s not shown", im->file, warnings - WARNINGS_SHOWN,
                     gn_cli_plural((double)(warnings - WARNINGS_SHOWN)));
     if (expired)
         gn_cli_say(im->cli, "skipping %zu expired key%s", expired, gn_cli_plural((double)expired));
+    if (leased)
+        gn_cli_warn("%s: skipping %zu key%s with a lease or a session, whose expiry time the file lacks. With --ttl, "
+                    "all keys of the file are stored for that time",
+                    im->file, leased, gn_cli_plural((double)leased));
     return GN_EXIT_DONE;
 }
 
