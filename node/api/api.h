@@ -58,9 +58,6 @@ void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const str
 void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_api_kv_list_request *req);
 /* Returns true if node/spaces serves the keys of `space`. The keys of any other id are records in the DHT. */
 bool gn_api_is_replicated(const struct gn_node *n, const struct gn_id *space);
-/* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
-void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
-                        bool awaits_disk);
 void gn_api_export_ticket(void *node, struct gn_api_call *call, const struct gn_api_space_export_request *req);
 /* Works like gn_api_kv_list_keys, but fails if the replica has never synced and is not used offline. */
 void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req);

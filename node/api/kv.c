@@ -318,8 +318,7 @@ static void report_listing(struct gn_host_store_waiter *disk)
     free(l);
 }
 
-void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req,
-                        bool awaits_disk)
+static void list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
 {
     struct gn_store_scan scan;
     struct listing *l = malloc(sizeof *l);
@@ -332,7 +331,7 @@ void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struc
     while (!l->disk.err && !scan.done && !l->no_memory)
         l->disk.err = gn_store_scan(n->store, &scan, 256, list_one, l);
     l->page_len = l->len < req->limit ? l->len : req->limit;
-    if (l->disk.err || !awaits_disk || !gn_host_store_await_own(gn_host_store_of(n->host), &l->disk, NULL))
+    if (l->disk.err || !gn_host_store_await_own(gn_host_store_of(n->host), &l->disk, NULL))
         report_listing(&l->disk);
 }
 
@@ -343,7 +342,7 @@ void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_a
         if (!gn_api_delay_list(n, call, req, list_replica))
             list_replica(n, call, req);
     } else if (is_own(n, &req->space)) {
-        gn_api_kv_list_own(n, call, req, true);
+        list_own(n, call, req);
     } else {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     "only this node's own keys and the spaces that it has joined can be listed");

@@ -56,9 +56,9 @@ def a_key_without_a_space_is_private_and_permanent():
             check(kv(node, *args, code=code)[0] == "", f"{args} has printed data")
         check(not os.path.exists(f"{node.dir}/spaces") and spaces(node) == [], "a read has created the space")
 
-        written = json.loads(kv(node, "put", "db/password", "hunter2", "--json")[0])
+        written = json.loads(kv(node, "put", "_default/db/password", "hunter2", "--json")[0])
         check(written["expires"] == 0 and not written["readable_by"], written)
-        check("warning" not in kv(node, "put", "db/user", "ann")[1], "the default space counts as a space that could be mistyped")
+        kv(node, "put", "db/user", "ann", "--space", "_default")
         check("warning" not in kv(node, "import", stdin=b"port=5432\n")[1], "the import has warned")
         space = default_id(node)
         check(kv(node, "space", "list")[0].startswith(space) and keys(node, "own") == [], "the keys are not only in the default space")
@@ -68,9 +68,9 @@ def a_key_without_a_space_is_private_and_permanent():
         node.kill()
         node.start().wait_ready()
         check(default_id(node) == space and not has_topic(node), "the restart has changed the default space")
-        for args in ("db/password",), ("_default/db/password",), ("db/password", "--space", "_default"), (f"{space}/db/password",):
+        for args in ("_default/db/password",), ("db/password", "--space", "_default"), (f"{space}/db/password",):
             check(kv(node, "get", *args)[0] == "hunter2", f"{args} has another value")
-        kv(node, "del", "db/user")
+        kv(node, "del", "_default/db/user")
         check([json.loads(line)["key"] for line in kv(node, "export")[0].splitlines()] == ["db/password", "port"], "the export differs")
 
 
@@ -222,11 +222,14 @@ def no_ticket_captures_the_keys_of_the_default_space():
         theirs = victim.json("POST", "/v1/spaces", {"ticket": kv(attacker, "space", "invite", "_default", "--owner")[0]})
         check(not theirs.get("default") and keys(victim) == [], "another node's default space has become the default here")
 
-        for key in "password", "dB-2/password", "DB-2", "Dc/x":
+        for key in "password", "_default/db/password":
             kv(victim, "put", key, "secret")
         check(default_id(victim) not in (joined["id"], theirs["id"]) and keys(victim, joined["id"]) == [], "a joined space has the keys")
-        for name, is_adopted in ("Db-2", False), ("db", True), ("dc", False), ("password", True):
-            check(("name" in join(name)[0]) == is_adopted, f"the name {name} has the wrong fate")
+        for name in "db", "password":
+            space = join(name)[0]
+            kv(victim, "put", "password", "secret")
+            kv(victim, "put", "_default/db/password", "secret")
+            check(space["name"] == name and keys(victim, space["id"]) == [], f"the space {name} has captured a key")
 
 
 @extended
@@ -285,6 +288,9 @@ def a_backup_restores_the_default_space_and_a_member_wakes_it():
         check([(s["id"], s["default"]) for s in report["spaces"]] == [(space, True)], report)
         check(b"_default" in run("restore", "--check", file, *passphrase(swarm)).stdout, "the check does not show the space")
         check(run("kv", "export", "--backup", file, "--format", "env", *passphrase(swarm)).stdout == b"k=saved\n", "the export differs")
+        for prefix, code, printed in ("_default/k", 0, b"k=saved\n"), ("taem/", 3, b""):
+            done = run("kv", "export", prefix, "--backup", file, "--format", "env", *passphrase(swarm))
+            check((done.returncode, done.stdout) == (code, printed), f"{done}")
         kv(friend, "space", "join", kv(node, "space", "invite", "_default", "--write")[0])
         node.stop()
         kv(friend, "put", "later", "v", "--space", space)

@@ -218,8 +218,8 @@ def slips_are_refused_and_a_timeout_ends_the_watch():
                 (2, "expected a shell command", "watch", "fleet/", "--exec", " "),
                 (2, "--after", "watch", "fleet/", "--exec", "true", "--after", "0"),
                 (2, "replicated space", "watch", "--space", "own", "--exec", "true"),
-                (3, "no space has the name 'flet'", "watch", "flet/svc/", "--exec", "true"),
-                (3, "no space has the name 'flet'", "put", "flet/svc/a", "v", "--hold", "--check", "true"),
+                (2, "no space has the name 'flet'", "watch", "flet/svc/", "--exec", "true"),
+                (2, "no space has the name 'flet'", "put", "flet/svc/a", "v", "--hold", "--check", "true"),
                 (5, "--timeout", "watch", "fleet/", "--exec", "true", "--timeout", "200ms")):
             done = node.cli("kv", *words)
             check(done.returncode == code and text in done.stderr.decode(), f"{words}: {done}")

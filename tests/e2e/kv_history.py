@@ -82,24 +82,24 @@ def wrong_arguments_and_settings_are_explained():
     with Swarm() as swarm:
         node, = swarm.start(1)
         check(say(node, "kv", "history") == ("", ""), "the absent default space has a history")
-        say(node, "kv", "put", "first/key", "1")
-        for command, code in (["history", "first/"], 0), (["restore", "first/", "--prefix", "--at", "1m"], 1):
+        say(node, "kv", "put", "_default/first/key", "1")
+        for command, code in (["history", "_default/first/"], 0), (["restore", "_default/first/", "--prefix", "--at", "1m"], 1):
             check("ghostnet config set --add storage.history '_default/first/'" in say(node, "kv", *command, code=code)[1], command)
         say(node, "config", "set", "storage.history", "_default/", "later/a")
         check("names no space" in "".join(history_findings(node)), "doctor misses a wrong space")
         for value in "own/a", "/a", "a b/c", "fleet/" + "k" * 256:
             check("storage.history" in say(node, "config", "set", "storage.history", value, code=2)[1], value)
         say(node, "kv", "space", "new", "--name", "later")
-        for key in "dir/key", "later/a":
+        for key in "_default/dir/key", "later/a":
             say(node, "kv", "put", key, "1")
             say(node, "kv", "put", key, "2")
-        check([len(writes(node, key)) for key in ("dir/", "later/")] == [2, 2] and not history_findings(node), "a new space has no history")
-        for args, code, words in [(["dir/key"], 2, "--at"), (["dir/key", "--at", "soon"], 2, "invalid --at"), (["dir/", "--at", "1m"], 3, "--prefix"),
-                                  (["dir/key", "--at", f"@{int(time.time()) + 3600}"], 2, "in the past"), (["later/", "--at", "1m"], 2, "--prefix"),
-                                  (["k", "--space", "own", "--at", "1m"], 2, "own keys"), (["none/", "--prefix", "--at", "1m"], 3, "no key"),
-                                  (["dir/", "--prefix", "--at", "31d"], 1, "forgotten")]:
+        check([len(writes(node, key)) for key in ("_default/dir/", "later/")] == [2, 2] and not history_findings(node), "a new space has no history")
+        for args, code, words in [(["_default/dir/key"], 2, "--at"), (["_default/dir/key", "--at", "soon"], 2, "invalid --at"), (["_default/dir/", "--at", "1m"], 3, "--prefix"),
+                                  (["_default/dir/key", "--at", f"@{int(time.time()) + 3600}"], 2, "in the past"), (["later/", "--at", "1m"], 2, "--prefix"),
+                                  (["k", "--space", "own", "--at", "1m"], 2, "own keys"), (["_default/none/", "--prefix", "--at", "1m"], 3, "no key"),
+                                  (["_default/dir/", "--prefix", "--at", "31d"], 1, "forgotten")]:
             check(words in say(node, "kv", "restore", *args, code=code)[1], args)
-        check(restore(node, "dir/", "31d", "--prefix", "--force") == {"dir/key": "unknown"}, "a key may have existed over 30 days ago")
+        check(restore(node, "_default/dir/", "31d", "--prefix", "--force") == {"dir/key": "unknown"}, "a key may have existed over 30 days ago")
         for query in "next=zz", "next=00", "prefix=" + "k" * 256:
             node.json("GET", "/v1/spaces/later/history?" + query, expect=(400,))
 

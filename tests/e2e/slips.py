@@ -88,23 +88,37 @@ def a_start_without_the_network_key_is_refused():
         node.start().wait_ready()
 
 
-def an_unknown_space_name_causes_a_warning():
+def a_name_before_a_slash_never_selects_the_default_space():
     with Swarm() as swarm:
-        node = swarm.start(1)[0]
-        check("warning" not in ok(node, "kv", "put", "before/spaces", "v")[1], "a node without spaces has warned")
+        node, owner = swarm.start(2)
+        ok(node, "kv", "put", "team/early", "v", "--space", "_default")
+        for args in (("put", "team/x", "v"), ("get", "team/early"), ("del", "team/early"), ("del", "team/", "--prefix"), ("list", "team/"),
+                     ("export", "team/"), ("watch", "team/"), ("history", "team/"), ("conflicts", "team/"), ("restore", "team/x", "--at", "1m")):
+            result = node.cli("kv", *args)
+            check(result.returncode == 2 and f"'_default/{args[1]}' or pass --space _default" in result.stderr.decode(), f"{result}")
+        ok(owner, "kv", "space", "new", "--name", "team")
+        ok(node, "kv", "space", "join", ok(owner, "kv", "space", "invite", "team", "--write")[0])
+        ok(node, "kv", "put", "Team/x", "shared", "--wait", "2")
+        check(ok(owner, "kv", "get", "team/x")[0] == "shared", "a key of the default space has diverted the write")
+        for key in "_default/meant/x", "plain", "/x", "https://host/x":
+            check("warning" not in ok(node, "kv", "put", key, "v")[1], f"{key} causes a warning")
+        stored = [entry["key"] for entry in node.json("GET", "/v1/kv/_default")["entries"]]
+        check(stored == ["/x", "https://host/x", "meant/x", "plain", "team/early"], stored)
+
+
+@extended
+def an_option_that_is_not_utf8_is_never_dropped():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        latin1, file = os.fsdecode(b"J\xfcrgen"), write(os.path.join(swarm.dir, "notes"), "x")
         ok(node, "kv", "space", "new", "--name", "team")
-        env = write(os.path.join(swarm.dir, "app.env"), "PASSWORD=secret\n")
-        for args, stdin in ((("put", "taem/x", "v"), None), (("put", "taem/x"), env), (("put", "/x", "v"), None)):
-            code, screen = on_terminal(node, "kv", *args, stdin=stdin)
-            check(code == 0 and "is not the name of a space" in screen, f"{args}: {code} {screen!r}")
-        for args in (("put", "meant/x", "v", "--space", "own"), ("put", "meant/x", "v", "--space", "_default"), ("import", env),
-                     ("put", "_default/meant/x", "v"), ("put", "Team/x", "v"), ("put", "plain", "v")):
-            code, screen = on_terminal(node, "kv", *args)
-            check(code == 0 and "warning" not in screen, f"{args}: {code} {screen!r}")
-        for options in ((), ("-q",), ("--json",)):
-            warning = ok(node, "kv", "put", "script/x", "v", *options)[1]
-            check("'script' is not the name of a space" in warning, f"{options}: silent")
-        check(own_keys(node) == ["meant/x"], own_keys(node))
+        for args in (("kv", "space", "invite", "team", "--write", "--name", latin1), ("files", "--gc", "--down-to", latin1),
+                     ("share", file, "--to", node.id, "--to", latin1), ("kv", "space", "join", f"ghostspace:{latin1}")):
+            result = node.cli(*args)
+            check(result.returncode == 2 and not result.stdout, f"{result}")
+        check(len(node.json("GET", "/v1/spaces")["spaces"]) == 1, "a damaged ticket has created a space")
+        result = run("network", "new-key", os.path.join(swarm.dir, latin1), "--json")
+        check(json.loads(result.stdout)["file"].endswith("J\ufffdrgen"), f"{result}")
 
 
 @extended
@@ -133,7 +147,7 @@ def the_former_name_of_a_space_is_refused():
 def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
     with Swarm() as swarm:
         owner, member = swarm.start(2)
-        ok(member, "kv", "put", "Prefix/x", "v", "--space", "own")
+        ok(member, "kv", "put", "Vault/x", "v", "--space", "own")
         ok(member, "kv", "space", "new", "--name", "former")
         ok(member, "kv", "space", "name", "taken", "former")
 
@@ -145,8 +159,8 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
 
         check(member.json("POST", "/v1/spaces", {"ticket": ticket("vault")})["name"] == "vault", "the name was not adopted")
         ok(member, "kv", "put", "vault/password", "v", "--wait", "2")
-        check(ok(owner, "kv", "get", "vault/password")[0] == "v" and own_keys(member) == ["Prefix/x"], "the key is not in the space")
-        for name in "prefix", "former", "taken":
+        check(ok(owner, "kv", "get", "vault/password")[0] == "v" and own_keys(member) == ["Vault/x"], "the key is not in the space")
+        for name in "former", "taken":
             space, said = ok(member, "kv", "space", "join", ticket(name), "-q")
             check(name_of(space) is None and f"calls this space '{name}'" in said, f"{name}: {said!r}")
         again = ticket("theirs")
@@ -252,7 +266,8 @@ def text_from_peers_cannot_control_the_terminal():
 
 
 if __name__ == "__main__":
-    main(a_start_without_the_network_key_is_refused, an_unknown_space_name_causes_a_warning, the_former_name_of_a_space_is_refused,
+    main(a_start_without_the_network_key_is_refused, a_name_before_a_slash_never_selects_the_default_space, an_option_that_is_not_utf8_is_never_dropped,
+         the_former_name_of_a_space_is_refused,
          a_joining_node_adopts_the_name_unless_it_has_another_meaning, an_overlap_is_reported_with_any_option,
          the_ticket_of_a_pipe_ends_with_the_pipe,
          removing_the_last_rule_closes_a_permanent_service, text_from_peers_cannot_control_the_terminal)

@@ -28,7 +28,7 @@ struct watcher {
     int code;                        /* The result of the last read during the watch. */
 };
 
-/* Unlike `kv get`, this function refuses an unknown name before a slash, because that space may be joined later. */
+/* An unknown name before a slash is refused, because that space may be joined later. */
 static int select_space(struct watcher *w)
 {
     const char *space = gn_cli_value(w->cli, "space"), *slash = strchr(w->key, '/');

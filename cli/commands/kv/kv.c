@@ -119,16 +119,6 @@ static int put_many(struct gn_cli *cli, const char *path)
     return gn_cli_kv_import(cli, path, kv_target);
 }
 
-/* A service can start before its node has joined the space. The command would then silently use the default space,
- * where it would register nothing or report an empty list. */
-static int refuse_unknown_space(const struct gn_cli *cli)
-{
-    return gn_cli_fail(GN_EXIT_NOT_FOUND,
-                       "%s: no space has the name '%.*s'. Join the space, or pass --space " GN_API_DEFAULT_SPACE
-                       " for the default space",
-                       cli->command->name, (int)strcspn(cli->args[0], "/"), cli->args[0]);
-}
-
 static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
 {
     struct gn_rpc_target target;
@@ -162,9 +152,7 @@ static int cmd_kv_put(struct gn_cli *cli)
             "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
     int code = gn_cli_kv_split_space(cli, false);
     if (!code && gn_cli_value(cli, "check") && !gn_cli_value(cli, "space") && strchr(cli->args[0], '/'))
-        code = refuse_unknown_space(cli);
-    if (!code)
-        code = gn_cli_warn_of_mistyped_space(cli, cli->args[0]);
+        code = gn_cli_kv_refuse_unknown_space(cli->args[0]); /* An empty $SPACE would register the service nowhere. */
     if (!code)
         code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code || !answer)
@@ -202,8 +190,8 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
             "Without --space, the key goes into this node's default space. Only this node can read that space,\n"
             "until you invite others with 'ghostnet kv space invite _default'. A key can be up to 255 bytes\n"
             "long, and never expires unless you pass --ttl.\n\n"
-            "You can write SPACE/KEY instead of --space SPACE (see 'ghostnet help kv space'). If this node has\n"
-            "other spaces and SPACE is not one of them, the command warns, unless you pass --space _default.\n\n"
+            "You can write SPACE/KEY instead of --space SPACE (see 'ghostnet help kv space'). An unknown name\n"
+            "before the first slash is an error, so write _default/a/b for the key a/b of the default space.\n\n"
             "--space own publishes the key in the DHT, where any node of the network can read the key and its\n"
             "value. Such an own key can be up to 63 bytes long, and expires after 2 hours (see --ttl).\n\n"
             "With --hold, the key exists for as long as the command runs. If the node stops or loses its\n"
@@ -680,7 +668,7 @@ static int watch_with_command(const struct watcher *w, const char *space)
     if (!w->is_replica)
         return gn_cli_fail(GN_EXIT_USAGE, "--exec requires a replicated space that this node has joined");
     if (!gn_cli_value(cli, "space") && cli->args_len > 0 && *cli->args[0])
-        return refuse_unknown_space(cli);
+        return gn_cli_kv_refuse_unknown_space(cli->args[0]);
     const int code = gn_cli_require_command(cli, "exec");
     return code ? code : gn_cli_kv_exec(cli, space, cli->args_len ? cli->args[0] : "");
 }
@@ -793,12 +781,14 @@ static const struct gn_cli_option kv_import_options[] = {
 const struct gn_cli_command gn_cli_cmd_kv_import = {
     .name = "kv import",
     .args = "[FILE|-]",
-    .summary = "store the keys of a KEY=VALUE or JSON file",
+    .summary = "store the keys of a KEY=VALUE, CSV or JSON file",
     .help = "Stores the keys in FILE, or in stdin if FILE is '-' or missing. Each line has one of these forms:\n\n"
             "  host = db1             # a comment\n"
             "  export GREETING=\"two\\nlines\"\n"
             "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
-            "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
+            "FILE can also be a spreadsheet with two columns, as tab-separated text or as CSV whose first row is\n"
+            "key,value. It can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n"
+            "Keys with a lease of etcd or a session of Consul are skipped, unless you pass --ttl.\n\n"
             "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
             "written in batches of up to 4,096. A line from 'kv export --backup' or 'kv space leave' is skipped\n"
             "if its key has a newer value, unless you pass --overwrite.\n\n"
@@ -811,7 +801,7 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
 
 static int cmd_kv_export(struct gn_cli *cli)
 {
-    const int code = gn_cli_value(cli, "backup") ? GN_EXIT_DONE : gn_cli_kv_split_prefix(cli);
+    const int code = gn_cli_value(cli, "backup") ? gn_cli_kv_split_space(cli, true) : gn_cli_kv_split_prefix(cli);
     return code ? code : gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
 }
 

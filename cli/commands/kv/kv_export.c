@@ -180,7 +180,8 @@ static int export_saved_space(struct export *ex, const struct gn_contents *c, co
             space = s;
     if (!space)
         return gn_cli_fail(GN_EXIT_NOT_FOUND,
-                           "kv export: the backup has no space '%.52s'. 'ghostnet restore --check' lists its spaces",
+                           "kv export: the backup has no space '%.52s'. 'ghostnet restore --check' lists its spaces. "
+                           "For keys of the default space, pass --space " GN_API_DEFAULT_SPACE,
                            name);
     if (space->is_storage_only)
         return gn_cli_fail(GN_EXIT_REFUSED,

@@ -8,6 +8,17 @@
 #include "node/names/names.h"
 #include "rpc/api/kv.h"
 
+int gn_cli_kv_refuse_unknown_space(const char *argument)
+{
+    char shown[128];
+    gn_cli_sanitize(shown, sizeof shown, argument);
+    /* Scripts read GN_EXIT_NOT_FOUND as a missing key. */
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "no space has the name '%.*s'. Create or join that space, or see 'ghostnet kv space list'. For "
+                       "the default space, write '" GN_API_DEFAULT_SPACE "/%s' or pass --space " GN_API_DEFAULT_SPACE,
+                       (int)strcspn(shown, "/"), shown, shown);
+}
+
 int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix)
 {
     static const struct gn_cli_option option = {.name = "space"};
@@ -17,12 +28,17 @@ int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix)
         return GN_EXIT_DONE;
     char *argument = cli->args[0];
     const size_t len = strcspn(argument, "/");
-    const bool has_slash = argument[len] == '/', is_id = gn_id_parse(&parsed, argument, len) == GN_OK;
-    if (!has_slash && !(is_prefix && (is_id || gn_cli_is_default_space(argument))))
+    const struct gn_slice name = gn_slice_of(argument, len);
+    const bool has_slash = argument[len] == '/', is_name = gn_names_is_valid(name);
+    const bool is_id =
+        gn_id_parse(&parsed, argument, len) == GN_OK || gn_slice_eq(name, gn_slice_str(GN_API_DEFAULT_SPACE));
+    const bool selects_space = has_slash ? is_id || is_name : is_id && is_prefix;
+    if (!selects_space)
         return GN_EXIT_DONE;
-    const int code = is_id ? GN_EXIT_DONE : gn_cli_find_prefix(cli, id, gn_slice_of(argument, len));
+    /* A backup has its own names, and is read without a node. */
+    const int code = is_id || gn_cli_value(cli, "backup") ? GN_EXIT_DONE : gn_cli_find_prefix(cli, id, name);
     if (code)
-        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+        return code == GN_EXIT_NOT_FOUND ? gn_cli_kv_refuse_unknown_space(argument) : code;
     argument[len] = '\0';
     cli->args[0] = argument + len + has_slash;
     cli->given[cli->given_len].option = &option;
@@ -30,19 +46,18 @@ int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix)
     return GN_EXIT_DONE;
 }
 
-/* Warns if `prefix`, which selects no space, matches no key of the default space and may start with a mistyped name of
- * a space. Returns an exit code. */
+/* Warns if `prefix`, which has no slash, matches no key of the default space and may be a mistyped name of a space.
+ * Returns an exit code. */
 static int warn_if_unknown_space(struct gn_cli *cli, const char *prefix)
 {
-    const struct gn_slice name = gn_slice_of(prefix, strcspn(prefix, "/"));
     bool has_spaces = false, has_keys = false;
-    int code = gn_names_is_valid(name) ? gn_cli_has_spaces(cli, &has_spaces) : GN_EXIT_DONE;
+    int code = gn_names_is_valid(gn_slice_str(prefix)) ? gn_cli_has_spaces(cli, &has_spaces) : GN_EXIT_DONE;
     if (!code && has_spaces)
         code = gn_cli_find_key_prefix(cli, &has_keys, GN_API_DEFAULT_SPACE, prefix);
     if (!code && has_spaces && !has_keys)
-        gn_cli_warn("no space has the name '%.*s', and no key of the default space matches. See 'ghostnet kv space "
+        gn_cli_warn("no space has the name '%s', and no key of the default space matches. See 'ghostnet kv space "
                     "list' for the names, or add --space " GN_API_DEFAULT_SPACE,
-                    (int)name.len, prefix);
+                    prefix);
     return code;
 }
 

@@ -5,11 +5,14 @@
 #include "cli/commands/common/cmd.h"
 
 /* If --space is missing and the first argument has the form SPACE/REST, turns SPACE into the value of --space. SPACE is
- * an id, a local name or GN_API_DEFAULT_SPACE. If `is_prefix` is true, only a name needs the slash. Returns an exit
- * code. */
+ * an id, a local name or GN_API_DEFAULT_SPACE. If `is_prefix` is true, only a name needs the slash. A valid name
+ * that the node does not know is an error, so that a key's space never depends on a typing error or on the time of a
+ * join. Returns an exit code. */
 int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix);
 /* Works like gn_cli_kv_split_space for a PREFIX argument. The bare name of a space also selects that space, unless it
  * is a prefix of keys in the default space. */
 int gn_cli_kv_split_prefix(struct gn_cli *cli);
+/* Reports that `argument`, a key or a prefix, does not start with the name of a space. Returns the exit code. */
+int gn_cli_kv_refuse_unknown_space(const char *argument);
 
 #endif

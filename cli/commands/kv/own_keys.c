@@ -1,7 +1,6 @@
-/* cli/commands/kv/own_keys.c - warns if a key without a space may be meant for another space, or for the DHT. */
+/* cli/commands/kv/own_keys.c - warns if a key without a space may be meant for the DHT. */
 #include "cli/commands/kv/own_keys.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "rpc/api/kv.h"
@@ -31,23 +30,6 @@ int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces)
     for (size_t i = 0; i < json_array_size(spaces); i++)
         *has_spaces |= !json_is_true(json_object_get(json_array_get(spaces, i), "default"));
     return code;
-}
-
-int gn_cli_warn_of_mistyped_space(struct gn_cli *cli, const char *key)
-{
-    char typed[64], prefix[64];
-    bool has_spaces = false;
-    if (gn_cli_value(cli, "space") || !strchr(key, '/'))
-        return GN_EXIT_DONE;
-    const int code = gn_cli_has_spaces(cli, &has_spaces);
-    if (code || !has_spaces)
-        return code;
-    (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(key, "/"), key);
-    gn_cli_sanitize(prefix, sizeof prefix, typed);
-    gn_cli_warn("'%s' is not the name of a space, so the key goes into this node's default space. See 'ghostnet kv "
-                "space list' for the names, or pass --space " GN_API_DEFAULT_SPACE,
-                prefix);
-    return GN_EXIT_DONE;
 }
 
 int gn_cli_point_to_own_keys(struct gn_cli *cli, const char *prefix)
