@@ -56,6 +56,8 @@ static struct gn_folder_stat convert_stat(const struct stat *st)
         out.mode |= GN_FOLDER_MODE_EXEC;
     if (out.kind != GN_FOLDER_SYMLINK && gn_os_access_is_private(st->st_mode))
         out.mode |= GN_FOLDER_MODE_PRIVATE;
+    if (out.kind != GN_FOLDER_SYMLINK && gn_os_access_is_protected(st->st_mode))
+        out.mode |= GN_FOLDER_MODE_PROTECTED;
     return out;
 }
 
@@ -347,12 +349,15 @@ static enum gn_err disk_make_dir(void *ctx, const char *path, uint8_t mode)
     const char *name = NULL;
     int parent = -1;
     const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
-    return err ? err : finish_call(mkdirat(parent, name, mode & GN_FOLDER_MODE_PRIVATE ? 0700 : 0777), parent);
+    const mode_t allowed = mode & GN_FOLDER_MODE_NO_GROUP ? 0700 : mode & GN_FOLDER_MODE_PROTECTED ? 0770 : 0777;
+    return err ? err : finish_call(mkdirat(parent, name, allowed), parent);
 }
 
 static struct gn_os_access_bits bits_of(uint8_t mode)
 {
-    return (struct gn_os_access_bits){.is_private = (mode & GN_FOLDER_MODE_PRIVATE) != 0,
+    return (struct gn_os_access_bits){.is_private = (mode & GN_FOLDER_MODE_NO_GROUP) != 0,
+                                      .is_protected = (mode & GN_FOLDER_MODE_PROTECTED) != 0,
+                                      .unprotects = (mode & GN_FOLDER_MODE_UNPROTECT) != 0,
                                       .is_executable = (mode & GN_FOLDER_MODE_EXEC) != 0};
 }
 

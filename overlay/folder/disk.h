@@ -45,9 +45,13 @@ enum gn_folder_kind {
     GN_FOLDER_MOUNT = 5,   /* A file or directory that belongs to another mount than the root. */
 };
 
-/* The two permission bits that are synced. Symbolic links have neither, and directories are never executable. */
-#define GN_FOLDER_MODE_EXEC 1U    /* The owner may execute the file. */
-#define GN_FOLDER_MODE_PRIVATE 2U /* The group and others cannot read the file, or have no access to the directory. */
+/* The three permission bits that are synced. Symbolic links have none, and directories are never executable. */
+#define GN_FOLDER_MODE_EXEC 1U      /* The owner may execute the file. */
+#define GN_FOLDER_MODE_PROTECTED 4U /* Other users cannot read the file, or have no access to the directory. */
+#define GN_FOLDER_MODE_NO_GROUP 2U  /* The same applies to the group. Only a protected path has this bit. */
+#define GN_FOLDER_MODE_PRIVATE (GN_FOLDER_MODE_PROTECTED | GN_FOLDER_MODE_NO_GROUP)
+/* Makes `set_attributes` open a protected path to other users. No path has this bit. */
+#define GN_FOLDER_MODE_UNPROTECT 8U
 
 /* The Merkle root of a file, as storage/blob/merkle.h defines it. The root of an empty file is all zeros. */
 struct gn_folder_root {
@@ -116,8 +120,9 @@ struct gn_folder_disk {
     /* Creates one directory with GN_FOLDER_MODE_* bits. Returns GN_E_EXISTS if the name is taken. */
     enum gn_err (*make_dir)(void *ctx, const char *path, uint8_t mode);
     /* Changes those permissions of a file or directory that contradict the GN_FOLDER_MODE_* bits. For a file, also sets
-     * the mtime. If the file system cannot store permissions, the result can be GN_OK, GN_E_PERMISSION or
-     * GN_E_UNSUPPORTED, and the mtime is still set. */
+     * the mtime. A path that is protected but not private may be so only on this machine, and therefore stays protected
+     * unless `mode` has GN_FOLDER_MODE_UNPROTECT. If the file system cannot store permissions, the result can be GN_OK,
+     * GN_E_PERMISSION or GN_E_UNSUPPORTED, and the mtime is still set. */
     enum gn_err (*set_attributes)(void *ctx, const char *path, uint8_t mode, int64_t mtime_ns);
     /* Works like `set_attributes` for a file that will be moved into the tree. The file first gets the permissions, the
      * group and the ACL of the file `like`, or those of a new file in the directory `like`. */

@@ -5,9 +5,11 @@
 
 #include "base/hash.h"
 #include "overlay/folder/engine.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 #define FORMAT 1U
+#define FORMAT_PROTECTED 2U
 
 static void require(struct gn_reader *r, bool valid)
 {
@@ -58,7 +60,7 @@ void gn_folder_record_write(struct gn_writer *w, const struct gn_folder_record *
     gn_writer_u64(w, record->stamp.actor);
     gn_writer_u64(w, record->stamp.counter);
     gn_writer_u32(w, record->rank);
-    gn_writer_u8(w, c->mode);
+    gn_writer_u8(w, gn_folder_mode_encode(c->mode));
     gn_writer_u64(w, (uint64_t)c->mtime_ns);
     if (c->kind == GN_FOLDER_FILE) {
         gn_writer_u64(w, c->length);
@@ -75,7 +77,7 @@ static void read_file(struct gn_reader *r, struct gn_folder_content *c)
     c->length = gn_reader_u64(r);
     gn_reader_copy(r, c->root.b, sizeof c->root.b);
     require(r, c->length <= GN_FOLDER_LENGTH_MAX && (c->length == 0) == (memcmp(&c->root, &empty, sizeof empty) == 0));
-    require(r, c->mode <= (GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE));
+    require(r, (c->mode & ~(GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE)) == 0);
 }
 
 static void read_symlink(struct gn_reader *r, struct gn_folder_record *out)
@@ -100,7 +102,9 @@ void gn_folder_record_read(struct gn_reader *r, struct gn_folder_record *out)
     out->stamp.actor = gn_reader_u64(r);
     out->stamp.counter = gn_reader_u64(r);
     out->rank = gn_reader_u32(r);
-    out->content.mode = gn_reader_u8(r);
+    const uint8_t mode = gn_reader_u8(r);
+    out->content.mode = gn_folder_mode_complete(mode);
+    require(r, gn_folder_mode_encode(out->content.mode) == mode);
     out->content.mtime_ns = (int64_t)gn_reader_u64(r);
     require(r, out->stamp.actor != 0 && out->stamp.counter != 0);
     for (size_t i = 0; i < out->replaces.len; i++) {
@@ -132,13 +136,14 @@ void gn_folder_actor_read(struct gn_reader *r, struct gn_folder_actor *out)
     require(r, out->id != 0 && out->id != out->previous.actor);
 }
 
-void gn_folder_batch_write_header(struct gn_writer *w, uint64_t group, uint16_t part, uint16_t total, bool has_actor)
+void gn_folder_batch_write_header(struct gn_writer *w, uint64_t group, uint16_t part, uint16_t total,
+                                  enum gn_folder_batch_kind kind)
 {
-    gn_writer_u8(w, FORMAT);
+    gn_writer_u8(w, kind == GN_FOLDER_BATCH_PROTECTED_RECORDS ? FORMAT_PROTECTED : FORMAT);
     gn_writer_u64(w, group);
     gn_writer_u16(w, part);
     gn_writer_u16(w, total);
-    gn_writer_u8(w, has_actor ? 1U : 0U);
+    gn_writer_u8(w, kind == GN_FOLDER_BATCH_ACTOR ? 1U : 0U);
 }
 
 void gn_folder_batch_write_path(struct gn_writer *w, const char *path, const char *previous)
@@ -163,13 +168,15 @@ enum gn_err gn_folder_batch_open(struct gn_folder_batch *b, struct gn_slice byte
     b->total = gn_reader_u16(r);
     const uint8_t type = gn_reader_u8(r);
     b->has_actor = type == 1U;
-    require(r, format == FORMAT && bytes.len <= GN_FOLDER_BATCH_MAX && type <= 1U && gn_reader_left(r) > 0);
+    b->allows_protected = format == FORMAT_PROTECTED;
+    require(r, format == FORMAT || b->allows_protected);
+    require(r, bytes.len <= GN_FOLDER_BATCH_MAX && type <= 1U && gn_reader_left(r) > 0);
     require(r, b->part < b->total && b->total <= GN_FOLDER_PARTS_MAX);
     if (b->has_actor) {
         gn_folder_actor_read(r, &b->actor);
         require(r, b->total == 1U && gn_reader_left(r) == 0);
     }
-    return format > FORMAT ? GN_E_VERSION : r->failed ? GN_E_MALFORMED : GN_OK;
+    return format > FORMAT_PROTECTED ? GN_E_VERSION : r->failed ? GN_E_MALFORMED : GN_OK;
 }
 
 bool gn_folder_batch_next(struct gn_folder_batch *b)
@@ -187,6 +194,7 @@ bool gn_folder_batch_next(struct gn_folder_batch *b)
     b->path[shared + rest.len] = '\0';
     require(r, strlen(b->path) == shared + rest.len);
     gn_folder_record_read(r, &b->record);
+    require(r, b->allows_protected || !gn_folder_mode_is_protected(b->record.content.mode));
     return !r->failed;
 }
 

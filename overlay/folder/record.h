@@ -52,11 +52,15 @@ struct gn_folder_actor {
     struct gn_folder_stamp previous;
 };
 
+/* The contents of a batch. Only the last kind needs format 2, which a node of 0.9.0 reports instead of reading it. */
+enum gn_folder_batch_kind { GN_FOLDER_BATCH_RECORDS, GN_FOLDER_BATCH_ACTOR, GN_FOLDER_BATCH_PROTECTED_RECORDS };
+
 /* A batch that is being read. It holds either one actor or at least one record. */
 struct gn_folder_batch {
     uint64_t group;
     uint16_t part, total;
     bool has_actor;
+    bool allows_protected; /* The records may have protected paths. */
     struct gn_folder_actor actor;
     char path[GN_FOLDER_PATH_MAX + 1U]; /* The path of the current record. */
     struct gn_folder_record record;
@@ -78,9 +82,10 @@ void gn_folder_record_read(struct gn_reader *r, struct gn_folder_record *out);
 void gn_folder_actor_write(struct gn_writer *w, const struct gn_folder_actor *actor);
 void gn_folder_actor_read(struct gn_reader *r, struct gn_folder_actor *out);
 
-/* Starts a batch. The header must be followed by one gn_folder_actor_write if `has_actor` is true, and otherwise by
+/* Starts a batch. The header must be followed by one gn_folder_actor_write for GN_FOLDER_BATCH_ACTOR, and otherwise by
  * pairs of gn_folder_batch_write_path and gn_folder_record_write. */
-void gn_folder_batch_write_header(struct gn_writer *w, uint64_t group, uint16_t part, uint16_t total, bool has_actor);
+void gn_folder_batch_write_header(struct gn_writer *w, uint64_t group, uint16_t part, uint16_t total,
+                                  enum gn_folder_batch_kind kind);
 /* Writes `path` without the prefix that it shares with `previous`, which is "" for the first record. */
 void gn_folder_batch_write_path(struct gn_writer *w, const char *path, const char *previous);
 

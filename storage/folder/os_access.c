@@ -35,12 +35,18 @@ bool gn_os_access_is_private(mode_t mode)
     return (mode & (S_ISDIR(mode) ? OTHERS : S_IRGRP | S_IROTH)) == 0;
 }
 
+bool gn_os_access_is_protected(mode_t mode)
+{
+    return (mode & (S_ISDIR(mode) ? S_IRWXO : S_IROTH)) == 0;
+}
+
 /* A class of users that may read an executable file may also run it. A private file may be executable by everyone. */
 static mode_t apply_bits(mode_t mode, struct gn_os_access_bits bits, bool is_dir)
 {
     if (!is_dir && bits.is_executable != ((mode & S_IXUSR) != 0))
         mode = bits.is_executable ? mode | S_IXUSR | (mode & 0044U) >> 2U : mode & ~EXECUTE;
-    return bits.is_private && (is_dir || (mode & OTHERS & ~EXECUTE)) ? mode & ~OTHERS : mode;
+    const mode_t denied = bits.is_private ? OTHERS : bits.is_protected ? S_IRWXO : 0;
+    return is_dir || (mode & denied & ~EXECUTE) ? mode & ~denied : mode;
 }
 
 /* systemd's RestrictSUIDSGID refuses every mode with a setuid or setgid bit, even if the file has that bit already. */
@@ -86,8 +92,9 @@ enum gn_err gn_os_access_change(int fd, const struct stat *st, struct gn_os_acce
 {
     const mode_t old = st->st_mode & 07777, owner = old >> 6U & 7U;
     const bool opens = !bits.is_private && gn_os_access_is_private(st->st_mode);
-    const mode_t opened = opens ? old | ((owner << 3U | owner) & ~umask) : old;
-    const mode_t mode = apply_bits(opened, bits, S_ISDIR(st->st_mode));
+    const bool unprotects = bits.unprotects && gn_os_access_is_protected(st->st_mode);
+    const mode_t granted = opens ? owner << 3U | owner : unprotects ? old >> 3U & 7U : 0;
+    const mode_t mode = apply_bits(old | (granted & ~umask), bits, S_ISDIR(st->st_mode));
     struct stat now;
     if (mode == old)
         return GN_OK;

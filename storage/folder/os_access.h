@@ -1,6 +1,6 @@
 /* storage/folder/os_access.h - sets the permissions, group and ACL of the files that a synced folder receives.
  *
- * Only two facts are synced: whether a file is executable, and whether it is private. All other permissions belong to
+ * Only three facts are synced: whether a file is executable, private or protected. All other permissions belong to
  * this machine. They come from the file that is replaced, or from the directory that receives a new file.
  */
 #ifndef GN_STORAGE_FOLDER_OS_ACCESS_H
@@ -15,7 +15,8 @@
 #define GN_OS_ACCESS_ACL_MAX 4096U /* An ACL of this size has about 500 entries. */
 
 struct gn_os_access_bits {
-    bool is_private, is_executable;
+    bool is_private, is_protected, is_executable;
+    bool unprotects; /* gn_os_access_change opens a protected path to other users, as far as the umask allows. */
 };
 
 /* The access that a file should get. */
@@ -30,6 +31,8 @@ struct gn_os_access {
 
 /* Returns true if only the owner can read a file with this st_mode, or has any access to a directory. */
 bool gn_os_access_is_private(mode_t mode);
+/* Works like gn_os_access_is_private, but lets the group have access too. */
+bool gn_os_access_is_protected(mode_t mode);
 
 /* Reads the access of the open file `fd`. If `fd` is a directory, reads the access of a file that is created in it.
  * Returns GN_E_LIMIT if the ACL is too large, or a system error. */

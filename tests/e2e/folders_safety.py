@@ -95,7 +95,7 @@ def received_files_keep_local_permissions_and_follow_their_directory():
         settle(a, b)
         check(access(b.root / "team/remote") == access(b.root / "team/local"), f"{access(b.root / 'team/remote')}")
         check(access(b.root / "pay") == (0o640, group, False), f"after an edit: {access(b.root / 'pay')}")
-        (a.root / "pay").chmod(0o755)
+        (a.root / "pay").chmod(0o750)
         settle(a, b)
         check(access(b.root / "pay")[0] == 0o750, f"after chmod +x: {access(b.root / 'pay')}")
         for mode in 0o600, 0o711:
@@ -105,6 +105,53 @@ def received_files_keep_local_permissions_and_follow_their_directory():
         settle(b, a)
         modes = [access(member.root / "pay")[0] for member in (a, b)]
         check(modes == [0o711, 0o700], f"a private file after chmod +x and an edit: {modes}")
+        swarm.drain()
+
+
+def a_path_that_other_users_cannot_read_stays_so_unless_the_umask_is_the_cause():
+    def modes(member, *names):
+        return [(member.root / name).stat().st_mode & 0o777 for name in names]
+
+    def create(member, prefix):
+        """The paths get their modes before the node sees them."""
+        staging = pathlib.Path(member.node.dir + ".staging")
+        staging.mkdir(0o750)
+        (staging / "file").touch(0o640)
+        staging.rename(member.root / prefix)
+
+    with Swarm() as swarm:
+        previous = os.umask(0o022)
+        try:
+            a, b = start(swarm, "write")
+            b.node.stop()
+            os.umask(0o027)
+            b.node.start().wait_ready()
+            os.umask(0o022)
+            say(b.node, "connect", a.node.address)
+            create(a, "chosen")
+            create(b, "site")
+            (a.root / "page").write_text("1")
+            (b.root / "key").touch(0o600)
+            b.reach("synced")
+            settle(a, b)
+            check(modes(a, "site", "site/file", "key") == [0o755, 0o644, 0o600], f"{modes(a, 'site', 'site/file', 'key')}")
+            (b.root / "key").chmod(0o640)
+            (b.root / "page").write_text("2")
+            settle(b, a)
+            check(modes(a, "key", "page") == [0o640, 0o644], f"after chmod g+r and an edit: {modes(a, 'key', 'page')}")
+            b.node.stop()
+            b.node.start().wait_ready()
+            say(b.node, "connect", a.node.address)
+            create(a, "later")
+            b.reach("synced")
+            settle(a, b)
+            check(modes(b, "later", "later/file") == [0o750, 0o640], f"{modes(b, 'later', 'later/file')}")
+            (a.root / "chosen").chmod(0o755)
+            (a.root / "chosen/file").chmod(0o644)
+            settle(a, b)
+            check(modes(b, "chosen", "chosen/file") == [0o755, 0o644], f"after chmod o+r: {modes(b, 'chosen', 'chosen/file')}")
+        finally:
+            os.umask(previous)
         swarm.drain()
 
 
@@ -593,6 +640,7 @@ if __name__ == "__main__":
         wait_fails_and_names_a_member_that_is_stuck,
         check_repairs_a_bad_sector,
         received_files_keep_local_permissions_and_follow_their_directory,
+        a_path_that_other_users_cannot_read_stays_so_unless_the_umask_is_the_cause,
         the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
         the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
         the_trash_keeps_a_hard_link_as_it_was_without_rename_flags,

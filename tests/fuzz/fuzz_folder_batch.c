@@ -23,7 +23,7 @@ static void introduce_actors(struct gn_fmember *m)
         uint8_t bytes[128];
         struct gn_writer w;
         gn_writer_init(&w, bytes, sizeof bytes);
-        gn_folder_batch_write_header(&w, UINT64_MAX - id, 0, 1, true);
+        gn_folder_batch_write_header(&w, UINT64_MAX - id, 0, 1, GN_FOLDER_BATCH_ACTOR);
         gn_folder_actor_write(&w, &(struct gn_folder_actor){.id = id, .previous = {id == 2U, id == 2U ? 5U : 0U}});
         add(m, gn_slice_of(bytes, w.len));
     }

@@ -346,7 +346,7 @@ TEST(a_database_of_a_newer_format_is_left_alone)
     assert_true(value.len <= sizeof meta);
     memcpy(meta, value.data, value.len);
     assert_int_equal(gn_load_u64(meta), 3);
-    gn_store_u64(meta, 4);
+    gn_store_u64(meta, 5);
     gn_fdb_put(&a->db, gn_slice_of("", 1), gn_slice_of(meta, value.len));
     gn_fdb_settle(&a->db, SIZE_MAX);
     const uint64_t commits = a->db.commits;

@@ -10,6 +10,7 @@
 #include "overlay/folder/apply/move.h"
 #include "overlay/folder/companion.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/scan/damage.h"
 
@@ -215,14 +216,14 @@ static bool inherits_privacy(struct round *r, const struct gn_folder_intent *int
 {
     struct gn_folder_row loser;
     struct gn_folder_trash_entry removed;
-    if (!like || intent->goal.kind != GN_FOLDER_FILE || (intent->goal.mode & GN_FOLDER_MODE_PRIVATE))
+    if (!like || intent->goal.kind != GN_FOLDER_FILE || (intent->goal.mode & GN_FOLDER_MODE_NO_GROUP))
         return false;
     if (gn_folder_path_within(like, GN_FOLDER_TRASH_DIR))
         return gn_folder_trashed_load_last_removed(r->local.store, &removed, intent->path) &&
-               (removed.content.mode & GN_FOLDER_MODE_PRIVATE);
+               (removed.content.mode & GN_FOLDER_MODE_NO_GROUP);
     gn_folder_index_load(r->local.index, &loser, like);
     return loser.base.content.kind == GN_FOLDER_FILE &&
-           ((loser.base.content.mode | (inherited & ~loser.base.stat.mode)) & GN_FOLDER_MODE_PRIVATE);
+           ((loser.base.content.mode | (inherited & ~loser.base.stat.mode)) & GN_FOLDER_MODE_NO_GROUP);
 }
 
 /* Returns the file of which `path` is a conflict copy, or NULL. A private file is not returned, because a copy that
@@ -236,7 +237,7 @@ static const char *find_original(struct round *r, const char *path)
         st.kind != GN_FOLDER_FILE)
         return NULL;
     gn_folder_index_load(r->local.index, &row, gn_folder_store_string(r->local.store, gn_slice_str(original)));
-    return (st.mode | row.base.content.mode) & GN_FOLDER_MODE_PRIVATE ? NULL : row.path;
+    return (st.mode | row.base.content.mode) & GN_FOLDER_MODE_NO_GROUP ? NULL : row.path;
 }
 
 /* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
@@ -273,11 +274,14 @@ static enum gn_err finish_source(struct round *r, struct gn_folder_intent *inten
     const struct gn_folder_content *goal = &intent->goal;
     const bool from_trash = intent->source_serial != 0;
     const char *like = find_like(r, intent, row);
-    if (!like && intent->source_stat.mode == goal->mode && intent->source_stat.mtime_ns == goal->mtime_ns)
+    struct gn_folder_trash_entry moved;
+    const bool is_moved = !like && gn_folder_trashed_load(tree->store, &moved, intent->source_serial);
+    const uint8_t mode = is_moved ? gn_folder_mode_change(moved.content.mode, goal->mode) : goal->mode;
+    if (!like && gn_folder_mode_fits(intent->source_stat.mode, mode) && intent->source_stat.mtime_ns == goal->mtime_ns)
         return GN_OK;
     enum gn_err err = tree->store->error;
     if (err == GN_OK && goal->kind == GN_FOLDER_FILE)
-        err = gn_folder_tree_set_attributes(tree, intent->source, like, goal->mode, goal->mtime_ns);
+        err = gn_folder_tree_set_attributes(tree, intent->source, like, mode, goal->mtime_ns);
     if (err == GN_OK)
         err = tree->disk.stat(tree->disk.ctx, intent->source, &intent->source_stat);
     /* The scanner then finds a change of the mode, and publishes it. */

@@ -7,6 +7,7 @@
 #include "overlay/folder/apply/move.h"
 #include "overlay/folder/companion.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 #define RECOVERY_TRIES 3U
@@ -204,10 +205,11 @@ static enum gn_err settle_in_place(struct gn_folder_intents *in, struct change *
     if (err != GN_OK || st.kind != c->intent.goal.kind ||
         (st.kind == GN_FOLDER_FILE && st.inode != c->row.base.stat.inode))
         return err;
-    /* If the disk stores attributes, other values than the goal's are a user's change, which the scanner must see. */
+    /* If the disk stores attributes, other values than the goal's are a user's change, which the scanner must see.
+     * Protection can also come from the umask or from a default ACL. */
     if (in->local.tree->stores_attributes) {
         const int64_t step = in->local.tree->granularity_ns;
-        st.mode = gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode);
+        st.mode = gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode) | (st.mode & GN_FOLDER_MODE_PROTECTED);
         st.mtime_ns = st.mtime_ns / step == c->intent.goal.mtime_ns / step ? st.mtime_ns : c->intent.goal.mtime_ns;
     }
     gn_folder_tree_touch(in->local.tree, gn_slice_str(c->row.path));
@@ -325,9 +327,10 @@ static enum gn_err change_attributes(struct gn_folder_intents *in, struct change
 {
     const struct gn_folder_stat old = c->row.base.stat;
     const uint8_t mode = gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode);
+    const uint8_t change = gn_folder_mode_change(c->row.base.content.mode, mode);
     enum gn_err err = GN_E_PERMISSION;
     for (unsigned i = 0; i < 2U && err == GN_E_PERMISSION; i++) /* One refusal may have been a passing fault. */
-        err = gn_folder_tree_set_attributes(in->local.tree, c->row.path, NULL, mode, c->intent.goal.mtime_ns);
+        err = gn_folder_tree_set_attributes(in->local.tree, c->row.path, NULL, change, c->intent.goal.mtime_ns);
     gn_map_fini(&in->local.tree->listed);
     if (err == GN_OK)
         gn_folder_store_fail(in->local.store, settle_in_place(in, c));
@@ -410,7 +413,8 @@ static void recover_attributes(struct gn_folder_intents *in, struct change *c)
     const struct gn_folder_stat *old = &c->row.base.stat;
     struct gn_folder_stat st;
     if (gn_folder_tree_stat(in->local.tree, c->row.path, &st) != GN_OK || st.kind != old->kind ||
-        (st.mode != old->mode && st.mode != gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode)))
+        (st.mode != old->mode &&
+         !gn_folder_mode_fits(st.mode, gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode))))
         return;
     if (st.kind == GN_FOLDER_DIR || (st.inode == old->inode && st.size == old->size &&
                                      (st.mtime_ns == old->mtime_ns || st.mtime_ns == c->intent.goal.mtime_ns)))

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/hex.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 #define JUMP_MAX_S \
@@ -254,7 +255,8 @@ static bool can_take(struct gn_folder_trash *t, const struct gn_folder_trash_ent
 {
     struct gn_folder_root root;
     struct gn_folder_stat st;
-    if (!replaces && e->stat.mode == content->mode && e->stat.mtime_ns == content->mtime_ns)
+    const uint8_t mode = gn_folder_mode_change(e->content.mode, content->mode);
+    if (!replaces && gn_folder_mode_fits(e->stat.mode, mode) && e->stat.mtime_ns == content->mtime_ns)
         return true;
     return gn_folder_tree_hash(t->local.tree, e->slot, &root, &st) == GN_OK &&
            memcmp(&root, &content->root, sizeof root) == 0;

@@ -7,6 +7,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/scan/damage.h"
 
@@ -202,7 +203,7 @@ static enum gn_err stage_copy(struct rewind *r, const char *source, uint8_t sour
         err = GN_E_NOT_FOUND;
     if (err == GN_OK)
         err = gn_folder_tree_set_attributes(tree, RESTORED, source, content->mode, content->mtime_ns);
-    if (err == GN_OK && (source_mode & GN_FOLDER_MODE_PRIVATE))
+    if (err == GN_OK && (source_mode & GN_FOLDER_MODE_NO_GROUP))
         err = gn_folder_tree_set_attributes(tree, RESTORED, NULL, content->mode, content->mtime_ns);
     if (err != GN_OK)
         (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
@@ -289,7 +290,8 @@ static bool was_current(const struct rewind *r, const struct gn_folder_period *p
            p->content.kind != GN_FOLDER_DIR;
 }
 
-/* The scanner publishes the mode, as it does after a chmod by the user. */
+/* The scanner publishes the mode, as it does after a chmod by the user. A protected path stays protected, because the
+ * history of 0.9.0 does not record protection. */
 static enum gn_err restore_mode(struct rewind *r, const struct gn_folder_row *row, uint8_t mode)
 {
     const struct gn_folder_local *local = &r->trash->local;
@@ -303,7 +305,7 @@ static enum gn_err restore_mode(struct rewind *r, const struct gn_folder_row *ro
 
 static void restore_file_mode(struct rewind *r, const struct gn_folder_row *row, uint8_t mode)
 {
-    if (row->base.content.kind != GN_FOLDER_FILE || row->base.content.mode == mode)
+    if (row->base.content.kind != GN_FOLDER_FILE || gn_folder_mode_fits(row->base.content.mode, mode))
         return;
     enum gn_err err = check_base(r->trash, row);
     if (err == GN_OK)
@@ -553,8 +555,8 @@ static void restore_dir(void *data, const struct gn_folder_row *row)
     struct rewind *r = data;
     const struct old_dir *dir = find_old_dir(r, row->path);
     const bool exists = gn_folder_base_is_dir(&row->base);
-    if (!dir || (exists && row->base.content.mode == dir->mode) || role_of(r, row->path) == IS_RESTORED ||
-        gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_DIR))
+    if (!dir || (exists && gn_folder_mode_fits(row->base.content.mode, dir->mode)) ||
+        role_of(r, row->path) == IS_RESTORED || gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_DIR))
         return;
     if (dir->was_behind) {
         skip_path(r, row->path, GN_FOLDER_WAS_BEHIND, GN_OK);

@@ -9,6 +9,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 enum {
@@ -62,6 +63,8 @@ struct gn_folder_row_record *gn_folder_index_find(const struct gn_folder_index *
 void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record)
 {
     GN_CHECK(record->replaces.len <= GN_FOLDER_VECTOR_MAX);
+    if (gn_folder_mode_is_protected(record->content.mode))
+        x->store->meta.format = GN_FOLDER_FORMAT_PROTECTED;
     struct gn_folder_row_record *same = gn_folder_index_find(x, row, record);
     if (same) {
         same->copies++;
@@ -107,26 +110,33 @@ static void read_times(struct gn_reader *r, struct gn_folder_row *row, uint8_t f
 static void write_head(struct gn_writer *w, const struct gn_folder_row *row, int flags)
 {
     const bool has_times = row->created_at != 0 || row->changed_at != 0;
-    gn_writer_u8(w, (uint8_t)(flags | (row->dir_mode ? HAD_PRIVATE_DIR : 0) | (has_times ? HAS_TIMES : 0)));
+    const bool had_private_dir = row->dir_mode == GN_FOLDER_MODE_PRIVATE;
+    gn_writer_u8(w, (uint8_t)(flags | (had_private_dir ? HAD_PRIVATE_DIR : 0) | (has_times ? HAS_TIMES : 0)));
     if (has_times) {
         gn_writer_u32(w, row->created_at);
         gn_writer_u32(w, row->changed_at);
     }
 }
 
-/* Both forms of a row end with these times. Trailing times with their usual values are omitted, as in format 2. */
+/* Both forms of a row end with two times and the mode of a protected directory. Trailing fields with their usual values
+ * are omitted, as in format 2. */
 static void read_tail(struct gn_reader *r, struct gn_folder_row *row)
 {
     row->made_at = gn_reader_left(r) > 0 ? gn_reader_u32(r) : row->changed_at;
     row->pending_since = gn_reader_left(r) > 0 ? gn_reader_u32(r) : 0;
+    if (gn_reader_left(r) > 0)
+        row->dir_mode = gn_reader_u8(r) & GN_FOLDER_MODE_PROTECTED;
 }
 
 static void write_tail(struct gn_writer *w, const struct gn_folder_row *row)
 {
-    if (row->made_at != row->changed_at || row->pending_since != 0)
+    const bool had_protected_dir = gn_folder_mode_is_protected(row->dir_mode);
+    if (row->made_at != row->changed_at || row->pending_since != 0 || had_protected_dir)
         gn_writer_u32(w, row->made_at);
-    if (row->pending_since != 0)
+    if (row->pending_since != 0 || had_protected_dir)
         gn_writer_u32(w, row->pending_since);
+    if (had_protected_dir)
+        gn_writer_u8(w, row->dir_mode);
 }
 
 static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, struct gn_slice value)
@@ -180,13 +190,13 @@ static void decode_removed(struct gn_folder_index *x, struct gn_folder_row *row,
     read_times(&r, row, flags);
     const uint8_t copies = gn_reader_u8(&r);
     const struct gn_folder_vector replaces = gn_folder_vector_read(&r);
+    row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
     read_tail(&r, row);
     row->records = gn_folder_store_scratch(x->store, sizeof *row->records);
     if (!gn_folder_store_decoded(x->store, &r) || !row->records)
         return;
     row->records[0] = (struct gn_folder_row_record){.record = {.replaces = replaces}, .copies = copies};
     row->records_len = 1;
-    row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
     row->base.vector = flags & HELD_REMOVED ? replaces : (struct gn_folder_vector){0};
     row->stored_base = row->base;
     row->stored_short = true;

@@ -2,6 +2,7 @@
 #include "overlay/folder/index/plan.h"
 
 #include "base/check.h"
+#include "overlay/folder/mode.h"
 
 static bool beats(const struct gn_folder_record *a, const struct gn_folder_record *b)
 {
@@ -76,7 +77,7 @@ static bool has_new_version(const struct gn_folder_actors *actors, const struct 
     return false;
 }
 
-/* A directory beats every file. Among versions with equal content, a private one makes the path private. */
+/* A directory beats every file. Among versions with equal content, the strictest permissions apply. */
 static void choose_goal(struct gn_folder_plan *plan, const struct gn_folder_row *row)
 {
     static const struct gn_folder_content dir = {.kind = GN_FOLDER_DIR};
@@ -151,7 +152,7 @@ struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors,
     /* A removal can drop the version that has made the path private. No user has then made the path readable. */
     if ((row->base.content.mode & ~plan.goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
         plan.goal.kind == row->base.content.kind && !gn_folder_plan_knows(actors, row, row->base.vector))
-        plan.goal.mode |= GN_FOLDER_MODE_PRIVATE;
+        plan.goal.mode |= row->base.content.mode & GN_FOLDER_MODE_PRIVATE;
     plan.action = choose_action(&plan, actors, row);
     GN_CHECK(plan.winner || plan.goal.kind == GN_FOLDER_ABSENT || plan.goal.kind == GN_FOLDER_DIR);
     /* Content that is still live is never replaced or removed. */
@@ -173,5 +174,5 @@ bool gn_folder_plan_is_removed(const struct gn_folder_plan *plan, const struct g
 
 uint8_t gn_folder_plan_local_mode(const struct gn_folder_base *base, uint8_t mode)
 {
-    return (uint8_t)(mode | (base->stat.mode & ~base->content.mode & GN_FOLDER_MODE_PRIVATE));
+    return gn_folder_mode_complete(mode | (base->stat.mode & ~base->content.mode & GN_FOLDER_MODE_PRIVATE));
 }

@@ -46,8 +46,8 @@ bool gn_folder_plan_covers_live(const struct gn_folder_actors *actors, const str
 bool gn_folder_plan_knows(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
                           struct gn_folder_vector v);
 
-/* Returns the mode that a path with the synced `mode` gets on this disk. A path that is private only on this machine
- * stays private. */
+/* Returns the mode that a path with the synced `mode` gets on this disk. A path that is private or protected only on
+ * this machine stays so. */
 uint8_t gn_folder_plan_local_mode(const struct gn_folder_base *base, uint8_t mode);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 #define FORMAT 3U
@@ -299,7 +300,8 @@ static void load_meta(struct gn_folder_store *s)
     const struct gn_folder_key key = gn_folder_key_table(GN_FOLDER_T_META);
     uint64_t fields[META_FIELDS] = {FORMAT};
     struct gn_slice value;
-    if (found(s, s->db.get(s->db.ctx, bytes_of(&key), &value))) {
+    const bool exists = found(s, s->db.get(s->db.ctx, bytes_of(&key), &value));
+    if (exists) {
         struct gn_reader r;
         gn_reader_init(&r, value);
         for (size_t i = 0; i < META_FIELDS && (i <= COUNTER_FIELD(GN_FOLDER_T_RETIRED) || gn_reader_left(&r) > 0);
@@ -307,13 +309,15 @@ static void load_meta(struct gn_folder_store *s)
             if (fields[0] > 2U || i < COUNTER_FIELD(GN_FOLDER_T_HISTORY) || i >= COUNTER_FIELD(GN_FOLDER_TABLES))
                 fields[i] = gn_reader_u64(&r);
         }
-        if (fields[0] > FORMAT)
+        if (fields[0] > GN_FOLDER_FORMAT_PROTECTED)
             gn_folder_store_fail(s, GN_E_VERSION);
-        fields[0] = FORMAT; /* The next write stores the new number. The first full scan fills the new tables. */
+        if (fields[0] < FORMAT) /* The next write stores the new number. The first full scan fills the new tables. */
+            fields[0] = FORMAT;
         (void)gn_folder_store_decoded(s, &r);
     }
     if (s->error == GN_OK) {
         memcpy(&s->meta, fields, sizeof fields);
+        s->meta.knows_protection |= !exists;
         s->committed = s->meta;
     }
 }
@@ -376,7 +380,7 @@ bool gn_folder_store_end(struct gn_folder_store *s)
 void gn_folder_content_write(struct gn_writer *w, const struct gn_folder_content *c)
 {
     gn_writer_u8(w, (uint8_t)c->kind);
-    gn_writer_u8(w, c->mode);
+    gn_writer_u8(w, gn_folder_mode_encode(c->mode));
     gn_writer_u64(w, (uint64_t)c->mtime_ns);
     gn_writer_u64(w, c->length);
     gn_writer_bytes(w, c->root.b, sizeof c->root.b);
@@ -392,7 +396,7 @@ static enum gn_folder_kind read_kind(struct gn_reader *r)
 void gn_folder_content_read(struct gn_reader *r, struct gn_folder_content *out)
 {
     out->kind = read_kind(r);
-    out->mode = gn_reader_u8(r);
+    out->mode = gn_folder_mode_complete(gn_reader_u8(r));
     out->mtime_ns = (int64_t)gn_reader_u64(r);
     out->length = gn_reader_u64(r);
     gn_reader_copy(r, out->root.b, sizeof out->root.b);
@@ -401,7 +405,7 @@ void gn_folder_content_read(struct gn_reader *r, struct gn_folder_content *out)
 void gn_folder_stat_write(struct gn_writer *w, const struct gn_folder_stat *st)
 {
     gn_writer_u8(w, (uint8_t)st->kind);
-    gn_writer_u8(w, st->mode);
+    gn_writer_u8(w, gn_folder_mode_encode(st->mode));
     gn_writer_u64(w, st->size);
     gn_writer_u64(w, st->inode);
     gn_writer_u64(w, (uint64_t)st->mtime_ns);
@@ -412,7 +416,7 @@ void gn_folder_stat_read(struct gn_reader *r, struct gn_folder_stat *out)
 {
     out->kind = read_kind(r);
     out->linked = false;
-    out->mode = gn_reader_u8(r);
+    out->mode = gn_folder_mode_complete(gn_reader_u8(r));
     out->size = gn_reader_u64(r);
     out->inode = gn_reader_u64(r);
     out->mtime_ns = (int64_t)gn_reader_u64(r);

@@ -60,6 +60,9 @@ enum gn_folder_table {
     GN_FOLDER_TABLES = 40,   /* The number of counters that the stored format has for tables. */
 };
 
+/* A database has format 3 until it stores a record of a protected path, so that 0.9.0 can open most databases. */
+#define GN_FOLDER_FORMAT_PROTECTED 4U
+
 /* The durable counters and flags. Every field is a uint64_t, and the order is part of the stored format. Format 1 ends
  * after the counter of GN_FOLDER_T_RETIRED. Format 2 has 32 counters, and ends after `history_from`. Missing fields are
  * 0. */
@@ -82,13 +85,14 @@ struct gn_folder_meta {
     uint64_t trash_clock, trash_wall; /* The trash's own clock, and the wall-clock time at which it last advanced. */
     uint64_t history_from;            /* The wall-clock time since which the rows have their times. */
     uint64_t periods_from;            /* The wall-clock time since which GN_FOLDER_T_HISTORY is complete. */
-    uint64_t delivered;      /* Other members have the contents of this database's versions up to this counter. */
-    uint64_t rebuild;        /* An enum gn_folder_rebuild. */
-    uint64_t has_lost_paths; /* Non-zero if the rebuild may lack the old rows of some paths. */
-    uint64_t adoptions;      /* Counts the merges of existing files with published versions. */
-    uint64_t has_adopted;    /* Non-zero from an adoption until other members are known to have all files. */
-    uint64_t watched_until;  /* The bases include all changes of the disk before this wall-clock time. */
-    uint64_t removed_ms;     /* The latest removal of this member whose changes have been reviewed. */
+    uint64_t delivered;        /* Other members have the contents of this database's versions up to this counter. */
+    uint64_t rebuild;          /* An enum gn_folder_rebuild. */
+    uint64_t has_lost_paths;   /* Non-zero if the rebuild may lack the old rows of some paths. */
+    uint64_t adoptions;        /* Counts the merges of existing files with published versions. */
+    uint64_t has_adopted;      /* Non-zero from an adoption until other members are known to have all files. */
+    uint64_t watched_until;    /* The bases include all changes of the disk before this wall-clock time. */
+    uint64_t removed_ms;       /* The latest removal of this member whose changes have been reviewed. */
+    uint64_t knows_protection; /* Zero while fingerprints of 0.9.0 remain, which lack GN_FOLDER_MODE_PROTECTED. */
 };
 
 struct gn_folder_scratch;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/hex.h"
 #include "overlay/folder/index/history.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 /* The marker has three lines: a title, the folder's id, and the epoch and generation in hexadecimal. Its length is
@@ -219,8 +220,10 @@ static enum gn_err probe_attributes(struct gn_folder_tree *t, const char *path, 
         err = t->disk.stat(t->disk.ctx, path, &st);
     if (err == GN_OK && (st.mode | (~(unsigned)mode & GN_FOLDER_MODE_PRIVATE)) != (mode | GN_FOLDER_MODE_PRIVATE))
         t->stores_modes = false; /* The comparison allows for a umask that keeps every file private. */
-    if (err == GN_OK && (st.mode != mode || st.mtime_ns != mtime_ns))
+    if (err == GN_OK && (!gn_folder_mode_fits(st.mode, mode) || st.mtime_ns != mtime_ns))
         t->stores_attributes = false;
+    if (err == GN_OK && mode == 0)
+        t->protects_all = gn_folder_mode_is_protected(st.mode);
     return err;
 }
 
@@ -417,7 +420,7 @@ bool gn_folder_tree_is_recent(const struct gn_folder_tree *t, int64_t time_ns, i
 
 bool gn_folder_stat_eq_moved(const struct gn_folder_stat *a, const struct gn_folder_stat *b)
 {
-    if (a->kind != b->kind || a->mode != b->mode)
+    if (a->kind != b->kind || ((a->mode ^ b->mode) & ~GN_FOLDER_MODE_PROTECTED) != 0)
         return false;
     return a->kind == GN_FOLDER_ABSENT || a->kind == GN_FOLDER_DIR ||
            (a->inode == b->inode && a->size == b->size && a->mtime_ns == b->mtime_ns);

@@ -25,6 +25,7 @@ struct gn_folder_tree {
     int64_t granularity_ns;
     const char *missing;       /* The reason why the directory cannot be used, or NULL. */
     enum gn_err missing_error; /* The error behind `missing`. */
+    bool protects_all;         /* The umask protects every new path, as 027 does. */
     bool newer;                /* The marker was far ahead, so the database was restored from a backup. */
     bool folds_names;          /* The disk treats some different names as equal. */
     bool stores_attributes;    /* The disk reports the modes and times that were set. */
@@ -83,7 +84,8 @@ enum gn_err gn_folder_tree_rename(struct gn_folder_tree *t, const char *from, co
  * interval is at least `at_least_ns`. */
 bool gn_folder_tree_is_recent(const struct gn_folder_tree *t, int64_t time_ns, int64_t at_least_ns);
 
-/* Compares two fingerprints. Only the kind and the mode count for a directory. */
+/* Compares two fingerprints. Only the kind and the mode count for a directory. GN_FOLDER_MODE_PROTECTED does not count,
+ * because the fingerprints that 0.9.0 has stored lack it. */
 bool gn_folder_stat_eq(const struct gn_folder_stat *a, const struct gn_folder_stat *b);
 /* Compares two fingerprints without the ctime, which a rename changes. */
 bool gn_folder_stat_eq_moved(const struct gn_folder_stat *a, const struct gn_folder_stat *b);

@@ -11,6 +11,7 @@
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/index/removals.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 
 #define INCOMPLETE_MAX 1024U
@@ -202,6 +203,8 @@ void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, s
     if ((group.total != 0 && group.total != batch.total) ||
         (gn_folder_store_get(s, &part, &stored) && !gn_slice_eq(stored, bytes)))
         return;
+    if (batch.allows_protected)
+        s->meta.format = GN_FOLDER_FORMAT_PROTECTED;
     gn_folder_store_put(s, &part, bytes);
     save_location(s, key, at);
     group.total = batch.total;
@@ -437,7 +440,7 @@ void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_fold
     uint8_t bytes[128];
     struct gn_writer w;
     gn_writer_init(&w, bytes, sizeof bytes);
-    gn_folder_batch_write_header(&w, group.id, 0, 1, true);
+    gn_folder_batch_write_header(&w, group.id, 0, 1, GN_FOLDER_BATCH_ACTOR);
     gn_folder_actor_write(&w, actor);
     put_in_outbox(g->index->store, group.id, 0, gn_slice_of(bytes, w.len));
     save_group(g->index->store, &group);
@@ -478,9 +481,24 @@ static int compare_unsent(const void *left, const void *right)
     return memcmp(a->data, b->data, a->len < b->len ? a->len : b->len);
 }
 
+static enum gn_folder_batch_kind choose_batch_kind(const struct gn_slice *records, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        struct gn_folder_record record;
+        struct gn_reader r;
+        gn_reader_init(&r, records[i]);
+        (void)gn_folder_string_read(&r);
+        gn_folder_record_read(&r, &record);
+        if (gn_folder_mode_is_protected(record.content.mode))
+            return GN_FOLDER_BATCH_PROTECTED_RECORDS;
+    }
+    return GN_FOLDER_BATCH_RECORDS;
+}
+
 /* Splits the sorted records into batches, and returns their number. If `group->total` is set, also puts the batches
  * into the outbox. */
-static uint16_t pack(struct gn_folder_store *s, const struct group *group, const struct gn_slice *records, size_t len)
+static uint16_t pack(struct gn_folder_store *s, const struct group *group, enum gn_folder_batch_kind kind,
+                     const struct gn_slice *records, size_t len)
 {
     uint8_t bytes[GN_FOLDER_BATCH_MAX];
     uint16_t part = 0;
@@ -488,7 +506,7 @@ static uint16_t pack(struct gn_folder_store *s, const struct group *group, const
         struct gn_writer w;
         size_t used = 0;
         gn_writer_init(&w, bytes, sizeof bytes);
-        gn_folder_batch_write_header(&w, group->id, part, group->total, false);
+        gn_folder_batch_write_header(&w, group->id, part, group->total, kind);
         for (const char *previous = ""; i < len; previous = (const char *)records[i++].data) {
             const size_t skip = strlen((const char *)records[i].data) + 1U;
             gn_folder_batch_write_path(&w, (const char *)records[i].data, previous);
@@ -523,8 +541,9 @@ void gn_folder_groups_seal(struct gn_folder_groups *g)
     }
     qsort(records, len, sizeof *records, compare_unsent);
     struct group group = {.id = gn_rng_u64(g->rng), .merged = true, .own = true, .counter = s->meta.last_counter};
-    group.total = group.present = pack(s, &group, records, len);
-    (void)pack(s, &group, records, len);
+    const enum gn_folder_batch_kind kind = choose_batch_kind(records, len);
+    group.total = group.present = pack(s, &group, kind, records, len);
+    (void)pack(s, &group, kind, records, len);
     save_group(s, &group);
     s->meta.unsent_bytes = 0;
     gn_folder_store_release(s, mark);

@@ -3,6 +3,7 @@
 
 #include "overlay/folder/companion.h"
 #include "overlay/folder/index/plan.h"
+#include "overlay/folder/mode.h"
 
 /* This rate limits the hashing of a busy file, and excludes a file that is being copied. */
 #define SAMPLE_BYTES_PER_US 2U
@@ -129,6 +130,25 @@ static bool ends_with_text(const struct gn_folder_disk *disk, const char *path, 
     return is_text;
 }
 
+uint8_t gn_folder_changes_mode(const struct gn_folder_tree *tree, const struct gn_folder_stat *st,
+                               const struct gn_folder_base *base)
+{
+    const bool has_base = base->content.kind == st->kind;
+    if (has_base && !tree->stores_modes)
+        return base->content.mode;
+    const unsigned old = has_base ? base->content.mode : 0U;
+    unsigned changed = has_base ? (unsigned)(st->mode ^ base->stat.mode) : st->mode;
+    /* The protection of a new or edited file is a choice, unless the umask protects every file. A web server on another
+     * member could otherwise not read a site that was built with the umask 027. */
+    const bool is_written = !has_base || (st->kind == GN_FOLDER_FILE && st->mtime_ns != base->stat.mtime_ns);
+    if (is_written && gn_folder_mode_is_protected(st->mode))
+        changed = tree->protects_all ? changed & ~GN_FOLDER_MODE_PROTECTED : changed | GN_FOLDER_MODE_PROTECTED;
+    /* A program such as git replaces a file without copying its mode, and that must not expose the other copies. */
+    if (is_written && gn_folder_mode_is_protected(old) && !(st->mode & GN_FOLDER_MODE_PROTECTED))
+        changed &= GN_FOLDER_MODE_EXEC;
+    return gn_folder_mode_complete((old & ~changed) | (st->mode & changed));
+}
+
 /* If the program also overwrites bytes, the root may describe a mixture. No member can then download that version. */
 void gn_folder_changes_sample(const struct gn_folder_local *local, const char *path)
 {
@@ -153,8 +173,7 @@ void gn_folder_changes_sample(const struct gn_folder_local *local, const char *p
     const enum gn_err err = gn_folder_tree_hash(local->tree, path, &content.root, &hashed);
     if ((err != GN_OK && err != GN_E_CHANGED) || hashed.kind != GN_FOLDER_FILE || hashed.inode != st.inode)
         return;
-    if (content.kind == GN_FOLDER_ABSENT || (local->tree->stores_modes && hashed.mode != row.base.stat.mode))
-        content.mode = hashed.mode;
+    content.mode = gn_folder_changes_mode(local->tree, &hashed, &row.base);
     content.kind = GN_FOLDER_FILE;
     content.length = hashed.size;
     content.mtime_ns = hashed.mtime_ns;

@@ -14,5 +14,9 @@ void gn_folder_changes_remove(const struct gn_folder_local *local, struct gn_fol
 /* Publishes the present start of a text file that is being written without a pause, if the file grows as
  * slowly as a log. */
 void gn_folder_changes_sample(const struct gn_folder_local *local, const char *path);
+/* Returns the synced mode of a path with the fingerprint `st`. A bit that the disk reports as it did for `base` keeps
+ * its synced value, and so does a mode that comes from mount options. */
+uint8_t gn_folder_changes_mode(const struct gn_folder_tree *tree, const struct gn_folder_stat *st,
+                               const struct gn_folder_base *base);
 
 #endif

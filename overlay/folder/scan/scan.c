@@ -8,6 +8,7 @@
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/mode.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/scan/changes.h"
 #include "overlay/folder/scan/damage.h"
@@ -30,7 +31,7 @@ void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local 
     *s = (struct gn_folder_scan){.local = *local};
     gn_map_init(&s->reached, local->store->alloc, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
     gn_map_init(&s->touched, local->store->alloc, sizeof(struct gn_folder_path_id), 0, 0);
-    gn_map_init(&s->replaced_private, local->store->alloc, sizeof(struct gn_folder_root), 0, 0);
+    gn_map_init(&s->replaced_private, local->store->alloc, sizeof(struct gn_folder_root), sizeof(uint8_t), 0);
 }
 
 static void end_pass(struct gn_folder_scan *s)
@@ -128,16 +129,14 @@ static void enter_dir(struct gn_folder_scan *s, const char *dir)
 /* ---- Changed paths ---- */
 
 /* Returns the attributes of a path. An attribute that the disk reports as it did for `base` keeps its synced value,
- * because the disk may be unable to store that value. The mode also keeps its value if it comes from mount options. */
+ * because the disk may be unable to store that value. */
 static struct gn_folder_content attributes_of(const struct gn_folder_scan *s, const struct gn_folder_stat *st,
                                               const struct gn_folder_base *base)
 {
-    struct gn_folder_content c = {.kind = st->kind, .mode = st->mode, .mtime_ns = st->mtime_ns};
-    if (base->content.kind == st->kind) {
-        const unsigned changed = s->local.tree->stores_modes ? (unsigned)(st->mode ^ base->stat.mode) : 0U;
-        c.mode = (uint8_t)((base->content.mode & ~changed) | (st->mode & changed));
-        c.mtime_ns = st->mtime_ns == base->stat.mtime_ns ? base->content.mtime_ns : st->mtime_ns;
-    }
+    struct gn_folder_content c = {
+        .kind = st->kind, .mode = gn_folder_changes_mode(s->local.tree, st, base), .mtime_ns = st->mtime_ns};
+    if (base->content.kind == st->kind && st->mtime_ns == base->stat.mtime_ns)
+        c.mtime_ns = base->content.mtime_ns;
     c.mode &= st->kind == GN_FOLDER_FILE  ? GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE
               : st->kind == GN_FOLDER_DIR ? GN_FOLDER_MODE_PRIVATE
                                           : 0U;
@@ -147,36 +146,37 @@ static struct gn_folder_content attributes_of(const struct gn_folder_scan *s, co
 /* A file may have been renamed before its old name was used again, and the scan may reach the new name later. */
 static void note_replaced(struct gn_folder_scan *s, const struct gn_folder_content *old)
 {
-    void *unused;
-    if (!s->local.tree->stores_modes && old->kind == GN_FOLDER_FILE && (old->mode & GN_FOLDER_MODE_PRIVATE) &&
-        gn_map_add(&s->replaced_private, &unused, &old->root) == GN_E_NO_MEMORY)
-        gn_folder_store_fail(s->local.store, GN_E_NO_MEMORY);
+    const uint8_t *earlier = gn_map_get(&s->replaced_private, &old->root);
+    const uint8_t mode = (old->mode | (earlier ? *earlier : 0U)) & GN_FOLDER_MODE_PRIVATE;
+    if (!s->local.tree->stores_modes && old->kind == GN_FOLDER_FILE && mode != 0)
+        gn_folder_store_fail(s->local.store, gn_map_set(&s->replaced_private, &old->root, &mode));
 }
 
-/* Returns true if a file with this root is private. On a disk without permissions, a moved or copied file has no other
+/* Returns the protection of a file with this root. On a disk without permissions, a moved or copied file has no other
  * source for its mode. */
-static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folder_root *root)
+static uint8_t protection_elsewhere(struct gn_folder_scan *s, const struct gn_folder_root *root)
 {
     const uint8_t place = GN_FOLDER_IN_TREE;
     struct gn_folder_key prefix = gn_folder_key_root(GN_FOLDER_T_ROOTS, root);
     struct gn_folder_row twin;
-    if (gn_map_get(&s->replaced_private, root))
-        return true;
+    const uint8_t *replaced = gn_map_get(&s->replaced_private, root);
+    if (replaced)
+        return *replaced;
     gn_folder_key_add(&prefix, &place, 1);
     struct gn_folder_cursor c = gn_folder_store_cursor(s->local.store, prefix);
     if (!gn_folder_store_next(s->local.store, &c))
-        return false;
+        return 0;
     gn_folder_index_load(s->local.index, &twin, (const char *)c.value.data);
-    return (twin.base.content.mode & GN_FOLDER_MODE_PRIVATE) != 0;
+    return twin.base.content.mode & GN_FOLDER_MODE_PRIVATE;
 }
 
-/* Returns true if the database lacks the file, as after a restore, but another member has a private version. */
-static bool is_private_on_member(const struct gn_folder_row *row)
+/* Returns the protection of the other members' versions if the database lacks the file, as after a restore. */
+static uint8_t protection_on_members(const struct gn_folder_row *row)
 {
+    uint8_t mode = 0;
     for (size_t i = 0; i < row->records_len && row->base.content.kind != GN_FOLDER_FILE; i++)
-        if (row->records[i].record.content.mode & GN_FOLDER_MODE_PRIVATE)
-            return true;
-    return false;
+        mode |= row->records[i].record.content.mode & GN_FOLDER_MODE_PRIVATE;
+    return mode;
 }
 
 /* Decides whether a file with the hash `root` is the damaged file of `known`, which may be the row itself. */
@@ -231,8 +231,8 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
     out->root = root;
     const bool is_new =
         row->base.content.kind != GN_FOLDER_FILE || memcmp(&row->base.content.root, &root, sizeof root) != 0;
-    if (!s->local.tree->stores_modes && is_new && (is_private_on_member(row) || is_private_elsewhere(s, &root)))
-        out->mode |= GN_FOLDER_MODE_PRIVATE;
+    if (!s->local.tree->stores_modes && is_new)
+        out->mode |= protection_on_members(row) | protection_elsewhere(s, &root);
     return GN_OK;
 }
 
@@ -303,6 +303,16 @@ static void look_for_damage(struct gn_folder_scan *s, struct gn_folder_row *row)
     }
 }
 
+/* Completes a fingerprint of 0.9.0. Publishing the protection would conflict with every edit of an absent member. */
+static void learn_protection(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
+{
+    struct gn_folder_stat *stored = &row->base.stat;
+    if (stored->kind != st->kind || !gn_folder_mode_is_protected(st->mode) || (stored->mode & GN_FOLDER_MODE_PROTECTED))
+        return;
+    stored->mode |= GN_FOLDER_MODE_PROTECTED;
+    gn_folder_index_save(s->local.index, row);
+}
+
 static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st,
                           enum origin origin)
 {
@@ -312,7 +322,10 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
         report(s, row->path, GN_FOLDER_SKIPPED, GN_OK);
         return;
     }
-    if (!gn_folder_stat_eq(&base->stat, st) || base->missing || (base->unpublished && s->local.author->writable)) {
+    if (!meta->knows_protection)
+        learn_protection(s, row, st);
+    const bool has_changed = !gn_folder_stat_eq(&base->stat, st) || base->stat.mode != st->mode;
+    if (has_changed || base->missing || (base->unpublished && s->local.author->writable)) {
         if (st->size > GN_FOLDER_LENGTH_MAX ||
             (base->content.kind == GN_FOLDER_ABSENT && meta->files + meta->dirs >= GN_FOLDER_ENTRIES_MAX)) {
             report(s, row->path, GN_FOLDER_OVER_LIMIT, GN_E_LIMIT);
@@ -552,6 +565,7 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
         s->check.state = GN_FOLDER_CHECK_DONE;
     if (s->full) {
         s->full_at = tree->now;
+        store->meta.knows_protection = 1;
         if (store->meta.joining && !s->local.dirty->everything)
             gn_folder_shelf_tidy(&s->local);
         store->meta.joining = store->meta.joining && s->local.dirty->everything;

@@ -15,8 +15,8 @@ struct gn_folder_scan {
      * examined, and false if it was left to its parent. */
     struct gn_map reached;
     struct gn_map touched; /* The ids of the pass's dirty paths that had events, but no write. */
-    /* The earlier roots of the private files that were replaced on a disk without permissions. They are kept until no
-     * path is dirty. */
+    /* The earlier roots of the private and protected files that were replaced on a disk without permissions, with their
+     * modes. They are kept until no path is dirty. */
     struct gn_map replaced_private;
     bool has_dirty;        /* The pass has taken dirty paths, so it can reach a directory twice. */
     bool full;             /* The pass covers the whole folder. */

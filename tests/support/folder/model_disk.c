@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/folder/mode.h"
 
 #define ROOT 1U
 #define PATH_SIZE 4608U
@@ -438,7 +439,10 @@ static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode
     const enum gn_err err = start_on(d, "set_attributes", path, GN_FOLDER_ABSENT, &p);
     if (err != GN_OK || d->quirks.lacks_attributes || p.inode.stat.kind == GN_FOLDER_SYMLINK)
         return err;
-    p.inode.stat.mode = p.inode.stat.kind == GN_FOLDER_FILE ? mode : mode & GN_FOLDER_MODE_PRIVATE;
+    if (gn_folder_mode_is_protected(p.inode.stat.mode) && !(mode & GN_FOLDER_MODE_UNPROTECT))
+        mode |= GN_FOLDER_MODE_PROTECTED;
+    p.inode.stat.mode =
+        mode & (GN_FOLDER_MODE_PRIVATE | (p.inode.stat.kind == GN_FOLDER_FILE ? GN_FOLDER_MODE_EXEC : 0U));
     p.inode.stat.mtime_ns = coarse(d, mtime_ns);
     p.inode.stat.ctime_ns = coarse(d, disk_clock(d));
     save(d, &p.inode);
@@ -452,7 +456,7 @@ static enum gn_err disk_inherit_attributes(void *ctx, const char *path, const ch
     struct gn_fdisk_inode old;
     if (gn_fdisk_find(ctx, like, &old) && old.stat.kind == GN_FOLDER_FILE) /* The model has no other permissions. */
         mode |= old.stat.mode & GN_FOLDER_MODE_PRIVATE;
-    return disk_set_attributes(ctx, path, mode, mtime_ns);
+    return disk_set_attributes(ctx, path, mode | GN_FOLDER_MODE_UNPROTECT, mtime_ns);
 }
 
 static bool is_inside(const struct gn_fdisk *d, uint64_t number, uint64_t dir)

@@ -47,7 +47,7 @@ void mv(struct gn_fmember *m, const char *from, const char *to)
 
 void set_attributes(struct gn_fmember *m, const char *path, uint8_t mode, int64_t mtime_ns)
 {
-    assert_int_equal(ops(m).set_attributes(&m->disk, path, mode, mtime_ns), GN_OK);
+    assert_int_equal(ops(m).set_attributes(&m->disk, path, mode | GN_FOLDER_MODE_UNPROTECT, mtime_ns), GN_OK);
 }
 
 void run(gn_time_us duration)

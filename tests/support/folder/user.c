@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "overlay/folder/mode.h"
+
 #include "base/check.h"
 #include "overlay/folder/path.h"
 
@@ -159,7 +161,7 @@ static void change_attributes(struct action *a)
 {
     const int64_t mtime_ns =
         gn_rng_below(a->rng, 2) ? a->inode.stat.mtime_ns : (int64_t)gn_rng_below(a->rng, 60000) * DAY_NS;
-    (void)a->ops.set_attributes(a->disk, a->path, (uint8_t)gn_rng_below(a->rng, 4), mtime_ns);
+    (void)a->ops.set_attributes(a->disk, a->path, gn_folder_mode_complete((unsigned)gn_rng_below(a->rng, 4)), mtime_ns);
     note(a, "chmod and touch", a->path, "");
 }
 

@@ -13,7 +13,7 @@ static enum gn_err check(const char *path, const struct gn_folder_record *record
     static uint8_t bytes[GN_FOLDER_BATCH_MAX];
     struct gn_writer w;
     gn_writer_init(&w, bytes, sizeof bytes);
-    gn_folder_batch_write_header(&w, 1, 0, 1, false);
+    gn_folder_batch_write_header(&w, 1, 0, 1, GN_FOLDER_BATCH_RECORDS);
     gn_folder_batch_write_path(&w, path, "");
     gn_folder_record_write(&w, record);
     assert_false(w.overflow);
@@ -33,7 +33,7 @@ static void a_batch_has_the_documented_bytes(void **state)
     for (const char *p = hex; *p; p += 2U * field_len + 1U, len += field_len)
         assert_int_equal(gn_hex_decode(expected + len, sizeof expected - len, &field_len, p, strcspn(p, " ")), GN_OK);
     gn_writer_init(&w, bytes, sizeof bytes);
-    gn_folder_batch_write_header(&w, 9, 0, 1, false);
+    gn_folder_batch_write_header(&w, 9, 0, 1, GN_FOLDER_BATCH_RECORDS);
     assert_int_equal(gn_folder_batch_open(&b, gn_slice_of(expected, len)), GN_OK);
     assert_true(gn_folder_batch_next(&b));
     assert_true(b.record.content.kind == GN_FOLDER_DIR && b.record.content.mode == GN_FOLDER_MODE_PRIVATE);
@@ -53,8 +53,29 @@ static void a_batch_has_the_documented_bytes(void **state)
         const bool whole = cut == first_end || cut == len;
         assert_int_equal(gn_folder_batch_check(gn_slice_of(bytes, cut)), whole ? GN_OK : GN_E_MALFORMED);
     }
-    bytes[0] = 2;
+    bytes[0] = 3;
     assert_int_equal(gn_folder_batch_check(gn_slice_of(bytes, len)), GN_E_VERSION);
+}
+
+static void only_format_2_has_protected_paths(void **state)
+{
+    const struct gn_folder_record dir = {.content = {.kind = GN_FOLDER_DIR, .mode = GN_FOLDER_MODE_PROTECTED},
+                                         .stamp = {1, 1}};
+    uint8_t bytes[128];
+    struct gn_writer w;
+    (void)state;
+    gn_writer_init(&w, bytes, sizeof bytes);
+    gn_folder_batch_write_header(&w, 9, 0, 1, GN_FOLDER_BATCH_PROTECTED_RECORDS);
+    gn_folder_batch_write_path(&w, "d", "");
+    gn_folder_record_write(&w, &dir);
+    uint8_t *mode = bytes + w.len - 9U;
+    assert_true(bytes[0] == 2 && *mode == 4);
+    for (bytes[0] = 1; bytes[0] <= 2; bytes[0]++) {
+        for (*mode = 0; *mode < 16; ++*mode) {
+            const bool is_valid = *mode == 0 || *mode == 2 || (*mode == 4 && bytes[0] == 2);
+            assert_int_equal(gn_folder_batch_check(gn_slice_of(bytes, w.len)), is_valid ? GN_OK : GN_E_MALFORMED);
+        }
+    }
 }
 
 static void paths_that_leave_the_tree_or_name_the_engines_files_are_refused(void **state)
@@ -143,6 +164,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_has_the_documented_bytes),
+        cmocka_unit_test(only_format_2_has_protected_paths),
         cmocka_unit_test(paths_that_leave_the_tree_or_name_the_engines_files_are_refused),
         cmocka_unit_test(records_that_contradict_themselves_are_refused),
         cmocka_unit_test(conflict_names_keep_the_extension_and_fit_the_limits),
