@@ -169,7 +169,9 @@ static bool is_exception(const struct comparison *c, const char *path)
 
 static bool have_equal_modes(const struct comparison *c, uint8_t walked, uint8_t other)
 {
-    return walked == other || (c->walked == c->reader && walked == (other | GN_FOLDER_MODE_PRIVATE)) ||
+    /* The winner of a conflict inherits the loser's protection, which stays local. */
+    return ((walked ^ other) & ~GN_FOLDER_MODE_PROTECTED) == 0 ||
+           (c->walked == c->reader && walked == (other | GN_FOLDER_MODE_PRIVATE)) ||
            (c->other == c->reader && other == (walked | GN_FOLDER_MODE_PRIVATE));
 }
 

@@ -161,7 +161,9 @@ static void change_attributes(struct action *a)
 {
     const int64_t mtime_ns =
         gn_rng_below(a->rng, 2) ? a->inode.stat.mtime_ns : (int64_t)gn_rng_below(a->rng, 60000) * DAY_NS;
-    (void)a->ops.set_attributes(a->disk, a->path, gn_folder_mode_complete((unsigned)gn_rng_below(a->rng, 4)), mtime_ns);
+    const unsigned protection = (mtime_ns / DAY_NS) % 3 == 1 ? GN_FOLDER_MODE_PROTECTED : GN_FOLDER_MODE_UNPROTECT;
+    const uint8_t mode = gn_folder_mode_complete((unsigned)gn_rng_below(a->rng, 4) | protection);
+    (void)a->ops.set_attributes(a->disk, a->path, mode, mtime_ns);
     note(a, "chmod and touch", a->path, "");
 }
 
