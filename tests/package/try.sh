@@ -88,7 +88,7 @@ sed -n '/^\/\* peer\.c: /,/^```$/{/^```/d;p}' docs/library/README.md >/tmp/peer.
 quietly gcc -std=c11 -Wall -Werror -o /tmp/peer /tmp/peer.c $(pkg-config --cflags --libs ghostnet)
 ldd /tmp/peer | has 'libghostnet.so.1 => /' || fail "the program does not find libghostnet.so.1"
 
-step "a removed package leaves the node's folder and settings, a purged one leaves nothing"
+step "a removed package leaves the node's folder and settings, a purged one only the node's folder"
 echo '; mine' >>/etc/ghostnet/config.ini
 quietly apt-get remove -y ghostnet libghostnet1 libghostnet-dev
 ! installed ghostnet && ! installed libghostnet1 || fail "they are still installed"
@@ -96,7 +96,10 @@ quietly apt-get remove -y ghostnet libghostnet1 libghostnet-dev
 [ -s $folder/identity.key ] && tail -n 1 /etc/ghostnet/config.ini | has mine || fail "identity or settings are gone"
 get ./ghostnet_*.deb
 tail -n 1 /etc/ghostnet/config.ini | has mine || fail "installing again loses settings"
-quietly apt-get purge -y ghostnet
+apt-get purge -y ghostnet >/tmp/purge.log 2>&1 || fail "the purge has failed: $(cat /tmp/purge.log)"
+has "data in $folder" </tmp/purge.log || fail "the purge does not name the node's folder"
+[ -s $folder/identity.key ] || fail "the purge has deleted the node's identity"
+rm -r $folder
 left=$(find / -xdev \( -path /packages -o -path /home -o -path /proc -o -path /tmp -o -path /var/lib/apt -o -path /var/cache \
     -o -path /var/log -o -path /src \) -prune -o -name '*ghostnet*' -print)
 [ -z "$left" ] || fail "left after purge: $left"
