@@ -22,6 +22,7 @@
 #include "node/backup/snapshot.h"
 #include "node/spaces/marker.h"
 #include "node/system/os_datadir.h"
+#include "node/system/private_network.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/private.h"
 #include "overlay/sodium_crypto.h"
@@ -99,7 +100,8 @@ struct saving {
     struct gn_sealed *out;
     int fd;
     bool has_write_error;
-    char path[PATH_MAX]; /* The file that is being read. */
+    bool has_network_key; /* The backup already has a file GN_BACKUP_NETWORK_KEY. */
+    char path[PATH_MAX];  /* The file that is being read. */
     unsigned omitted;
 };
 
@@ -190,7 +192,8 @@ static enum gn_err seal_live_file(void *data, const char *path, const struct gn_
     struct saving *s = data;
     if (!entry)
         return omit_foreign_file(s, path);
-    if (strcmp(path, IDENTITY_FILE) == 0 || strcmp(path, SETTINGS_FILE) == 0 || gn_saved_is_database(entry))
+    if (strcmp(path, IDENTITY_FILE) == 0 || strcmp(path, SETTINGS_FILE) == 0 || gn_saved_is_database(entry) ||
+        (s->has_network_key && strcmp(path, GN_BACKUP_NETWORK_KEY) == 0))
         return GN_OK;
     enum gn_err err = gn_datadir_join(s->path, s->job->folder, path);
     if (!err)
@@ -241,6 +244,26 @@ static enum gn_err seal_settings(struct saving *s)
     return seal_omission(s, s->path);
 }
 
+/* A private node cannot start without its key, which is usually outside the data folder. */
+static enum gn_err seal_network_key(struct saving *s)
+{
+    char resolved[PATH_MAX];
+    if (!gn_private_network_key_path(s->path, s->job->folder))
+        return GN_OK;
+    /* The node has resolved the path of a file. A path such as /dev/stdin would mean another file in this process. */
+    const bool is_readable =
+        realpath(s->path, resolved) && strcmp(resolved, s->path) == 0 && access(resolved, R_OK) == 0;
+    const enum gn_err err = is_readable ? seal_file(s, GN_BACKUP_NETWORK_KEY) : GN_E_NOT_FOUND;
+    s->has_network_key = !err;
+    if (err != GN_E_NOT_FOUND)
+        return err;
+    gn_backup_notice(s->job->notices,
+                     "the backup does not include the network key, because the file %.300s cannot be read", s->path);
+    if (s->job->lacks_network_key)
+        *s->job->lacks_network_key = true;
+    return seal_omission(s, s->path);
+}
+
 static enum gn_err seal_all(struct saving *s, char why[GN_BACKUP_WHY_MAX])
 {
     uint8_t end[GN_ENTRY_HEAD];
@@ -249,6 +272,8 @@ static enum gn_err seal_all(struct saving *s, char why[GN_BACKUP_WHY_MAX])
         err = seal_file(s, IDENTITY_FILE);
     if (!err)
         err = seal_settings(s);
+    if (!err)
+        err = seal_network_key(s);
     if (!err)
         err = seal_databases(s, why);
     if (!err)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 
 #include "base/os_clock.h"
 #include "node/access/invitations.h"
+#include "node/config/edit.h"
 #include "node/config/validate.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/resume.h"
@@ -22,6 +24,7 @@
 #include "node/spaces/spaces.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
+#include "node/system/private_network.h"
 #include "overlay/folder/disk.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/spaces/lmdb_repair.h"
@@ -47,7 +50,8 @@ struct settling {
     struct gn_blob_entry entries[ENTRIES_AT_ONCE];
     size_t len;
     struct tally missing, touched, denied;
-    uint64_t lost_members; /* Files of folders that were stored in the data folder. */
+    uint64_t lost_members;    /* Files of folders that were stored in the data folder. */
+    char moved_key[PATH_MAX]; /* The missing file of the network key that the saved copy replaces, or "". */
 };
 
 /* ---- Shared and fetched files ---- */
@@ -356,10 +360,75 @@ static enum gn_err settle_database(struct settling *s, const char *name,
 
 /* ---- Files that the settings name ---- */
 
+/* Fills `out` with the setting `network-key` of the file `settings`. Returns false if there is no such setting. */
+static bool read_configured_key(char out[PATH_MAX], const char *settings)
+{
+    char *errors = NULL;
+    size_t len = 0;
+    struct gn_config config;
+    FILE *ignored = open_memstream(&errors, &len);
+    out[0] = '\0';
+    if (ignored && gn_config_init(&config) == GN_OK) {
+        if (gn_config_read_file(&config, settings, ignored) == GN_OK)
+            (void)snprintf(out, PATH_MAX, "%s", gn_config_text(&config, GN_CONF_NETWORK_KEY));
+        gn_config_fini(&config);
+    }
+    if (ignored)
+        (void)fclose(ignored);
+    free(errors);
+    return out[0] != '\0';
+}
+
+/* Returns true if `copy` and `original` are two files with the same key. */
+static bool is_redundant_key(const char *copy, const char *original)
+{
+    char why[GN_WHY_MAX];
+    struct stat a, b;
+    uint8_t *keys[2] = {NULL, NULL};
+    size_t lens[2] = {0, 0};
+    const bool is_other_file = stat(copy, &a) == 0 && stat(original, &b) == 0 && S_ISREG(b.st_mode) &&
+                               (a.st_dev != b.st_dev || a.st_ino != b.st_ino);
+    const bool is_equal = is_other_file && gn_settings_read_secret(&keys[0], &lens[0], why, copy) == GN_OK &&
+                          gn_settings_read_secret(&keys[1], &lens[1], why, original) == GN_OK && lens[0] == lens[1] &&
+                          sodium_memcmp(keys[0], keys[1], lens[0]) == 0;
+    for (size_t i = 0; i < 2U && keys[i]; i++) {
+        sodium_memzero(keys[i], lens[i]);
+        gn_alloc_free(gn_alloc_default(), keys[i]);
+    }
+    return is_equal;
+}
+
+/* The saved network key replaces only a missing file, because the user may have put a newer key in its place. */
+static enum gn_err settle_network_key(struct settling *s)
+{
+    char copy[PATH_MAX], settings[PATH_MAX], original[PATH_MAX], why[GN_CONF_EDIT_WHY_MAX + GN_WHY_MAX];
+    if (gn_datadir_join(copy, s->folder, GN_BACKUP_NETWORK_KEY) || access(copy, F_OK) != 0 ||
+        gn_datadir_join(settings, s->folder, "config.ini"))
+        return GN_OK;
+    const bool is_configured = read_configured_key(original, settings);
+    if ((!is_configured && !gn_private_network_key_path(original, s->folder)) || strcmp(original, copy) == 0)
+        return GN_OK;
+    if (is_redundant_key(copy, original))
+        return unlink(copy) == 0 ? GN_OK : gn_err_from_errno(errno);
+    if (access(original, F_OK) == 0 || errno == EACCES) {
+        gn_backup_notice(s->notices,
+                         "the network key %.200s is unreadable or differs from the saved key, which is in %.200s",
+                         original, copy);
+        return GN_OK;
+    }
+    memcpy(s->moved_key, original, sizeof original);
+    const bool is_set = is_configured && gn_config_edit(why, settings, GN_CONF_NETWORK_KEY, copy) == GN_OK;
+    gn_backup_notice(s->notices, "the network key %.200s is missing, and was restored as %.200s. %s", original, copy,
+                     is_set ? "The data folder's config.ini now names that file" : "Pass that file to --network-key");
+    return gn_private_network_move_key(why, s->folder, copy);
+}
+
 static enum gn_err check_secret_file(void *data, const char *path)
 {
     const struct settling *s = data;
     char copy[PATH_MAX];
+    if (strcmp(path, s->moved_key) == 0)
+        return GN_OK;
     if (gn_datadir_join(copy, s->folder, gn_blob_folder_name(path)) == GN_OK && strcmp(copy, path) != 0 &&
         access(copy, F_OK) == 0)
         gn_backup_notice(s->notices, "the node used the secret file %.300s, which is now %.300s. Correct the setting",
@@ -403,6 +472,8 @@ enum gn_err gn_backup_settle(const char *data_folder, const struct gn_id *origin
     enum gn_err err = settle_database(s, "store", settle_files);
     if (!err)
         err = settle_database(s, "spaces", settle_folders);
+    if (!err)
+        err = settle_network_key(s);
     if (!err)
         err = gn_own_files_each_recorded(data_folder, check_secret_file, s);
     if (!err)

@@ -8,10 +8,13 @@
 #include "base/id.h"
 #include "node/backup/notice.h"
 
-/* Points the index of files at the locked, absolute `data_folder`, pauses the synced folders, and checks every path
- * outside the data folder that the node depends on. A database that cannot be read is only reported, because the rest
- * of the backup is still useful. `original` is the backup's node id if the node gets a new identity, or else NULL.
- * Returns the other errors of the databases. */
+/* The name under which a backup has the configured network key, wherever that file was. */
+#define GN_BACKUP_NETWORK_KEY "restored-network.key"
+
+/* Points the index of files at the locked, absolute `data_folder`, pauses the synced folders, points the settings at
+ * the saved network key if its file is missing, and checks every path outside the data folder that the node depends on.
+ * A database that cannot be read is only reported, because the rest of the backup is still useful. `original` is the
+ * backup's node id if the node gets a new identity, or else NULL. Returns the other errors of the databases. */
 GN_MUST_CHECK enum gn_err gn_backup_settle(const char *data_folder, const struct gn_id *original,
                                            const struct gn_backup_notices *notices);
 

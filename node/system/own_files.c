@@ -296,6 +296,7 @@ static const struct secret_form {
     {"tokens.json", .content = "{*\"tokens\":*\"hash\":*"},
     {"network.key", .recognize = is_network_key},
     {"network-[0-9]*.key", .recognize = is_network_key},
+    {"restored-network.key", .recognize = is_network_key},
     {"rotated-????????????????.key", .recognize = is_network_key},
     {"unsent-*-[0-9]*.jsonl", .content = "{\"key[\"_]*"},
     {"unsent-*-[0-9]*.jsonl", .content = "{\"sealed_key\"*"},

@@ -34,17 +34,38 @@ static void read_note(char out[NOTE_MAX], const char *path)
     gn_alloc_free(gn_alloc_default(), data);
 }
 
-static enum gn_err refuse_start(char why[GN_WHY_MAX], const char *path)
+struct note {
+    char text[NOTE_MAX];
+    const char *name, *key; /* Both point into `text`. */
+};
+
+/* Returns false if the data folder `dir` has no valid note. */
+static bool parse_note(struct note *out, const char *dir)
 {
-    char note[NOTE_MAX], *rest = note + strlen(FORMAT_LINE);
-    read_note(note, path);
-    const char *name = strncmp(note, FORMAT_LINE, strlen(FORMAT_LINE)) == 0 ? strsep(&rest, "\n") : NULL;
-    const char *key = name && rest ? strsep(&rest, "\n") : NULL;
+    char path[PATH_MAX], *rest = out->text + strlen(FORMAT_LINE);
+    if (gn_datadir_join(path, dir, GN_PRIVATE_NETWORK_FILE))
+        return false;
+    read_note(out->text, path);
+    out->name = strncmp(out->text, FORMAT_LINE, strlen(FORMAT_LINE)) == 0 ? strsep(&rest, "\n") : NULL;
+    out->key = out->name && rest ? strsep(&rest, "\n") : NULL;
+    return out->key != NULL;
+}
+
+bool gn_private_network_key_path(char out[PATH_MAX], const char *dir)
+{
+    struct note note;
+    return parse_note(&note, dir) && snprintf(out, PATH_MAX, "%s", note.key) < PATH_MAX;
+}
+
+static enum gn_err refuse_start(char why[GN_WHY_MAX], const char *dir)
+{
+    struct note note;
+    const bool is_valid = parse_note(&note, dir);
     (void)snprintf(why, GN_WHY_MAX,
                    "refusing to start without a network key: this node belongs to a private network, and strangers "
                    "could read its records. Pass --network '%.64s' --network-key '%.170s', or set both in config.ini. "
                    "To leave the private network and delete its DHT records, pass --no-network-key once",
-                   key ? name : "NAME", key ? key : "FILE");
+                   is_valid ? note.name : "NAME", is_valid ? note.key : "FILE");
     return GN_E_REFUSED;
 }
 
@@ -101,7 +122,7 @@ enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, cons
         return GN_OK;
     enum gn_err err = gn_datadir_join(path, dir, GN_PRIVATE_NETWORK_FILE);
     if (!err && gn_config_bool(settings, GN_CONF_REQUIRE_KEY))
-        return refuse_start(why, path);
+        return refuse_start(why, dir);
     /* The file is removed last, so that the next start is still refused after a crash between the two steps. */
     if (!err)
         err = delete_records(node, &deleted);
@@ -114,16 +135,12 @@ enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, cons
     return GN_OK;
 }
 
-enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir, const struct gn_config *settings)
+static enum gn_err write_note(char why[GN_WHY_MAX], const char *dir, const char *name, const char *key)
 {
     char path[PATH_MAX], absolute[PATH_MAX], old[NOTE_MAX], note[NOTE_MAX];
-    const char *key = gn_config_text(settings, GN_CONF_NETWORK_KEY);
-    if (!*key)
-        return GN_OK;
     enum gn_err err = gn_datadir_join(path, dir, GN_PRIVATE_NETWORK_FILE);
     if (!err) {
-        (void)snprintf(note, sizeof note, FORMAT_LINE "%.64s\n%s\n", gn_config_text(settings, GN_CONF_NETWORK),
-                       realpath(key, absolute) ? absolute : key);
+        (void)snprintf(note, sizeof note, FORMAT_LINE "%.64s\n%s\n", name, realpath(key, absolute) ? absolute : key);
         read_note(old, path);
         /* An unchanged file is not written again, so that the node also starts on a full disk. */
         err = strcmp(old, note) == 0 ? GN_OK : gn_os_owned_write(path, note, strlen(note), GN_OWNED_SECRET);
@@ -131,4 +148,16 @@ enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir, c
     return err ? gn_why_fail(why, err, "cannot record the private network in", dir,
                              "check the free disk space and the permissions")
                : GN_OK;
+}
+
+enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir, const struct gn_config *settings)
+{
+    const char *key = gn_config_text(settings, GN_CONF_NETWORK_KEY);
+    return *key ? write_note(why, dir, gn_config_text(settings, GN_CONF_NETWORK), key) : GN_OK;
+}
+
+enum gn_err gn_private_network_move_key(char why[GN_WHY_MAX], const char *dir, const char *key)
+{
+    struct note note;
+    return parse_note(&note, dir) ? write_note(why, dir, note.name, key) : GN_OK;
 }

@@ -4,10 +4,13 @@
  * open network, so that start is refused unless the user asks to leave the private network.
  *
  * The file GN_PRIVATE_NETWORK_FILE has three lines: the format number 1, the network's name, and the path of the key
- * file. Only the existence of the file decides; its lines serve the advice in the error message.
+ * file. Only the existence of the file decides; its lines serve the advice in the error message,
+ * and give a backup the path of the key.
  */
 #ifndef GN_NODE_SYSTEM_PRIVATE_NETWORK_H
 #define GN_NODE_SYSTEM_PRIVATE_NETWORK_H
+
+#include <limits.h>
 
 #include "base/log.h"
 #include "base/why.h"
@@ -36,5 +39,9 @@ GN_MUST_CHECK enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const c
 /* Records the network durably if `settings` have a network key. Call this function before the node handles packets. */
 GN_MUST_CHECK enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir,
                                                       const struct gn_config *settings);
+/* Fills `out` with the recorded path of the key file. Returns false if the data folder records none. */
+bool gn_private_network_key_path(char out[PATH_MAX], const char *dir);
+/* Records that the key of the remembered network is now in the file `key`. */
+GN_MUST_CHECK enum gn_err gn_private_network_move_key(char why[GN_WHY_MAX], const char *dir, const char *key);
 
 #endif

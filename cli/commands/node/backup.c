@@ -347,7 +347,7 @@ static int cmd_backup(struct gn_cli *cli)
         code = check_identity(cli);
     if (!code)
         code = read_passphrase(cli, passphrase, true);
-    bool running = false, lacks_keys = false;
+    bool running = false, lacks_keys = false, lacks_network_key = false;
     if (!code)
         code = find_node(cli, &running);
     const struct gn_backup_job job = {.folder = cli->data_dir,
@@ -357,7 +357,8 @@ static int cmd_backup(struct gn_cli *cli)
                                       .passphrase = gn_slice_str(passphrase),
                                       .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli},
                                       .is_running = running && !move,
-                                      .no_content = gn_cli_value(cli, "no-content") != NULL};
+                                      .no_content = gn_cli_value(cli, "no-content") != NULL,
+                                      .lacks_network_key = &lacks_network_key};
     const bool json = cli->json;
     cli->json = false; /* The report is the only JSON of this command. */
     if (!code && running && move)
@@ -367,6 +368,8 @@ static int cmd_backup(struct gn_cli *cli)
         code = job.is_running ? save_running(cli, report, &lacks_keys, &job)
                               : save_stopped(cli, report, &lacks_keys, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
+    if (!code && lacks_network_key)
+        report_gap(report, "a restored node cannot start without a separate copy of its network key");
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
     if (!code && move)
@@ -388,7 +391,7 @@ static const struct gn_cli_option backup_options[] = {
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
     {"no-content", 0, NULL, "leave out the uploads and downloads that are stored in the data folder"},
-    {"require-complete", 0, NULL, "also exit with 1 if a replica is out of sync with the other members"},
+    {"require-complete", 0, NULL, "also exit with 1 if a replica is out of sync, or the network key cannot be read"},
     {0},
 };
 
@@ -397,8 +400,8 @@ const struct gn_cli_command gn_cli_cmd_backup = {
     .args = "FILE|-",
     .summary = "write an encrypted backup of the node",
     .help = "Writes the node's data folder to FILE, encrypted with a passphrase. The node can keep running.\n"
-            "Files outside the data folder are not included, such as shared files, the files of synced folders\n"
-            "and a configured network key. A key from 'network rotate-key' is in the data folder, and is included.\n\n"
+            "The backup includes the settings and the network key. Other files outside the data folder are not\n"
+            "included, such as shared files and the files of synced folders.\n\n"
             "FILE appears only when it has been written completely. '-' writes the backup to stdout, and --json\n"
             "then prints to stderr. If a replica has never synced, is damaged or has refused entries, the\n"
             "command writes the backup, names the space, and exits with 1.\n\n"
