@@ -11,6 +11,7 @@
 #include "node/api/api.h"
 #include "node/api/hosts.h"
 #include "node/api/unknown_peer.h"
+#include "node/streams/service_state.h"
 #include "node/streams/streams.h"
 #include "rpc/api/access.h"
 
@@ -103,6 +104,15 @@ static void on_incoming(void *data, struct gn_bridge *b)
     report(data, "incoming", &b->peer, NULL, b->number);
 }
 
+static void on_access_changed(void *data)
+{
+    const struct session *s = data;
+    char state[GN_SERVICE_STATE_TEXT_MAX];
+    gn_service_state_print(state, &s->service->spec, &s->service->single_use);
+    report(s, "state", &(struct gn_id){{0}}, state, 0);
+    sodium_memzero(state, sizeof state);
+}
+
 static void end_session(struct gn_api_call *call)
 {
     struct session *s = call->work;
@@ -135,10 +145,28 @@ static void start_session(struct session *s, struct gn_bridge_observer *observer
     report(s, "ready", peer, NULL, 0);
 }
 
+/* Fills the allowed peers of `spec`, and the ticket of a resumed service. */
+static enum gn_err parse_access(const struct gn_node *n, struct gn_service_spec *spec, struct gn_service_ticket *ticket,
+                                char why[GN_SPEC_WHY_MAX], const struct gn_api_expose *req)
+{
+    enum gn_err err = GN_OK;
+    if (req->state.len == 0) {
+        for (size_t i = 0; !err && i < req->allow_len; i++)
+            err = parse_allowed(n, spec, why, req->allow[i]);
+        return err;
+    }
+    if (req->resumable && gn_service_state_parse(ticket, spec, req->state) == GN_OK)
+        return GN_OK;
+    (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot resume the service '%s': expected its last state, and resumable=1",
+                   spec->name);
+    return GN_E_INVALID;
+}
+
 static void expose(void *node, struct gn_api_call *call, const struct gn_api_expose *req)
 {
     struct gn_node *n = node;
     struct gn_service_spec spec = {.tickets = req->tickets, .anyone = req->anyone};
+    struct gn_service_ticket ticket = {.expires = 0};
     const struct gn_id nobody = {{0}};
     char why[GN_SPEC_WHY_MAX];
     struct session *s = new_session(n, call);
@@ -151,18 +179,22 @@ static void expose(void *node, struct gn_api_call *call, const struct gn_api_exp
         (void)snprintf(why, sizeof why, "expected either 'target' or 'accept', but not both");
         err = GN_E_INVALID;
     }
-    for (size_t i = 0; !err && i < req->allow_len; i++)
-        err = parse_allowed(n, &spec, why, req->allow[i]);
+    if (!err)
+        err = parse_access(n, &spec, &ticket, why, req);
     if (!err)
         err = gn_spec_check_admits(why, &spec);
     if (!err)
         err = gn_services_add(&n->streams->services, &s->service, why, &spec);
+    if (!err)
+        s->service->single_use = ticket;
+    sodium_memzero(&ticket, sizeof ticket);
     if (err) {
         free(s);
         gn_api_fail(call, err, why);
         return;
     }
     s->service->on_incoming = req->accept ? on_incoming : NULL;
+    s->service->on_access_changed = req->resumable ? on_access_changed : NULL;
     s->service->once = req->once;
     start_session(s, &s->service->observer, &nobody);
 }

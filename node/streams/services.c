@@ -45,7 +45,36 @@ struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const 
  * ticket with that name does not apply to such a service, because it was printed for another purpose. */
 static bool is_single_use(const struct gn_service *service, const char *name)
 {
-    return service && service->once && strcmp(name, GN_SERVICE_DEFAULT_TICKET) == 0;
+    return service && (service->once || service->on_access_changed) && strcmp(name, GN_SERVICE_DEFAULT_TICKET) == 0;
+}
+
+const struct gn_service_ticket *gn_services_find_ticket(const struct gn_services *all, const char *service,
+                                                        const char *name)
+{
+    const struct gn_service *exposed = gn_services_find(all, service);
+    const gn_wall_s now = gn_os_clock_wall();
+    return is_single_use(exposed, name) && exposed->single_use.expires > now
+               ? &exposed->single_use
+               : gn_service_tickets_find(&all->tickets, service, name, now);
+}
+
+static void report_access_change(const struct gn_service *service)
+{
+    if (service->on_access_changed)
+        service->on_access_changed(service->observer.data);
+}
+
+/* Keeps a new or changed ticket of `service`. */
+static enum gn_err save_ticket(struct gn_services *all, struct gn_service *service,
+                               const struct gn_service_ticket *ticket)
+{
+    if (is_single_use(service, ticket->name)) {
+        service->single_use = *ticket;
+        report_access_change(service);
+        return GN_OK;
+    }
+    gn_host_flush(all->host);
+    return gn_service_tickets_put(&all->tickets, ticket, gn_os_clock_wall());
 }
 
 static bool has_ticket(const struct gn_services *all, const struct gn_service_ticket *ticket, const struct gn_id *peer,
@@ -56,12 +85,16 @@ static bool has_ticket(const struct gn_services *all, const struct gn_service_ti
            (!ticket->once || ticket->devices_len == 0 || gn_service_ticket_has_device(ticket, peer));
 }
 
-/* Returns the stored ticket that admits the request, or NULL. */
+/* Returns the ticket that admits the request, or NULL. */
 static const struct gn_service_ticket *find_presented(const struct gn_services *all, const struct gn_service *service,
                                                       const struct gn_id *peer,
                                                       const struct gn_service_request *request)
 {
-    for (size_t i = 0; service->spec.tickets && request->has_proof && i < all->tickets.len; i++) {
+    if (!service->spec.tickets || !request->has_proof)
+        return NULL;
+    if (has_ticket(all, &service->single_use, peer, request))
+        return &service->single_use;
+    for (size_t i = 0; i < all->tickets.len; i++) {
         const struct gn_service_ticket *ticket = gn_service_tickets_at(&all->tickets, i);
         if (!is_single_use(service, ticket->name) && has_ticket(all, ticket, peer, request))
             return ticket;
@@ -71,7 +104,7 @@ static const struct gn_service_ticket *find_presented(const struct gn_services *
 
 /* Records the caller in the ticket that it has presented. Returns false if a ticket for one device cannot be bound to
  * the caller. The callers of a gateway are temporary nodes, so they are recorded only in such a ticket. */
-static bool record_device(struct gn_services *all, const struct gn_service *service, const struct gn_id *peer,
+static bool record_device(struct gn_services *all, struct gn_service *service, const struct gn_id *peer,
                           const struct gn_service_request *request)
 {
     const struct gn_service_ticket *ticket = find_presented(all, service, peer, request);
@@ -80,8 +113,7 @@ static bool record_device(struct gn_services *all, const struct gn_service *serv
         return true;
     struct gn_service_ticket changed = *ticket;
     changed.devices[changed.devices_len++] = *peer;
-    gn_host_flush(all->host);
-    const bool admits = gn_service_tickets_put(&all->tickets, &changed, gn_os_clock_wall()) == GN_OK || !changed.once;
+    const bool admits = save_ticket(all, service, &changed) == GN_OK || !changed.once;
     sodium_memzero(&changed, sizeof changed);
     return admits;
 }
@@ -95,10 +127,6 @@ static gn_wall_s access_until(const struct gn_services *all, const struct gn_ser
     if (service->spec.anyone || (service->checks_callers && !request->has_proof) ||
         gn_spec_allows(&service->spec, peer))
         return UINT64_MAX;
-    if (!service->spec.tickets || !request->has_proof)
-        return 0;
-    if (has_ticket(all, &service->single_use, peer, request))
-        return service->single_use.expires;
     const struct gn_service_ticket *ticket = find_presented(all, service, peer, request);
     return ticket ? ticket->expires : 0;
 }
@@ -307,6 +335,7 @@ enum gn_err gn_services_add(struct gn_services *all, struct gn_service **out, ch
 void gn_services_update(struct gn_services *all, struct gn_service *service, const struct gn_service_spec *spec)
 {
     service->spec = *spec;
+    report_access_change(service);
     recheck_streams(all);
 }
 
@@ -348,12 +377,7 @@ enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket 
     }
     if (ttl > 0)
         out->expires = now + (ttl - 1U) / GN_SECONDS(1) + 1U;
-    enum gn_err err = GN_OK;
-    gn_host_flush(all->host);
-    if (is_single_use(exposed, name))
-        exposed->single_use = *out;
-    else
-        err = gn_service_tickets_put(&all->tickets, out, now);
+    const enum gn_err err = save_ticket(all, exposed, out);
     if (err == GN_E_FULL)
         return fail(why, err, service, "a node can have at most 256 tickets. Revoke an unused ticket");
     if (err)
@@ -370,6 +394,7 @@ enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_
     enum gn_err err = gn_service_tickets_delete(&all->tickets, service, name, gn_os_clock_wall());
     if (is_single_use(exposed, name) && exposed->single_use.expires > 0) {
         sodium_memzero(&exposed->single_use, sizeof exposed->single_use);
+        report_access_change(exposed);
         err = err == GN_E_NOT_FOUND ? GN_OK : err;
     }
     if (err == GN_E_NOT_FOUND)
@@ -395,6 +420,7 @@ enum gn_err gn_services_revoke_peer(struct gn_services *all, char why[GN_SPEC_WH
                     "the configuration file allows this peer. Use 'ghostnet service revoke', or remove the peer there "
                     "and run 'ghostnet config reload'");
     (void)gn_spec_disallow(&exposed->spec, peer);
+    report_access_change(exposed);
     recheck_streams(all);
     return GN_OK;
 }

@@ -26,14 +26,17 @@ struct gn_service {
     /* Set only for a service without a target, whose streams a program accepts. Is called with observer.data for each
      * admitted stream. The stream then waits until the program claims it with gn_services_find_waiting. */
     void (*on_incoming)(void *data, struct gn_bridge *b);
+    /* Set only for a service whose command can resume it after a restart of the node. Is called with observer.data
+     * after each change of the allowed peers or of `single_use`. */
+    void (*on_access_changed)(void *data);
     /* True for a service of the node itself that also receives every caller without a ticket, and decides about them.
      */
     bool checks_callers;
     bool once;      /* If true, the service admits only one stream, and later callers are told that it is busy. */
     bool used;      /* True if the service has admitted a stream. */
     bool permanent; /* True if the service is defined in the configuration file. */
-    /* The ticket GN_SERVICE_DEFAULT_TICKET of a service that admits only one stream. This ticket is never stored, and
-     * ends with the service. `expires` is 0 while the ticket does not exist. */
+    /* The ticket GN_SERVICE_DEFAULT_TICKET of a service that has `once` or `on_access_changed`. This ticket is never
+     * stored, and ends with the service. `expires` is 0 while the ticket does not exist. */
     struct gn_service_ticket single_use;
 };
 
@@ -61,6 +64,9 @@ void gn_services_protect_port(struct gn_services *all, uint16_t port);
 
 /* Returns the service called `name`, or NULL. */
 struct gn_service *gn_services_find(const struct gn_services *all, const char *name);
+/* Returns the unexpired ticket `name` of `service`, or NULL. The pointer is valid until a ticket or service changes. */
+const struct gn_service_ticket *gn_services_find_ticket(const struct gn_services *all, const char *service,
+                                                        const char *name);
 /* Returns the stream with this number if it is waiting for a program to accept it for the service `name`, and NULL
  * otherwise. To accept the stream, attach an endpoint and call gn_bridge_respond. */
 struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const char *name, uint64_t number);

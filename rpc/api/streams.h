@@ -17,6 +17,10 @@ struct gn_api_expose {
     bool tickets, anyone;
     bool accept; /* If true, the service has no target, and the caller accepts its streams with stream_accept. */
     bool once;   /* If true, the service admits only one stream. */
+    /* If true, the ticket "default" ends with this call, and an event "state" follows each change of that ticket or of
+     * the allowed peers. */
+    bool resumable;
+    struct gn_slice state; /* The last state of an earlier call, which replaces `allow`, or an empty text. */
 };
 struct gn_api_forward_request {
     struct gn_slice listen;
@@ -28,14 +32,14 @@ struct gn_api_forward_request {
 };
 /* An event of an exposed service or a port forward. The first event has the type "ready". */
 struct gn_api_stream_event {
-    const char *type; /* "ready", "incoming", "opened", "closed", "failed", "denied" or "delayed". */
+    const char *type; /* "ready", "incoming", "opened", "closed", "failed", "denied", "delayed" or "state". */
     uint64_t at_ms;
     uint64_t stream;   /* The number of the stream that is waiting if the type is "incoming", and 0 otherwise. */
     struct gn_id peer; /* The remote peer. The id is all zeros in the "ready" event of an exposed service. */
     struct gn_slice peer_name;
     const char *service;
     const char *local;  /* The local socket that a service exposes, or the address on which a port forward listens. */
-    const char *detail; /* The reason if the type is "failed", "denied" or "delayed", and NULL otherwise. */
+    const char *detail; /* The reason of "failed", "denied" and "delayed", the secret text of "state", or NULL. */
 };
 
 /* A request to revoke a ticket of a service, or a peer's access to the service. */
@@ -56,7 +60,7 @@ struct gn_api_service_ticket {
     const char *service, *name;
     gn_wall_s expires; /* Expiry time in Unix seconds, or UINT64_MAX if the ticket does not expire. */
     const char *text;  /* The secret text of the ticket, or NULL when tickets are only being listed. */
-    bool single_use;   /* True if the ticket ends with its service, which admits only one stream. */
+    bool single_use;   /* True if the ticket ends with the command that offers its service. */
 };
 
 struct gn_api_exposed {

@@ -47,7 +47,7 @@ export default {
       ["tickets", "Tickets", (t) => `${t.service} ${t.name}`, [
         column("Service", (t) => t.service),
         column("Ticket", (t) => t.name, "most"),
-        column("Expires", (t) => (t.expires !== null ? until(t.expires) : t.single_use ? "with its transfer" : "never"), undefined, (t) => t.expires ?? Infinity),
+        column("Expires", (t) => (t.expires !== null ? until(t.expires) : t.single_use ? "with its command" : "never"), undefined, (t) => t.expires ?? Infinity),
         { name: "Action", cell: (t) => revokeButton(t.service, "tickets", t.name, `the ticket ${t.name}`) }]],
       ["forwards", "Forwards", (f) => f.listen, [
         column("Local port", (f) => f.listen),

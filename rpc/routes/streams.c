@@ -29,7 +29,8 @@ static GN_JSON_TABLE(streams_json, struct gn_api_streams, NULL,
 
 static GN_JSON_TABLE(expose_json, struct gn_api_expose, NULL, GN_FIELD(name), GN_FIELD(target, GN_OPTIONAL),
                      GN_FIELD_VALUES("allow", allow, allow_len, GN_OPTIONAL, .max = 64), GN_FIELD(tickets, GN_OPTIONAL),
-                     GN_FIELD(anyone, GN_OPTIONAL), GN_FIELD(accept, GN_OPTIONAL), GN_FIELD(once, GN_OPTIONAL));
+                     GN_FIELD(anyone, GN_OPTIONAL), GN_FIELD(accept, GN_OPTIONAL), GN_FIELD(once, GN_OPTIONAL),
+                     GN_FIELD(state, GN_OPTIONAL), GN_FIELD(resumable, GN_AS_QUERY));
 
 static GN_JSON_TABLE(forward_request_json, struct gn_api_forward_request, NULL, GN_FIELD(listen), GN_FIELD(peer),
                      GN_FIELD(service, GN_OPTIONAL));

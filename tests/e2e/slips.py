@@ -220,7 +220,7 @@ def the_ticket_of_a_pipe_ends_with_the_pipe():
             used.append(ticket)
             withdrawn()
         with expose(alice, "data", echo.target, "--ticket"):
-            check([bob.cli("pipe", ticket, stdin=b"x").returncode for ticket in (invited, *used)] == [0, 0, 6, 6, 6], "wrong tickets")
+            check([bob.cli("pipe", ticket, stdin=b"x").returncode for ticket in (invited, *used)] == [0, 6, 6, 6, 6], "wrong tickets")
 
 
 @extended

@@ -6,6 +6,7 @@
 #include "base/base32.h"
 #include "base/check.h"
 #include "node/config/service_spec.h"
+#include "node/streams/service_state.h"
 #include "tests/support/fuzz.h"
 
 static void check_request(struct gn_slice input)
@@ -83,6 +84,24 @@ static void check_settings(struct gn_slice input)
     free(line);
 }
 
+/* Uses the input both as a state's text and as its bytes. */
+static void check_state(struct gn_slice input)
+{
+    struct gn_service_spec spec = {.name = "web"}, again = spec;
+    struct gn_service_ticket ticket;
+    char text[GN_SERVICE_STATE_TEXT_MAX], printed[GN_SERVICE_STATE_TEXT_MAX];
+    (void)!gn_service_state_parse(&ticket, &spec, input);
+    if (input.len > GN_SERVICE_STATE_BYTES_MAX)
+        return;
+    gn_base64_encode(text, input);
+    if (gn_service_state_parse(&ticket, &spec, gn_slice_str(text)))
+        return;
+    gn_service_state_print(text, &spec, &ticket);
+    GN_CHECK(gn_service_state_parse(&ticket, &again, gn_slice_str(text)) == GN_OK);
+    gn_service_state_print(printed, &again, &ticket);
+    GN_CHECK(strcmp(text, printed) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct gn_slice input = gn_slice_of(data, size);
@@ -91,5 +110,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_ticket(input);
     check_ticket_body(input);
     check_settings(input);
+    check_state(input);
     return 0;
 }

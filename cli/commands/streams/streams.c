@@ -10,6 +10,7 @@
 #include "cli/commands/access/invite.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/names.h"
+#include "cli/commands/common/reconnect.h"
 #include "cli/commands/common/secret_output.h"
 #include "cli/commands/node/config_edit.h"
 #include "node/gateway/messages.h"
@@ -91,7 +92,9 @@ static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, cons
 
 struct session {
     struct gn_cli *cli;
-    bool exposes;
+    const char *target;
+    json_t *body; /* With --ticket, the field "state" holds the access rules that the node has reported last. */
+    bool exposes, was_ready;
     int code; /* The exit code of a failure that has already been reported. */
 };
 
@@ -135,6 +138,15 @@ static void print_event(const struct session *s, const char *type, const json_t 
     }
 }
 
+/* The service can be resumed only with its latest state, because an older one may lack a revocation. */
+static void remember_state(struct session *s, const char *type, const json_t *data)
+{
+    if (strcmp(type, "state") == 0)
+        s->cli->outlives_node = json_object_set(s->body, "state", json_object_get(data, "detail")) == 0;
+    else if (strcmp(type, "dropped") == 0)
+        s->cli->outlives_node = false;
+}
+
 static enum gn_err on_event(void *data, struct gn_slice line)
 {
     struct session *s = data;
@@ -142,28 +154,41 @@ static enum gn_err on_event(void *data, struct gn_slice line)
     if (!event)
         return GN_E_MALFORMED;
     const char *type = gn_cli_text(event, "type");
-    if (strcmp(type, "ready") == 0 && s->exposes && gn_cli_value(s->cli, "ticket"))
+    const bool is_ready = strcmp(type, "ready") == 0;
+    const bool is_shown = is_ready ? !s->was_ready : strcmp(type, "state") != 0;
+    remember_state(s, type, json_object_get(event, "data"));
+    if (is_ready && !s->was_ready && s->exposes && gn_cli_value(s->cli, "ticket"))
         s->code = gn_cli_stream_print_default_ticket(s->cli, stdout, s->cli->args[0]);
-    if (!s->code && s->cli->json)
+    s->was_ready |= is_ready;
+    if (!s->code && is_shown && s->cli->json)
         gn_cli_print_json(event);
-    else if (!s->code)
+    else if (!s->code && is_shown)
         print_event(s, type, json_object_get(event, "data"));
     json_decref(event);
     s->cli->stream_complete = s->code != GN_EXIT_DONE;
     return s->code ? GN_E_CANCELLED : gn_cli_end_line(s->cli);
 }
 
-/* Sends `body` in a POST request, and prints the events of the response until the user presses Ctrl-C. Takes
- * ownership of `body`. */
+static int request_session(void *data)
+{
+    struct session *s = data;
+    struct gn_cli *cli = s->cli;
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = s->target, .on_line = on_event, .data = s}, 0,
+                                 json_incref(s->body), NULL);
+    if (s->code || code || cli->write_error)
+        return s->code ? s->code : code;
+    return cli->outlives_node ? GN_CLI_NODE_STOPPED
+                              : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped", cli->command->name);
+}
+
+/* Sends `body` in a POST request, and prints the events of the response until the user presses Ctrl-C. A service whose
+ * state is known continues after a restart of the node. Takes ownership of `body`. */
 static int run_session(struct gn_cli *cli, const char *target, json_t *body, bool exposes)
 {
-    struct session s = {.cli = cli, .exposes = exposes};
-    cli->listening = true;
-    const int code =
-        gn_cli_post(cli, &(struct gn_rpc_request){.target = target, .on_line = on_event, .data = &s}, 0, body, NULL);
-    if (s.code || code == GN_EXIT_INTERRUPTED || cli->write_error)
-        return s.code ? s.code : code == GN_EXIT_INTERRUPTED ? GN_EXIT_DONE : code;
-    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped", cli->command->name);
+    struct session s = {.cli = cli, .target = target, .body = body, .exposes = exposes};
+    const int code = gn_cli_reconnect(cli, request_session, &s);
+    json_decref(body);
+    return code;
 }
 
 int gn_cli_stream_service(const struct gn_cli *cli, json_t **body, const char *name)
@@ -200,14 +225,14 @@ static int cmd_expose(struct gn_cli *cli)
     if (!code && json_object_set_new(body, "target", json_string(target)) != 0)
         code = gn_cli_fail(GN_EXIT_USAGE, "invalid target: expected UTF-8 text");
     if (!code)
-        return run_session(cli, "/v1/services", body, true);
+        return run_session(cli, gn_cli_value(cli, "ticket") ? "/v1/services?resumable=1" : "/v1/services", body, true);
     json_decref(body);
     return code;
 }
 
 static const struct gn_cli_option expose_options[] = {
     {"allow", 0, "PEER", "allow the peer with this name or complete id to connect (repeatable)"},
-    {"ticket", 0, NULL, "print a secret access ticket (named 'default'), and allow any peer with a valid ticket"},
+    {"ticket", 0, NULL, "print a secret ticket that ends with this command, and allow any peer with a valid ticket"},
     {"ttl", 0, "TIME", "make the printed ticket expire after this time"},
     {"anyone", 0, NULL, "allow every peer in the network to connect"},
     {0},
@@ -222,7 +247,9 @@ const struct gn_cli_command gn_cli_cmd_expose = {
             "run: ghostnet config set expose.service 'NAME TARGET allow=PEER'\n\n"
             "No peer can connect unless you pass --allow, --ticket or --anyone. The target sees every caller as a\n"
             "local connection from the node, so do not expose a program that trusts local connections to peers\n"
-            "that you do not trust. The node's own API cannot be exposed.",
+            "that you do not trust. The node's own API cannot be exposed.\n\n"
+            "With --ticket, the command waits for a restart of the node, and its ticket 'default' stays valid.\n"
+            "For a ticket that outlasts the command, run 'ghostnet service invite NAME --name GUEST'.",
     .options = expose_options,
     .args_min = 2,
     .args_max = 2,
@@ -289,7 +316,7 @@ static void print_issued(const json_t *ticket)
     if (json_is_integer(json_object_get(ticket, "expires")))
         gn_cli_format_expiry(expiry, json_integer_value(json_object_get(ticket, "expires")));
     else if (json_is_true(json_object_get(ticket, "single_use")))
-        (void)snprintf(expiry, sizeof expiry, "ends with this transfer");
+        (void)snprintf(expiry, sizeof expiry, "ends with its command");
     (void)printf("ticket   %s for %s, %s\n", gn_cli_text(ticket, "name"), gn_cli_text(ticket, "service"), expiry);
 }
 
@@ -456,7 +483,7 @@ const struct gn_cli_command gn_cli_cmd_service_invite = {
     .help = "Prints a ticket for 'ghostnet forward' or 'ghostnet pipe'. The service must be exposed with --ticket.\n"
             "Anyone who has the ticket can connect to the service. The same name gives the same ticket, which\n"
             "stays valid across restarts until it expires or is revoked. Without --name, --expires always\n"
-            "creates a separate ticket.",
+            "creates a separate ticket. The ticket 'default' of 'ghostnet expose' ends with that command.",
     .options = service_invite_options,
     .args_min = 1,
     .args_max = 1,
