@@ -68,6 +68,8 @@ struct gn_link_conn {
     struct gn_link_outage outage;
     bool away;        /* True if a connection with held streams has migrated to a path that is not validated yet. */
     bool relays_held; /* True if the connection leads to a relay that held streams may depend on. */
+    bool is_urged;    /* True while gn_link_urge keeps the keep-alives frequent. */
+    bool is_repeated; /* True if gn_link_urge has dialled this address a second time. */
     struct gn_list streams;
     size_t streams_len;
     size_t uncounted_control; /* The bytes that gn_link_write_control has written since its last count. */

@@ -60,7 +60,8 @@ static void apply_keep_alive(struct gn_link_conn *c)
 {
     const bool held = (c->held_len > 0 || c->relays_held || carries_download(c)) &&
                       (c->keep_alive == 0 || c->keep_alive > HELD_KEEP_ALIVE);
-    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, held ? HELD_KEEP_ALIVE : c->keep_alive);
+    const gn_time_us usual = held ? HELD_KEEP_ALIVE : c->keep_alive;
+    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, c->is_urged ? GN_LINK_URGE_INTERVAL : usual);
 }
 
 static void detach_stream(struct gn_link_stream *s, enum gn_link_code code)
@@ -630,6 +631,41 @@ bool gn_link_conn_is_silent(const struct gn_link_conn *c)
            gn_time_sub(now, gn_quic_awaited_at(c->links->quic, c->conn)) >= gn_link_conn_timeout(c, RESPONSE_TIMEOUT);
 }
 
+/* The acknowledgement of a keep-alive makes QUIC repeat the lost packets. Returns true while a short outage may last.
+ */
+static bool urge_established(struct gn_link_conn *c)
+{
+    const gn_time_us awaited_at = gn_quic_awaited_at(c->links->quic, c->conn);
+    const gn_time_us waited = gn_time_sub(gn_links_now(c->links), awaited_at);
+    const bool may_return_soon = awaited_at != 0 && waited < GN_LINK_SHORT_OUTAGE + GN_SECONDS(1);
+    const bool is_overdue = may_return_soon && waited >= gn_link_conn_timeout(c, GN_LINK_URGE_INTERVAL);
+    if (is_overdue != c->is_urged) {
+        c->is_urged = is_overdue;
+        apply_keep_alive(c);
+        gn_links_touch(c->links);
+    }
+    return may_return_soon;
+}
+
+/* A handshake is repeated after one, three and seven seconds, so a second dial follows the longest short outage. */
+static bool urge_dial(struct gn_link_conn *c)
+{
+    struct gn_link_conn *second = NULL;
+    if (gn_links_now(c->links) - c->dialled_at < GN_LINK_SHORT_OUTAGE)
+        return true;
+    if (c->conn && !c->is_repeated && gn_link_conn_dial(c->links, &second, &c->peer, c->small) == GN_OK)
+        c->is_repeated = second->is_repeated = true;
+    return false;
+}
+
+bool gn_link_urge(struct gn_link_stream *s)
+{
+    struct gn_link_conn *c = s->conn;
+    if (!c || c->closing)
+        return false;
+    return c->connected ? urge_established(c) : urge_dial(c);
+}
+
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since)
 {
     bool any = false;
@@ -1000,6 +1036,8 @@ void gn_links_sweep(struct gn_links *l)
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         end_expired_streams(c, now);
+        if (c->is_urged) /* The stream that has urged the connection may have ended. */
+            (void)urge_established(c);
         const bool is_idle = gn_list_is_empty(&c->streams) && gn_time_sub(now, c->idle_since) >= GN_LINKS_IDLE;
         if (c->connected && !c->closing && (is_idle || gn_quic_has_stuck_stream(l->quic, c->conn, now))) {
             c->closing = true;

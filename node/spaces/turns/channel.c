@@ -29,7 +29,7 @@ struct gn_channel_server {
     struct gn_list streams; /* All streams, with the least recently used one first. */
     size_t streams_len, backlog;
     struct gn_link_admission admission;
-    struct gn_alarm sweep;
+    struct gn_alarm sweep, urge;
 };
 
 struct gn_channel {
@@ -51,7 +51,8 @@ struct channel_stream {
     struct gn_id own_writer; /* The key that this node has proved, or zero. */
     struct gn_buffer in, out;
     gn_time_us heard_at, sent_at;
-    bool is_idle; /* True if this node has ended the stream because nobody uses it. */
+    gn_time_us flushed_at; /* When this node last had frames to send, or 0 if they no longer need urging. */
+    bool is_idle;          /* True if this node has ended the stream because nobody uses it. */
 };
 
 static bool is_stream_live(const struct channel_stream *st)
@@ -132,10 +133,29 @@ static void sweep_idle_streams(void *owner)
 
 /* ---- Sending ---- */
 
+/* Turns and locks have deadlines, which must not pass while QUIC backs off after a short outage. */
+static void urge_streams(void *owner)
+{
+    struct gn_channel_server *s = owner;
+    GN_LIST_FOR (n, &s->streams) {
+        struct channel_stream *st = GN_CONTAINER_OF(n, struct channel_stream, server_node);
+        if (st->flushed_at == 0)
+            continue;
+        const bool may_be_unsent = gn_os_clock_now() - st->flushed_at < GN_LINK_URGE_INTERVAL / 2U;
+        if (gn_link_urge(st->link) || may_be_unsent)
+            gn_alarm_within(&s->urge, GN_LINK_URGE_INTERVAL);
+        else
+            st->flushed_at = 0;
+    }
+}
+
 static void flush_stream(void *user)
 {
     struct channel_stream *st = user;
     struct gn_channel_server *s = st->channel->server;
+    st->flushed_at = gn_os_clock_now();
+    if (!gn_alarm_is_set(&s->urge))
+        gn_alarm_after(&s->urge, GN_LINK_URGE_INTERVAL);
     while (st->out.len > 0 && st->peer.is_member && is_stream_live(st)) {
         const size_t len = (size_t)gn_min(st->out.len, WRITE_BYTES);
         const struct gn_slice part = gn_slice_of(gn_buffer_slice(&st->out).data, len);
@@ -456,6 +476,7 @@ struct gn_channel_server *gn_channel_server_new(const struct gn_spaces_env *env)
     gn_list_init(&s->channels);
     gn_list_init(&s->streams);
     gn_alarm_init(&s->sweep, env->group, sweep_idle_streams, s);
+    gn_alarm_init(&s->urge, env->group, urge_streams, s);
     gn_link_admission_start(&s->admission, gn_host_links(env->host), &protocol, s);
     return s;
 }

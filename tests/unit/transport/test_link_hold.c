@@ -255,6 +255,55 @@ static void a_finished_download_and_other_streams_send_no_keep_alives(void **sta
     check_quiet();
 }
 
+/* Writes a byte at the start of the longest short outage, and returns its delay after the end of that outage. */
+static gn_time_us time_recovery(bool urges)
+{
+    const gn_time_us end_at = rig.pair.now + GN_LINK_SHORT_OUTAGE;
+    rig.pair.cut[0] = true;
+    assert_int_equal(gn_link_write(rig.ends[0].stream, gn_slice_str("x"), false), GN_OK);
+    while (rig.ends[1].received == 0) {
+        assert_true(rig.pair.now < end_at + GN_SECONDS(10));
+        (void)quic_pair_run(&rig.pair, GN_LINK_URGE_INTERVAL, NULL);
+        rig.pair.cut[0] = rig.pair.now < end_at;
+        urges = urges && gn_link_urge(rig.ends[0].stream);
+        gn_links_rest(rig.links[0]);
+    }
+    return rig.pair.now - end_at;
+}
+
+static void an_urged_stream_resumes_directly_after_a_short_outage(void **state)
+{
+    gn_time_us longest[2] = {0};
+    (void)state;
+    for (unsigned urges = 0; urges < 2; urges++) {
+        for (gn_time_us one_way = GN_MS(1); one_way < GN_MS(70); one_way *= 2U) {
+            open_stream(one_way, GN_LINK_MEMBER);
+            longest[urges] = gn_time_max(longest[urges], time_recovery(urges));
+            run_seconds(1);
+            assert_false(gn_link_urge(rig.ends[0].stream));
+            end();
+        }
+    }
+    assert_true(longest[false] > GN_SECONDS(1));
+    assert_in_range(longest[true], 0, GN_MS(600));
+}
+
+static void an_urged_dial_succeeds_directly_after_a_short_outage(void **state)
+{
+    (void)state;
+    open_stream(GN_MS(10), GN_LINK_MEMBER);
+    gn_link_abort(rig.ends[0].stream, GN_LINK_DONE);
+    run_seconds(25);
+    assert_false(gn_links_connected(rig.links[0], &rig.server.id));
+    memset(rig.ends, 0, sizeof rig.ends);
+    rig.pair.cut[0] = true;
+    assert_int_equal(gn_links_open(rig.links[0], &rig.ends[0].stream, &rig.server, GN_LINK_MEMBER, &ops, rig.ends),
+                     GN_OK);
+    gn_links_way(rig.links[0], &rig.server.id, &rig.server.addr);
+    assert_in_range(time_recovery(true), 0, GN_MS(600));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +314,8 @@ int main(void)
         cmocka_unit_test(a_longer_outage_ends_both_sides_with_an_error),
         cmocka_unit_test(an_abort_after_fin_is_not_reported_as_complete),
         cmocka_unit_test(a_path_that_works_only_towards_the_client_is_silent),
+        cmocka_unit_test(an_urged_stream_resumes_directly_after_a_short_outage),
+        cmocka_unit_test(an_urged_dial_succeeds_directly_after_a_short_outage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
