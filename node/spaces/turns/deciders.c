@@ -7,6 +7,7 @@
 #include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/hidden.h"
 #include "node/spaces/sync/first_sync.h"
+#include "overlay/locks/voter_list.h"
 
 #define DECIDERS 2U
 #define CANDIDATES 5U /* The list should have this many running members. */
@@ -15,11 +16,14 @@
 #define SUSPEND_MS 5000U             /* A longer pause between two ticks counts as a suspend. */
 #define STALE_MS UINT64_C(86400000)
 #define WRITE_RETRY GN_SECONDS(30)
+/* Two quick changes of the list could replace both deciders before their loans have ended. */
+#define YIELD_DELAY GN_TURN_LEASE_MAX
 
 struct listing {
     struct gn_id id;
     uint64_t version;
     bool is_withdrawn;
+    bool is_voter;
 };
 
 struct gn_deciders {
@@ -29,7 +33,9 @@ struct gn_deciders {
     struct listing *list;
     size_t len, listed_len;
     uint64_t mark;
-    uint64_t changes; /* The value of gn_replica_hidden_changes when the list was read, plus 1. */
+    gn_time_us marked_at; /* When `mark` last changed. */
+    bool is_voter;        /* True if this node is a voter of locks. */
+    uint64_t changes;     /* The value of gn_replica_hidden_changes when the list was read, plus 1. */
     gn_time_us started_at;
     uint64_t ran_ms;         /* The wall-clock time of the last gn_deciders_note_running, or 0. */
     bool must_renew;         /* True if this node's entry is from before its start or suspend. */
@@ -70,9 +76,21 @@ static void insert_listing(void *data, const struct gn_kv_entry *e, const struct
     d->len += d->len < GN_DECIDERS_LISTED_MAX;
 }
 
+/* The signature does not matter here, because any writer can already choose its place in the list. */
+static void mark_voters(struct gn_deciders *d)
+{
+    const struct gn_kv_hidden_key key = gn_kv_hidden_key(GN_KV_HIDDEN_VOTERS, NULL);
+    struct gn_voter_list voters;
+    struct gn_kv_entry e;
+    const bool has_voters = !gn_hidden_get(d->config.replica, &e, &key) && gn_voter_list_decode(&voters, e.value);
+    d->is_voter = has_voters && gn_voter_list_find(&voters, d->self) < voters.len;
+    for (size_t i = 0; i < d->listed_len && has_voters; i++)
+        d->list[i].is_voter = gn_voter_list_find(&voters, &d->list[i].id) < voters.len;
+}
+
 static void read_list(struct gn_deciders *d)
 {
-    const uint64_t changes = gn_replica_hidden_changes(d->config.replica) + 1U;
+    const uint64_t changes = gn_replica_hidden_changes(d->config.replica) + 1U, earlier_mark = d->mark;
     if (changes == d->changes)
         return;
     d->changes = changes;
@@ -85,6 +103,9 @@ static void read_list(struct gn_deciders *d)
         d->mark += gn_load_u64(item->id.b) ^ item->version;
         gn_skips_note_listing(d->config.skips, &item->id, item->version);
     }
+    if (d->mark != earlier_mark)
+        d->marked_at = gn_os_clock_now();
+    mark_voters(d);
 }
 
 static const struct listing *find_listing(const struct gn_deciders *d, const struct gn_id *id)
@@ -197,11 +218,39 @@ void gn_deciders_choose(struct gn_deciders *d, struct gn_turn_lenders *out, cons
     }
 }
 
+/* Counts the members that would be lenders if they had not fallen silent a moment ago. */
+static size_t count_recently_skipped(struct gn_deciders *d, const struct gn_turn_lenders *lenders)
+{
+    size_t skipped = 0, chosen = 0;
+    for (size_t i = 0; i < d->listed_len && chosen < DECIDERS; i++) {
+        const struct gn_id *id = &d->list[i].id;
+        if (gn_turn_lenders_has(lenders, id))
+            chosen++;
+        else
+            skipped += gn_skips_is_recent(d->config.skips, id) && !has_left(d, id);
+    }
+    for (size_t i = 0; i < gn_members_len(d->config.members) && chosen < DECIDERS; i++) {
+        const struct gn_member *m = gn_members_at(d->config.members, i);
+        const bool is_unlisted_writer = !m->candidate && !gn_id_is_zero(&m->writer) && !find_listing(d, &m->id);
+        skipped += is_unlisted_writer && gn_skips_is_recent(d->config.skips, &m->id) && !has_left(d, &m->id);
+    }
+    return skipped;
+}
+
+/* Any two of the first three members have one member in common, so a requester may skip one of them at once. */
+bool gn_deciders_suspect_outage(struct gn_deciders *d, const struct gn_turn_lenders *lenders)
+{
+    const bool is_alone = lenders->len == (gn_turn_lenders_has(lenders, d->self) ? 1U : 0U);
+    return count_recently_skipped(d, lenders) > (is_alone ? 0U : 1U);
+}
+
 void gn_deciders_probe_candidates(struct gn_deciders *d)
 {
     struct gn_turn_lenders candidates;
     size_t responding = 0;
-    take_running(d, &candidates, NULL, CANDIDATES);
+    take_running(d, &candidates, NULL, GN_TURN_LENDERS_MAX);
+    for (size_t i = 0; i < d->listed_len; i++)
+        gn_skips_retry(d->config.skips, &d->list[i].id);
     for (size_t i = 0; i < candidates.len; i++) {
         const struct gn_id *id = &candidates.ids[i];
         if (!is_self(d, id))
@@ -273,12 +322,13 @@ static bool write_listing(struct gn_deciders *d, const struct gn_id *id, bool is
     return !err;
 }
 
-/* Counts the running members that precede this node, or all of them if this node is not listed. */
+/* Counts the running members that precede this node, or all of them if this node is not listed. A voter counts only
+ * voters, because the other members make way for it. */
 static size_t count_running_before_self(const struct gn_deciders *d)
 {
     size_t count = 0;
     for (size_t i = 0; i < d->listed_len && !is_self(d, &d->list[i].id); i++)
-        count += seems_to_run(d, &d->list[i].id);
+        count += (d->list[i].is_voter || !d->is_voter) && seems_to_run(d, &d->list[i].id);
     return count;
 }
 
@@ -323,7 +373,28 @@ static bool may_volunteer(const struct gn_deciders *d)
 static gn_time_us choose_volunteer_delay(const struct gn_deciders *d)
 {
     const uint64_t known = gn_time_min(gn_members_known_len(d->config.members), GN_MEMBERS_MAX);
-    return known < CANDIDATES ? 0 : gn_rng_below(gn_replica_env(d->config.replica)->rng, GN_MS(60) * known * known);
+    if (known < CANDIDATES || d->is_voter)
+        return 0;
+    return gn_rng_below(gn_replica_env(d->config.replica)->rng, GN_MS(60) * known * known);
+}
+
+/* The operator has named the best machines as voters, whereas the oldest entry belongs to the least maintained one.
+ * Only the first decider that is no voter makes way, so that the other decider stays. */
+static bool must_yield_to_voter(const struct gn_deciders *d)
+{
+    const struct gn_id *first_non_voter = NULL;
+    bool has_spare_voter = false;
+    for (size_t i = 0, running = 0; i < d->listed_len; i++) {
+        const struct listing *item = &d->list[i];
+        if (!seems_to_run(d, &item->id))
+            continue;
+        if (running++ >= DECIDERS)
+            has_spare_voter |= item->is_voter;
+        else if (!item->is_voter && !first_non_voter)
+            first_non_voter = &item->id;
+    }
+    const bool is_settled = gn_os_clock_now() - d->marked_at >= YIELD_DELAY;
+    return first_non_voter && is_self(d, first_non_voter) && has_spare_voter && is_settled;
 }
 
 static void update_own_listing(struct gn_deciders *d)
@@ -332,6 +403,8 @@ static void update_own_listing(struct gn_deciders *d)
     const bool has_entry = is_listed(d, d->self);
     if (has_entry && !is_wanted)
         (void)write_listing(d, d->self, true);
+    else if (must_yield_to_voter(d))
+        (void)write_listing(d, d->self, false);
     if (has_entry || !is_wanted || !may_volunteer(d)) {
         d->volunteer_at = 0;
         return;

@@ -2,6 +2,7 @@
  *
  * About five writers list themselves in hidden entries. The deciders are the two responding members with the oldest
  * entries. One failure leaves one decider that all requesters have in common, so nothing is elected or handed over.
+ * A decider that is no voter of locks moves to the end of the list while a voter could take its place.
  *
  * All functions must be called on the event loop's thread.
  */
@@ -43,6 +44,9 @@ void gn_deciders_list(struct gn_deciders *d, struct gn_turn_lenders *out);
 bool gn_deciders_is_listed(struct gn_deciders *d, const struct gn_id *id);
 /* Fills `out` with all members that must grant a request that the members in `declined` have declined. */
 void gn_deciders_choose(struct gn_deciders *d, struct gn_turn_lenders *out, const struct gn_turn_lenders *declined);
+/* Returns true if `lenders`, which gn_deciders_choose has returned, may be the result of a short outage of this node.
+ * The other members would then have no lender in common with this node. */
+bool gn_deciders_suspect_outage(struct gn_deciders *d, const struct gn_turn_lenders *lenders);
 /* Probes the members that would replace a silent decider, so that a member that is cut off waits only once. */
 void gn_deciders_probe_candidates(struct gn_deciders *d);
 /* Returns true if another member is known to write, whether or not it responds. */

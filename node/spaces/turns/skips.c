@@ -22,6 +22,7 @@ struct skip {
     gn_time_us checked_at; /* The last call of gn_skips_probe. */
     gn_time_us skipped_at; /* 0 unless the member is skipped. */
     uint64_t skipped_ms;
+    gn_time_us silent_since; /* The first message that a skipped member has ignored, or 0 if it has refused one. */
     gn_time_us retry_at;
     gn_time_us delay, delay_ended_at; /* The sum of the waits without progress, and the end of the last one. */
     gn_time_us shunned_until;
@@ -91,6 +92,18 @@ bool gn_skips_has(struct gn_skips *s, const struct gn_id *id)
     return (skip && (skip->skipped_at || gn_os_clock_now() < skip->shunned_until)) || is_unreachable_by_sync(s, id);
 }
 
+bool gn_skips_is_recent(struct gn_skips *s, const struct gn_id *id)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!gn_skips_has(s, id))
+        return false;
+    const struct skip *skip = find_skip(s, id);
+    if (skip && skip->skipped_at)
+        return skip->silent_since != 0 && now - skip->silent_since < GN_SKIPS_PATIENCE;
+    const struct gn_member *m = is_unreachable_by_sync(s, id) ? gn_members_find(s->members, id) : NULL;
+    return m && m->schedule.reach != GN_MEMBER_UNREACHABLE && now - m->schedule.begun_at < GN_SKIPS_PATIENCE;
+}
+
 uint64_t gn_skips_since_ms(const struct gn_skips *s, const struct gn_id *id)
 {
     const struct skip *skip = find_skip(s, id);
@@ -108,13 +121,18 @@ void gn_skips_add(struct gn_skips *s, const struct gn_id *id, enum gn_err err)
     struct skip *skip = need_skip(s, id);
     if (!skip)
         return;
+    const gn_time_us now = gn_os_clock_now();
+    const bool is_being_probed = skip->probed_at != 0 && now - skip->checked_at < SILENCE_MIN;
+    const gn_time_us ignored_at = is_being_probed ? skip->probed_at : now;
+    const bool may_be_outage = err == GN_E_TIMEOUT || err == GN_E_UNREACHABLE || err == GN_E_CLOSED;
     skip->is_outdated |= err == GN_E_UNSUPPORTED;
     skip->probed_at = 0;
     if (skip->skipped_at)
         return;
-    skip->skipped_at = gn_os_clock_now();
+    skip->skipped_at = now;
     skip->skipped_ms = gn_os_clock_wall_ms();
-    skip->retry_at = skip->skipped_at + RETRY_MIN;
+    skip->silent_since = may_be_outage ? ignored_at : 0;
+    skip->retry_at = now + (may_be_outage ? GN_SKIPS_PROBE_INTERVAL : RETRY_MIN);
 }
 
 void gn_skips_probe(struct gn_skips *s, const struct gn_id *id)
@@ -144,6 +162,15 @@ bool gn_skips_is_overdue(const struct gn_skips *s, const struct gn_id *id)
     return is_ping_overdue || (skip && skip->skipped_at);
 }
 
+void gn_skips_shun(struct gn_skips *s, const struct gn_id *id)
+{
+    struct skip *skip = need_skip(s, id);
+    if (!skip)
+        return;
+    skip->delay = 0;
+    skip->shunned_until = gn_os_clock_now() + SHUN_TIME;
+}
+
 void gn_skips_note_delay(struct gn_skips *s, const struct gn_id *id, gn_time_us since, gn_time_us limit)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -152,10 +179,8 @@ void gn_skips_note_delay(struct gn_skips *s, const struct gn_id *id, gn_time_us 
         return;
     skip->delay += now - gn_time_max(since, skip->delay_ended_at); /* Concurrent waits count once. */
     skip->delay_ended_at = now;
-    if (skip->delay >= limit) {
-        skip->delay = 0;
-        skip->shunned_until = now + SHUN_TIME;
-    }
+    if (skip->delay >= limit)
+        gn_skips_shun(s, id);
 }
 
 void gn_skips_note_progress(struct gn_skips *s, const struct gn_id *id)
@@ -195,7 +220,8 @@ void gn_skips_retry(struct gn_skips *s, const struct gn_id *id)
     struct skip *skip = find_skip(s, id);
     if (!skip || !skip->skipped_at || skip->is_outdated || now < skip->retry_at)
         return;
-    skip->retry_at = now + gn_time_min(gn_time_max((now - skip->skipped_at) / 4U, RETRY_MIN), RETRY_MAX);
+    const gn_time_us back_off = gn_time_min(gn_time_max((now - skip->skipped_at) / 4U, RETRY_MIN), RETRY_MAX);
+    skip->retry_at = now + (gn_skips_is_recent(s, id) ? GN_SKIPS_PROBE_INTERVAL : back_off);
     const bool is_dialled_by_sync = gn_members_find(s->members, id) && is_unreachable_by_sync(s, id);
     if (!is_dialled_by_sync)
         (void)!gn_channel_ping(s->channel, id);
