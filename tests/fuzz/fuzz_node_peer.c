@@ -24,6 +24,7 @@
 #define HEAP_MAX ((size_t)64 << 20U)
 #define PATIENCE GN_SECONDS(50)
 #define UDP_PAYLOAD_MAX 65507U
+#define SPACE_NAME "fleet"
 
 enum role { VICTIM, PEER, HONEST, NODES };
 
@@ -129,6 +130,9 @@ DEFINE_CALL(space_export)
 DEFINE_CALL(space_join)
 DEFINE_CALL(kv_put)
 DEFINE_CALL(kv_get)
+DEFINE_CALL(space_voters)
+DEFINE_CALL(space_health)
+DEFINE_CALL(lock_acquire)
 DEFINE_CALL(folder_add)
 DEFINE_CALL(folder_invite)
 DEFINE_CALL(folder_control)
@@ -319,7 +323,7 @@ static void prepare_space(void)
 {
     const struct request *last = NULL;
 
-    group = require(call_space_create(VICTIM, ID, &(struct gn_api_space_create){.is_sealed = false}))->id;
+    group = require(call_space_create(VICTIM, ID, &(struct gn_api_space_create){.name = gn_slice_str(SPACE_NAME)}))->id;
     for (unsigned i = 0; i < 40; i++)
         last = put_key(VICTIM, 1000U + i, gn_slice_str("value"));
     (void)require(last);
@@ -329,10 +333,16 @@ static void prepare_space(void)
             &(struct gn_api_space_export_request){.space = group, .right = GN_API_SPACE_WRITE, .name = ""}));
 }
 
+static const struct request *join_space(enum role role)
+{
+    return call_space_join(role, NOTHING,
+                           &(struct gn_api_space_join_request){tickets[role]->text, gn_slice_str(SPACE_NAME)});
+}
+
 static void work_on_space(const struct hostile_step *step)
 {
     if (!has_peer_joined)
-        (void)call_space_join(PEER, NOTHING, &(struct gn_api_space_join_request){.ticket = tickets[PEER]->text});
+        (void)join_space(PEER);
     else
         (void)put_key(step->a % 2U, step->a / 2U, make_value(step, 200));
     has_peer_joined = true;
@@ -342,8 +352,7 @@ static void check_space(void)
 {
     const struct gn_api_kv_get_request get = {.space = group, .key = gn_slice_str("key1000")};
 
-    (void)require(
-        call_space_join(HONEST, NOTHING, &(struct gn_api_space_join_request){.ticket = tickets[HONEST]->text}));
+    (void)require(join_space(HONEST));
     for (; await(call_kv_get(HONEST, NOTHING, &get))->err != GN_OK; requests_len--)
         keep_waiting();
 }
@@ -370,6 +379,69 @@ static void check_turns(void)
 
     check_space();
     (void)require(call_kv_put(HONEST, NOTHING, &claim));
+}
+
+/* All three nodes vote, so the victim and the honest node are a majority. */
+static void prepare_locks(void)
+{
+    char ids[NODES][GN_ID_TEXT_LEN + 1U];
+    const char *const voters[] = {ids[VICTIM], ids[PEER], ids[HONEST]};
+
+    prepare_space();
+    for (enum role role = VICTIM; role < NODES; role++) {
+        gn_id_print(ids[role], gn_host_id(nodes[role]->host));
+        if (role != VICTIM)
+            (void)require(join_space(role));
+    }
+    const struct gn_api_voters_request request = {.space = group, .voters = voters, .voters_len = NODES};
+
+    for (; await(call_space_voters(VICTIM, NOTHING, &request))->err != GN_OK; requests_len--)
+        keep_waiting();
+}
+
+static void count_grant(struct gn_api_call *call, const void *part)
+{
+    (void)part;
+    ((struct request *)call->asker)->messages++;
+}
+
+static struct request *acquire_lock(enum role role, const char *name, bool once)
+{
+    struct request *r = call_lock_acquire(
+        role, NOTHING, &(struct gn_api_lock_request){.space = group, .name = gn_slice_str(name), .once = once});
+
+    r->call.part = count_grant;
+    return r;
+}
+
+static void work_on_locks(const struct hostile_step *step)
+{
+    const char name[] = {'l', (char)('0' + step->a / 2U % 4U), '\0'};
+
+    (void)acquire_lock(step->a % 2U, name, step->a & 8U);
+}
+
+static void check_locks(void)
+{
+    /* The request fails until the honest node has received the list of the voters. */
+    for (const struct request *r = acquire_lock(HONEST, "honest", false); r->messages == 0; keep_waiting()) {
+        requests_len -= r->is_over;
+        r = r->is_over ? acquire_lock(HONEST, "honest", false) : r;
+    }
+}
+
+static void work_on_reports(const struct hostile_step *step)
+{
+    if (has_peer_joined)
+        (void)call_space_health(step->a % 2U, NOTHING, &(struct gn_api_space_health){.space = group, .timeout_s = 1});
+    else
+        work_on_space(step);
+}
+
+static void check_reports(void)
+{
+    check_space();
+    (void)require(call_space_health(VICTIM, NOTHING, &(struct gn_api_space_health){.space = group, .timeout_s = 1}));
 }
 
 static void prepare_folder(void)
@@ -462,6 +534,8 @@ static const struct protocol {
     {prepare_folder, work_on_folder, check_folder, GN_LINK_FOLDER},
     {prepare_relay, send_datagrams, check_dht, GN_LINK_RELAY},
     {prepare_space, work_on_turns, check_turns, GN_LINK_MEMBER},
+    {prepare_locks, work_on_locks, check_locks, GN_LINK_MEMBER},
+    {prepare_space, work_on_reports, check_reports, GN_LINK_SPACE},
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -510,11 +584,8 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     static const struct {
         enum gn_config_key key;
         const char *value;
-    } options[] = {{GN_CONF_LISTEN, "127.0.0.1:0"},
-                   {GN_CONF_MODE, "server"},
-                   {GN_CONF_MDNS, "no"},
-                   {GN_CONF_PORTMAP, "no"},
-                   {GN_CONF_RELAY, "on"}};
+    } options[] = {{GN_CONF_LISTEN, "127.0.0.1:0"}, {GN_CONF_MODE, "server"}, {GN_CONF_MDNS, "no"},
+                   {GN_CONF_PORTMAP, "no"},         {GN_CONF_RELAY, "on"},    {GN_CONF_REPORT_TO, SPACE_NAME}};
     char why[GN_CONF_WHY_MAX];
 
     (void)argc, (void)argv;
