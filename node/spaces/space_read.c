@@ -54,6 +54,7 @@ void gn_space_read_key(const struct gn_space *sp, struct gn_api_call *call, cons
         gn_api_done(call, &(struct gn_api_kv_value){.value = e.value,
                                                     .version = e.version,
                                                     .expires = e.expires,
+                                                    .expires_ms = gn_kv_entry_expiry_ms(&e),
                                                     .is_removed = is_removed,
                                                     .writer = e.writer,
                                                     .author = gn_kv_conflict_author_of(&e)});

@@ -149,6 +149,47 @@ bool gn_kv_conflict_is_conditional(const struct gn_kv_entry *e)
     return e->is_grouped && memcmp(e->salt, conditional_mark, sizeof conditional_mark) == 0;
 }
 
+static const uint8_t renewal_mark[] = {'r', 'n'}; /* The number of renewals follows as a u16. */
+
+static uint16_t count_renewals(const struct gn_kv_entry *e)
+{
+    const bool is_counted = gn_kv_conflict_may_be_renewal(e) && memcmp(e->salt, renewal_mark, sizeof renewal_mark) == 0;
+    return is_counted ? gn_load_u16(e->salt + sizeof renewal_mark) : 0;
+}
+
+void gn_kv_conflict_mark_renewal(struct gn_kv_entry *e, const struct gn_kv_entry *stored)
+{
+    if (gn_kv_conflict_is_conditional(stored)) {
+        gn_kv_conflict_mark_conditional(e);
+        return;
+    }
+    const uint16_t earlier = count_renewals(stored);
+    memcpy(e->salt, renewal_mark, sizeof renewal_mark);
+    gn_store_u16(e->salt + sizeof renewal_mark, (uint16_t)(earlier + (earlier < UINT16_MAX)));
+}
+
+static bool has_seen_author_since(const struct gn_kv_entry *e, uint64_t author, uint64_t version)
+{
+    for (size_t i = 0; i < e->seen_len; i++)
+        if (e->seen[i].author == author && e->seen[i].version >= version)
+            return true;
+    return false;
+}
+
+bool gn_kv_conflict_is_lost_renewal(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
+{
+    const uint16_t renewals = count_renewals(loser);
+    const uint64_t written = loser->version - renewals;
+    /* The writes from that version on have the same value, so the winner's author needs to have seen only one. */
+    for (size_t i = 0; i < loser->seen_len && renewals > 0; i++) {
+        const struct gn_kv_seen *write = &loser->seen[i];
+        const bool has_value = write->author != GN_KV_ANY_AUTHOR && write->version >= written;
+        if (has_value && has_seen_author_since(winner, write->author, written))
+            return true;
+    }
+    return false;
+}
+
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
     if ((loser->flags | winner->flags) & GN_KV_TOMBSTONE)

@@ -53,6 +53,11 @@ bool gn_kv_conflict_may_be_renewal(const struct gn_kv_entry *e);
  * bytes of the salt, which members of 0.8.0 ignore. */
 void gn_kv_conflict_mark_conditional(struct gn_kv_entry *e);
 bool gn_kv_conflict_is_conditional(const struct gn_kv_entry *e);
+/* Marks `e` as a renewal of `stored`. The value stays the same, so a conditional entry passes on its mark. Any other
+ * renewal counts the renewals since the value was written. */
+void gn_kv_conflict_mark_renewal(struct gn_kv_entry *e, const struct gn_kv_entry *stored);
+/* Returns true if `loser` has only renewed a value that the winner's author had seen, so that no value is lost. */
+bool gn_kv_conflict_is_lost_renewal(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);
 /* Returns true if equal values would make the two entries equivalent. */
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);
 

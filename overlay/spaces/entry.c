@@ -159,6 +159,35 @@ bool gn_kv_entry_is_live(const struct gn_kv_entry *e, gn_wall_s wall)
     return (e->flags & GN_KV_TOMBSTONE) == 0 && (e->expires == 0 || e->expires > wall);
 }
 
+/* Three bytes of the salt hold a tag of 14 bits, and the milliseconds by which the expiry precedes `expires`. */
+#define EARLY_AT 8U
+#define EARLY_TAG 0x6d7000U
+
+static uint32_t read_early_ms(const struct gn_kv_entry *e)
+{
+    const uint32_t early_ms = (gn_load_u32(e->salt + EARLY_AT) >> 8U) - EARLY_TAG;
+    return e->is_grouped && early_ms < 1000U ? early_ms : 0;
+}
+
+void gn_kv_entry_set_expiry(struct gn_kv_entry *e, uint64_t at_ms)
+{
+    e->expires = at_ms / 1000U + (at_ms % 1000U != 0);
+    const uint32_t early_ms = (uint32_t)((1000U - at_ms % 1000U) % 1000U);
+    /* A whole second needs no tag, unless the random bytes happen to form one. */
+    if (early_ms != read_early_ms(e))
+        gn_store_u32(e->salt + EARLY_AT, (EARLY_TAG + early_ms) << 8U | e->salt[EARLY_AT + 3U]);
+}
+
+uint64_t gn_kv_entry_expiry_ms(const struct gn_kv_entry *e)
+{
+    return e->expires == 0 ? 0 : gn_time_min(e->expires, INT64_MAX / 1000) * 1000U - read_early_ms(e);
+}
+
+bool gn_kv_entry_is_live_ms(const struct gn_kv_entry *e, uint64_t wall_ms)
+{
+    return (e->flags & GN_KV_TOMBSTONE) == 0 && (e->expires == 0 || gn_kv_entry_expiry_ms(e) > wall_ms);
+}
+
 gn_wall_s gn_kv_entry_ends(const struct gn_kv_entry *e)
 {
     return e->expires == 0 || e->expires > UINT64_MAX - GN_KV_MARK_S ? UINT64_MAX : e->expires + GN_KV_MARK_S;

@@ -96,6 +96,13 @@ void gn_kv_entry_place(uint8_t out[GN_KV_PLACE], const struct gn_id *space, stru
 
 /* Returns true if the entry is neither deleted nor expired at the time `wall`. */
 bool gn_kv_entry_is_live(const struct gn_kv_entry *e, gn_wall_s wall);
+/* Sets e->expires to `at_ms` rounded up to a second, and records the difference in the salt, which must be filled
+ * already. 0 means that the key never expires. Format 1 has no salt, and keeps only the second. */
+void gn_kv_entry_set_expiry(struct gn_kv_entry *e, uint64_t at_ms);
+/* Returns the exact expiry of a value in milliseconds, or 0 if the value never expires. */
+uint64_t gn_kv_entry_expiry_ms(const struct gn_kv_entry *e);
+/* Works like gn_kv_entry_is_live with that exact expiry. */
+bool gn_kv_entry_is_live_ms(const struct gn_kv_entry *e, uint64_t wall_ms);
 /* Returns the time at which replicas discard the entry, or UINT64_MAX if they never discard it. */
 gn_wall_s gn_kv_entry_ends(const struct gn_kv_entry *e);
 

@@ -46,24 +46,35 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
 {
     const gn_wall_s wall = wall_ms / 1000U;
     e->flags = change->del ? GN_KV_TOMBSTONE : 0;
-    e->expires = change->del ? wall : change->ttl_s ? wall + change->ttl_s : change->expires;
+    gn_kv_entry_set_expiry(e, change->del || change->ttl_s ? 0 : change->expires_ms);
+    if (change->del || change->ttl_s)
+        e->expires = wall + (change->del ? 0 : change->ttl_s);
     e->version = gn_kv_version_next(seen, wall_ms);
     if (stored && stored->version + 2U > e->version)
         e->version = stored->version + 2U; /* Only a renewal gets the version between. */
     if (!gn_kv_version_is_ahead(e->version, wall_ms))
         *seen = e->version;
-    if (stored && change->is_renewal)
+    if (stored && change->is_renewal) {
         e->version = stored->version + 1U;
-    if (change->has_turn && !change->is_renewal)
+        gn_kv_conflict_mark_renewal(e, stored);
+    } else if (change->is_conditional) {
         gn_kv_conflict_mark_conditional(e);
+    }
     if (change->del && stored && gn_kv_history_is_expiring(stored))
         gn_kv_history_mark_expiring(e);
     gn_kv_conflict_inherit(e, stored);
 }
 
+bool gn_kv_write_must_wait(const struct gn_kv_change *change, const struct gn_kv_entry *stored)
+{
+    return change->lacks_turn && stored && gn_kv_conflict_is_conditional(stored);
+}
+
 enum gn_err gn_kv_write_check(const struct gn_kv_change *change, const struct gn_kv_entry *stored, gn_wall_s wall)
 {
     const uint64_t current = gn_kv_write_current(stored, wall);
+    if (gn_kv_write_must_wait(change, stored))
+        return GN_E_STALE;
     if (change->del && current == 0)
         return GN_E_NOT_FOUND;
     return gn_kv_write_allows(change, current) ? GN_OK : GN_E_CONFLICT;

@@ -22,12 +22,17 @@ struct gn_kv_change {
     bool del;
     enum gn_kv_if cond;
     uint64_t version;
-    uint64_t ttl_s;    /* Lifetime of the key in seconds, or 0 if the key never expires. */
-    gn_wall_s expires; /* The time at which the key expires, if `ttl_s` is 0. */
+    uint64_t ttl_s;      /* Lifetime of the key in seconds, or 0 if the key never expires. */
+    uint64_t expires_ms; /* The time at which the key expires, if `ttl_s` is 0. */
+    uint64_t dated_ms;   /* The date of a write under a turn, or 0 for the current time. */
     /* The write changes only the expiry. It gets the lowest possible version instead of the current time, so that it
      * cannot undo a write or deletion that this replica has not received yet. */
     bool is_renewal;
-    bool has_turn; /* The write is conditional, so a concurrent write of the same value is a conflict too. */
+    /* The write depends on a read, so its entry gets the conditional mark, and a concurrent write of the same value is
+     * a conflict too. */
+    bool is_conditional;
+    /* The write is plain, and has no turn. It must not replace an entry that has the conditional mark. */
+    bool lacks_turn;
 };
 
 /* Returns the current version of a key whose entry is `stored`, which may be NULL. Returns 0 if the key is missing,
@@ -44,8 +49,11 @@ void gn_kv_write_explain(char out[GN_KV_CONFLICT_MAX], const struct gn_kv_change
  * unless one of the two is too far in the future, or the write is a renewal. */
 void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
                        const struct gn_kv_entry *stored, uint64_t wall_ms);
-/* Checks the condition in `change`. Returns GN_E_CONFLICT if the condition is not met. Returns GN_E_NOT_FOUND if
- * `change` is a deletion and the key does not exist. */
+/* Returns true if the write must wait for the key's turn. Other members may be deriving values from a marked entry,
+ * and would overwrite a plain write that they have not received yet. */
+bool gn_kv_write_must_wait(const struct gn_kv_change *change, const struct gn_kv_entry *stored);
+/* Checks the condition in `change`. Returns GN_E_STALE if the write must wait, and GN_E_CONFLICT if the condition is
+ * not met. Returns GN_E_NOT_FOUND if `change` is a deletion and the key does not exist. */
 GN_MUST_CHECK enum gn_err gn_kv_write_check(const struct gn_kv_change *change, const struct gn_kv_entry *stored,
                                             gn_wall_s wall);
 /* Calls gn_kv_write_check, and then gn_kv_write_stamp. After an error, `e` is unchanged. */

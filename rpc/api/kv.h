@@ -65,7 +65,7 @@ struct gn_api_kv_write_request {
     uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
     /* Seconds to wait for the key's turn, and then for the `wait` replicas. 0 selects the default. */
     uint64_t timeout_s;
-    bool stays_local; /* The condition is checked against this replica only, without the key's turn. */
+    bool stays_local; /* The write takes no turn, and its condition is checked against this replica only. */
     bool lingers;     /* A held key is not deleted when its node stops, so that the client can resume the hold. */
     bool resumes;     /* A hold fails with GN_E_CONFLICT if another write has replaced or deleted the lingering key. */
 };
@@ -73,6 +73,7 @@ struct gn_api_kv_value {
     struct gn_slice value;
     uint64_t version;
     gn_wall_s expires;
+    uint64_t expires_ms;     /* The exact expiry of a value that was read from a replica. `expires` is rounded up. */
     uint32_t replicas;       /* Number of nodes that stored a put or delete. */
     bool is_removed;         /* True if the value was read from a replica that a rekey has left out. */
     const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
@@ -96,6 +97,7 @@ struct gn_api_kv_entry {
     uint64_t version;
     uint64_t size;
     gn_wall_s expires;
+    uint64_t expires_ms; /* The exact expiry of a replica's key. `expires` is rounded up. */
 };
 struct gn_api_kv_entries { /* The entries are sorted bytewise by key. */
     const struct gn_api_kv_entry *items;

@@ -18,7 +18,7 @@ struct gn_api_kv_operation {
     uint64_t ttl_s; /* Time to live of a put, or 0 if the key never expires. */
 };
 struct gn_api_kv_expiry {
-    gn_wall_s at; /* The time at which the key expires, or 0 to use the operation's `ttl_s`. */
+    uint64_t at_ms; /* The time at which the key expires, or 0 to use the operation's `ttl_s`. */
     /* The operation changes only the expiry, and must lose against a concurrent write or deletion on another member. */
     bool is_renewal;
     bool is_derived; /* The caller has derived the write from a read, and has the key's turn. */
@@ -33,8 +33,11 @@ struct gn_api_kv_batch_request {
      * such a batch may set the following fields. */
     bool is_direct;
     const struct gn_api_kv_expiry *expiries; /* One item for each operation, or NULL. */
-    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */
+    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads.
+     * Such a batch cannot wait for the turn that a plain write needs, and fails with GN_E_STALE instead. */
     bool is_immediate;
+    bool has_turn;            /* The caller has used the turn of a key in this step. */
+    bool forgoes_turn;        /* The caller has waited for the turn in vain, so plain writes take none. */
     bool deletes_absent_keys; /* A deletion is always stored, because another member may have the key. */
     /* The caller has read a state that is not on disk, so the batch must fail with that state. */
     bool depends_on_pending;

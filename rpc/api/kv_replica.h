@@ -23,8 +23,9 @@ enum gn_api_turn_use {
     GN_API_TURN_WRITE,
     GN_API_TURN_CLAIM, /* The caller has one key, and writes only if that key is missing. */
     GN_API_TURN_READ,  /* The caller reads, and the node keeps the turn for a moment, because a write may follow. */
+    GN_API_TURN_PLAIN, /* The caller writes without a condition, so a member that is cut off breaks no promise. */
 };
-/* The keys of a conditional operation. See node/spaces/turns/turns.h. */
+/* The keys of an operation that needs their turn. See node/spaces/turns/turns.h. */
 struct gn_api_kv_turn {
     struct gn_id space;
     const struct gn_slice *keys;

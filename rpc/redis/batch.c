@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/hash.h"
+#include "base/os_clock.h"
 #include "base/utf8.h"
 
 #define WORK_MAX ((size_t)1 << 30)
@@ -31,7 +32,8 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
     if (b->value.cap > KEPT_BYTES_MAX)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
-    b->has_read = b->awaits_disk = false;
+    b->has_read = b->awaits_disk = b->has_turn = b->lacks_turn = b->has_lapsed = false;
+    b->turn_error = GN_OK;
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
 }
@@ -60,6 +62,35 @@ void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *
     const char *key = detail ? strstr(detail, "], key '") : NULL;
     if (!b->error[0])
         (void)snprintf(b->error, sizeof b->error, "%s %s", code, key ? key + 3 : detail ? detail : gn_err_text(err));
+}
+
+static void fail_for_lack_of_turn(struct gn_redis_batch *b)
+{
+    b->lacks_turn |= !b->error[0] && !b->turn_error;
+    gn_redis_batch_fail(b, b->turn_error ? b->turn_error : GN_E_AGAIN,
+                        "cannot get the key's turn from the other members. Nothing was written");
+}
+
+void gn_redis_batch_fail_commit(struct gn_redis_batch *b, enum gn_err err, const char *detail)
+{
+    b->has_lapsed = err == GN_E_TIMEOUT;
+    if (b->has_lapsed) /* TRYAGAIN would promise that nothing was written. */
+        (void)snprintf(b->error, sizeof b->error, "TIMEOUT %s", detail ? detail : gn_err_text(err));
+    else if (err == GN_E_STALE)
+        fail_for_lack_of_turn(b);
+    else
+        gn_redis_batch_fail(b, err, detail);
+}
+
+void gn_redis_batch_require_turn(struct gn_redis_batch *b, struct gn_slice key)
+{
+    const struct gn_api_kv_turn turn = {.space = *b->space, .keys = &key, .len = 1};
+    if (b->is_conditional || b->error[0])
+        return;
+    if (b->backend->ops.kv_hold_turn(b->backend->node, &turn))
+        b->has_turn = true;
+    else
+        fail_for_lack_of_turn(b);
 }
 
 /* ---- Reading ---- */
@@ -119,11 +150,13 @@ static void on_value_read(struct gn_api_call *call, enum gn_err err, const char 
     struct gn_buffer *copy = &l->batch->value;
     l->is_finished = true;
     copy->len = 0;
+    if (!err && v->expires_ms != 0 && v->expires_ms <= gn_os_clock_wall_ms())
+        err = GN_E_NOT_FOUND;
     const bool is_omitted = !err && is_omitted_value(v->value);
     if (!err && !is_omitted && !gn_buffer_append(copy, NULL, v->value.data, v->value.len))
         err = GN_E_NO_MEMORY;
     if (!err)
-        l->value = (struct gn_redis_value){true, is_omitted ? v->value : gn_buffer_slice(copy), v->expires};
+        l->value = (struct gn_redis_value){true, is_omitted ? v->value : gn_buffer_slice(copy), v->expires_ms};
     else if (err != GN_E_NOT_FOUND)
         gn_redis_batch_fail(l->batch, err, detail);
 }
@@ -133,7 +166,7 @@ static struct gn_redis_value look_up_key(struct gn_redis_batch *b, struct gn_sli
     const struct gn_redis_write *w = b->len > 0 ? find_write(b, key, bucket_of(key)) : NULL;
     struct lookup l = {.batch = b};
     if (w)
-        return (struct gn_redis_value){!w->op.del, w->op.value, w->expiry.at};
+        return (struct gn_redis_value){!w->op.del, w->op.value, w->expiry.at_ms};
     if (!begin_read(b, key))
         return l.value;
     if (!gn_slice_eq(key, b->last_key) || (needs_bytes && is_omitted_value(b->last_read.bytes))) {
@@ -158,6 +191,12 @@ struct gn_redis_value gn_redis_batch_skim(struct gn_redis_batch *b, struct gn_sl
     return look_up_key(b, key, false);
 }
 
+bool gn_redis_batch_has_written(const struct gn_redis_batch *b, struct gn_slice key)
+{
+    const struct gn_redis_write *w = find_write(b, key, bucket_of(key));
+    return w && !w->expiry.is_renewal;
+}
+
 uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)
 {
     const struct gn_api_kv_get_request req = {.space = *b->space, .key = key};
@@ -172,7 +211,7 @@ uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)
 
 /* Adds the operation, or replaces the earlier write of its key. Returns NULL after a failure. */
 static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct gn_api_kv_operation *op,
-                                          gn_wall_s expires)
+                                          uint64_t expires_ms)
 {
     const uint8_t bucket = bucket_of(op->key);
     struct gn_redis_write *w = find_write(b, op->key, bucket);
@@ -192,14 +231,14 @@ static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct
         return NULL;
     }
     *w = (struct gn_redis_write){
-        .op = *op, .expiry = {.at = expires, .is_derived = b->has_turn}, .next = w->next, .bucket = bucket};
+        .op = *op, .expiry = {.at_ms = expires_ms, .is_derived = b->is_conditional}, .next = w->next, .bucket = bucket};
     b->bytes = bytes;
     return w;
 }
 
 /* Works like stage_write for a copy of `value` that is padded with zeros to `len` bytes. */
 static struct gn_redis_write *stage_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value,
-                                         size_t len, gn_wall_s expires)
+                                         size_t len, uint64_t expires_ms)
 {
     uint8_t *copy = gn_alloc_zeroed(NULL, 1, len + 1U);
     if (!copy) {
@@ -209,7 +248,8 @@ static struct gn_redis_write *stage_copy(struct gn_redis_batch *b, struct gn_sli
     if (value.len > 0)
         memcpy(copy, value.data, value.len);
     gn_redis_batch_count_work(b, len);
-    struct gn_redis_write *w = stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = {copy, len}}, expires);
+    struct gn_redis_write *w =
+        stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = {copy, len}}, expires_ms);
     if (w)
         w->copy = copy;
     else
@@ -217,21 +257,21 @@ static struct gn_redis_write *stage_copy(struct gn_redis_batch *b, struct gn_sli
     return w;
 }
 
-void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms)
 {
-    (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = value}, expires);
+    (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = value}, expires_ms);
 }
 
-void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms)
 {
-    (void)stage_copy(b, key, value, value.len, expires);
+    (void)stage_copy(b, key, value, value.len, expires_ms);
 }
 
 size_t gn_redis_batch_patch(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
                             size_t offset, struct gn_slice patch)
 {
     const size_t len = offset + patch.len > old->bytes.len ? offset + patch.len : old->bytes.len;
-    const struct gn_redis_write *w = stage_copy(b, key, old->bytes, len, old->expires);
+    const struct gn_redis_write *w = stage_copy(b, key, old->bytes, len, old->expires_ms);
     if (w)
         memcpy(w->copy + offset, patch.data, patch.len);
     return len;
@@ -246,15 +286,15 @@ void gn_redis_batch_delete(struct gn_redis_batch *b, struct gn_slice key)
 }
 
 void gn_redis_batch_renew(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
-                          gn_wall_s expires)
+                          uint64_t expires_ms)
 {
     struct gn_redis_write *w = find_write(b, key, bucket_of(key));
     GN_CHECK(old->exists);
     if (w) {
-        w->expiry.at = expires;
+        w->expiry.at_ms = expires_ms;
         return;
     }
-    w = stage_copy(b, key, old->bytes, old->bytes.len, expires);
+    w = stage_copy(b, key, old->bytes, old->bytes.len, expires_ms);
     if (w)
         w->expiry.is_renewal = true;
 }
@@ -277,7 +317,9 @@ void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *c
                                                 .len = b->len,
                                                 .is_direct = true,
                                                 .expiries = expiries,
-                                                .is_immediate = b->has_read,
+                                                .is_immediate = b->has_read || b->has_turn,
+                                                .has_turn = b->has_turn,
+                                                .forgoes_turn = b->turn_error != GN_OK,
                                                 .depends_on_pending = b->awaits_disk,
                                                 .deletes_absent_keys = true};
     b->backend->ops.kv_batch(b->backend->node, call, &req);

@@ -14,7 +14,7 @@
 struct gn_redis_value {
     bool exists;
     struct gn_slice bytes; /* Valid until the next read, or the next write of the key. */
-    gn_wall_s expires;     /* 0 if the key never expires. */
+    uint64_t expires_ms;   /* 0 if the key never expires. */
 };
 
 /* The owner sets `backend` and `space`, and zeroes the other fields. */
@@ -26,8 +26,12 @@ struct gn_redis_batch {
     uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
     size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
     bool has_read;          /* The writes or the replies depend on the state of the replica. */
-    bool has_turn;          /* The running command is conditional, and this node has the turn of its keys. */
     bool awaits_disk;       /* That state may not be on disk yet. */
+    bool is_conditional;    /* The running command is conditional, and this node has the turn of its keys. */
+    bool has_turn;          /* A command has used a turn. */
+    bool lacks_turn;        /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
+    enum gn_err turn_error; /* The reason why the wait for that turn has failed, or GN_OK. */
+    bool has_lapsed;        /* The batch has failed, but its writes may still take effect. */
     struct gn_buffer value; /* The last value that was read from the replica. */
     /* The last read is reused, so a key cannot expire between SET NX EX and INCR, and return without an expiry. */
     struct gn_slice last_key;
@@ -40,6 +44,11 @@ void gn_redis_batch_clear(struct gn_redis_batch *b);
 void gn_redis_batch_fini(struct gn_redis_batch *b);
 /* Records a failure, unless one is recorded already. `detail` may be NULL. */
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail);
+/* Records the failure of the call that gn_redis_batch_submit has started. */
+void gn_redis_batch_fail_commit(struct gn_redis_batch *b, enum gn_err err, const char *detail);
+/* Takes the turn of `key` for a command that has turned out to be conditional. Records a failure if this node lacks it.
+ */
+void gn_redis_batch_require_turn(struct gn_redis_batch *b, struct gn_slice key);
 /* Adds to `work`, and records a failure at its limit. */
 void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
@@ -49,12 +58,14 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);
 /* Works like gn_redis_batch_get for a command that needs only the length of the value, and not its bytes. */
 struct gn_redis_value gn_redis_batch_skim(struct gn_redis_batch *b, struct gn_slice key);
+/* Returns true if an earlier command of the batch has written or deleted the key, and not only renewed it. */
+bool gn_redis_batch_has_written(const struct gn_redis_batch *b, struct gn_slice key);
 /* Returns a number that changes with each stored write, deletion or expiry of the key. */
 uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key);
 
 /* The following functions borrow `key` until the batch is submitted. Only this function also borrows the value. */
-void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
-void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
+void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms);
+void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms);
 /* Stores `old` with `patch` written at `offset`, and fills a gap with zeros. Returns the length of the new value. */
 size_t gn_redis_batch_patch(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
                             size_t offset, struct gn_slice patch);
@@ -62,7 +73,7 @@ size_t gn_redis_batch_patch(struct gn_redis_batch *b, struct gn_slice key, const
 void gn_redis_batch_delete(struct gn_redis_batch *b, struct gn_slice key);
 /* Changes only the expiry. `old` is the key's existing value. */
 void gn_redis_batch_renew(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
-                          gn_wall_s expires);
+                          uint64_t expires_ms);
 /* Starts the commit, which finishes `call` before or after this function returns. */
 void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *call);
 

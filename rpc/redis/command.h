@@ -32,6 +32,7 @@ enum gn_redis_flag {
     GN_REDIS_KEYSPACE = 1U << 16U,            /* The command uses keys that its arguments do not name. */
     GN_REDIS_CONDITIONAL = 1U << 17U,         /* The command needs the turn of its keys (turn.h). */
     GN_REDIS_CONDITIONAL_OPTIONS = 1U << 18U, /* The command is SET, which needs the turn only with some options. */
+    GN_REDIS_RENEWS = 1U << 19U, /* The command sets an expiry, and is conditional unless that is all it does. */
 };
 
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "rpc/redis/command.h"
 #include "rpc/redis/pattern.h"
 
@@ -23,7 +24,8 @@ static void on_key(struct gn_api_call *call, const void *part)
 {
     struct matches *m = call->asker;
     const struct gn_api_kv_entry *entry = part;
-    if (!gn_redis_pattern_matches(m->pattern, entry->key))
+    const bool has_expired = entry->expires_ms != 0 && entry->expires_ms <= gn_os_clock_wall_ms();
+    if (has_expired || !gn_redis_pattern_matches(m->pattern, entry->key))
         return;
     gn_resp_string(&m->keys, entry->key);
     m->len++;

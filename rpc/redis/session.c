@@ -1,7 +1,9 @@
 /* rpc/redis/session.c - admits and dispatches commands, and releases their replies after the commit.
  *
  * The commands that share a commit form a group. If a group fails, its commands run again one at a time, so that each
- * error reaches only the command that caused it.
+ * error reaches only the command that caused it. There are two exceptions. A group that has only lacked a turn runs
+ * again as a whole, after the wait for that turn. A group whose turn has lapsed must not run again, because its writes
+ * may still take effect.
  */
 #include "rpc/redis/session.h"
 
@@ -46,6 +48,7 @@ struct gn_redis_session {
     size_t group_len, group_size; /* The group's commands, and their bytes at the start of `input`. */
     size_t next_size;             /* The minimum size of the incomplete command at the start of `input`, or 0. */
     size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
+    size_t deferred_size;         /* The bytes of the last group if that group has lacked a turn, and otherwise 0. */
     void (*wake)(void *owner);
     bool (*has_given_up)(void *owner);
     void *owner;
@@ -173,11 +176,12 @@ static void dispatch_request(struct gn_redis_context *c, const struct gn_redis_c
 static void run_queued_commands(struct gn_redis_context *c, struct transaction *t)
 {
     struct gn_resp_request *request = &c->backend->request;
+    struct gn_slice rest = gn_buffer_slice(&t->requests); /* The queue stays until the group ends. */
     gn_resp_array(&c->reply, t->len);
-    while (t->requests.len > 0 && !c->batch.error[0] && !c->reply.overflow) {
-        const enum gn_err err = gn_resp_parse(request, gn_buffer_slice(&t->requests), SIZE_MAX);
+    while (rest.len > 0 && !c->batch.error[0] && !c->reply.overflow) {
+        const enum gn_err err = gn_resp_parse(request, rest, SIZE_MAX);
         GN_CHECK(err == GN_OK);
-        gn_buffer_consume(&t->requests, request->size); /* The bytes stay valid until the group ends. */
+        rest = gn_slice_of(rest.data + request->size, rest.len - request->size);
         dispatch_request(c, find_command(request->args[0]));
     }
 }
@@ -429,10 +433,10 @@ static bool needs_turn(const struct gn_redis_session *s, const struct gn_redis_c
     return gn_redis_turn_is_needed(command, &c->backend->request);
 }
 
-/* Adds the keys of the commands in `input`. In a pipeline, only the conditional commands of the next group count.
- * This overwrites the backend's request. */
+/* Adds the keys of the commands in `input` that are conditional or have one of `flags`. In a pipeline, only the
+ * commands of the next group count. This overwrites the backend's request. */
 static void add_keys_of_commands(struct gn_redis_session *s, struct gn_redis_turn *turn, struct gn_slice input,
-                                 bool is_pipeline)
+                                 unsigned flags, bool is_pipeline)
 {
     struct gn_resp_request *request = &s->context.backend->request;
     for (size_t i = 0; input.len > 0 && !gn_resp_parse(request, input, SIZE_MAX) && request->len > 0; i++) {
@@ -440,7 +444,7 @@ static void add_keys_of_commands(struct gn_redis_session *s, struct gn_redis_tur
         const bool is_batched = command && (command->flags & GN_REDIS_BATCHED);
         if (!is_batched || (is_pipeline && (i == GROUP_MAX || turn->len + request->len > GROUP_MAX * 4U)))
             return;
-        if (!is_pipeline || gn_redis_turn_is_needed(command, request))
+        if ((command->flags & flags) || gn_redis_turn_is_needed(command, request))
             gn_redis_turn_add_command(turn, command, request);
         input = gn_slice_of(input.data + request->size, input.len - request->size);
     }
@@ -458,17 +462,46 @@ static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const ch
         (void)gn_redis_session_run(s);
 }
 
-/* Asks once for the keys in `turn`, and for those of the commands that follow in the pipeline. */
-static void await_turn(struct gn_redis_session *s, struct gn_redis_turn *turn, struct gn_slice following)
+/* A plain write never fails for lack of a turn, so the group runs again after a failure too. */
+static void on_deferred_turn_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_session *s = call->asker;
+    s->context.batch.turn_error = err;
+    if (err)
+        on_call_finished(call, GN_OK, NULL, NULL);
+    else
+        on_turn_finished(call, err, detail, result);
+}
+
+static void await_turn(struct gn_redis_session *s, const struct gn_redis_turn *turn)
 {
     struct gn_redis_context *c = &s->context;
-    if (s->transaction.state == NO_TRANSACTION && turn->use != GN_API_TURN_READ)
-        add_keys_of_commands(s, turn, following, true);
     const struct gn_api_kv_turn req = gn_redis_turn_request(turn, &c->login.space);
     struct gn_api_call *call = begin_call(s, GN_REDIS_COMMITTING);
-    call->finish = on_turn_finished;
+    call->finish = turn->use == GN_API_TURN_PLAIN ? on_deferred_turn_finished : on_turn_finished;
     s->asked_at = gn_os_clock_now();
     c->backend->ops.kv_await_turn(c->backend->node, call, &req);
+}
+
+/* Asks once for the keys that the last group has written, and for those of the writes that follow in the pipeline. */
+static void await_turn_of_deferred_group(struct gn_redis_session *s)
+{
+    const struct gn_slice input = gn_buffer_slice(&s->input);
+    const size_t size = s->deferred_size;
+    struct gn_redis_turn turn = {0};
+    s->deferred_size = 0;
+    if (s->transaction.state == QUEUING) {
+        add_keys_of_commands(s, &turn, gn_buffer_slice(&s->transaction.requests), GN_REDIS_WRITES, false);
+    } else {
+        add_keys_of_commands(s, &turn, gn_slice_of(input.data, size), GN_REDIS_WRITES, false);
+        add_keys_of_commands(s, &turn, gn_slice_of(input.data + size, input.len - size), GN_REDIS_WRITES, true);
+    }
+    turn.use = GN_API_TURN_PLAIN;
+    if (turn.lacks_memory)
+        s->context.batch.turn_error = GN_E_NO_MEMORY;
+    else
+        await_turn(s, &turn);
+    gn_redis_turn_clear(&turn);
 }
 
 /* Returns true if the command at the start of `input` cannot run yet, because this node lacks the turn of its keys. The
@@ -479,13 +512,13 @@ static bool lacks_turn(struct gn_redis_session *s, const struct gn_redis_command
     struct gn_resp_request *request = &c->backend->request;
     const struct gn_slice following = gn_slice_of(input.data + request->size, input.len - request->size);
     struct gn_redis_turn turn = {0};
-    c->batch.has_turn = needs_turn(s, command);
-    if (!c->batch.has_turn)
+    c->batch.is_conditional = needs_turn(s, command);
+    if (!c->batch.is_conditional)
         return false;
     if (s->transaction.state == NO_TRANSACTION) {
         gn_redis_turn_add_command(&turn, command, request);
     } else {
-        add_keys_of_commands(s, &turn, gn_buffer_slice(&s->transaction.requests), false);
+        add_keys_of_commands(s, &turn, gn_buffer_slice(&s->transaction.requests), GN_REDIS_BATCHED, false);
         gn_redis_watched_list(&s->transaction.watched, &turn);
         turn.use = GN_API_TURN_WRITE;
         const enum gn_err err = gn_resp_parse(request, input, SIZE_MAX); /* This restores the request of EXEC. */
@@ -495,8 +528,13 @@ static bool lacks_turn(struct gn_redis_session *s, const struct gn_redis_command
     if (turn.lacks_memory)
         gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
     const bool must_wait = !turn.lacks_memory && !c->backend->ops.kv_hold_turn(c->backend->node, &req);
-    if (must_wait && s->group_len == 0)
-        await_turn(s, &turn, following);
+    c->batch.has_turn |= !must_wait;
+    if (must_wait && s->group_len == 0) {
+        /* One request also asks for the keys of the commands that follow in the pipeline. */
+        if (s->transaction.state == NO_TRANSACTION && turn.use != GN_API_TURN_READ)
+            add_keys_of_commands(s, &turn, following, GN_REDIS_RENEWS, true);
+        await_turn(s, &turn);
+    }
     gn_redis_turn_clear(&turn);
     return must_wait;
 }
@@ -535,20 +573,40 @@ static bool extend_group(struct gn_redis_session *s)
            s->group_len < GROUP_MAX && c->batch.bytes + c->batch.work + c->reply.bytes.len < GROUP_BYTES;
 }
 
+static void on_batch_committed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_session *s = call->asker;
+    if (err)
+        gn_redis_batch_fail_commit(&s->context.batch, err, detail);
+    on_call_finished(call, GN_OK, NULL, result);
+}
+
+static void submit_group(struct gn_redis_session *s)
+{
+    struct gn_api_call *call = begin_call(s, GN_REDIS_COMMITTING);
+    call->finish = on_batch_committed;
+    gn_redis_batch_submit(&s->context.batch, call);
+}
+
 static void start_group(struct gn_redis_session *s)
 {
     struct gn_redis_context *c = &s->context;
     GN_CHECK(s->group_len == 0 && c->batch.len == 0 && c->reply.bytes.len == 0);
+    if (s->deferred_size > 0)
+        await_turn_of_deferred_group(s);
+    if (s->state != GN_REDIS_READY)
+        return;
     while (extend_group(s))
         continue;
     if (c->reply.overflow)
         gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "the reply is too large: the limit is 16 MiB. Nothing was written");
     if (c->batch.len > 0 && !c->batch.error[0])
-        gn_redis_batch_submit(&c->batch, begin_call(s, GN_REDIS_COMMITTING));
+        submit_group(s);
     else if (c->batch.awaits_disk && !c->batch.error[0])
         c->backend->api->config.peek->await_disk(c->backend->node, begin_call(s, GN_REDIS_COMMITTING));
-    /* The store has copied the values, and a single command is never repeated. */
-    if (c->batch.bytes > GN_RPC_BUDGET_SMALL && s->group_len == 1U && s->group_size == s->input.len) {
+    /* The store has copied the values, and a single command is repeated only if it has lacked a turn. */
+    const bool is_last_use = s->group_len == 1U && s->group_size == s->input.len && !c->batch.lacks_turn;
+    if (c->batch.bytes > GN_RPC_BUDGET_SMALL && is_last_use) {
         gn_buffer_clear(&s->input, NULL);
         s->group_size = 0;
     }
@@ -568,11 +626,13 @@ static void invalidate_cached_reply(struct gn_redis_session *s)
 static void release_replies(struct gn_redis_session *s)
 {
     struct gn_redis_context *c = &s->context;
-    if (c->batch.error[0])
-        gn_resp_error(&s->output, "%s", c->batch.error);
-    else if (c->reply.overflow || s->output.overflow ||
-             !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len))
+    if (c->batch.error[0]) {
+        for (size_t i = 0; i < s->group_len; i++)
+            gn_resp_error(&s->output, "%s", c->batch.error);
+    } else if (c->reply.overflow || s->output.overflow ||
+               !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len)) {
         s->output.overflow = true;
+    }
     s->output.is_resp3 = c->reply.is_resp3;
     invalidate_cached_reply(s);
     s->repeats -= s->repeats > 0;
@@ -580,10 +640,21 @@ static void release_replies(struct gn_redis_session *s)
     gn_buffer_consume(&s->input, s->group_size);
 }
 
+static void defer_group(struct gn_redis_session *s)
+{
+    const bool is_exec = s->transaction.requests.len > 0;
+    GN_CHECK(s->group_size > 0 && s->transaction.state == NO_TRANSACTION);
+    s->deferred_size = s->group_size;
+    if (is_exec)
+        s->transaction.state = QUEUING;
+}
+
 static void finish_group(struct gn_redis_session *s)
 {
     struct gn_redis_context *c = &s->context;
-    if (c->batch.error[0] && s->group_len > 1U)
+    if (c->batch.lacks_turn)
+        defer_group(s);
+    else if (c->batch.error[0] && s->group_len > 1U && !c->batch.has_lapsed)
         s->repeats = s->group_len;
     else
         release_replies(s);

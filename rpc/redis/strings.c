@@ -8,6 +8,7 @@
 #define READ (GN_REDIS_BATCHED | GN_REDIS_ONE_KEY)
 #define WRITE (READ | GN_REDIS_WRITES)
 #define UPDATE (WRITE | GN_REDIS_CONDITIONAL)
+#define RENEW (WRITE | GN_REDIS_RENEWS)
 
 enum option {
     NX = 1U << 0U,
@@ -27,7 +28,7 @@ enum option {
 
 struct options {
     unsigned given; /* Bits of enum option. */
-    gn_wall_s expires;
+    uint64_t expires_ms;
 };
 
 /* Returns 0 if the word is not an option. */
@@ -59,8 +60,7 @@ bool gn_redis_parse_integer(struct gn_redis_context *c, int64_t *out, struct gn_
     return is_valid;
 }
 
-/* A space stores whole seconds. The time is rounded up, so that a key never expires early. */
-static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_slice text, unsigned flags, int64_t min)
+static bool parse_expiry(struct gn_redis_context *c, uint64_t *out, struct gn_slice text, unsigned flags, int64_t min)
 {
     const int64_t now_ms = (int64_t)gn_os_clock_wall_ms(), unit = flags & GN_REDIS_MILLISECONDS ? 1 : 1000;
     const int64_t base = flags & GN_REDIS_ABSOLUTE ? 0 : now_ms, last = now_ms + (int64_t)GN_API_KV_TTL_MAX_S * 1000;
@@ -76,7 +76,7 @@ static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_s
                       c->command->name);
         return false;
     }
-    *out = base + ms <= now_ms ? PAST : (gn_wall_s)(base + ms + 999) / 1000U;
+    *out = base + ms <= now_ms ? PAST : (uint64_t)(base + ms);
     return true;
 }
 
@@ -111,7 +111,7 @@ static bool parse_options(struct gn_redis_context *c, struct options *out, size_
         return true;
     const unsigned flags =
         (out->given & (PX | PXAT) ? GN_REDIS_MILLISECONDS : 0U) | (out->given & (EXAT | PXAT) ? GN_REDIS_ABSOLUTE : 0U);
-    return parse_expiry(c, &out->expires, c->args[time_at], flags, 1);
+    return parse_expiry(c, &out->expires_ms, c->args[time_at], flags, 1);
 }
 
 /* Parses the time and the conditions of EXPIRE. */
@@ -130,7 +130,7 @@ static bool parse_expire_arguments(struct gn_redis_context *c, struct options *o
                       out->given & NX ? "NX and XX, GT or LT" : "GT and LT");
         return false;
     }
-    return parse_expiry(c, &out->expires, c->args[2], c->command->flags, INT64_MIN);
+    return parse_expiry(c, &out->expires_ms, c->args[2], c->command->flags, INT64_MIN);
 }
 
 /* ---- Reading ---- */
@@ -205,28 +205,37 @@ static void run_ttl(struct gn_redis_context *c)
 {
     const unsigned flags = c->command->flags;
     const struct gn_redis_value v = skim_key(c, 1);
-    const uint64_t at_ms = gn_time_min(v.expires, INT64_MAX / 1000) * 1000U;
-    const int64_t ms = (int64_t)gn_time_sub(at_ms, flags & GN_REDIS_ABSOLUTE ? 0 : gn_os_clock_wall_ms());
-    if (v.expires == 0)
+    const uint64_t ms = gn_time_sub(v.expires_ms, flags & GN_REDIS_ABSOLUTE ? 0 : gn_os_clock_wall_ms());
+    if (v.expires_ms == 0)
         gn_resp_integer(&c->reply, v.exists ? -1 : -2);
     else
-        gn_resp_integer(&c->reply, flags & GN_REDIS_MILLISECONDS ? ms : ms / 1000);
+        gn_resp_integer(&c->reply, (int64_t)(flags & GN_REDIS_MILLISECONDS ? ms : (ms + 500U) / 1000U));
 }
 
 /* ---- Writing ---- */
 
-/* Deletes the command's key if `expires` is PAST. */
-static void change_expiry(struct gn_redis_context *c, const struct gn_redis_value *old, gn_wall_s expires)
+/* Deletes the command's key if `expires_ms` is PAST. */
+static void change_expiry(struct gn_redis_context *c, const struct gn_redis_value *old, uint64_t expires_ms)
 {
-    if (expires == PAST)
+    if (expires_ms == PAST)
         gn_redis_batch_delete(&c->batch, c->args[1]);
-    else if (old->exists && expires != old->expires)
-        gn_redis_batch_renew(&c->batch, c->args[1], old, expires);
+    else if (old->exists && expires_ms != old->expires_ms)
+        gn_redis_batch_renew(&c->batch, c->args[1], old, expires_ms);
+}
+
+/* Reads the key of a command that sets an expiry. Renewing a key that already expires is a plain write, because a
+ * renewal that loses against a concurrent write leaves the earlier expiry. Any other key could stay for ever. */
+static struct gn_redis_value read_key_to_expire(struct gn_redis_context *c)
+{
+    const struct gn_redis_value old = read_key(c, 1);
+    if (old.expires_ms == 0 && !gn_redis_batch_has_written(&c->batch, c->args[1]))
+        gn_redis_batch_require_turn(&c->batch, c->args[1]);
+    return old;
 }
 
 static void set_key(struct gn_redis_context *c, struct gn_slice value, struct options o)
 {
-    const bool reads = (o.given & (CONDITIONS | KEEPTTL)) || o.expires == PAST;
+    const bool reads = (o.given & (CONDITIONS | KEEPTTL)) || o.expires_ms == PAST;
     const struct gn_redis_value old = reads ? read_key(c, 1) : (struct gn_redis_value){0};
     const bool applies = !(o.given & (old.exists ? NX : XX));
     if (o.given & GET)
@@ -235,10 +244,10 @@ static void set_key(struct gn_redis_context *c, struct gn_slice value, struct op
         gn_resp_status(&c->reply, "OK");
     else
         gn_resp_null(&c->reply);
-    if (applies && o.expires == PAST)
+    if (applies && o.expires_ms == PAST)
         gn_redis_batch_delete(&c->batch, c->args[1]);
     else if (applies)
-        gn_redis_batch_put(&c->batch, c->args[1], value, o.given & KEEPTTL ? old.expires : o.expires);
+        gn_redis_batch_put(&c->batch, c->args[1], value, o.given & KEEPTTL ? old.expires_ms : o.expires_ms);
 }
 
 static void run_set(struct gn_redis_context *c)
@@ -251,7 +260,7 @@ static void run_set(struct gn_redis_context *c)
 static void run_setex(struct gn_redis_context *c)
 {
     struct options o = {0};
-    if (parse_expiry(c, &o.expires, c->args[2], c->command->flags, 1))
+    if (parse_expiry(c, &o.expires_ms, c->args[2], c->command->flags, 1))
         set_key(c, c->args[3], o);
 }
 
@@ -300,19 +309,20 @@ static void run_expire(struct gn_redis_context *c)
     struct options o = {0};
     if (!parse_expire_arguments(c, &o))
         return;
-    const struct gn_redis_value old = read_key(c, 1);
-    const gn_wall_s current = old.expires ? old.expires : UINT64_MAX;
-    const unsigned met = (old.expires ? XX : NX) | (o.expires > current ? GT : 0U) | (o.expires < current ? LT : 0U);
+    const struct gn_redis_value old = read_key_to_expire(c);
+    const uint64_t current = old.expires_ms ? old.expires_ms : UINT64_MAX;
+    const unsigned met =
+        (old.expires_ms ? XX : NX) | (o.expires_ms > current ? GT : 0U) | (o.expires_ms < current ? LT : 0U);
     const bool applies = !o.given || (old.exists && !(o.given & ~met));
     gn_resp_integer(&c->reply, applies && old.exists);
     if (applies)
-        change_expiry(c, &old, o.expires);
+        change_expiry(c, &old, o.expires_ms);
 }
 
 static void run_persist(struct gn_redis_context *c)
 {
     const struct gn_redis_value old = read_key(c, 1);
-    gn_resp_integer(&c->reply, old.expires != 0);
+    gn_resp_integer(&c->reply, old.expires_ms != 0);
     change_expiry(c, &old, 0);
 }
 
@@ -321,10 +331,10 @@ static void run_getex(struct gn_redis_context *c)
     struct options o = {0};
     if (!parse_options(c, &o, 2, PERSIST | TIMES))
         return;
-    const struct gn_redis_value old = read_key(c, 1);
+    const struct gn_redis_value old = read_key_to_expire(c);
     reply_value(c, old);
     if (o.given)
-        change_expiry(c, &old, o.expires);
+        change_expiry(c, &old, o.expires_ms);
 }
 
 const struct gn_redis_command gn_redis_string_commands[] = {
@@ -341,11 +351,11 @@ const struct gn_redis_command gn_redis_string_commands[] = {
     {"type", run_type, 2, 2, READ},
     {"setex", run_setex, 4, 4, WRITE},
     {"psetex", run_setex, 4, 4, WRITE | GN_REDIS_MILLISECONDS},
-    {"getex", run_getex, 2, 0, UPDATE},
-    {"expire", run_expire, 3, 0, UPDATE},
-    {"pexpire", run_expire, 3, 0, UPDATE | GN_REDIS_MILLISECONDS},
-    {"expireat", run_expire, 3, 0, UPDATE | GN_REDIS_ABSOLUTE},
-    {"pexpireat", run_expire, 3, 0, UPDATE | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
+    {"getex", run_getex, 2, 0, RENEW},
+    {"expire", run_expire, 3, 0, RENEW},
+    {"pexpire", run_expire, 3, 0, RENEW | GN_REDIS_MILLISECONDS},
+    {"expireat", run_expire, 3, 0, RENEW | GN_REDIS_ABSOLUTE},
+    {"pexpireat", run_expire, 3, 0, RENEW | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
     {"persist", run_persist, 2, 2, UPDATE},
     {"ttl", run_ttl, 2, 2, READ},
     {"pttl", run_ttl, 2, 2, READ | GN_REDIS_MILLISECONDS},

@@ -18,6 +18,8 @@ bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struc
     if (command->flags & GN_REDIS_CONDITIONAL_OPTIONS)
         return has_set_option(request, "nx") || has_set_option(request, "xx") || has_set_option(request, "get") ||
                has_set_option(request, "keepttl");
+    if (command->flags & GN_REDIS_RENEWS) /* These are the lengths of "EXPIRE key time" and "GETEX key unit time". */
+        return request->len != (command->min == 3U ? 3U : 4U);
     return (command->flags & GN_REDIS_CONDITIONAL) != 0;
 }
 

@@ -1,6 +1,7 @@
 /* rpc/redis/turn.h - collects the keys whose turn a command, a transaction or a pipeline needs.
  *
- * A command needs the turn if it derives a write from a read. The keys borrow the bytes of the commands.
+ * A command that derives a write from a read needs the turn before it runs. Any other write can turn out to need the
+ * turn because of its key's entry. The keys borrow the bytes of the commands.
  */
 #ifndef GN_RPC_REDIS_TURN_H
 #define GN_RPC_REDIS_TURN_H
@@ -15,7 +16,7 @@ struct gn_redis_turn {
     bool lacks_memory;
 };
 
-/* Returns true if the command, whose words are in `request`, needs the turn of its keys. */
+/* Returns true if the command, whose words are in `request`, needs the turn of its keys before it runs. */
 bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struct gn_resp_request *request);
 void gn_redis_turn_add_key(struct gn_redis_turn *t, struct gn_slice key);
 void gn_redis_turn_add_command(struct gn_redis_turn *t, const struct gn_redis_command *command,

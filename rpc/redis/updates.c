@@ -33,7 +33,7 @@ static void run_incr(struct gn_redis_context *c)
         return;
     }
     (void)snprintf(text, sizeof text, "%" PRId64, number);
-    gn_redis_batch_put_copy(&c->batch, c->args[1], gn_slice_str(text), old.expires);
+    gn_redis_batch_put_copy(&c->batch, c->args[1], gn_slice_str(text), old.expires_ms);
     gn_resp_integer(&c->reply, number);
 }
 
@@ -68,7 +68,7 @@ static void run_incrbyfloat(struct gn_redis_context *c)
         gn_resp_error(&c->reply, "ERR increment would produce NaN or Infinity");
     } else {
         const struct gn_slice sum = format_float(text, number + step);
-        gn_redis_batch_put_copy(&c->batch, c->args[1], sum, old.expires);
+        gn_redis_batch_put_copy(&c->batch, c->args[1], sum, old.expires_ms);
         gn_resp_string(&c->reply, sum);
     }
 }
@@ -113,7 +113,7 @@ static void run_rename(struct gn_redis_context *c)
         return;
     }
     if (moves) {
-        gn_redis_batch_put_copy(&c->batch, to, value.bytes, value.expires);
+        gn_redis_batch_put_copy(&c->batch, to, value.bytes, value.expires_ms);
         gn_redis_batch_delete(&c->batch, from);
     }
     if (is_conditional)

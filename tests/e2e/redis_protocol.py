@@ -7,6 +7,7 @@ import random
 import re
 import shutil
 import subprocess
+import time
 from typing import Any
 
 from kv_conflicts import losers, make_team, restart, write_apart
@@ -363,16 +364,40 @@ def a_member_with_a_fast_clock_does_not_report_live_keys_as_missing() -> str:
 
 
 @extended
-def a_renewal_that_loses_against_older_renewals_is_a_conflict() -> None:
-    def renew(node: Any, *times: int) -> None:
-        for time in times:
-            Client(node.redis, space, token_of(node)).expect(["EXPIREAT", "first", FUTURE + time], 1)
+def a_lost_renewal_is_a_conflict_only_if_its_value_is_lost_too() -> None:
+    def send(*commands: Any) -> Any:
+        def run(node: Any) -> None:
+            client = Client(node.redis, space, token_of(node))
+            check(all(client.call(command) in (1, OK) for command in commands), commands)
+        return run
+
+    def renew(key: str, *times: int) -> list[Any]:
+        return [["EXPIREAT", key, FUTURE + time] for time in times]
 
     with Swarm(LISTEN) as swarm:
         (a, b), space = make_team(swarm, ["write"])
-        write_apart([a, b], (b, lambda node: renew(node, 10, 11)), (a, lambda node: renew(node, 3600)))
+        send(*(["SET", key, "old", "EXAT", FUTURE] for key in ("renewed", "deleted", "changed")), "WAIT 1 0")(a)
+        write_apart([a, b], (a, send(*renew("renewed", 1, 2), *renew("deleted", 1, 2), ["SET", "changed", "lost", "EXAT", FUTURE], *renew("changed", 1))),
+                    (b, send(*renew("renewed", 3, 4, 5), "DEL deleted", "SET changed new")))
         restart([a, b], space)
-        wait_for("the conflict", lambda: losers(a, space) == [("first", "1")], 30)
+        wait_for("the conflict", lambda: losers(a, space), 30)
+        check(losers(a, space) == [("changed", "lost")] and {key for key, _ in losers(b, space)} <= {"changed"}, losers(a, space))
+
+
+def an_expiry_holds_to_the_millisecond_on_every_member() -> None:
+    with Swarm(LISTEN) as swarm:
+        nodes, space = make_team(swarm, ["write"], sealed=True)
+        clients = [Client(node.redis, space, token_of(node)) for node in nodes]
+        exact = FUTURE * 1000 + 1
+        check(clients[0].pipeline(["SET", "n", 1, "PXAT", exact], "WAIT 1 0") == [OK, 1], "the write was not confirmed")
+        check(clients[1].pipeline("INCR n", "PEXPIRETIME n", "EXPIRETIME n") == [2, exact, FUTURE], "the expiry was rounded")
+        expiry = (int(time.time()) + 2) * 1000 + 1  # The other interfaces keep the key for another 999 ms.
+        clients[0].pipeline(["SET", "brief", 1, "PXAT", expiry], "WAIT 1 0")
+        time.sleep(max(0, expiry / 1000 + 0.002 - time.time()))
+        for client in clients:
+            replies = client.pipeline("GET brief", "PTTL brief", "KEYS brief", "SCAN 0 MATCH brief")
+            check(replies == [None, -2, [], [b"0", []]], replies)
+        check([client.call("SET brief 2 NX") for client in clients] == [OK, None], "the expired key was not claimed once")
 
 
 @extended
@@ -490,7 +515,7 @@ if __name__ == "__main__":
          a_pipeline_that_is_too_large_gets_an_error,
          listings_continue_after_many_deleted_keys,
          a_member_with_a_slow_clock_serves_reads_and_refuses_short_expiries,
-         a_renewal_that_loses_against_older_renewals_is_a_conflict,
+         a_lost_renewal_is_a_conflict_only_if_its_value_is_lost_too, an_expiry_holds_to_the_millisecond_on_every_member,
          a_deletion_of_an_expired_key_wins_against_a_renewal,
          a_longer_expiry_that_loses_against_the_same_value_is_a_conflict,
          a_member_with_a_fast_clock_does_not_report_live_keys_as_missing,

@@ -1,10 +1,12 @@
 """Conditional operations of connected members give the results of one server, and a member that is cut off still writes."""
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import re
 import signal
 import socket
+import threading
 import time
 from typing import Any, Callable, Sequence, TypeVar
 
@@ -121,6 +123,83 @@ def a_cut_off_member_writes_and_reports_that() -> None:
         connect(second, space).expect("INCR n", 6)
 
 
+def a_plain_write_waits_only_for_the_turn_of_a_conditional_value() -> None:
+    def waits(write: Callable[[], Any]) -> bool:
+        """The other member is stopped, and a write that needs it waits for five seconds."""
+        other.process.send_signal(signal.SIGSTOP)
+        future = pool.submit(write)
+        has_waited = not concurrent.futures.wait([future], 0.3 if is_conditional else 4).done
+        other.process.send_signal(signal.SIGCONT)
+        check(not is_error(future.result()), future.result())
+        return has_waited
+
+    def pipeline(*commands: Any) -> Callable[[], Any]:
+        return lambda: client.pipeline(*commands)[-1]
+
+    with Swarm(REDIS) as swarm, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        (node, other), space = make_team(swarm, ["write"], sealed=True)
+        wait_for_deciders([node, other], space)
+        client, path = connect(node, space), f"/v1/kv/{space}"
+        writes = {"SET": pipeline("SET k 0"), "DEL": pipeline("DEL k"), "EXPIRE": pipeline("EXPIRE k 900"), "GETEX": pipeline("GETEX k EX 900"),
+                  "a large value": pipeline("GET k", ["MSET", "k", b"x" * 60000, "new", 1]),
+                  "a transaction": pipeline("MULTI", "GET k", "PEXPIRE k 900000", "EXEC"),
+                  "PUT": lambda: check(node.ask("PUT", f"{path}/k", b"0", BYTES)[0] == 200, "the put"),
+                  "DELETE": lambda: check(node.ask("DELETE", f"{path}/k")[0] == 200, "the deletion"),
+                  "a batch": lambda: node.json("POST", path, {"operations": [{"key": "new", "value": "1"}, {"key": "k", "value": "0"}]})}
+        for is_conditional in False, True:
+            for name, write in writes.items():
+                client.expect("SET k 1 EX 600", OK)
+                if is_conditional:  # A rate limiter renews its counter after each increment.
+                    check([client.call("INCR k"), client.call("EXPIRE k 700")] == [2, 1], "the increment")
+                check(waits(write) == is_conditional, f"{name} after a conditional write: {is_conditional}")
+        client.expect("SET lasting 1", OK)
+        check(waits(pipeline("EXPIRE lasting 600")) and waits(pipeline("EXPIRE missing 600")), "a first expiry has taken no turn")
+
+
+def a_reset_of_a_busy_counter_is_never_lost() -> None:
+    def count(node: Node) -> None:
+        client = connect(node, space)
+        while not has_ended.is_set():
+            check(not is_error(client.call("INCR n")), "an increment has failed")
+
+    with Swarm(REDIS) as swarm, concurrent.futures.ThreadPoolExecutor() as pool:
+        (*others, node), space = make_team(swarm, ["write", "write"])
+        wait_for_deciders([*others, node], space)
+        client, has_ended = connect(node, space), threading.Event()
+        counters = [pool.submit(count, other) for other in others * 2]
+        try:
+            for reset in [["SET n 0"], ["DEL n"], ["MULTI", "GET n", "DEL n", "EXEC"], ["INCR other", "DEL n"]] * 5:
+                client.call("INCRBY n 1000000")
+                client.pipeline(*reset)
+                check(client.call("INCR n") < 1000000, f"{reset} has had no effect")
+        finally:
+            has_ended.set()
+        for counter in counters:
+            counter.result()
+
+
+@extended
+def the_voters_become_the_deciders_one_at_a_time() -> None:
+    with Swarm(REDIS) as swarm:
+        (owner, second), space = make_team(swarm, ["write"])
+        seen = [wait_for_deciders([owner, second], space)]
+        voters = swarm.start(3)
+        for voter in voters:
+            join(owner, space, voter, "write")
+        wait_for("the members", lambda: len(owner.json("GET", f"/v1/spaces/{space}/members")["members"]) == 4)
+        check(owner.cli("kv", "space", "voters", space, *(voter.id for voter in voters)).returncode == 0, "the voters")
+        clients, numbers = [connect(node, space) for node in (owner, second, *voters)], []
+
+        def count_and_look() -> bool:
+            numbers.extend(client.call("INCR n") for client in clients)
+            seen.append(deciders_of(owner, space))
+            return seen[-1] <= {voter.id for voter in voters}
+
+        wait_for("the new deciders", count_and_look, 60)
+        check(all(earlier & later for earlier, later in itertools.pairwise(seen)), "both deciders have changed together")
+        check(numbers == list(range(1, len(numbers) + 1)), "an increment is lost")
+
+
 def hidden_entries_are_not_shown() -> None:
     for sealed in False, True:
         with Swarm(REDIS) as swarm:
@@ -182,7 +261,7 @@ def a_pipe_that_closes_with_its_last_command_survives_a_slow_turn() -> None:
         wait_for_deciders([node, other], space)
         client = connect(node, space)
         other.process.send_signal(signal.SIGSTOP)
-        client.socket.sendall(b"".join(map(encode, ["SET a 1", "EXPIRE a 60", "SET b 2"])))
+        client.socket.sendall(b"".join(map(encode, ["SET a 1", "INCR n", "SET b 2"])))
         client.socket.shutdown(socket.SHUT_WR)
         replies = client.input.read()
         other.process.send_signal(signal.SIGCONT)
@@ -312,10 +391,16 @@ def a_counter_stays_exact_beside_a_full_decider() -> None:
         wait_for_deciders([full, others[0]], space)
         join(full, space, others[1], "write")
         check(full.id in wait_for_deciders([full, *others], space), "the small member is no decider")
+        connect(full, space).pipeline(*(["SET", key, 1, "NX"] for key in ("redis", "http", "batch")), "WAIT 2 0")
         connect(others[0], space).pipeline(*(["SET", f"filler{i}", os.urandom(60000)] for i in range(100)))
         wait_for("the full store", lambda: full.json("GET", "/v1/replicas")["replicas"][0]["behind"], 30)
         numbers = sum(together(count, others), [])
         check(sorted(numbers) == list(range(1, 201)), f"{len(set(numbers))} different numbers")
+        # The full member cannot store these entries, so its turns fail. Its plain writes must not fail for that reason.
+        connect(others[0], space).pipeline(*(["APPEND", key, os.urandom(60000)] for key in ("redis", "http", "batch")))
+        connect(full, space).expect("DEL redis", 1)
+        full.json("DELETE", f"/v1/kv/{space}/http")
+        full.json("POST", f"/v1/kv/{space}", {"operations": [{"key": "batch", "delete": True}]})
 
 
 @extended
@@ -360,4 +445,5 @@ if __name__ == "__main__":
          a_counter_stays_exact_beside_a_full_decider, a_client_that_times_out_and_tries_again_counts_once, a_transaction_ends_when_its_turn_fails,
          a_listing_leaves_no_member_with_a_slow_clock_behind, a_revoked_writer_is_no_decider, short_jobs_list_nothing_and_still_count_exactly,
          a_rekey_reports_no_dropped_entry_of_an_idle_writer, a_pipe_that_closes_with_its_last_command_survives_a_slow_turn,
-         a_discarded_listing_expires_no_cursor)
+         a_discarded_listing_expires_no_cursor, a_plain_write_waits_only_for_the_turn_of_a_conditional_value,
+         a_reset_of_a_busy_counter_is_never_lost, the_voters_become_the_deciders_one_at_a_time)

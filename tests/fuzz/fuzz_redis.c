@@ -46,7 +46,8 @@ static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_
     if (req->key.data[0] % 2U == 0)
         gn_api_fail(call, GN_E_NOT_FOUND, NULL);
     else
-        gn_api_done(call, &(struct gn_api_kv_value){.value = req->key, .version = 1, .expires = UINT64_MAX});
+        gn_api_done(call, &(struct gn_api_kv_value){
+                              .value = req->key, .version = 1, .expires_ms = req->key.len % 2U ? INT64_MAX : 0});
 }
 
 static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv_list_request *req)
@@ -99,7 +100,11 @@ static void kv_batch(void *self, struct gn_api_call *call, const struct gn_api_k
 {
     for (size_t i = 1; i < req->len; i++)
         GN_CHECK(!gn_slice_eq(req->items[0].key, req->items[i].key));
-    defer(self, &((struct rig *)self)->pending, call);
+    /* A key of five bytes has the conditional mark. */
+    if (req->is_immediate && !req->forgoes_turn && req->items[0].key.len == 5U)
+        gn_api_fail(call, GN_E_STALE, NULL);
+    else
+        defer(self, &((struct rig *)self)->pending, call);
 }
 
 static void kv_count_replicas(void *self, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)

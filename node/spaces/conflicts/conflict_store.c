@@ -278,7 +278,7 @@ bool gn_conflict_store_have_equal_values(const struct gn_conflict_store *l, cons
 static bool have_different_effects(const struct gn_conflict_store *l, const struct gn_kv_entry *loser,
                                    const struct gn_kv_entry *winner)
 {
-    if (!gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()))
+    if (!gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()) || gn_kv_conflict_is_lost_renewal(loser, winner))
         return false;
     /* Two increments that give the same number have still lost one of them. */
     const bool is_conditional = gn_kv_conflict_is_conditional(loser) || gn_kv_conflict_is_conditional(winner);

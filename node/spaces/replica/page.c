@@ -94,7 +94,7 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
             .key = key, .value = copy_to_listing(l, e.value), .version = e.version, .expires = e.expires};
     else
         ((struct gn_api_kv_entry *)l->items)[l->len++] =
-            (struct gn_api_kv_entry){.key = key, .version = e.version, .size = e.value.len, .expires = e.expires};
+            (struct gn_api_kv_entry){key, e.version, e.value.len, e.expires, gn_kv_entry_expiry_ms(&e)};
     return !l->has_values || e.value.len <= GN_KV_ENTRY_VALUE_MAX || pass_row(l, row);
 }
 
@@ -277,7 +277,8 @@ enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica, c
         if (err == GN_E_CORRUPT)
             return err;
         if (!err && gn_kv_entry_is_live(&e, wall) && gn_utf8_is_text(row.key.data, row.key.len))
-            gn_api_part(call, &(struct gn_api_kv_entry){row.key, e.version, e.value.len, e.expires});
+            gn_api_part(
+                call, &(struct gn_api_kv_entry){row.key, e.version, e.value.len, e.expires, gn_kv_entry_expiry_ms(&e)});
         memcpy(from, row.place, sizeof from);
         err = GN_E_NOT_FOUND;
         if (!gn_sync_next_place(from))

@@ -1,7 +1,8 @@
 /* node/spaces/turns/turns.h - makes the conditional operations of connected members behave as on one server.
  *
  * A member borrows the turn of some keys from the deciders (deciders.h), receives their latest entries, runs its
- * ordinary local writes, and returns the turn with its new entries. A write therefore never has an unknown outcome.
+ * ordinary local writes, and returns the turn with its new entries. The outcome of a write is therefore known, unless
+ * this node stands still for seconds in the middle of it (gn_turns_has_lapsed).
  *
  * A caller first tries gn_turns_hold. If that fails, it waits with gn_turns_wait, and tries again in the callback. It
  * must read and write in the same step as a successful gn_turns_hold. The turn returns by itself when the writes have
@@ -20,6 +21,12 @@
 #define GN_TURNS_TIMEOUT_S 40U
 
 struct gn_turns;
+
+/* The moment at which a request has used a turn. It is zero if the request has needed none. */
+struct gn_turn_use {
+    uint64_t dated_ms; /* The request's writes must have this date, so that they lose against the next borrower's. */
+    uint64_t lapses;
+};
 
 struct gn_turns_config {
     struct gn_replica *replica;
@@ -40,6 +47,11 @@ void gn_turns_free(struct gn_turns *t); /* `t` may be NULL. No call may be waiti
 
 /* Returns true if the caller may use the keys now, because this node has their turn or needs none. */
 bool gn_turns_hold(struct gn_turns *t, const struct gn_api_kv_turn *req);
+/* Describes the last successful gn_turns_hold. */
+struct gn_turn_use gn_turns_last_use(const struct gn_turns *t);
+/* Returns true if another member may have got the turn before it has received the writes of `use`. Call this before
+ * acknowledging those writes. */
+bool gn_turns_has_lapsed(struct gn_turns *t, struct gn_turn_use use);
 /* Finishes `call` without a result, from the event loop, while this node has the turn. The call can be cancelled. Fails
  * with GN_E_TIMEOUT after req->timeout_s, or with the error that has kept the node from storing a lender's entry. */
 void gn_turns_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req);

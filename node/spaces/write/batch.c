@@ -44,7 +44,11 @@ struct gn_batch {
     struct gn_crypto crypto;
     size_t len;
     struct item *items;
-    struct gn_slice *names; /* The name of each item, or NULL if the batch has no condition. */
+    struct gn_slice *turn_keys; /* The names of the keys whose turn the batch needs. */
+    size_t turn_len;
+    bool has_condition;
+    bool lacks_turn; /* True if the batch may still turn out to need the turn of a marked entry. */
+    uint64_t dated_ms;
     bool deletes_absent_keys;
     bool depends_on_pending;
     bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
@@ -117,9 +121,10 @@ static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica,
     struct item *item = &b->items[b->len];
     struct gn_kv_entry *e = &item->entry;
     item->change = gn_batch_change_of(op);
-    item->change.expires = expiry.at;
+    b->has_condition |= op->cond != GN_API_KV_ALWAYS;
+    item->change.expires_ms = expiry.at_ms;
     item->change.is_renewal = expiry.is_renewal;
-    item->change.has_turn |= expiry.is_derived;
+    item->change.is_conditional |= expiry.is_derived;
     e->flags = op->del ? GN_KV_TOMBSTONE : 0;
     if (!b->is_grouped)
         gn_replica_stamp(replica, e, &item->change, NULL);
@@ -170,22 +175,35 @@ static enum gn_err check_unique(const struct gn_batch *b, char why[GN_API_DETAIL
     return err;
 }
 
-static enum gn_err list_names(struct gn_batch *b)
+static enum gn_err add_turn_key(struct gn_batch *b, struct gn_slice name)
 {
-    bool has_condition = false;
-    for (size_t i = 0; i < b->len; i++)
-        has_condition |= b->items[i].change.cond != GN_KV_ALWAYS;
-    if (!has_condition)
-        return GN_OK;
-    b->names = gn_alloc_zeroed(b->env->alloc, b->len, sizeof *b->names);
-    for (size_t i = 0; b->names && i < b->len; i++)
-        b->names[i] = b->items[i].name;
-    return b->names ? GN_OK : GN_E_NO_MEMORY;
+    if (!b->turn_keys)
+        b->turn_keys = gn_alloc_zeroed(b->env->alloc, b->len, sizeof *b->turn_keys);
+    if (!b->turn_keys)
+        return GN_E_NO_MEMORY;
+    GN_CHECK(b->turn_len < b->len);
+    b->turn_keys[b->turn_len++] = name;
+    return GN_OK;
 }
 
 struct gn_api_kv_turn gn_batch_turn(const struct gn_batch *b)
 {
-    return (struct gn_api_kv_turn){.space = b->space, .keys = b->names, .len = b->names ? b->len : 0};
+    return (struct gn_api_kv_turn){.space = b->space,
+                                   .keys = b->turn_keys,
+                                   .len = b->turn_len,
+                                   .use = b->has_condition ? GN_API_TURN_WRITE : GN_API_TURN_PLAIN};
+}
+
+void gn_batch_forgo_turn(struct gn_batch *b)
+{
+    GN_CHECK(!b->has_condition);
+    b->turn_len = 0;
+    b->lacks_turn = false;
+}
+
+void gn_batch_set_date(struct gn_batch *b, uint64_t dated_ms)
+{
+    b->dated_ms = dated_ms;
 }
 
 bool gn_batch_has_version_condition(const struct gn_batch *b)
@@ -206,7 +224,7 @@ struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op)
                                  .cond = conds[op->cond],
                                  .version = op->version,
                                  .ttl_s = op->del ? 0 : op->ttl_s,
-                                 .has_turn = op->cond != GN_API_KV_ALWAYS};
+                                 .is_conditional = op->cond != GN_API_KV_ALWAYS};
 }
 
 enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], const struct gn_spaces_env *env,
@@ -245,8 +263,9 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
             add_operation(b, replica, &req->items[i], req->expiries ? req->expiries[i] : (struct gn_api_kv_expiry){0});
     if (!err)
         err = check_unique(b, why);
-    if (!err)
-        err = list_names(b);
+    for (size_t i = 0; i < b->len && b->has_condition && !err; i++)
+        err = add_turn_key(b, b->items[i].name);
+    b->lacks_turn = !b->has_condition && !req->forgoes_turn;
     if (err)
         gn_batch_free(b);
     else
@@ -262,7 +281,7 @@ void gn_batch_free(struct gn_batch *b)
     GN_CHECK(b->signing == 0);
     gn_sodium_crypto_wipe(&b->writer);
     gn_alloc_free(alloc, b->items);
-    gn_alloc_free(alloc, b->names);
+    gn_alloc_free(alloc, b->turn_keys);
     gn_alloc_free(NULL, b->bytes);
     gn_alloc_free(alloc, b);
 }
@@ -316,20 +335,35 @@ void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data)
 
 /* ---- Storing ---- */
 
-/* Checks the condition of operation `i` against the key's current state in the replica. Sets `*writes` to false if the
- * operation deletes a key that does not exist. */
+static const struct gn_kv_entry *stored_entry_of(const struct gn_replica_slot *slot)
+{
+    return slot->found ? &slot->entry : NULL;
+}
+
+/* Returns GN_E_STALE if plain writes must wait, and adds their keys to the batch's turn. */
+static enum gn_err find_waiting_writes(struct gn_batch *b, const struct gn_replica_slot *slots)
+{
+    for (size_t i = 0; i < b->len && b->lacks_turn; i++) {
+        struct item *item = &b->items[i];
+        item->change.lacks_turn = !item->change.is_conditional; /* The caller of a derived write has its turn. */
+        if (gn_kv_write_must_wait(&item->change, stored_entry_of(&slots[i])) && add_turn_key(b, item->name))
+            return GN_E_NO_MEMORY;
+    }
+    const bool must_wait = b->lacks_turn && b->turn_len > 0;
+    b->lacks_turn = false;
+    return must_wait ? GN_E_STALE : GN_OK;
+}
+
+/* Checks the condition of operation `i`. Sets `*writes` to false if the operation deletes a key that does not exist. */
 static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char why[GN_API_DETAIL_MAX],
-                                   struct gn_replica *replica, size_t i)
+                                   const struct gn_replica_slot *slot, size_t i)
 {
     const struct item *item = &b->items[i];
-    struct gn_kv_entry old;
     char problem[GN_KV_CONFLICT_MAX];
+    *writes = true;
     if (item->change.cond == GN_KV_ALWAYS && (!item->change.del || b->deletes_absent_keys))
         return GN_OK;
-    const enum gn_err err = gn_replica_find(replica, &old, item->entry.key);
-    if (err && err != GN_E_NOT_FOUND)
-        return err;
-    const uint64_t current = gn_kv_write_current(err ? NULL : &old, gn_os_clock_wall());
+    const uint64_t current = gn_kv_write_current(stored_entry_of(slot), gn_os_clock_wall());
     *writes = !item->change.del || current != 0;
     if (gn_kv_write_allows(&item->change, current))
         return GN_OK;
@@ -346,26 +380,18 @@ bool gn_batch_has_pending_condition(const struct gn_batch *b, struct gn_replica 
     return false;
 }
 
-/* Writes the entry of one operation, if it needs one, to the reserved batch. Rolls the batch back on an error. */
-static enum gn_err store_operation(const struct gn_batch *b, struct item *item, struct gn_replica *replica)
+/* Writes the entry of one operation to the reserved batch. Rolls the batch back on an error. */
+static enum gn_err store_operation(const struct gn_batch *b, struct item *item, struct gn_replica_slot *slot,
+                                   struct gn_replica *replica)
 {
     struct gn_kv_entry *e = &item->entry;
-    struct gn_replica_slot slot;
-    const enum gn_err err = gn_replica_lookup(replica, &slot, e->key);
-    if (err) {
-        gn_spaces_store_fail(gn_replica_store(replica), err);
-        return err;
-    }
-    item->writes = !item->change.del || b->deletes_absent_keys ||
-                   gn_kv_write_current(slot.found ? &slot.entry : NULL, gn_os_clock_wall()) != 0;
-    if (!item->writes)
-        return GN_OK;
-    slot.is_seen = true;
+    slot->is_seen = true;
     /* An entry that was signed in advance needs a later version if the other members would prefer the stored entry. */
-    if (e->bytes.len > 0 && !item->change.is_renewal && (!slot.found || slot.entry.version < e->version))
-        return gn_replica_put(replica, &slot, e, &item->hash, 0);
-    gn_replica_stamp(replica, e, &item->change, slot.found ? &slot.entry : NULL);
-    return gn_replica_put_own(replica, &slot, e);
+    if (e->bytes.len > 0 && !item->change.is_renewal && (!slot->found || slot->entry.version < e->version))
+        return gn_replica_put(replica, slot, e, &item->hash, 0);
+    item->change.dated_ms = b->dated_ms;
+    gn_replica_stamp(replica, e, &item->change, stored_entry_of(slot));
+    return gn_replica_put_own(replica, slot, e);
 }
 
 static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica)
@@ -385,10 +411,27 @@ static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica
     return 0;
 }
 
+/* Reads each key once, before anything is written. No key appears twice, so no write changes the slot of another
+ * operation, and a write does not use the slices of the entry that it replaces. */
+static enum gn_err check_operations(struct gn_batch *b, struct gn_replica_slot *slots, size_t *writes_len,
+                                    char why[GN_API_DETAIL_MAX], struct gn_replica *replica)
+{
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; i < b->len && !err; i++)
+        err = gn_replica_lookup(replica, &slots[i], b->items[i].entry.key);
+    if (!err)
+        err = find_waiting_writes(b, slots);
+    for (size_t i = 0; i < b->len && !err; i++) {
+        err = check_condition(b, &b->items[i].writes, why, &slots[i], i);
+        *writes_len += b->items[i].writes;
+    }
+    return err;
+}
+
 enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written, char why[GN_API_DETAIL_MAX],
                            struct gn_replica *replica)
 {
-    enum gn_err err = GN_OK;
+    size_t writes_len = 0;
     *written = 0;
     why[0] = '\0';
     if (!gn_id_eq(&b->writer.id, gn_replica_writer(replica)) || b->seal != gn_replica_ticket(replica)->seal) {
@@ -400,20 +443,17 @@ enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *writt
     const unsigned flags = gn_replica_make_room(replica, b->len, deletion_gain(b, replica));
     if (b->depends_on_pending && gn_spaces_store_lost(store) != lost)
         return gn_spaces_store_why_lost(store);
-    size_t most = 0;
+    /* The slots exist only during this call, so they do not count towards the node's limit. */
+    struct gn_replica_slot *slots = gn_alloc_resize(NULL, NULL, b->len * sizeof *slots + 1U);
+    enum gn_err err = slots ? check_operations(b, slots, &writes_len, why, replica) : GN_E_NO_MEMORY;
+    if (!err && writes_len > 0)
+        err = gn_replica_reserve(replica, writes_len, flags | (writes_len > 1U ? GN_REPLICA_ATOMIC : 0U));
     for (size_t i = 0; i < b->len && !err; i++) {
-        /* Once the batch is known to write, only a condition needs an additional lookup. */
-        b->items[i].writes = true;
-        if (most == 0 || b->items[i].change.cond != GN_KV_ALWAYS)
-            err = check_condition(b, &b->items[i].writes, why, replica, i);
-        most += b->items[i].writes;
+        struct item *item = &b->items[i];
+        err = item->writes ? store_operation(b, item, &slots[i], replica) : GN_OK;
+        *written += item->writes;
+        versions[i] = item->writes ? item->entry.version : 0;
     }
-    if (!err && most > 0)
-        err = gn_replica_reserve(replica, most, flags | (most > 1U ? GN_REPLICA_ATOMIC : 0U));
-    for (size_t i = 0; i < b->len && !err; i++) {
-        err = b->items[i].writes ? store_operation(b, &b->items[i], replica) : GN_OK;
-        *written += b->items[i].writes;
-        versions[i] = b->items[i].writes ? b->items[i].entry.version : 0;
-    }
+    gn_alloc_free(NULL, slots);
     return err;
 }

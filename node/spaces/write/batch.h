@@ -32,9 +32,14 @@ GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DE
 /* Frees the batch, which must not happen while it is being signed. `b` may be NULL. */
 void gn_batch_free(struct gn_batch *b);
 
-/* Returns all keys of a batch with a condition, because its other writes depend on that condition too. The result has
- * no keys if the batch has no condition, and is valid until the batch is freed. */
+/* Returns the keys whose turn the batch needs, which are valid until the batch is freed. A batch with a condition needs
+ * all of its keys, because its other writes depend on that condition too. Any other batch needs only the keys for which
+ * gn_batch_store has returned GN_E_STALE. */
 struct gn_api_kv_turn gn_batch_turn(const struct gn_batch *b);
+/* Lets a batch without a condition be stored without any turn. */
+void gn_batch_forgo_turn(struct gn_batch *b);
+/* Sets gn_kv_change.dated_ms for all entries. */
+void gn_batch_set_date(struct gn_batch *b, uint64_t dated_ms);
 /* Returns true if an operation requires a particular version of an existing key. */
 bool gn_batch_has_version_condition(const struct gn_batch *b);
 
@@ -45,7 +50,8 @@ void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);
 /* Checks the conditions, and writes the entries in the store's current transaction. Fills `versions` with the
  * new version for each operation, and sets `*written` to the number of entries. After an error nothing is written.
  * Returns GN_E_CONFLICT if a condition fails, or GN_E_AGAIN if the node's ticket for the space has changed. In both
- * cases, `why` receives a message. Can also return a database error. */
+ * cases, `why` receives a message. Returns GN_E_STALE at most once, if plain writes must wait for their turn. Can also
+ * return a database error. */
 GN_MUST_CHECK enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written,
                                          char why[GN_API_DETAIL_MAX], struct gn_replica *replica);
 /* Returns true if a condition reads a key whose state is not on disk yet. */

@@ -98,9 +98,12 @@ struct write {
     struct gn_writes *writes;
     struct gn_id space_id;     /* The space is looked up again after a delay, because the node may have left it. */
     struct queued_key *queued; /* The request of a queued write that is not a batch. */
-    struct gn_api_call turn;   /* The wait for the turn of a conditional write. */
+    struct gn_api_call turn;   /* The wait for the turn. */
+    bool is_turn_optional;     /* True if the write is plain, so that it continues when that wait fails. */
+    struct gn_turn_use use;    /* The turn under which the entries were written, or zero. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
+    bool is_immediate;
     struct gn_batch *batch; /* The entries, until they are in the store. */
     size_t versions_len;
     uint64_t versions[];
@@ -270,13 +273,18 @@ static void on_write_committed(struct gn_spaces_waiter *waiter)
         w->space->bulk_change = gn_spaces_store_last_durable(s->store);
         request_delivery(w->space);
     }
-    const bool waits = !waiter->err && w->wanted > 1U;
+    const bool has_lapsed = !waiter->err && gn_turns_has_lapsed(w->space->turns, w->use);
+    const bool waits = !waiter->err && !has_lapsed && w->wanted > 1U;
     if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
         await_members(w);
         return;
     }
     if (waiter->err)
         fail_uncommitted_write(s, w);
+    else if (has_lapsed)
+        gn_api_fail(w->call, GN_E_TIMEOUT,
+                    "this node or its disk has stood still during the write, so another member may have written the "
+                    "key concurrently. The write may still take effect");
     else if (!waits)
         report_written(w);
     else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
@@ -346,7 +354,8 @@ static uint64_t shortest_lifetime(const struct gn_api_kv_batch_request *req)
     uint64_t shortest = UINT64_MAX;
     for (size_t i = 0; i < req->len; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
-        const uint64_t ttl_s = op->ttl_s || !req->expiries ? op->ttl_s : gn_time_sub(req->expiries[i].at, now);
+        const uint64_t ttl_s =
+            op->ttl_s || !req->expiries ? op->ttl_s : gn_time_sub((req->expiries[i].at_ms + 999U) / 1000U, now);
         shortest = ttl_s > 0 && !op->del ? gn_time_min(shortest, ttl_s) : shortest;
     }
     return shortest;
@@ -418,19 +427,27 @@ static void on_turn_finished(struct gn_api_call *turn, enum gn_err err, const ch
     struct write *w = turn->asker;
     (void)result;
     w->call->cancel = NULL;
-    resume_write(w, err, detail);
+    /* A plain write never fails for lack of a turn. */
+    const bool forgoes_turn = err && w->is_turn_optional && !gn_group_is_closing(w->writes->env->group);
+    if (forgoes_turn && w->is_batch)
+        gn_batch_forgo_turn(w->batch);
+    else if (forgoes_turn)
+        w->queued->req.stays_local = true;
+    resume_write(w, forgoes_turn ? GN_OK : err, forgoes_turn ? NULL : detail);
 }
 
 static void on_turn_cancel(struct gn_api_call *call)
 {
     struct write *w = call->work;
     w->turn.gone = true;
+    w->is_turn_optional = false;
     w->turn.cancel(&w->turn);
 }
 
 static void await_turn(struct write *w, const struct gn_writes_space *sp, const struct gn_api_kv_turn *turn)
 {
     w->turn = (struct gn_api_call){.finish = on_turn_finished, .asker = w};
+    w->is_turn_optional = turn->use == GN_API_TURN_PLAIN;
     w->call->work = w;
     w->call->cancel = on_turn_cancel;
     gn_turns_wait(sp->turns, &w->turn, turn);
@@ -447,77 +464,99 @@ static struct gn_api_kv_turn turn_of_key(const struct gn_api_kv_write_request *r
 {
     const bool requires_absence =
         req->cond == GN_API_KV_IF_ABSENT || (req->cond == GN_API_KV_IF_VERSION && req->version == 0);
-    return (struct gn_api_kv_turn){.space = req->space,
-                                   .keys = &req->key,
-                                   .len = 1,
-                                   .use = requires_absence && !del ? GN_API_TURN_CLAIM : GN_API_TURN_WRITE,
-                                   .timeout_s = req->timeout_s};
+    const enum gn_api_turn_use use = req->cond == GN_API_KV_ALWAYS ? GN_API_TURN_PLAIN
+                                     : requires_absence && !del    ? GN_API_TURN_CLAIM
+                                                                   : GN_API_TURN_WRITE;
+    return (struct gn_api_kv_turn){
+        .space = req->space, .keys = &req->key, .len = 1, .use = use, .timeout_s = req->timeout_s};
 }
 
 /* ---- Storing ---- */
 
-/* Writes the entry to the open batch. On an error, fails the call and returns false. */
-static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
-                          const struct gn_kv_change *change, const struct gn_api_kv_write_request *req)
+/* Fails the call of a write for which gn_replica_write has returned `err`. */
+static void fail_key_write(struct gn_writes_space *sp, struct gn_api_call *call, enum gn_err err,
+                           const struct gn_kv_entry *e, const struct gn_kv_change *change,
+                           const struct gn_api_kv_write_request *req)
 {
     char why[GN_KV_CONFLICT_MAX] = "there is no such key";
     struct gn_kv_entry old;
-    const enum gn_err err = gn_replica_write(sp->replica, e, change);
     const bool is_unmet = err == GN_E_NOT_FOUND || err == GN_E_CONFLICT;
     if (err == GN_E_CONFLICT) {
         const bool found = gn_replica_find(sp->replica, &old, e->key) == GN_OK;
         gn_kv_write_explain(why, change, gn_kv_write_current(found ? &old : NULL, gn_os_clock_wall()));
     }
-    if (err == GN_E_CONFLICT && change->has_turn && change->cond == GN_KV_IF_VERSION && change->version != 0)
+    if (err == GN_E_CONFLICT && change->is_conditional && change->cond == GN_KV_IF_VERSION && change->version != 0)
         keep_turn_for_retry(sp, turn_of_key(req, change->del));
     /* A client that retries takes an unmet condition for success, so that result must be on disk. */
     if (is_unmet && gn_replica_is_key_pending(sp->replica, req->key))
         gn_held_read_fail(sp->writes->store, call, err, why);
     else if (is_unmet)
         gn_api_fail(call, err, why);
-    else if (err)
+    else
         gn_spaces_store_fail_call(sp->writes->store, call, err);
-    return !err;
 }
 
-static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
-                      bool del, bool is_held)
+/* Writes the key to the open batch, or fails the call. Does neither and returns false if the write must wait for its
+ * turn. `use` is NULL unless this node has that turn. */
+static bool write_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                      bool del, const struct gn_turn_use *use)
 {
     struct gn_writes *s = sp->writes;
     struct gn_kv_change change = gn_batch_change_of(
         &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
     struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
-    const struct gn_api_kv_turn turn = turn_of_key(req, del);
-    change.has_turn &= !req->stays_local;
-    if (!admit_write(sp, call, req->wait, is_held) || !admit_lifetime(sp, call, change.ttl_s))
-        return;
-    if (change.has_turn && !gn_turns_hold(sp->turns, &turn)) {
-        struct write *waiting = copy_key_request(s, call, req, del);
-        if (waiting)
-            await_turn(waiting, sp, &turn);
-        return;
-    }
+    change.is_conditional &= !req->stays_local;
+    change.lacks_turn = !use && !req->stays_local;
+    change.dated_ms = use ? use->dated_ms : 0;
+    if (change.is_conditional && change.lacks_turn)
+        return false;
     if (gn_replica_seal(sp->replica, &e, req->key)) {
         char why[GN_BATCH_PROBLEM_MAX];
         const bool is_too_large =
             gn_batch_exceeds_limits(why, gn_replica_ticket(sp->replica), req->key.len, e.value.len);
         gn_api_fail(call, GN_E_LIMIT, is_too_large ? why : NULL);
-        return;
+        return true;
     }
     struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
     if (!w) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-        return;
+        return true;
     }
-    if (!write_or_fail(sp, call, &e, &change, req)) {
+    const enum gn_err err = gn_replica_write(sp->replica, &e, &change);
+    if (err) {
         gn_alloc_free(s->env->alloc, w);
-        return;
+        if (err != GN_E_STALE)
+            fail_key_write(sp, call, err, &e, &change, req);
+        return err != GN_E_STALE;
     }
     *w = (struct write){.call = call,
                         .result = {.version = e.version, .expires = e.expires, .replicas = 1},
                         .wanted = req->wait,
-                        .within_s = req->timeout_s};
+                        .within_s = req->timeout_s,
+                        .use = use ? *use : (struct gn_turn_use){0}};
     await_commit(w, sp, 1);
+    return true;
+}
+
+/* A write takes the turn if it has a condition, or if its key's entry has the conditional mark. Only the write's own
+ * lookup finds that mark, so the write is first tried without the turn. */
+static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
+                      bool del, bool is_held)
+{
+    if (!admit_write(sp, call, req->wait, is_held) || !admit_lifetime(sp, call, del ? 0 : req->ttl_s))
+        return;
+    if (write_key(sp, call, req, del, NULL))
+        return;
+    const struct gn_api_kv_turn turn = turn_of_key(req, del);
+    if (gn_turns_hold(sp->turns, &turn)) {
+        const struct gn_turn_use use = gn_turns_last_use(sp->turns);
+        const bool has_ended = write_key(sp, call, req, del, &use);
+        GN_CHECK(has_ended);
+        return;
+    }
+    struct write *waiting = copy_key_request(sp->writes, call, req, del);
+    if (waiting)
+        await_turn(waiting, sp, &turn);
 }
 
 static bool must_queue(const struct gn_writes *s, size_t entries)
@@ -624,21 +663,38 @@ void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *ca
         w->until = gn_os_clock_now() + GN_MS(req->timeout_ms);
 }
 
+/* Works like gn_batch_store under the turn that the batch needs. Returns GN_E_STALE if this node lacks that turn. */
+static enum gn_err write_batch(struct write *w, struct gn_writes_space *sp, size_t *written,
+                               char why[GN_API_DETAIL_MAX])
+{
+    const struct gn_api_kv_turn turn = gn_batch_turn(w->batch);
+    if (turn.len > 0 && !gn_turns_hold(sp->turns, &turn))
+        return GN_E_STALE;
+    if (turn.len > 0 && w->use.dated_ms == 0) /* The caller's own use of a turn has come first. */
+        w->use = gn_turns_last_use(sp->turns);
+    gn_batch_set_date(w->batch, w->use.dated_ms);
+    return gn_batch_store(w->batch, w->versions, written, why, sp->replica);
+}
+
 static void store_batch(struct write *w)
 {
     struct gn_writes *s = w->writes;
     char why[GN_API_DETAIL_MAX];
     size_t written = 0;
+    why[0] = '\0';
     struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
     if (sp && !admit_write(sp, w->call, w->wanted, true))
         sp = NULL;
+    const bool knew_its_turn = gn_batch_turn(w->batch).len > 0;
+    enum gn_err err = sp ? write_batch(w, sp, &written, why) : GN_OK;
+    if (err == GN_E_STALE && !knew_its_turn) /* This node may have the turn that the plain writes turn out to need. */
+        err = write_batch(w, sp, &written, why);
     struct gn_api_kv_turn turn = gn_batch_turn(w->batch);
     turn.timeout_s = w->within_s;
-    if (sp && turn.len > 0 && !gn_turns_hold(sp->turns, &turn)) {
+    if (err == GN_E_STALE && !w->is_immediate) {
         await_turn(w, sp, &turn);
         return;
     }
-    const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
     if (err == GN_E_CONFLICT && gn_batch_has_version_condition(w->batch))
         keep_turn_for_retry(sp, turn);
     const bool awaits_disk = err == GN_E_CONFLICT && gn_batch_has_pending_condition(w->batch, sp->replica);
@@ -778,7 +834,9 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                         .result = {.replicas = 1},
                         .wanted = req->wait,
                         .within_s = req->timeout_s,
+                        .use = req->has_turn ? gn_turns_last_use(sp->turns) : (struct gn_turn_use){0},
                         .is_batch = true,
+                        .is_immediate = req->is_immediate,
                         .writes = s,
                         .space_id = req->space,
                         .batch = batch,

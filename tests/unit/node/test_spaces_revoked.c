@@ -170,7 +170,8 @@ static void a_renewed_value_is_kept_until_it_is_overwritten(void **state)
 {
     char key[] = "of the owner";
     struct gn_kv_entry e = {.key = gn_slice_str(key), .value = gn_slice_str("1")};
-    const struct gn_kv_change renewal = {.expires = gn_os_clock_wall() + 10U * GN_KV_MARK_S, .is_renewal = true};
+    const struct gn_kv_change renewal = {.expires_ms = (gn_os_clock_wall() + 10U * GN_KV_MARK_S) * 1000U,
+                                         .is_renewal = true};
     (void)state;
     assert_int_equal(gn_replica_write(replica(1), &e, &renewal), GN_OK);
     gn_replica_request_sync(replica(1));

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "overlay/spaces/conflict.h"
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/write.h"
 #include "tests/support/gn_cmocka.h"
@@ -141,6 +142,61 @@ static void a_write_wins_over_the_stored_entry_whatever_the_clock_shows(void **s
     assert_int_equal(e.version, stored.version + 1U);
 }
 
+static struct gn_kv_entry write_over(const struct gn_kv_entry *stored, uint64_t author, struct gn_kv_change change)
+{
+    static uint64_t wall_ms = 1000000;
+    struct gn_kv_entry e = {.is_grouped = true, .author = author};
+    uint64_t seen = 0;
+    gn_kv_write_stamp(&e, &seen, &change, stored, wall_ms++);
+    return e;
+}
+
+static void only_a_conditional_value_makes_a_plain_write_wait(void **state)
+{
+    const struct gn_kv_change plain = {.lacks_turn = true}, renewal = {.is_renewal = true};
+    const struct gn_kv_entry counted = write_over(NULL, 1, (struct gn_kv_change){.is_conditional = true});
+    const struct gn_kv_entry renewed = write_over(&counted, 1, renewal), reset = write_over(&renewed, 1, plain);
+    const struct gn_kv_entry session = write_over(&reset, 1, renewal);
+    (void)state;
+    assert_int_equal(gn_kv_write_check(&plain, &counted, 0), GN_E_STALE);
+    assert_int_equal(gn_kv_write_check(&plain, &renewed, 0), GN_E_STALE);
+    assert_int_equal(gn_kv_write_check(&(struct gn_kv_change){0}, &counted, 0), GN_OK);
+    assert_int_equal(gn_kv_write_check(&plain, &reset, 0), GN_OK);
+    assert_int_equal(gn_kv_write_check(&plain, &session, 0), GN_OK);
+    assert_int_equal(gn_kv_write_check(&plain, NULL, 0), GN_OK);
+}
+
+static void a_lost_renewal_loses_no_value_if_the_winner_has_seen_that_value(void **state)
+{
+    const struct gn_kv_change plain = {0}, renewal = {.is_renewal = true};
+    const struct gn_kv_entry first = write_over(NULL, 1, plain), second = write_over(&first, 1, plain);
+    const struct gn_kv_entry informed = write_over(&second, 3, plain), uninformed = write_over(&first, 3, plain);
+    struct gn_kv_entry renewed = second;
+    (void)state;
+    assert_false(gn_kv_conflict_is_lost_renewal(&second, &uninformed));
+    for (unsigned i = 0; i < 3000; i++) { /* These renewals exceed the versions of one millisecond. */
+        renewed = write_over(&renewed, 1U + i % 2U * 4U, renewal);
+        assert_true(gn_kv_conflict_is_lost_renewal(&renewed, &informed));
+        assert_false(gn_kv_conflict_is_lost_renewal(&renewed, &uninformed));
+    }
+}
+
+static void an_expiry_keeps_its_milliseconds_whatever_the_salt_was(void **state)
+{
+    struct gn_kv_entry e = {.is_grouped = true};
+    (void)state;
+    for (uint64_t at_ms = 5001; at_ms <= 7000; at_ms++) { /* Each salt still has the tag of the previous expiry. */
+        gn_kv_entry_set_expiry(&e, at_ms);
+        assert_int_equal(e.expires, (at_ms + 999U) / 1000U);
+        assert_true(gn_kv_entry_is_live_ms(&e, at_ms - 1U) && !gn_kv_entry_is_live_ms(&e, at_ms));
+    }
+    gn_kv_entry_set_expiry(&e, 5001);
+    e.is_grouped = false;
+    assert_int_equal(gn_kv_entry_expiry_ms(&e), 6000);
+    gn_kv_entry_set_expiry(&e, 0);
+    assert_true(gn_kv_entry_is_live_ms(&e, UINT64_MAX));
+}
+
 static void what_is_refused_has_a_reason(void **state)
 {
     struct gn_kv_replica stranger;
@@ -266,6 +322,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_grouped_entry_reads_back_and_has_no_signature_of_its_own, setup, teardown),
         cmocka_unit_test_setup_teardown(versions_grow_even_when_the_clock_stands_or_goes_back, setup, teardown),
         cmocka_unit_test(a_write_wins_over_the_stored_entry_whatever_the_clock_shows),
+        cmocka_unit_test(only_a_conditional_value_makes_a_plain_write_wait),
+        cmocka_unit_test(a_lost_renewal_loses_no_value_if_the_winner_has_seen_that_value),
+        cmocka_unit_test(an_expiry_keeps_its_milliseconds_whatever_the_salt_was),
         cmocka_unit_test_setup_teardown(what_is_refused_has_a_reason, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_owner_names_writers, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ticket_reads_back, setup, teardown),

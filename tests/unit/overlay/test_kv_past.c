@@ -62,7 +62,7 @@ static void a_gap_follows_a_write_unless_its_successor_has_seen_nothing_later(vo
 
 static void only_the_deletion_of_an_expiring_value_has_the_mark(void **state)
 {
-    const struct gn_kv_change deletion = {.del = true, .has_turn = true}, put = {.del = false};
+    const struct gn_kv_change deletion = {.del = true, .is_conditional = true}, put = {.del = false};
     (void)state;
     for (gn_wall_s expires = 0; expires <= 9; expires += 9) {
         struct gn_kv_entry chain[4] = {{.is_grouped = true, .expires = expires}};
