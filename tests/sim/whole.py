@@ -803,6 +803,33 @@ def the_timeline_of_the_election_shows_the_failover_bug() -> None:
     sim("replay", "e.plan", "--program", "fixed.py")
 
 
+def a_program_pauses_a_node_stalls_its_disk_and_shuts_it_down() -> None:
+    run = result("run", scenario("""
+        async def seconds_of(request):
+            began = machine.now
+            await request
+            return round(machine.now - began)
+
+        if (machine.number, machine.starts) == (1, 1):
+            space = await node.create_space("app")
+            await asyncio.sleep(40 - machine.now)
+            machine.pause(1, 3)
+            machine.pause(1, 1)
+            machine.check("pause", await seconds_of(node.status()) == 3)
+            await asyncio.sleep(50 - machine.now)
+            machine.stall_disk(1, 5)
+            times = [await seconds_of(request) for request in (node.status(), space.put("a", "1"), space.put("a", "2"))]
+            machine.check("stall", times == [0, 5, 0], times)
+            await asyncio.sleep(60 - machine.now)
+            machine.shut_down(1, 7)
+            await asyncio.sleep(1)""", "settle = 1s"), "--report", "t.json")
+    check({"pause", "stall"} <= set(run["workload"]["checks"]), run["workload"])
+    states = [(int(event["at_s"]), event["event"], event["text"])
+              for event in json.loads(pathlib.Path("t.json").read_text())["report"]["timeline"]["states"] if event["machine"] == 1]
+    check([state for state in states if 40 <= state[0] <= 67 and state[1] != "exit"] ==
+          [(40, "pause", "for 3000 ms"), (40, "pause", "for 3000 ms"), (50, "stall", "for 5000 ms"), (60, "shutdown", ""), (67, "start", "")], states)
+
+
 def a_program_causes_faults_and_the_report_records_them() -> None:
     run = result("run", scenario("""
         machine.counter("program.starts")
@@ -976,6 +1003,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     os.chdir(temporary)
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          the_timeline_of_the_election_shows_the_failover_bug, a_program_causes_faults_and_the_report_records_them,
+         a_program_pauses_a_node_stalls_its_disk_and_shuts_it_down,
          churn_spares_machine_0_only_by_default, a_study_runs_its_copy_of_the_programs_folder,
          a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders, a_closed_stderr_does_not_fail_the_run,
          a_program_that_gets_no_cpu_is_not_blocked,

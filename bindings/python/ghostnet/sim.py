@@ -219,6 +219,18 @@ class Machine:
         """Crashes a running machine as soon as this program waits, and starts that machine again after `seconds`."""
         self._request_fault("crash", number, seconds)
 
+    def shut_down(self, number: int, seconds: float) -> None:
+        """Works like `crash`, but cancels the machine's program, and stops its node gracefully."""
+        self._request_fault("shut_down", number, seconds)
+
+    def pause(self, number: int, seconds: float) -> None:
+        """Stops a machine's node for `seconds`, as SIGSTOP does. The program and the clocks keep running, and packets wait for the node."""
+        self._request_fault("pause", number, seconds)
+
+    def stall_disk(self, number: int, seconds: float) -> None:
+        """Delays the syncs that a machine's node begins within the next `seconds` until the end of that time."""
+        self._request_fault("stall_disk", number, seconds)
+
     def isolate(self, number: int, seconds: float) -> None:
         """Cuts a machine off from all other machines for `seconds`."""
         self._request_fault("isolate", number, seconds)

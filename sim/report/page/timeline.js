@@ -4,6 +4,7 @@
 const LANES = { width: 1110, left: 84, right: 1096, letter: 6.6, labelledMax: 16, labelRows: 7, rowsMax: 300 };
 const VERBS = { start: "starts", crash: "crashes", shutdown: "shuts down", exit: "the program ends", suspend: "is suspended", resume: "resumes",
   clock: "the clock jumps", partition: "is on side", heal: "the partition ends", isolate: "is cut off", reconnect: "is connected again",
+  pause: "pauses its node", stall: "has a stalled disk",
   warning: "warning:", failure: "\u2717", print: "" };
 const STOPS = ["crash", "shutdown"];
 

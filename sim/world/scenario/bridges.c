@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "sim/run/whole.h"
 #include "sim/world/nodes.h"
+#include "sim/world/system/loop.h"
 #include "sim/world/system/streams.h"
 
 #define UNREAD_MAX 262144U /* A program's socket is not read while the node has this many unread bytes. */
@@ -91,6 +92,11 @@ static void close_bridge(struct bridge *b)
 static bool flush(struct bridge *b)
 {
     struct gn_buffer *output = &b->connection.to_client;
+    const gn_time_us stalled_until = loop_stalled_until(b->machine);
+    if (stalled_until > 0) { /* The node may have written this output after the stalled sync. */
+        scheduler_add(&b->owner->turn, stalled_until);
+        return false;
+    }
     const ssize_t sent = output->len > 0 ? send(b->fd, output->data + output->at, output->len, MSG_NOSIGNAL) : 0;
     if (sent > 0)
         gn_buffer_consume(output, (size_t)sent);

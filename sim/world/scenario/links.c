@@ -119,6 +119,7 @@ static void carry(unsigned from, struct packet *p)
         free(p);
         return;
     }
+    at += machine_stall_time(machine_current()); /* The sender may have waited for its disk in this step. */
     at += delay_between(from, p->site, at);
     at += happens(from, net->reorder_ppm) ? gn_draw_below(draw(from), REORDER_MAX_US) : 0;
     p->arrival.run = on_downlink;

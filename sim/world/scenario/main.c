@@ -41,10 +41,11 @@ static struct {
     enum gn_nat_kind nats[MACHINES_MAX];
     struct event resumptions[MACHINES_MAX];
     struct event restarts[MACHINES_MAX]; /* These starts wait for the end of a graceful shutdown. */
-    struct crash {
+    struct stop {
         struct event event;
+        bool is_crash;
         gn_time_us restart_at;
-    } crashes[MACHINES_MAX]; /* The crashes that programs have requested. */
+    } stops[MACHINES_MAX]; /* The crashes and shutdowns that programs have requested. */
     bool is_fresh[MACHINES_MAX];
     bool is_lost[MACHINES_MAX];     /* True from a lasting crash until the plan starts the machine again. */
     uint64_t relayed[MACHINES_MAX]; /* Each node's counter of relayed bytes at the previous tick. */
@@ -98,6 +99,7 @@ static void kill_machine(unsigned node)
     programs_kill(node);
     nodes_crash(node);
     scheduler_cancel(&run.resumptions[node]);
+    machine_at(node)->paused_until = 0;
 }
 
 static void start_machine(unsigned node)
@@ -218,28 +220,54 @@ static void execute(const struct gn_plan_entry *e)
 
 /* ---- Faults that a program requests ---- */
 
-static void on_crash(struct event *e)
+static void on_requested_stop(struct event *e)
 {
-    const struct crash *c = GN_CONTAINER_OF(e, struct crash, event);
-    const unsigned node = (unsigned)(c - run.crashes);
+    const struct stop *stop = GN_CONTAINER_OF(e, struct stop, event);
+    const unsigned node = (unsigned)(stop - run.stops);
     if (!run.is_on[node])
         return;
-    execute(&(struct gn_plan_entry){.act = GN_ACTION_CRASH, .place = node});
-    scheduler_add(&run.restarts[node], c->restart_at);
+    execute(&(struct gn_plan_entry){.act = stop->is_crash ? GN_ACTION_CRASH : GN_ACTION_LEAVE, .place = node});
+    scheduler_add(&run.restarts[node], stop->restart_at);
 }
 
-/* A crash waits for the end of the turn, because a program may crash its own machine. */
+/* A stop waits for the end of the turn, because a program may stop its own machine. */
+static void request_stop(unsigned node, bool is_crash, gn_time_us restart_at)
+{
+    struct stop *stop = &run.stops[node];
+    stop->is_crash = is_crash;
+    stop->restart_at = restart_at;
+    stop->event.run = on_requested_stop;
+    scheduler_add(&stop->event, scheduler_now());
+}
+
+/* A second request does not shorten a pause or a stall. */
+static void extend_delay(gn_time_us *end, unsigned node, const char *event, gn_time_us until)
+{
+    char text[32];
+    *end = gn_time_max(*end, until);
+    snprintf(text, sizeof text, "for %" PRIu64 " ms", gn_time_sub(*end, scheduler_now()) / 1000U);
+    results_add_event(GN_WHOLE_STATE, node, event, text);
+}
+
 static void on_program_fault(enum program_fault fault, unsigned node, gn_time_us duration)
 {
     const gn_time_us until = gn_time_min(gn_time_add(scheduler_now(), duration), run.job.head.work_end);
-    if (fault == PROGRAM_ISOLATE) {
-        links_isolate(node, until);
-        dht_note_fault();
+    switch (fault) {
+    case PROGRAM_CRASH:
+    case PROGRAM_SHUT_DOWN:
+        request_stop(node, fault == PROGRAM_CRASH, until);
         return;
+    case PROGRAM_ISOLATE:
+        links_isolate(node, until);
+        break;
+    case PROGRAM_PAUSE:
+        extend_delay(&machine_at(node)->paused_until, node, "pause", until);
+        break;
+    case PROGRAM_STALL_DISK:
+        extend_delay(&machine_at(node)->disk.stalled_until, node, "stall", until);
+        break;
     }
-    run.crashes[node].restart_at = until;
-    run.crashes[node].event.run = on_crash;
-    scheduler_add(&run.crashes[node].event, scheduler_now());
+    dht_note_fault();
 }
 
 /* ---- The run ---- */

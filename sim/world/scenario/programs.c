@@ -162,8 +162,14 @@ static void apply(struct program *p, const char *verb, const char *name, json_in
         results_add_warning(node_of(p), text);
     else if (strcmp(verb, "crash") == 0)
         request_fault(PROGRAM_CRASH, text, number);
+    else if (strcmp(verb, "shut_down") == 0)
+        request_fault(PROGRAM_SHUT_DOWN, text, number);
     else if (strcmp(verb, "isolate") == 0)
         request_fault(PROGRAM_ISOLATE, text, number);
+    else if (strcmp(verb, "pause") == 0)
+        request_fault(PROGRAM_PAUSE, text, number);
+    else if (strcmp(verb, "stall_disk") == 0)
+        request_fault(PROGRAM_STALL_DISK, text, number);
 }
 
 /* Handles the messages of a process until it waits or exits. Returns the duration of its wait, or -1 after an exit. */

@@ -7,7 +7,7 @@
 
 #include "sim/run/plan.h"
 
-enum program_fault { PROGRAM_CRASH, PROGRAM_ISOLATE };
+enum program_fault { PROGRAM_CRASH, PROGRAM_SHUT_DOWN, PROGRAM_ISOLATE, PROGRAM_PAUSE, PROGRAM_STALL_DISK };
 /* Receives a program's request for a fault, during that program's turn. */
 typedef void (*program_fault_fn)(enum program_fault fault, unsigned node, gn_time_us duration);
 

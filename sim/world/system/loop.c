@@ -154,13 +154,20 @@ static void run_unless_blocked(struct event *e)
 {
     struct machine *m = GN_CONTAINER_OF(e, struct machine, iteration);
     struct loop *l = &loops[m->index];
-    if (scheduler_now() < l->blocked_until) {
-        scheduler_add(e, l->blocked_until);
+    const gn_time_us free_at = gn_time_max(l->blocked_until, m->paused_until);
+    if (scheduler_now() < free_at) {
+        scheduler_add(e, free_at);
         return;
     }
     run_iteration(e);
     m->disk.loop_stalls += m->disk.owed > 0;
     l->blocked_until = scheduler_now() + machine_take_sync_time(m);
+}
+
+gn_time_us loop_stalled_until(const struct machine *m)
+{
+    const gn_time_us until = gn_time_min(loops[m->index].blocked_until, m->disk.stalled_until);
+    return scheduler_now() < until ? until : 0;
 }
 
 /* ---- The life of a loop ---- */

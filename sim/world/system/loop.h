@@ -42,6 +42,8 @@ struct completion *loop_add_completion(void *request, gn_time_us delay, void (*c
     __attribute__((returns_nonnull));
 /* Returns true while the machine's loop has referenced handles or pending requests. */
 bool loop_is_alive(const struct machine *m);
+/* Returns the time until which a stalled disk blocks the loop, or 0 if it does not. */
+gn_time_us loop_stalled_until(const struct machine *m);
 /* Discards the machine's loop and closes its virtual descriptors without running any callback, as SIGKILL does. */
 void loop_kill(struct machine *m);
 

@@ -85,9 +85,14 @@ void machine_set_suspended(struct machine *m, bool suspended)
     }
 }
 
+gn_time_us machine_stall_time(const struct machine *m)
+{
+    return m && scheduler_now() < m->disk.stalled_until ? m->disk.owed : 0;
+}
+
 gn_time_us machine_monotonic(const struct machine *m)
 {
-    return UPTIME + scheduler_now() - m->slept;
+    return UPTIME + scheduler_now() + machine_stall_time(m) - m->slept;
 }
 
 static struct timespec timespec_of(gn_time_us us, int64_t offset_s)
@@ -98,7 +103,7 @@ static struct timespec timespec_of(gn_time_us us, int64_t offset_s)
 
 struct timespec machine_wall_clock(const struct machine *m)
 {
-    return timespec_of(UPTIME + scheduler_now(), epoch_s + (m ? m->wall_offset_s : 0));
+    return timespec_of(UPTIME + scheduler_now() + machine_stall_time(m), epoch_s + (m ? m->wall_offset_s : 0));
 }
 
 gn_time_us machine_work_delay(struct machine *m)
@@ -109,6 +114,8 @@ gn_time_us machine_work_delay(struct machine *m)
 
 bool machine_sync(struct machine *m)
 {
+    if (m)
+        m->disk.owed = gn_time_max(m->disk.owed, gn_time_sub(m->disk.stalled_until, scheduler_now()));
     if (m && m->disk.slow_ppm > 0 && gn_rng_below(&m->timing, 1000000) < m->disk.slow_ppm)
         m->disk.owed += m->disk.slow_by;
     return !m || m->disk.fails_in == 0 || --m->disk.fails_in > 0;
@@ -140,9 +147,10 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 {
     if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
         *out = machine_wall_clock(current);
+    else if (current && clock != CLOCK_BOOTTIME)
+        *out = timespec_of(machine_monotonic(current), 0);
     else
-        *out =
-            timespec_of(current && clock != CLOCK_BOOTTIME ? machine_monotonic(current) : UPTIME + scheduler_now(), 0);
+        *out = timespec_of(UPTIME + scheduler_now() + machine_stall_time(current), 0);
     return 0;
 }
 

@@ -21,14 +21,15 @@
     type wrap_##name parameters __asm__("__wrap_" #name); \
     type wrap_##name parameters
 
-/* The plan or the scenario sets the first four fields directly. */
+/* The plan or the scenario sets the first five fields directly. */
 struct machine_disk {
     uint32_t slow_ppm; /* The share of the syncs that take `slow_by`. */
     gn_time_us slow_by;
-    gn_time_us queue_max; /* Each job also waits up to this long before it starts, so its writes stay unsynced. */
-    unsigned fails_in;    /* If this is not 0, the sync that decrements it to 0 fails. */
-    gn_time_us owed;      /* The duration of the syncs of the running job, thread or loop iteration. */
-    unsigned loop_stalls; /* The number of loop iterations that have waited for a slow sync. */
+    gn_time_us queue_max;     /* Each job also waits up to this long before it starts, so its writes stay unsynced. */
+    gn_time_us stalled_until; /* No sync ends before this time. */
+    unsigned fails_in;        /* If this is not 0, the sync that decrements it to 0 fails. */
+    gn_time_us owed;          /* The duration of the syncs of the running job, thread or loop iteration. */
+    unsigned loop_stalls;     /* The number of loop iterations that have waited for a slow sync. */
 };
 
 struct machine {
@@ -41,6 +42,7 @@ struct machine {
     struct gn_rng timing;   /* The source of the delays of the thread pool and the resolver. */
     int64_t wall_offset_s;  /* The error of the wall clock. */
     gn_time_us slept, suspended_at;
+    gn_time_us paused_until; /* The node runs no code before this time, but its clocks run and its packets queue. */
     struct machine_disk disk;
     bool suspended;
 };
@@ -60,6 +62,8 @@ void machine_enter(struct machine *m);
 void machine_wake(struct machine *m);
 /* A suspended machine runs no code and receives no packets, and its monotonic clock stands still. */
 void machine_set_suspended(struct machine *m, bool suspended);
+/* Returns the time that the running code has spent in a stalled sync. The machine's clocks include that time. */
+gn_time_us machine_stall_time(const struct machine *m);
 gn_time_us machine_monotonic(const struct machine *m);
 struct timespec machine_wall_clock(const struct machine *m);
 /* Returns a random time for which a job or a thread waits before it runs. */

@@ -74,8 +74,9 @@ static bool is_ready(const struct thread *t)
 static void on_wakeup(struct event *e)
 {
     struct thread *t = GN_CONTAINER_OF(e, struct thread, wakeup);
-    if (t->machine->suspended || scheduler_now() < t->blocked_until) {
-        scheduler_add(e, t->machine->suspended ? scheduler_now() + GN_MS(100) : t->blocked_until);
+    const gn_time_us free_at = gn_time_max(t->blocked_until, t->machine->paused_until);
+    if (t->machine->suspended || scheduler_now() < free_at) {
+        scheduler_add(e, t->machine->suspended ? scheduler_now() + GN_MS(100) : free_at);
         return;
     }
     if (is_ready(t)) {
