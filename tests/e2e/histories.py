@@ -5,17 +5,20 @@ import contextlib
 import json
 import os
 import pathlib
+import random
 import signal
 import sys
 import tempfile
 import time
 
-from libswarm import PATIENCE, SANITIZED, Unix, check, extended, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Unix, check, extended, main, run, wait_for
 from swarm_commands import swarm, swarm_folder
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "bindings/python"), str(ROOT / "tests/histories")]
-from clients import FAULTS, Client  # noqa: E402 - The import needs the path above.
+import episodes  # noqa: E402 - The import needs the path above.
+from clients import FAULTS, Client  # noqa: E402
+from episode import COUNTERS, LENGTHS, RESET_OF_KEY, Episode, verdict as verdict_on  # noqa: E402
 from ghostnet import aio  # noqa: E402
 from judge import Operation, violations  # noqa: E402
 
@@ -32,6 +35,71 @@ def the_judge_accepts_right_histories_and_names_each_fault():
                           ("lost to nobody", "claim", (0, 1, 0), (2, 3, 1)), ("at once", "hold", (0, 9, 1), (2, 3, 2)),
                           ("not risen", "hold", (0, 1, 2), (2, 3, 2)), ("more than once", "job", (0, 0, 1), (5, 5, 2))):
         check(any(fault in violation for violation in verdict(*wrong)), f"{wrong}: {verdict(*wrong)}")
+
+
+def the_judge_orders_resets_and_deletions_among_increments():
+    def up(began, ended, result, **more):
+        return Operation("increment", "name", "client", began, ended, result, **more)
+
+    def reset(began, ended, result=1, **more):
+        return Operation("reset", "name", "client", began, ended, result, value=100, **more)
+
+    def delete(began, ended, result=1):
+        return Operation("deletion", "name", "client", began, ended, result)
+
+    right = {"a reset": [reset(2, 3), up(4, 5, 101)], "a deletion": [delete(2, 3), up(4, 5, 1)],
+             "increments on both sides of a reset": [reset(2, 9), up(3, 4, 2), up(5, 6, 101)],
+             "a slow increment before a deletion": [up(2, 9, 2), delete(3, 4), up(5, 6, 1)],
+             "an unknown reset without effect": [reset(2, 3, None), up(4, 5, 2)],
+             "an unknown reset with a late effect": [reset(2, 3, None), up(4, 5, 2), up(6, 7, 101)],
+             "a skipped number": [reset(2, 3), up(4, 5, None), up(6, 7, 102)], "a missing counter": [delete(2, 3), delete(4, 5, 0)]}
+    wrong = {"a lost reset": [reset(2, 3), up(4, 5, 2)], "a lost deletion": [delete(2, 3), up(4, 5, 2)],
+             "a reset that is undone": [reset(2, 9), up(3, 4, 101), up(5, 6, 2)], "a reset before its start": [up(2, 3, 101), reset(4, 5)],
+             "a repeated number": [reset(2, 3), up(4, 6, 101), up(5, 7, 101)], "a gap": [reset(2, 3), up(4, 5, 102)],
+             "a gap before the unknown increment": [reset(2, 3), up(4, 5, 102), up(6, 7, None)],
+             "two gaps for one unknown increment": [reset(2, 3), up(4, 5, None), up(6, 7, 102), up(8, 9, 104)],
+             "an unknown reset with two effects": [reset(2, 3, None), up(4, 5, 101), up(6, 7, 101)],
+             "a refused reset with an effect": [reset(2, 3, None, is_refused=True), up(4, 5, 101)],
+             "a refused increment with an effect": [up(2, 3, None, is_refused=True), up(4, 5, 3)],
+             "a deletion that misses the counter": [delete(2, 3, 0)]}
+    for name, operations in (right | wrong).items():
+        found = violations([up(0, 1, 1), *operations])
+        check(bool(found) == (name in wrong), f"{name}: {found}")
+
+
+def the_judge_accepts_random_histories_of_one_server():
+    for _ in range(50):
+        history, value = [], 0
+        for moment in range(100):
+            kind = random.choices(("increment", "reset", "deletion"), (8, 1, 1))[0]
+            written, is_known = (moment + 1) * 1000 * (kind == "reset"), random.random() < 0.95
+            result = {"increment": value + 1, "reset": 1, "deletion": int(value > 0)}[kind]
+            if is_known or random.random() < 0.5:
+                value = result if kind == "increment" else written
+            history.append(Operation(kind, "name", "client", moment - random.uniform(0, 4), moment + random.uniform(0, 4),
+                                     result if is_known else None, value=written))
+        check_history(history)
+
+
+def an_episode_allows_only_the_failures_and_waits_that_its_fault_explains():
+    def violated(fault, *operations, members=3, idle=()):
+        """Member 0 is the victim. Each key is finally written by each member, apart from those in `idle`."""
+        history = [Operation("increment", key, str(member), 20 + member, 20 + member, member + 1)
+                   for key in (*COUNTERS, *RESET_OF_KEY) for member in (0, 1) if member not in idle]
+        history += [Operation(kind, "other", str(member), began, ended, result) for kind, member, began, ended, result in operations]
+        return [rule for rule, found in verdict_on(Episode(0, fault, 4, members, True, False), [0, 1], history).items() if found]
+
+    for number, (expected, found) in enumerate((
+            ([], violated("none")), (["failures"], violated("pause", idle=[1])),
+            (["failures"], violated("none", ("increment", 0, 0, 1, None))),
+            ([], violated("pause", ("increment", 0, 0, 4, None))), (["failures"], violated("pause", ("increment", 1, 0, 4, None))),
+            (["failures"], violated("stall", ("write", 0, 0, 4, None))), ([], violated("crash", ("write", 0, 0, 0, None))),
+            (["failures"], violated("outage", ("increment", 1, 0, 4, None))), ([], violated("outage", ("increment", 1, 0, 4, None), members=2)),
+            (["waits"], violated("outage", ("write", 0, 0, 4, 1))), ([], violated("stall", ("write", 0, 0, 4, 1))),
+            ([], violated("cut", ("increment", 0, -0.1, 5, None), ("increment", 0, 0.5, 5.9, 1), ("increment", 0, 6, 6.5, 2))),
+            (["waits"], violated("cut", ("increment", 0, 0, 6.1, 1))), (["failures"], violated("cut", ("reset", 0, 2, 5, None))),
+            (["waits"], violated("cut", ("increment", 0, 0, 5, 1), ("increment", 0, 5, 6.5, 2))))):
+        check(found == expected, f"history {number}: expected {expected}, got {found}")
 
 
 def check_history(history):
@@ -204,8 +272,31 @@ def simulated_locks_are_exclusive_during_all_faults():
     return simulate("locks.ini", range(1, 3), {"hold": 10, "job": 10, "changes-of-voters": 2})
 
 
+def play(seeds, player):
+    chosen = [Episode.of(seed) for seed in seeds]
+    check({episode.fault for episode in chosen} == set(LENGTHS), "the seeds omit a fault")
+    check(episodes.report(chosen, player) == 0, "an episode has failed")
+
+
+@extended
+def simulated_counters_are_exact_through_any_single_fault():
+    if SANITIZED:
+        return "SKIPPED: whole nodes are not built with sanitizers"
+    return play(range(1, 21), lambda episode: episodes.simulate(os.path.abspath(PROGRAM), episode))
+
+
+@extended
+def real_counters_are_exact_through_any_single_fault():
+    if SANITIZED:
+        return "SKIPPED: the library that stalls a disk cannot be loaded before a sanitizer"
+    return play((10, 16, 23, 24, 25, 28, 39), episodes.real_player(PROGRAM))
+
+
 if __name__ == "__main__":
-    main(the_judge_accepts_right_histories_and_names_each_fault, conditions_are_exact_before_a_cut_on_both_sides_and_after_it,
+    main(the_judge_accepts_right_histories_and_names_each_fault, the_judge_orders_resets_and_deletions_among_increments,
+         the_judge_accepts_random_histories_of_one_server, an_episode_allows_only_the_failures_and_waits_that_its_fault_explains,
+         simulated_counters_are_exact_through_any_single_fault, real_counters_are_exact_through_any_single_fault,
+         conditions_are_exact_before_a_cut_on_both_sides_and_after_it,
          a_lock_passes_to_the_majority_only_after_its_holder_has_stopped, a_restored_voter_helps_nobody_to_a_lock_that_it_has_granted,
          an_owner_in_a_minority_cannot_name_voters_that_grant_a_held_lock, simulated_conditions_are_exact_during_a_rolling_restart,
          simulated_locks_are_exclusive_during_all_faults)

@@ -2,7 +2,7 @@
 import asyncio
 import contextlib
 import dataclasses
-from typing import Callable
+from typing import Callable, Iterator
 
 import ghostnet
 from ghostnet import aio
@@ -20,31 +20,52 @@ class Client:
     now: Callable[[], float]
     record: Callable[[Operation], None]
     group: str = ""
+    reads_latest: bool = False
 
-    def begin(self, kind: str, name: str, group: str = "") -> Operation:
-        operation = Operation(kind, name, self.name, self.now(), self.now(), group=group)
+    def begin(self, kind: str, name: str, group: str = "", value: int = 0) -> Operation:
+        operation = Operation(kind, name, self.name, self.now(), self.now(), group=group, value=value)
         self.record(operation)
         return operation
 
-    def update(self, operation: Operation, result: int) -> None:
+    def update(self, operation: Operation, result: int | None) -> None:
         operation.ended, operation.result = self.now(), result
         self.record(operation)
 
+    @contextlib.contextmanager
+    def noting_faults(self, operation: Operation) -> Iterator[None]:
+        try:
+            yield
+        except FAULTS as error:
+            operation.error, operation.is_refused = str(error), "Nothing was written" in str(error)
+            self.update(operation, None)
+
     async def read_counter(self, key: str) -> tuple[int, int]:
         try:
-            entry = await self.space.entry(key)
+            entry = await self.space.entry(key, latest=self.reads_latest)
         except ghostnet.NotFound:
             return 0, 0
         return int(entry.value), entry.version
 
-    async def increment(self, key: str) -> None:
+    async def increment(self, key: str) -> Operation:
         operation = self.begin("increment", key, self.group)
-        with contextlib.suppress(*FAULTS):
+        with self.noting_faults(operation):
             while operation.result is None:
                 number, version = await self.read_counter(key)
                 with contextlib.suppress(ghostnet.Conflict):
                     await self.space.put(key, str(number + 1), if_version=version)
                     self.update(operation, number + 1)
+        return operation
+
+    async def write(self, kind: str, key: str, value: int = 0) -> Operation:
+        """`kind` is `reset`, `deletion` or `write`, none of which has a condition."""
+        operation = self.begin(kind, key, self.group, value)
+        with self.noting_faults(operation):
+            try:
+                await (self.space.delete(key) if kind == "deletion" else self.space.put(key, str(value)))
+                self.update(operation, 1)
+            except ghostnet.NotFound:
+                self.update(operation, 0)
+        return operation
 
     async def claim(self, key: str) -> None:
         operation = self.begin("claim", key, self.group)

@@ -65,15 +65,23 @@ async def claim_in_time(client: Client, machine: sim.Machine, key: str) -> None:
     machine.check("claim-in-time", machine.now - began <= CLAIM_MAX_S, f"{key} took {machine.now - began:.1f} s")
 
 
-async def main(node: aio.Client, machine: sim.Machine) -> None:
+def recorder(machine: sim.Machine) -> Callable[[Operation], None]:
     keys: dict[int, tuple[str, Operation]] = {}  # Keeping each operation prevents the reuse of its id.
     numbers = itertools.count()
 
     def record(operation: Operation) -> None:
-        key, _ = keys.setdefault(id(operation), (f"operation {client.name}/{next(numbers)}", operation))
+        key, _ = keys.setdefault(id(operation), (f"operation {machine.number}.{machine.starts}/{next(numbers)}", operation))
         machine.shared[key] = operation
 
-    client = Client(f"{machine.number}.{machine.starts}", await join(node, machine), lambda: machine.now, record)
+    return record
+
+
+def history_of(machine: sim.Machine) -> list[Operation]:
+    return [machine.shared[key] for key in machine.shared if key.startswith("operation ")]
+
+
+async def main(node: aio.Client, machine: sim.Machine) -> None:
+    client = Client(f"{machine.number}.{machine.starts}", await join(node, machine), lambda: machine.now, recorder(machine))
     work = []
     if "conditions" in sys.argv:
         work += [repeat(machine, lambda: client.increment("counter")), in_each_slot(machine, client.claim)]
@@ -88,7 +96,7 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
 
 async def finish(machines: list[sim.Machine]) -> None:
     machine = machines[0]
-    history = [machine.shared[key] for key in machine.shared if key.startswith("operation ")]
+    history = history_of(machine)
     found = violations(history)
     machine.check("one-server", not found, found[:1])
     for kind, count in Counter(operation.kind for operation in history if operation.result is not None).items():
