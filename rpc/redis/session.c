@@ -69,19 +69,24 @@ static bool is_resp2_subscriber(const struct gn_redis_session *s)
 
 /* ---- Calls that finish later ---- */
 
+static void resume_session(struct gn_redis_session *s)
+{
+    GN_CHECK(s->state == GN_REDIS_COMMITTING || s->state == GN_REDIS_WAITING);
+    s->awaits_start = false;
+    s->state = GN_REDIS_READY;
+    s->wake(s->owner);
+}
+
 static void on_call_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_session *s = call->asker;
-    GN_CHECK(s->state == GN_REDIS_COMMITTING || s->state == GN_REDIS_WAITING);
     if (err && s->is_abandoned && s->state == GN_REDIS_WAITING)
         gn_redis_batch_fail(&s->context.batch, GN_E_CLOSED, ABANDONED);
     else if (err)
         gn_redis_batch_fail(&s->context.batch, err, detail);
     else if (s->state == GN_REDIS_WAITING && !s->awaits_start)
         gn_resp_integer(&s->context.reply, ((const struct gn_api_kv_value *)result)->replicas - 1U);
-    s->awaits_start = false;
-    s->state = GN_REDIS_READY;
-    s->wake(s->owner);
+    resume_session(s);
 }
 
 static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_state state)
@@ -468,7 +473,7 @@ static void on_deferred_turn_finished(struct gn_api_call *call, enum gn_err err,
     struct gn_redis_session *s = call->asker;
     s->context.batch.turn_error = err;
     if (err)
-        on_call_finished(call, GN_OK, NULL, NULL);
+        resume_session(s);
     else
         on_turn_finished(call, err, detail, result);
 }
@@ -576,9 +581,10 @@ static bool extend_group(struct gn_redis_session *s)
 static void on_batch_committed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_session *s = call->asker;
+    (void)result;
     if (err)
         gn_redis_batch_fail_commit(&s->context.batch, err, detail);
-    on_call_finished(call, GN_OK, NULL, result);
+    resume_session(s);
 }
 
 static void submit_group(struct gn_redis_session *s)

@@ -204,8 +204,9 @@ gn_time_us gn_link_pto(const struct gn_link_stream *s);
 /* Makes the stream's connection send a keep-alive after `interval` of silence. The setting stays in effect after the
  * stream has closed. */
 void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval);
-/* Makes the stream's connection notice the end of a short outage at once, whereas QUIC's back-off can double the length
- * of that outage. Call this GN_LINK_URGE_INTERVAL after a write, and again after that time while it returns true. */
+/* Makes the stream's connection notice the end of a short outage immediately, whereas QUIC's back-off can double the
+ * length of that outage. Call this GN_LINK_URGE_INTERVAL after a write, and again after that time while it returns
+ * true. */
 bool gn_link_urge(struct gn_link_stream *s);
 /* Marks an open stream that cannot be restarted, such as a login session. Until the stream ends, its connection sends
  * keep-alives and is not replaced when it falls silent, so only QUIC's idle timeout ends the stream in an outage. */

@@ -237,7 +237,7 @@ static size_t count_recently_skipped(struct gn_deciders *d, const struct gn_turn
     return skipped;
 }
 
-/* Any two of the first three members have one member in common, so a requester may skip one of them at once. */
+/* Any two of the first three members have one member in common, so a requester may skip one of them immediately. */
 bool gn_deciders_suspect_outage(struct gn_deciders *d, const struct gn_turn_lenders *lenders)
 {
     const bool is_alone = lenders->len == (gn_turn_lenders_has(lenders, d->self) ? 1U : 0U);
@@ -379,7 +379,7 @@ static gn_time_us choose_volunteer_delay(const struct gn_deciders *d)
 }
 
 /* The operator has named the best machines as voters, whereas the oldest entry belongs to the least maintained one.
- * Only the first decider that is no voter makes way, so that the other decider stays. */
+ * Only the first decider that is not a voter makes way, so that the other decider stays. */
 static bool must_yield_to_voter(const struct gn_deciders *d)
 {
     const struct gn_id *first_non_voter = NULL;

@@ -2,7 +2,7 @@
  *
  * About five writers list themselves in hidden entries. The deciders are the two responding members with the oldest
  * entries. One failure leaves one decider that all requesters have in common, so nothing is elected or handed over.
- * A decider that is no voter of locks moves to the end of the list while a voter could take its place.
+ * A decider that is not a voter of locks moves to the end of the list while a voter could take its place.
  *
  * All functions must be called on the event loop's thread.
  */

@@ -828,7 +828,7 @@ static void check_progress(struct gn_turns *t, struct turn *turn, gn_time_us now
         const bool is_writer = is_known_writer(t, lender);
         if (is_writer && gn_requester_awaits(a, i))
             gn_skips_note_delay(t->skips, lender, since, WRITER_DELAY_MAX);
-        /* A reader's replies are no progress, because each of them can cause another round. */
+        /* A reader's replies do not count as progress, because each of them can cause another round. */
         if (!is_writer && now - turn->began_at >= READER_DELAY_MAX)
             gn_skips_shun(t->skips, lender);
     }

@@ -670,7 +670,7 @@ static enum gn_err write_batch(struct write *w, struct gn_writes_space *sp, size
     const struct gn_api_kv_turn turn = gn_batch_turn(w->batch);
     if (turn.len > 0 && !gn_turns_hold(sp->turns, &turn))
         return GN_E_STALE;
-    if (turn.len > 0 && w->use.dated_ms == 0) /* The caller's own use of a turn has come first. */
+    if (turn.len > 0 && w->use.dated_ms == 0) /* If the caller has used a turn too, its earlier date counts. */
         w->use = gn_turns_last_use(sp->turns);
     gn_batch_set_date(w->batch, w->use.dated_ms);
     return gn_batch_store(w->batch, w->versions, written, why, sp->replica);

@@ -176,7 +176,7 @@ static void a_renewed_value_is_kept_until_it_is_overwritten(void **state)
     assert_int_equal(gn_replica_write(replica(1), &e, &renewal), GN_OK);
     gn_replica_request_sync(replica(1));
     assert_true(world_run_until(&sw.w, is_displaced, key));
-    assert_true(displaced_until(key) >= renewal.expires);
+    assert_true(displaced_until(key) >= renewal.expires_ms / 1000U);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, key, "3"), GN_OK);
     assert_true(world_run_until(&sw.w, is_overwritten, key));
     assert_true(displaced_until(key) <= gn_os_clock_wall() + GN_KV_MARK_S);
