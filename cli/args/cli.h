@@ -51,6 +51,7 @@ struct gn_cli {
     char data_dir[PATH_MAX];
     bool json, quiet, verbose;
     gn_time_us timeout_us; /* The value of --timeout, or 0 to use the command's default. */
+    bool tries_once;       /* True after `--timeout 0`, which only `kv lock` accepts. */
     /* The command's own options, in the order in which the user gave them. */
     struct {
         const struct gn_cli_option *option;

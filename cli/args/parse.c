@@ -137,6 +137,12 @@ static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, 
     return 0;
 }
 
+static int refuse_timeout(const char *value)
+{
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid --timeout '%.40s': expected a duration such as 500ms, 30s, 10m or 2h",
+                       value);
+}
+
 static int apply_global(struct gn_cli *cli, const struct gn_cli_option *option, const char *value)
 {
     if (strcmp(option->name, "json") == 0)
@@ -146,9 +152,9 @@ static int apply_global(struct gn_cli *cli, const struct gn_cli_option *option, 
     else if (strcmp(option->name, "verbose") == 0)
         cli->verbose = true;
     else if (strcmp(option->name, "timeout") == 0) {
-        if (gn_units_parse_duration(&cli->timeout_us, value, strlen(value)) || cli->timeout_us == 0)
-            return gn_cli_fail(GN_EXIT_USAGE,
-                               "invalid --timeout '%.40s': expected a duration such as 500ms, 30s, 10m or 2h", value);
+        if (gn_units_parse_duration(&cli->timeout_us, value, strlen(value)))
+            return refuse_timeout(value);
+        cli->tries_once = cli->timeout_us == 0;
     } else if (strcmp(option->name, "data-dir") == 0) {
         if (!*value || strlen(value) >= sizeof cli->data_dir)
             return gn_cli_fail(GN_EXIT_USAGE,
@@ -284,6 +290,8 @@ static int run_command(struct gn_cli *cli, const struct gn_secret_args *secrets,
     }
     if ((has_action && gn_cli_actions_select(cli)) || gn_cli_misplaced_argument(cli))
         return GN_EXIT_USAGE;
+    if (cli->tries_once && strcmp(cli->command->name, "kv lock") != 0)
+        return refuse_timeout("0");
     if (!cli->command->run || cli->args_len < cli->command->args_min)
         return gn_cli_fail(GN_EXIT_USAGE, "%s: missing argument: expected %s. See 'ghostnet help %s'",
                            cli->command->name, cli->command->args, cli->command->name);

@@ -1,7 +1,9 @@
 /* cli/commands/kv/lock.c - the command `kv lock`, which runs a command while this node holds a lock.
  *
- * This process has three children. The renewer keeps the blocking request for the lock open, and prints each renewal.
- * The job runs the user's command. The guard ends that command unless this process keeps passing the renewals on.
+ * This process has two children. The renewer keeps the blocking request for the lock open, and prints each renewal.
+ * The guard runs the user's command, and ends its job unless this process keeps passing the renewals on.
+ *
+ * A job of --once needs no renewals, because its key already stops all other machines. Its guard has no deadlines.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -16,13 +18,13 @@
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/kv/lock_guard.h"
 #include "cli/commands/kv/lock_job.h"
+#include "overlay/locks/env.h"
 
 #define RESPONSE_TIMEOUT GN_SECONDS(15)
 #define RELEASE_TIMEOUT GN_SECONDS(2)  /* A lock that is not released lapses, so a long wait gains nothing. */
 #define TERMINATE_MARGIN GN_SECONDS(2) /* The command gets SIGTERM this long before the lock can lapse. */
 #define KILL_MARGIN GN_MS(500)         /* It gets SIGKILL this long before, which allows for a late guard. */
-#define LEFTOVER_GRACE GN_SECONDS(1)   /* A process that outlives the command, such as tee, may need to flush. */
-#define LEFTOVER_POLL GN_MS(10)        /* No signal announces the end of such a process. */
+#define JOB_PULSE GN_SECONDS(1)        /* This process reads the clock at least this often while the job runs. */
 #define WAITER_PULSE GN_SECONDS(1) /* While this process waits for the lock, it shows the guard that it still runs. */
 #define WAITER_PATIENCE GN_SECONDS(5)
 
@@ -30,11 +32,13 @@ struct lock_run {
     struct gn_cli *cli;
     const char *space, *name;    /* The two parts of the argument, as the user has typed them. */
     struct gn_rpc_target target; /* The API path of the lock. */
+    bool is_once;
     gn_time_us asked_at;
     uint64_t fence, secret;
     gn_time_us until; /* The lock is certain until this time of gn_os_clock_boot. It is 0 before the first grant. */
 
-    struct gn_os_child *renewer, *guard;
+    struct gn_os_child *renewer;
+    struct gn_lock_guard *guard;
     struct gn_lock_job *job;
     struct gn_lock_deadlines deadlines; /* The deadlines that the guard has. */
 };
@@ -58,6 +62,8 @@ static enum gn_err print_renewal(void *data, struct gn_slice line)
 
 static int explain_end(const struct lock_run *run, enum gn_err err, const struct gn_rpc_response *response)
 {
+    if (run->is_once && run->until > 0) /* The job continues without its lock. */
+        return GN_EXIT_DONE;
     if (!err)
         return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: another program has released the lock");
     if (run->until > 0)
@@ -89,8 +95,7 @@ static int run_renewer(void *data)
     /* A service manager signals all processes, and the command must keep its lock while it shuts down. */
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
-    (void)snprintf(query, sizeof query, "?once=%d&timeout=%llu", gn_cli_value(cli, "once") != NULL,
-                   gn_cli_whole_seconds(cli->timeout_us));
+    (void)snprintf(query, sizeof query, "?once=%d&timeout=%llu", run->is_once, gn_cli_whole_seconds(cli->timeout_us));
     gn_rpc_target_raw(&target, query);
     const struct gn_rpc_request request = {.method = "POST",
                                            .target = target.text,
@@ -118,9 +123,11 @@ static bool read_renewals(struct lock_run *run, int wake_fd, gn_time_us deadline
     return (!err || err == GN_E_TIMEOUT) && gn_os_child_fd(run->renewer, GN_OS_CHILD_STDOUT) >= 0;
 }
 
-static struct gn_lock_deadlines deadlines_before(gn_time_us until)
+static struct gn_lock_deadlines deadlines_of_job(const struct lock_run *run)
 {
-    return (struct gn_lock_deadlines){gn_time_sub(until, TERMINATE_MARGIN), gn_time_sub(until, KILL_MARGIN)};
+    if (run->is_once)
+        return (struct gn_lock_deadlines){GN_TIME_NEVER, GN_TIME_NEVER};
+    return (struct gn_lock_deadlines){gn_time_sub(run->until, TERMINATE_MARGIN), gn_time_sub(run->until, KILL_MARGIN)};
 }
 
 static gn_time_us time_to_termination(const struct lock_run *run)
@@ -137,42 +144,48 @@ static bool move_deadlines(struct lock_run *run, struct gn_lock_deadlines deadli
     return true;
 }
 
-/* Returns true when the command has ended under the lock, or false as soon as the lock is lost. */
-static bool supervise_command(struct lock_run *run)
+/* A finished command that does not return would otherwise look like a hang. */
+static void announce_wait(const struct lock_run *run)
 {
-    struct gn_os_child_exit unused;
-    for (;;) {
-        const bool is_renewed =
-            read_renewals(run, gn_lock_job_fd(run->job), gn_os_clock_now() + time_to_termination(run));
-        gn_lock_job_handle_signals(run->job);
-        /* The exit is noticed before the time is checked, so a command that obeyed the guard never counts as done. */
-        const bool has_ended = gn_lock_job_has_ended(run->job, &unused);
-        if (!is_renewed || time_to_termination(run) == 0 || !move_deadlines(run, deadlines_before(run->until)))
-            return false;
-        if (has_ended)
-            return true;
-    }
+    if (run->cli->verbose || isatty(STDERR_FILENO))
+        gn_cli_say(run->cli, "waiting for the processes that the command has left running. Ctrl-C terminates them");
 }
 
-/* Makes the guard send SIGTERM after `grace`, and waits for the command's process group. Returns false if a process is
- * left, which this user may not kill, or which is stuck in the kernel. */
-static bool end_group(struct lock_run *run, gn_time_us grace)
+/* Returns true when the job has ended under the lock, or false as soon as the lock is lost. */
+static bool supervise_job(struct lock_run *run)
 {
-    struct gn_os_child_exit unused;
-    struct gn_lock_deadlines sooner = run->deadlines;
-    sooner.terminate_at = gn_time_min(sooner.terminate_at, gn_os_clock_boot() + grace);
-    (void)move_deadlines(run, sooner);
-    for (;;) {
-        const bool has_ended = gn_lock_job_has_ended(run->job, &unused);
-        if (has_ended && gn_lock_job_is_gone(run->job))
-            return true;
-        if (gn_os_child_has_ended(run->guard, &unused)) /* Somebody may have killed the guard. */
-            (void)kill(-gn_lock_job_group(run->job), SIGKILL);
-        if (has_ended && gn_os_clock_boot() > sooner.kill_at + KILL_MARGIN)
+    const struct gn_lock_job_state *job = gn_lock_job_state(run->job);
+    gn_time_us announce_at = 0;
+    while (!job->is_gone) {
+        const int renewals = gn_os_child_fd(run->renewer, GN_OS_CHILD_STDOUT);
+        if (!gn_lock_job_wait(run->job, renewals, gn_time_min(time_to_termination(run), JOB_PULSE)))
             return false;
-        (void)!gn_os_child_wait(NULL, 0, gn_lock_job_fd(run->job), gn_os_clock_now() + LEFTOVER_POLL);
-        gn_lock_job_handle_signals(run->job);
+        /* The end is noticed before the time is checked, so a job that obeyed the guard never counts as done. */
+        const bool is_protected = read_renewals(run, -1, 0) || run->is_once;
+        if (!is_protected || time_to_termination(run) == 0 || !move_deadlines(run, deadlines_of_job(run)))
+            return false;
+        if (job->has_ended && announce_at == 0) {
+            announce_at = gn_os_clock_now() + JOB_PULSE;
+        } else if (job->has_ended && !job->is_gone && gn_os_clock_now() >= announce_at) {
+            announce_wait(run);
+            announce_at = GN_TIME_NEVER;
+        }
     }
+    return true;
+}
+
+/* Makes the guard send SIGTERM now, and waits for the job. Returns false if a process may be left, which this user may
+ * not kill, which is stuck in the kernel, or whose guard was killed. */
+static bool end_job(struct lock_run *run)
+{
+    const struct gn_lock_job_state *job = gn_lock_job_state(run->job);
+    struct gn_lock_deadlines sooner = run->deadlines;
+    sooner.terminate_at = gn_time_min(sooner.terminate_at, gn_os_clock_boot());
+    (void)move_deadlines(run, sooner);
+    while (gn_lock_job_wait(run->job, -1, job->is_gone ? 0 : KILL_MARGIN) && !job->is_gone)
+        if (job->has_ended && gn_os_clock_boot() > gn_time_add(sooner.kill_at, GN_LOCK_GUARD_KILL_TIME))
+            break;
+    return job->is_gone;
 }
 
 /* Ends the request, and lets the next holder start now. After a failure, that holder waits until the lock has lapsed.
@@ -182,9 +195,10 @@ static void release_lock(struct lock_run *run)
     char secret[24];
     struct gn_rpc_target target = run->target;
     struct gn_rpc_response response;
-    gn_os_child_free(run->guard);
+    gn_lock_guard_free(run->guard);
     gn_os_child_free(run->renewer);
-    run->guard = run->renewer = NULL;
+    run->guard = NULL;
+    run->renewer = NULL;
     (void)snprintf(secret, sizeof secret, "%" PRIu64, run->secret);
     gn_rpc_target_query(&target, "secret", gn_slice_str(secret));
     const struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .timeout_us = RELEASE_TIMEOUT};
@@ -192,28 +206,26 @@ static void release_lock(struct lock_run *run)
         (void)!gn_rpc_call(run->cli->client, &response, &request);
 }
 
-/* Replaces the previous guard only when the new one is ready, so that this process is never without a guard. */
-static enum gn_err start_guard(struct lock_run *run, pid_t group)
+static struct gn_lock_guard_config guard_config(const struct lock_run *run)
 {
-    struct gn_os_child *previous = run->guard;
-    const struct gn_lock_guard_config config = {
-        .group = group, .renewer = gn_os_child_pid(run->renewer), .deadlines = run->deadlines};
-    run->guard = NULL;
-    const enum gn_err err = gn_lock_guard_start(&run->guard, config);
-    gn_os_child_free(previous);
-    return err;
+    return (struct gn_lock_guard_config){.renewer = gn_os_child_pid(run->renewer), .deadlines = run->deadlines};
 }
 
+/* Frees the waiter's guard only when the job's guard is ready, so that this process is never without a guard. */
 static enum gn_err prepare_job(struct lock_run *run, const char *const *argv)
 {
-    run->deadlines = deadlines_before(run->until);
-    const enum gn_err err = gn_lock_job_new(&run->job, argv, run->fence);
-    return err ? err : start_guard(run, gn_lock_job_group(run->job));
+    struct gn_lock_guard *previous = run->guard;
+    run->guard = NULL;
+    run->deadlines = deadlines_of_job(run);
+    enum gn_err err = gn_lock_job_new(&run->job, argv, run->fence);
+    if (!err)
+        err = gn_lock_job_start_guard(run->job, &run->guard, guard_config(run));
+    gn_lock_guard_free(previous);
+    return err;
 }
 
 static int run_job(struct lock_run *run, const char *const *argv)
 {
-    struct gn_os_child_exit result;
     const enum gn_err err = prepare_job(run, argv);
     if (err || time_to_termination(run) == 0) {
         release_lock(run);
@@ -221,16 +233,13 @@ static int run_job(struct lock_run *run, const char *const *argv)
                            err ? gn_err_text(err) : "the lock was lost");
     }
     gn_lock_job_begin(run->job);
-    const bool was_held = supervise_command(run);
-    const bool is_gone = end_group(run, was_held ? LEFTOVER_GRACE : 0);
-    const bool has_ended_leftovers = time_to_termination(run) == 0;
-    if (is_gone)
+    const bool was_held = supervise_job(run);
+    if (was_held || end_job(run))
         release_lock(run);
-    if (!was_held || !gn_lock_job_has_ended(run->job, &result))
+    if (!was_held)
         return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: the lock %s/%s was lost, so the command may not have finished",
                            run->space, run->name);
-    if (has_ended_leftovers)
-        gn_cli_warn("kv lock: processes that the command had left running were terminated");
+    const struct gn_os_child_exit result = gn_lock_job_state(run->job)->exit;
     if (result.signal == SIGINT)
         gn_lock_job_pass_on_interrupt(run->job);
     return result.code;
@@ -247,6 +256,7 @@ static struct gn_lock_deadlines deadlines_of_waiter(void)
 
 static enum gn_err start_request(struct lock_run *run)
 {
+    struct gn_lock_job_state unused;
     /* An event loop must not be shared with a child, so each process opens its own connection. */
     gn_rpc_client_free(run->cli->client);
     run->cli->client = NULL;
@@ -254,7 +264,7 @@ static enum gn_err start_request(struct lock_run *run)
     run->deadlines = deadlines_of_waiter();
     const enum gn_err err = gn_os_child_start(
         &run->renewer, &(struct gn_os_child_config){.run = run_renewer, .data = run, .pipes_stdout = true});
-    return err ? err : start_guard(run, 0);
+    return err ? err : gn_lock_guard_start(&run->guard, &unused, guard_config(run));
 }
 
 /* Returns true when the lock is held or the renewer has ended. Returns false if this process was stopped, or if
@@ -263,6 +273,8 @@ static bool follow_request(struct lock_run *run, int suspensions)
 {
     for (;;) {
         const bool is_open = read_renewals(run, suspensions, gn_os_clock_now() + WAITER_PULSE);
+        if (run->is_once && run->until > 0) /* The job's key is stored, so no other request would start the job. */
+            return true;
         if (!move_deadlines(run, deadlines_of_waiter()))
             return false;
         if (!is_open || run->until > 0)
@@ -272,8 +284,8 @@ static bool follow_request(struct lock_run *run, int suspensions)
     }
 }
 
-/* Withdraws the request during a suspension, and asks again afterwards. Returns GN_E_EXPIRED if the key of --once was
- * stored for this process while it was stopped. After GN_OK, the lock is held or the renewer has ended. */
+/* Withdraws the request during a suspension, and asks again afterwards. After GN_OK, the lock is held or the renewer
+ * has ended. */
 static enum gn_err await_lock(struct lock_run *run)
 {
     struct gn_cli *cli = run->cli;
@@ -292,8 +304,7 @@ static enum gn_err await_lock(struct lock_run *run)
         (void)sigprocmask(SIG_BLOCK, &suspension, NULL);
         if (timeout)
             cli->timeout_us = gn_time_max(gn_time_sub(timeout, gn_os_clock_now() - began_at), GN_SECONDS(1));
-        const bool has_used_job = run->until > 0 && gn_cli_value(cli, "once");
-        err = has_used_job ? GN_E_EXPIRED : start_request(run);
+        err = start_request(run);
     }
     (void)close(suspensions);
     return err;
@@ -303,11 +314,9 @@ static int run_under_lock(struct lock_run *run, const char *const *argv)
 {
     struct gn_os_child_exit result = {0};
     enum gn_err err = await_lock(run);
-    if (err == GN_E_EXPIRED)
-        return gn_cli_fail(GN_EXIT_REFUSED, "kv lock: the command was not started: the lock was lost");
     if (!err && run->until > 0)
         return run_job(run, argv);
-    gn_os_child_free(run->guard);
+    gn_lock_guard_free(run->guard);
     run->guard = NULL;
     if (!err)
         err = gn_os_child_finish(run->renewer, &result, GN_TIME_NEVER);
@@ -341,7 +350,9 @@ static int parse_lock(struct lock_run *run)
 
 static int cmd_kv_lock(struct gn_cli *cli)
 {
-    struct lock_run run = {.cli = cli};
+    struct lock_run run = {.cli = cli, .is_once = gn_cli_value(cli, "once") != NULL};
+    if (cli->tries_once) /* A voter does not reply while another holder has the lock, so one try is one round. */
+        cli->timeout_us = GN_LOCK_ROUND;
     int code = parse_lock(&run);
     if (!code) /* A command that cannot start must not use up a job of --once. */
         code = gn_lock_job_check(cli->args[1]);
@@ -354,7 +365,7 @@ static int cmd_kv_lock(struct gn_cli *cli)
         argv[i - 1] = cli->args[i];
     code = run_under_lock(&run, argv);
     gn_lock_job_free(run.job);
-    gn_os_child_free(run.guard);
+    gn_lock_guard_free(run.guard);
     gn_os_child_free(run.renewer);
     free(argv);
     return code;
@@ -370,15 +381,16 @@ const struct gn_cli_command gn_cli_cmd_kv_lock = {
     .args = "SPACE/NAME -- COMMAND [ARG...]",
     .summary = "run a command while no other machine holds the lock",
     .help = "Waits for the lock NAME, runs COMMAND, and exits with its exit code. With --timeout, the wait ends\n"
-            "with 5. A majority of the space's voters grants the lock (see 'ghostnet help kv space voters').\n"
-            "Only members can read the name of a lock, but a public space publishes the key of --once.\n\n"
-            "If the lock is lost, the command's process group gets SIGTERM and then SIGKILL before another\n"
-            "machine can get the lock, and the exit code is 6. Suspending the job for five seconds can lose the\n"
-            "lock too. Processes that remain in the group after COMMAND has exited are also ended.\n\n"
+            "with 5, and '--timeout 0' tries once. A majority of the space's voters grants the lock (see\n"
+            "'ghostnet help kv space voters'). Only members can read the name of a lock, but a public space\n"
+            "publishes the key of --once.\n\n"
+            "The lock is held until COMMAND and all of its descendants have ended, apart from daemons. If the\n"
+            "lock is lost, those processes get SIGTERM and then SIGKILL before another machine can get the lock,\n"
+            "and the exit code is 6. Suspending the job for five seconds can lose the lock too. A job of --once\n"
+            "continues after a loss, because its key stops the other machines.\n\n"
             "The variable GHOSTNET_FENCE has a number that is higher for each new holder. A command can outlive\n"
-            "its lock if its machine is suspended, or if it leaves its process group or runs as another user.\n"
-            "Other systems are then protected only if they refuse a lower fence. In a script, 'timeout' leaves\n"
-            "the process group unless it has the option --foreground.\n\n" GN_CLI_SPACE_HELP,
+            "its lock if its machine is suspended, or if it becomes a daemon or runs as another user. Other\n"
+            "systems are then protected only if they refuse a lower fence.\n\n" GN_CLI_SPACE_HELP,
     .options = kv_lock_options,
     .args_min = 2,
     .args_max = -1,

@@ -5,12 +5,12 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -21,12 +21,13 @@
 struct gn_lock_job {
     const char *const *argv;
     uint64_t fence;
-    struct gn_os_child *command;
+    struct gn_lock_guard *guard;
+    struct gn_lock_job_state state;
     int gate[2];         /* The command starts when it has read a byte from this pipe. */
     int signals;         /* A signalfd. */
     int terminal;        /* The controlling terminal, or -1. */
     bool wants_terminal; /* The command gets the terminal whenever this process is in the foreground. */
-    bool has_forwarded_interrupt;
+    bool has_ended_with_terminal, has_forwarded_interrupt;
     bool awaits_suspension; /* True if this process has forwarded SIGTSTP, and the command has not stopped since. */
 };
 
@@ -40,13 +41,13 @@ static bool is_in_foreground(const struct gn_lock_job *j, pid_t group)
 static void lend_terminal(const struct gn_lock_job *j)
 {
     if (j->wants_terminal && is_in_foreground(j, getpgrp()))
-        (void)tcsetpgrp(j->terminal, gn_lock_job_group(j));
+        (void)tcsetpgrp(j->terminal, j->state.group);
 }
 
 /* Returns true if the command had the terminal. */
 static bool reclaim_terminal(const struct gn_lock_job *j)
 {
-    return is_in_foreground(j, gn_lock_job_group(j)) && tcsetpgrp(j->terminal, getpgrp()) == 0;
+    return j->state.group && is_in_foreground(j, j->state.group) && tcsetpgrp(j->terminal, getpgrp()) == 0;
 }
 
 /* ---- Signals ---- */
@@ -61,7 +62,6 @@ static int open_signals(void)
         if (sigaction(forwarded[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) /* nohup ignores SIGHUP. */
             (void)sigaddset(&set, forwarded[i]);
     }
-    (void)sigaddset(&set, SIGCHLD);
     (void)sigaddset(&set, SIGCONT);
     (void)sigaddset(&set, SIGTTOU); /* Otherwise, tcsetpgrp would stop this process while it is in the background. */
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
@@ -83,7 +83,7 @@ static void raise_blocked(int number, bool is_from_terminal)
 static void continue_command(const struct gn_lock_job *j)
 {
     lend_terminal(j);
-    (void)kill(-gn_lock_job_group(j), SIGCONT);
+    gn_lock_guard_forward(j->guard, SIGCONT);
 }
 
 static void on_command_stopped(struct gn_lock_job *j, int number)
@@ -107,7 +107,7 @@ static void on_command_stopped(struct gn_lock_job *j, int number)
     }
 }
 
-void gn_lock_job_handle_signals(struct gn_lock_job *j)
+static void forward_signals(struct gn_lock_job *j)
 {
     struct signalfd_siginfo received;
     while (read(j->signals, &received, sizeof received) == (ssize_t)sizeof received) {
@@ -116,17 +116,41 @@ void gn_lock_job_handle_signals(struct gn_lock_job *j)
         j->awaits_suspension = number == SIGTSTP || (j->awaits_suspension && number != SIGCONT);
         if (number == SIGCONT)
             continue_command(j);
-        else if (number != SIGCHLD && number != SIGTTOU)
-            (void)kill(-gn_lock_job_group(j), number);
+        else if (number != SIGTTOU)
+            gn_lock_guard_forward(j->guard, number);
     }
-    siginfo_t stopped = {0};
-    if (waitid(P_PID, (id_t)gn_lock_job_group(j), &stopped, WSTOPPED | WNOHANG) == 0 && stopped.si_pid != 0)
-        on_command_stopped(j, stopped.si_status);
+}
+
+/* The rest of the job may ignore Ctrl-C, or be in another group, so this process must receive that key from now on. */
+static void on_command_ended(struct gn_lock_job *j)
+{
+    j->has_ended_with_terminal = reclaim_terminal(j);
+    j->wants_terminal = false;
+}
+
+bool gn_lock_job_wait(struct gn_lock_job *j, int wake_fd, gn_time_us timeout)
+{
+    struct pollfd inputs[] = {{.fd = j->signals, .events = POLLIN},
+                              {.fd = gn_lock_guard_fd(j->guard), .events = POLLIN},
+                              {.fd = wake_fd, .events = POLLIN}};
+    const bool was_running = !j->state.has_ended;
+    (void)poll(inputs, GN_ARRAY_LEN(inputs), (int)gn_time_min((timeout + 999U) / 1000U, INT_MAX));
+    forward_signals(j);
+    if (gn_lock_guard_read(j->guard, &j->state)) {
+        GN_CHECK(j->state.group > 1);
+        (void)kill(-j->state.group, SIGKILL);
+        return false;
+    }
+    if (was_running && j->state.has_ended)
+        on_command_ended(j);
+    if (j->state.stop_signal)
+        on_command_stopped(j, j->state.stop_signal);
+    return true;
 }
 
 void gn_lock_job_pass_on_interrupt(struct gn_lock_job *j)
 {
-    raise_blocked(SIGINT, reclaim_terminal(j) && !j->has_forwarded_interrupt);
+    raise_blocked(SIGINT, j->has_ended_with_terminal && !j->has_forwarded_interrupt);
 }
 
 /* ---- Starting and ending ---- */
@@ -185,18 +209,6 @@ static int exec_command(void *data)
     return fail_to_start(j->argv[0], errno);
 }
 
-static enum gn_err start_command(struct gn_lock_job *j)
-{
-    j->signals = open_signals();
-    if (j->signals < 0 || pipe2(j->gate, O_CLOEXEC) != 0)
-        return gn_err_from_errno(errno);
-    const enum gn_err err =
-        gn_os_child_start(&j->command, &(struct gn_os_child_config){.run = exec_command, .data = j});
-    if (err)
-        return err;
-    return setpgid(gn_lock_job_group(j), 0) == 0 ? GN_OK : gn_err_from_errno(errno);
-}
-
 enum gn_err gn_lock_job_new(struct gn_lock_job **out, const char *const *argv, uint64_t fence)
 {
     struct gn_lock_job *j = *out = malloc(sizeof *j);
@@ -208,11 +220,22 @@ enum gn_err gn_lock_job_new(struct gn_lock_job **out, const char *const *argv, u
                               .gate = {-1, -1},
                               .terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC),
                               .wants_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)};
-    const enum gn_err err = start_command(j);
-    if (err) {
-        gn_lock_job_free(j);
-        *out = NULL;
-    }
+    j->signals = open_signals();
+    if (j->signals >= 0 && pipe2(j->gate, O_CLOEXEC) == 0)
+        return GN_OK;
+    const enum gn_err err = gn_err_from_errno(errno);
+    gn_lock_job_free(j);
+    *out = NULL;
+    return err;
+}
+
+enum gn_err gn_lock_job_start_guard(struct gn_lock_job *j, struct gn_lock_guard **out,
+                                    struct gn_lock_guard_config config)
+{
+    config.command = exec_command;
+    config.data = j;
+    const enum gn_err err = gn_lock_guard_start(out, &j->state, config);
+    j->guard = *out;
     return err;
 }
 
@@ -226,9 +249,7 @@ void gn_lock_job_free(struct gn_lock_job *j)
 {
     if (!j)
         return;
-    if (j->command)
-        (void)reclaim_terminal(j);
-    gn_os_child_free(j->command);
+    (void)reclaim_terminal(j);
     const int fds[] = {j->gate[0], j->gate[1], j->signals, j->terminal};
     for (size_t i = 0; i < GN_ARRAY_LEN(fds); i++)
         if (fds[i] >= 0)
@@ -236,25 +257,7 @@ void gn_lock_job_free(struct gn_lock_job *j)
     free(j);
 }
 
-pid_t gn_lock_job_group(const struct gn_lock_job *j)
+const struct gn_lock_job_state *gn_lock_job_state(const struct gn_lock_job *j)
 {
-    return gn_os_child_pid(j->command);
-}
-
-int gn_lock_job_fd(const struct gn_lock_job *j)
-{
-    return j->signals;
-}
-
-bool gn_lock_job_has_ended(struct gn_lock_job *j, struct gn_os_child_exit *out)
-{
-    return gn_os_child_has_ended(j->command, out);
-}
-
-bool gn_lock_job_is_gone(const struct gn_lock_job *j)
-{
-    /* The first process of a container inherits the orphans, which stay in the group until they are reaped. */
-    while (waitpid(-gn_lock_job_group(j), NULL, WNOHANG) > 0)
-        continue;
-    return kill(-gn_lock_job_group(j), 0) != 0 && errno == ESRCH;
+    return &j->state;
 }
