@@ -395,7 +395,8 @@ struct gn_peer_lock_request {
  * `*lock` to gn_peer_op_free or gn_peer_op_cancel, so stop the protected work first. If the lock is lost,
  * gn_peer_op_wait on `*lock` returns an error, usually GN_E_EXPIRED. Returns GN_E_UNSUPPORTED if the space has no
  * voters, GN_E_TIMEOUT, or GN_E_EXISTS if `once` is set and the job has been started before. Only members can read the
- * name, but a public space publishes the key that `once` writes. */
+ * name, but a public space publishes the key that `once` writes. That key stops all other machines, so a lock with
+ * `once` is never lost, and its remaining time is UINT_MAX. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_lock(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_op **lock, const char *space,
                                                     const struct gn_peer_lock_request *request);

@@ -1,6 +1,9 @@
 /* node/peer/locks.c - library functions that acquire locks, and name the voters of a space. */
 #include "rpc/api/locks.h"
 
+#include <limits.h>
+
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/peer/spaces.h"
@@ -30,8 +33,16 @@ static void on_lock_renewed(struct gn_peer_op *op, const void *part)
     struct lock_state *state = op->state;
     gn_peer_lock(op->peer);
     state->held = *(const struct gn_api_lock_held *)part;
+    if (state->request.once) /* The job's key stops all other machines, so the job needs no renewal. */
+        state->held.until = GN_TIME_NEVER;
     gn_peer_unlock(op->peer);
     gn_peer_op_establish(op);
+}
+
+static bool is_started_job(const struct gn_peer_op *op, enum gn_err err)
+{
+    const struct lock_state *state = op->state;
+    return err == GN_E_EXPIRED && state->request.once && state->held.fence != 0;
 }
 
 /* A release fails only if the lock has already lapsed. */
@@ -58,6 +69,7 @@ static const struct gn_peer_op_type lock_op = {.failure = "cannot hold the lock"
                                                .begin = begin_lock,
                                                .part = on_lock_renewed,
                                                .stop = release_peer_lock,
+                                               .survives = is_started_job,
                                                .state_size = sizeof(struct lock_state)};
 
 enum gn_err gn_peer_kv_lock(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **lock,
@@ -89,7 +101,7 @@ uint64_t gn_peer_lock_fence(struct gn_peer_op *lock)
 unsigned gn_peer_lock_remaining_ms(struct gn_peer_op *lock)
 {
     const gn_time_us until = latest_renewal(lock).until;
-    return (unsigned)(gn_time_sub(until, gn_os_clock_boot()) / 1000U);
+    return (unsigned)gn_min(gn_time_sub(until, gn_os_clock_boot()) / 1000U, UINT_MAX);
 }
 
 /* ---- Voters ---- */

@@ -199,10 +199,19 @@ void gn_peer_op_set_error(struct gn_peer_op *op, enum gn_err err, const char *de
     (void)snprintf(op->detail, sizeof op->detail, "%s", detail ? detail : gn_err_text(err));
 }
 
+static void cancel_survivor(struct gn_api_call *call)
+{
+    gn_api_fail(call, GN_E_CANCELLED, NULL);
+}
+
 static void on_finish(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_peer_op *op = call->asker;
     struct gn_peer *p = op->peer;
+    if (!call->gone && op->type->survives && op->type->survives(op, err)) {
+        call->cancel = cancel_survivor;
+        return;
+    }
     if (!op->err && !err && op->type->copy_result) {
         op->result = op->type->copy_result(op, result);
         err = op->result ? GN_OK : GN_E_NO_MEMORY;

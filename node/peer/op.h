@@ -40,6 +40,8 @@ struct gn_peer_op_type {
     /* Stops background work, such as a download, before `op->call` is cancelled. This callback is not called during
      * gn_peer_close. */
     void (*stop)(struct gn_peer_op *op, bool cancelled);
+    /* Returns true if the operation continues until it is stopped, although `op->call` has failed with `err`. */
+    bool (*survives)(const struct gn_peer_op *op, enum gn_err err);
     enum gn_peer_result_kind result_kind;
     size_t state_size;  /* Size of `op->state`. */
     size_t changes_max; /* Maximum number of unread changes. 0 selects the limit of a watch. */

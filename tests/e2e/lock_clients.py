@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, wait_for
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
@@ -25,6 +25,11 @@ LEASE = 10  # A voter keeps a grant for this many seconds.
 STUBBORN = "(trap '' TERM; exec sleep 60) & trap 'echo terminated; exit 0' TERM; echo $!; wait"
 # The child reports that it is ready, because a signal between its fork and its exec would reach the parent's trap, and be lost.
 OBEDIENT = "trap 'echo terminated; exit 0' TERM; sh -c 'echo; exec sleep 60' & wait"
+# These scripts start a process that ignores SIGTERM and prints its id: below `timeout`, as an orphan in another process group, and in
+# another session whose parent still runs.
+DEAF = "sh -c 'trap \"\" TERM; echo $$; exec sleep 60'"
+SCATTERED = f"timeout 1h {DEAF} | cat & (timeout 1h {DEAF} &); setsid {DEAF} & wait"
+DAEMON = "(setsid sh -c 'echo $$; exec sleep 60 >&- 2>&-' &)"
 
 
 @contextlib.contextmanager
@@ -46,9 +51,9 @@ def voting_members(count: int) -> Iterator[list[Node]]:
 
 
 @contextlib.contextmanager
-def running(node: Node, script: str) -> Iterator[tuple[subprocess.Popen[str], str]]:
+def running(node: Node, script: str, *options: str, shell: str = "sh") -> Iterator[tuple[subprocess.Popen[str], str]]:
     """Yields a `kv lock` of jobs/a that runs `script`, and the script's first line of output."""
-    with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "lock", "jobs/a", "--", "sh", "-c", script], text=True,
+    with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "lock", "jobs/a", *options, "--", shell, "-c", script], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True) as client:
         try:
             yield client, client.stdout.readline().strip()
@@ -102,10 +107,124 @@ def the_command_keeps_its_arguments_streams_and_exit_code() -> None:
         check((done.returncode, done.stdout, done.stderr) == (7, b"in --help --\n", b""), f"{done}")
         for command, code in ((["sh", "-c", "kill -TERM $$"], 143), (["no-such-program"], 127), ([node.dir], 126)):
             check(node.cli("kv", "lock", "jobs/a", "--", *command).returncode == code and is_free(node), f"{command}")
-        with running(node, "(sleep 0.2; echo flushed; exec sleep 60) & echo $!") as (client, leftover):
-            check(client.wait(WAIT) == 0 and not is_running(leftover), "a process has outlived the lock")
-            check(client.stdout.read() == "flushed\n" and is_free(node), "the process had no time to finish its output")
-            check("were terminated" in client.stderr.read(), "the process was ended silently")
+        check(node.cli("--timeout", "0", "kv", "lock", "jobs/a", "--", "echo").stdout == b"\n", "one try has not got a free lock")
+
+
+def the_lock_lasts_until_the_last_process_of_the_job_has_ended() -> None:
+    work = "sh -c 'echo $PPID $$; read word <&3; echo $word'"
+    with voting_members(1) as (node,):
+        for start in f": > >({work})", f"{work} | cat &", f"timeout 1h {work} &":
+            with running(node, f"exec 3<&0; echo $$; {start}\nexit 7", shell="bash") as (client, command):
+                client.stdout.readline()
+                wait_for("the end of the command", lambda: not is_running(command))
+                code = node.cli("kv", "lock", "jobs/a", "--timeout", "0", "--", "true").returncode
+                check(code == 5 and client.poll() is None, f"the lock has ended before {start}: exit code {code}")
+                result = client.communicate("flushed\n", WAIT), client.returncode
+                check(result == (("flushed\n", ""), 7) and is_free(node), f"{start}: {result}")
+
+
+@contextlib.contextmanager
+def surviving(pid: str) -> Iterator[None]:
+    try:
+        yield
+        check(is_running(pid), "a daemon was ended with the job")
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int(pid), signal.SIGKILL)
+
+
+def a_daemon_and_an_inherited_child_do_not_keep_the_lock() -> None:
+    with voting_members(1) as (node,):
+        for script in DAEMON, "(sleep 0.3; exec setsid sh -c 'echo $$; exec sleep 60') &":
+            with running(node, script) as (client, daemon), surviving(daemon):
+                check(client.wait(WAIT) == 0 and is_free(node), f"the daemon of {script} keeps the lock")
+        # This cat is a child of `kv lock`, and ends only after `kv lock`.
+        done = subprocess.run(["bash", "-c", 'exec "$@" > >(cat)', "-", PROGRAM, "--data-dir", node.dir, "kv", "lock", "jobs/a", "--", "echo"],
+                              capture_output=True, timeout=WAIT)
+        check((done.returncode, done.stdout) == (0, b"\n"), f"{done}")
+
+
+@extended
+def a_forwarded_signal_ends_the_whole_job_under_the_lock() -> None:
+    slow = "sh -c 'trap \"trap \\\"\\\" TERM; echo stopping; read word <&3; exit\" TERM; echo; for i in $(seq 200); do sleep 0.1; done'"
+    with voting_members(1) as (node,):
+        for script in f"timeout 1h {slow}; echo continued", f"{slow}; echo continued":
+            with running(node, f"exec 3<&0; {script}") as (client, _):
+                client.terminate()
+                check(client.stdout.readline() == "stopping\n" and not is_free(node), f"the lock has ended before {script}")
+                check((client.communicate("\n", WAIT)[0], client.returncode) == ("", 143) and is_free(node), f"exit code {client.returncode}")
+        with running(node, "sleep 60 & echo $$ $!") as (client, pids):
+            command, leftover = pids.split()
+            wait_for("the end of the command", lambda: not pathlib.Path("/proc", command).exists())
+            client.terminate()
+            check(client.wait(WAIT) == 143 and not is_running(leftover), "an interrupted job counts as a success")
+        # A supervisor puts its children into other groups so that it alone decides which signals they receive.
+        with running(node, "trap 'echo reloaded' HUP; timeout 1h sh -c 'echo $$; exec sleep 60' & read a || read b; kill $!") as (client, child):
+            client.send_signal(signal.SIGHUP)
+            check(client.stdout.readline() == "reloaded\n" and not is_free(node) and is_running(child), "the signal has bypassed the command")
+            client.communicate("\n", WAIT)
+
+
+def check_end_of_scattered_job(end: Callable[[Node, subprocess.Popen[str]], object], code: int, is_detached: bool) -> None:
+    script = f"{DAEMON} | cat; ({SCATTERED}) {'&' if is_detached else ''}"
+    with voting_members(1) as (node,), running(node, script) as (client, daemon), surviving(daemon):
+        processes = [client.stdout.readline() for _ in range(3)]
+        end(node, client)
+        check(client.wait(WAIT) == code, f"exit code {client.returncode}")
+        wait_for("the end of the job", lambda: not any(map(is_running, processes)), 2)
+
+
+def a_killed_client_takes_its_whole_job_with_it() -> None:
+    for is_detached in False, True:
+        check_end_of_scattered_job(lambda _, client: client.kill(), -signal.SIGKILL, is_detached)
+
+
+@extended
+def a_lost_lock_ends_the_whole_job() -> None:
+    for is_detached in False, True:
+        check_end_of_scattered_job(lambda node, _: node.stop(), 6, is_detached)
+
+
+@extended
+def a_killed_guard_ends_the_command() -> None:
+    with voting_members(1) as (node,), running(node, "sleep 60 & echo $PPID $!; wait") as (client, pids):
+        guard, process = pids.split()
+        os.kill(int(guard), signal.SIGKILL)
+        check(client.wait(WAIT) == 6, f"exit code {client.returncode}")
+        wait_for("the end of the command", lambda: not is_running(process), 2)
+
+
+def a_started_job_of_once_survives_its_node() -> None:
+    with voting_members(1) as (node,), running(node, "echo; read word; echo $word; exit 7", "--once") as (client, _):
+        lock = ghostnet.Client(node.dir).space("jobs").lock("b", once=True)
+        node.stop()
+        lock.wait(LEASE)
+        check(lock.held and lock.remaining > LEASE, "Python has given up the job")
+        lock.release()
+        lock.wait()
+        check(not lock.held, "a released lock is held")
+        node.start().wait_ready()
+        done = node.cli("kv", "lock", "jobs/a", "--once", "--", "echo")
+        check((done.returncode, done.stdout) == (0, b""), f"the job has started twice: {done}")
+        result = client.communicate("finished\n", WAIT), client.returncode
+        check(result == (("finished\n", ""), 7), f"{result}")
+
+
+@extended
+def the_recipes_nested_locks_keep_a_slow_run_from_overlapping_the_next() -> None:
+    recipe = (pathlib.Path(__file__).resolve().parents[2] / "docs/recipes/one-machine.md").read_text()
+    line = next(line for line in recipe.splitlines() if line.count("kv lock") == 2).partition("* * * ")[2]
+    with voting_members(1) as (node,), contextlib.ExitStack() as stack:
+        def start(day: str) -> subprocess.Popen[str]:
+            command = line.replace("ghostnet", f"{PROGRAM} --data-dir {node.dir}").replace("fleet/", "jobs/").replace("\\%F", day)
+            return stack.enter_context(subprocess.Popen(command.replace("./report.sh", "sh -c 'echo begun; cat'"), shell=True, text=True,
+                                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        monday = start("monday")
+        check(monday.stdout.readline() == "begun\n" and start("monday").wait(WAIT) == 0, "the job has not started once")
+        tuesday = start("tuesday")
+        overlaps = select.select([tuesday.stdout], [], [], 1)[0]
+        monday.communicate(timeout=WAIT)
+        check(not overlaps and tuesday.communicate(timeout=WAIT)[0] == "begun\n", "the second run has not waited")
 
 
 def three_members_take_turns_with_rising_fences() -> None:
@@ -290,6 +409,24 @@ def ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal() -> None:
         shell.type("fg\nblue\n", "got blue")
 
 
+@extended
+def the_terminal_controls_the_rest_of_a_job() -> None:
+    with voting_members(1) as (node,), contextlib.closing(Shell(node)) as shell:
+        for start in "sleep 60", "timeout 1h sleep 60":
+            shell.type(f"$lock sh -c '{start} &'\n", "waiting for the processes")
+            shell.type("\x1a", "Stopped")
+            shell.type("fg\n", "sleep 60")
+            check(not is_free(node), "a suspension has released the lock")
+            shell.type("\x03", "prompt>")
+            shell.type("echo code $?\n", "code 130")
+            check(is_free(node), "Ctrl-C has not released the lock")
+        shell.type("$lock sh -c 'timeout 1h sh -c \"echo begun; exec sleep 60\" & exec sleep 60'\n", "begun")
+        shell.type("\x03", "prompt>")
+        shell.type("$lock sh -c '(sleep 0.3; read word < /dev/tty; echo got $word) &'\n", "waiting for the processes")
+        shell.type("blue\n", "got blue")
+        shell.type("echo code $?\n", "code 0")
+
+
 def python_holds_a_lock_over_the_socket_and_over_tcp() -> None:
     with voting_members(1) as (node,), ThreadPoolExecutor(1) as pool:
         token = node.cli("token", "new", "app", "--space", "jobs").stdout.decode()
@@ -340,4 +477,8 @@ if __name__ == "__main__":
          a_kill_by_name_spares_the_guard, a_suspended_waiter_gives_way_and_asks_again, a_command_that_cannot_start_does_not_use_up_the_job,
          a_hanging_node_loses_its_command_before_the_next_holder_starts, a_stopping_or_killed_node_ends_the_command_immediately,
          the_terminal_works_as_without_a_lock, ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal,
+         the_lock_lasts_until_the_last_process_of_the_job_has_ended, a_daemon_and_an_inherited_child_do_not_keep_the_lock,
+         a_forwarded_signal_ends_the_whole_job_under_the_lock, a_killed_client_takes_its_whole_job_with_it, a_lost_lock_ends_the_whole_job,
+         a_killed_guard_ends_the_command, a_started_job_of_once_survives_its_node, the_terminal_controls_the_rest_of_a_job,
+         the_recipes_nested_locks_keep_a_slow_run_from_overlapping_the_next,
          python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)

@@ -4,6 +4,7 @@
 #include <ftw.h>
 #include <ghostnet/ghostnet.h>
 #include <glob.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -344,6 +345,33 @@ static void a_held_key_is_deleted_when_it_is_released(void **state)
     assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, "services", "web"), GN_E_NOT_FOUND);
 }
 
+static void a_job_that_runs_once_survives_the_loss_of_its_lock(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *job = NULL, *plain = NULL;
+    char *ticket = NULL, joined[GN_PEER_KEY_MAX];
+    ASSERT_OK(gn_peer_space_set_voters(r->one, r->why, r->space, (const char *[]){"self", NULL}, 0));
+    r->two = open_peer("two", "127.0.0.1:0");
+    ASSERT_OK(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_WRITE, "two"));
+    ASSERT_OK(gn_peer_space_join(r->two, r->why, joined, ticket));
+    free(ticket);
+    ASSERT_OK(gn_peer_space_wait(r->two, r->why, r->space, 60));
+    ASSERT_OK(
+        gn_peer_kv_lock(r->one, r->why, &job, r->space, &(struct gn_peer_lock_request){.name = "a", .once = true}));
+    ASSERT_OK(gn_peer_kv_lock(r->one, r->why, &plain, r->space, &(struct gn_peer_lock_request){.name = "b"}));
+    enum gn_err err = GN_E_NOT_FOUND; /* The owner may not have learned of the new member yet. */
+    for (int i = 0; i < 600 && err && gn_peer_op_wait(plain, NULL, 100) == GN_E_AGAIN; i++)
+        err = gn_peer_space_set_voters(r->one, r->why, r->space, (const char *[]){"self", "two", NULL}, 0);
+    assert_int_equal(gn_peer_op_wait(plain, r->why, PATIENCE_MS), GN_E_EXPIRED);
+    assert_int_equal(gn_peer_op_wait(job, r->why, 100), GN_E_AGAIN);
+    assert_int_equal(gn_peer_lock_remaining_ms(job), UINT_MAX);
+    gn_peer_op_cancel(job);
+    assert_int_equal(gn_peer_op_wait(job, r->why, PATIENCE_MS), GN_E_CANCELLED);
+    assert_int_equal(gn_peer_lock_remaining_ms(job), 0);
+    gn_peer_op_free(job);
+    gn_peer_op_free(plain);
+}
+
 static void a_lock_has_one_holder_and_a_rising_fence(void **state)
 {
     struct rig *r = *state;
@@ -583,6 +611,7 @@ int main(void)
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
         TEST(a_held_key_is_deleted_when_it_is_released),
         TEST(a_lock_has_one_holder_and_a_rising_fence),
+        TEST(a_job_that_runs_once_survives_the_loss_of_its_lock),
         TEST(the_descriptor_reports_each_operation_once),
         TEST(operations_can_be_cancelled_and_outlive_their_peer),
         TEST(a_fetch_keeps_its_data_unless_it_is_cancelled),

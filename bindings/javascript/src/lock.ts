@@ -13,7 +13,7 @@ const DRIFT_MAX = 0.001;
 const RESPONSE_SECONDS = 15;
 
 export interface LockOptions {
-  /** Throws Exists if any member has started this job in the last 30 days. */
+  /** Throws Exists if any member has started this job in the last 30 days. Such a lock is never lost, because its key stops the others. */
   once?: boolean;
   /** Throws Timeout after this many seconds. By default, the wait has no limit. */
   timeout?: number;
@@ -46,6 +46,8 @@ export class Lock {
   #until = 0;
   #secret = 0;
   #hasEnded = false;
+  /** True until a lock with `once` is released. Its job continues if the renewals end. */
+  #isRunningJob = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** `holder` names the heartbeats that show a remote node that this client is alive, even behind a proxy. */
@@ -58,6 +60,7 @@ export class Lock {
     try {
       const lines = await api.lines<"acquireLock", Line>(lock.exchange, "acquireLock", { path, query: { once: Number(once), timeout: seconds, holder } });
       lock.#renew((await lines.next()).value);
+      lock.#isRunningJob = once;
       if (!lock.held) lock.signal.throwIfAborted();
       void lock.#readRenewals(lines);
       return lock;
@@ -99,11 +102,15 @@ export class Lock {
     this.#hasEnded = true;
     clearTimeout(this.#timer);
     this.exchange.close();
-    if (loss) this.#loss.abort(loss);
+    if (loss && !this.#isRunningJob) this.#loss.abort(loss);
   }
 
   /** The seconds for which the lock is certain without a further renewal, or 0 if the lock was lost or released. */
   get remaining(): number {
+    return this.#isRunningJob ? Infinity : this.#leasedSeconds();
+  }
+
+  #leasedSeconds(): number {
     const ms = this.#until - this.#elapsed();
     if (ms <= 0) this.#expire();
     return this.#hasEnded ? 0 : ms / 1000;
@@ -116,7 +123,8 @@ export class Lock {
 
   /** Lets the next holder start. Throws LockLost if the lock was lost before, so that the work was not protected. */
   async release(): Promise<void> {
-    const wasHeld = this.held;
+    const wasHeld = this.#leasedSeconds() > 0;
+    this.#isRunningJob = false;
     this.#end();
     this.signal.throwIfAborted();
     // After a failure, the lock lapses within ten seconds.

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import time
 from typing import Any
 
@@ -10,6 +11,7 @@ from ._holds import Lease
 from ._http import Connection, Request, Transport, deadline_after
 
 DRIFT_MAX = 0.001  # The clock of a remote node may be slower than this machine's clock by this fraction.
+RELEASE_POLL_SECONDS = 0.1  # A lock without a connection has no descriptor whose closing could wake a waiter.
 
 
 def now() -> float:
@@ -21,7 +23,7 @@ class Lock(Lease):
     """A lock that the node renews until it is released or lost. Leaving a `with` block releases the lock.
 
     `fence` is higher for each new holder. A paused program can outlive its lock, so other systems are protected only if they
-    refuse a lower fence.
+    refuse a lower fence. A lock with `once` is never lost, because the job's key stops all other machines.
     """
 
     def __init__(self, connection: Connection, first: dict[str, Any], asked_at: float, request: Request, http: Transport,
@@ -31,6 +33,7 @@ class Lock(Lease):
         self._request, self._http = request, http
         self._origin = asked_at  # The node's times count from its receipt of the request, which was no earlier than this.
         self._reported_at = self._until = 0.0
+        self._is_running_job = bool(request.query["once"])  # Such a job continues until its release, even without renewals.
         self._receive(first)
         super().__init__(connection, client)
         self._reader = http.waiter.spawn(self._read_renewals())
@@ -44,16 +47,22 @@ class Lock(Lease):
         self._reported_at, self._until = at, self._origin + at + line["held"]["trust_ms"] / 1000
 
     def _fail(self, error: errors.Error) -> None:
-        super()._fail(errors.LockLost(str(error), "EXPIRED"))
+        if self._is_running_job:
+            self.close()
+        else:
+            super()._fail(errors.LockLost(str(error), "EXPIRED"))
 
     async def _read_renewals(self) -> None:
         """Unread renewals would fill the socket's buffer, and hide the later ones."""
         with contextlib.suppress(errors.LockLost):
-            await self.wait()
+            await self._follow_lease(None)
 
     @property
     def remaining(self) -> float:
         """The seconds for which the lock is certain without a further renewal, or 0 if the lock was lost or released."""
+        return math.inf if self._is_running_job else self._leased_seconds()
+
+    def _leased_seconds(self) -> float:
         self._poll()
         seconds = self._until - now()
         if seconds <= 0:
@@ -68,15 +77,21 @@ class Lock(Lease):
     async def wait(self, timeout: float | None = None) -> None:
         """Raises LockLost when the lock is lost. Returns when the lock is released, or `timeout` seconds have passed."""
         deadline = deadline_after(timeout)
-        while (seconds := self.remaining) > 0 and (deadline is None or time.monotonic() < deadline):
+        await self._follow_lease(deadline)
+        while self._is_running_job and (seconds := math.inf if deadline is None else deadline - time.monotonic()) > 0:
+            await self._http.waiter.sleep(min(seconds, RELEASE_POLL_SECONDS))
+
+    async def _follow_lease(self, deadline: float | None) -> None:
+        while (seconds := self._leased_seconds()) > 0 and (deadline is None or time.monotonic() < deadline):
             await super().wait(seconds if deadline is None else min(seconds, deadline - time.monotonic()))
         if self._error:
             raise self._error
 
     async def release(self) -> None:
         """Lets the next holder start. Raises LockLost if the lock was lost before, so that the work was not protected."""
-        was_held = self.held
+        was_held = self._leased_seconds() > 0
         self.close()
+        self._is_running_job = False
         if self._error:
             raise self._error
         if was_held:

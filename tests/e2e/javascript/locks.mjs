@@ -26,9 +26,14 @@ assert.ok(second.fence > first.fence && !first.held && !first.signal.aborted);
 await (await local.lock("monday", { once: true })).release();
 await fails(remote.lock("monday", { once: true }), "Exists");
 
+const job = await local.lock("tuesday", { once: true });
 await perform("freeze");
 const began = Date.now();
 await once(second.signal, "abort");
 assert.ok(Date.now() - began < 10000 && !second.held);
 await fails(second.release(), "LockLost");
+await sleep(10000 - (Date.now() - began)); // The job's last renewal has lapsed too.
+assert.ok(job.held && job.remaining === Infinity && !job.signal.aborted);
+await job.release();
+assert.ok(!job.held);
 await perform("thaw");
