@@ -257,14 +257,46 @@ def a_proxy_that_is_cut_off_keeps_its_list_and_applies_other_changes():
         fleet.await_list("proxy", "a", "b", "static")
         fleet.restart(proxy)
         fleet.watch("new", proxy)
-        fleet.await_text("new.err", "warning: the command has not run yet")
+        fleet.await_text("new.err", "warning: the command gets only this node's keys")
+        fleet.await_list("new", "static")
         proxy.ask("DELETE", "/v1/kv/fleet/svc%2Fstatic")
         fleet.await_list("proxy", "a", "b")
-        check(len(fleet.runs("proxy")) == count + 3 and not fleet.runs("new"), f"{fleet.runs('proxy')}, {fleet.runs('new')}")
+        check(len(fleet.runs("proxy")) == count + 3 and fleet.runs("new") == [["static"]], f"{fleet.runs('proxy')}, {fleet.runs('new')}")
         b.kill()
         a.process.send_signal(signal.SIGCONT)
         fleet.await_list("proxy", "a")
         fleet.await_list("new", "a")
+
+
+@extended
+@needs_jq
+def a_site_that_starts_offline_uses_its_own_keys_but_no_empty_or_incomplete_replica():
+    with Fleet(2) as fleet:
+        centre, site = fleet.nodes
+        ticket = centre.cli("kv", "space", "invite", "fleet", "--write").stdout
+        centre.kill()
+        fleet.restart(site, site.kill)
+        newcomer, = fleet.start(1)
+        site.process.send_signal(signal.SIGSTOP)
+        newcomer.cli("kv", "space", "join", "-", stdin=ticket)
+        put(newcomer, "early")
+        fleet.watch("newcomer", newcomer)
+        fleet.await_text("newcomer.err", "warning: the command has not run yet")
+        check(not fleet.runs("newcomer"), "an incomplete replica has run the command")
+        newcomer.kill()
+        site.process.send_signal(signal.SIGCONT)
+
+        fleet.watch("site", site)
+        fleet.await_text("site.err", "warning: the command gets only this node's keys")
+        holder = fleet.hold("local", site)
+        fleet.await_list("site", "local")
+        interrupt(holder)
+        time.sleep(1)  # A wrong run would start in this time.
+        check(fleet.runs("site") == [["local"]] and "current now" not in fleet.text("site.err"), f"{fleet.runs('site')}")
+        fleet.restart(centre, lambda: None)
+        site.cli("connect", centre.address)
+        fleet.await_list("site")
+        fleet.await_text("site.err", "the keys are current now")
 
 
 @extended
@@ -433,6 +465,7 @@ def the_recipe_keeps_the_upstreams_of_nginx_current():
         for name, text in (("update-upstreams", re.search(r"```bash\n(.*?)```", recipe, re.S)[1].replace("/etc/nginx/conf.d", str(top))),
                            ("nginx", f'#!/bin/sh\nexec {nginx} -e stderr -p {top} -c {top}/nginx.cfg "$@"\n'),
                            ("ghostnet", f'#!/bin/sh\nexec {os.path.abspath(PROGRAM)} --data-dir "$NODE" "$@"\n'),
+                           ("getent", f'#!/bin/sh\nexec {shutil.which("getent")} -s files "$@"\n'),  # The test must not query the DNS.
                            ("uname", "#!/bin/sh\necho $NAME\n")):
             (top / name).write_text(text)
             (top / name).chmod(0o755)
@@ -455,7 +488,8 @@ def the_recipe_keeps_the_upstreams_of_nginx_current():
             server.send_signal(signal.SIGHUP)
             wait_for("a proxy without servers", lambda: replies(port) == {502}, 30)
 
-            for number, value in enumerate((b"1.2.3.4:80; evil", b"300.1.1.1:80", b"1.2.3.4:99999", b"1.2.3.4:80\n", b"\xff", b"")):
+            for number, value in enumerate((b"1.2.3.4:80; evil", b"300.1.1.1:80", b"1.2.3.4:99999", b"1.2.3.4:80\n", b"\xff", b"", b"[1::2::3]:80",
+                                            b"nowhere.invalid:80", b"*:80")):
                 put(webs[0], f"web%2Fbad{number}", value)
             backends = {name: Backend(name) for name in "ab"}
             for node, (name, backend) in zip(webs, backends.items()):
@@ -463,6 +497,13 @@ def the_recipe_keeps_the_upstreams_of_nginx_current():
                 type_line(name, node, typed["web"].replace("10.1.0.11:8080", address).replace("localhost:8080", address))
             wait_for("both servers", lambda: replies(port) == {"a", "b"}, 30)
             check(fleet.text("web.conf").count("server ") == 2, f"a bad value was accepted: {fleet.text('web.conf')}")
+
+            check(all(f'"svc/web/bad{number}"' in fleet.text("proxy.err") for number in range(9)), "a value was skipped silently")
+            for name, value, line in ("name", b"localhost:81", "server 127.0.0.1:81;"), ("ipv6", b"[::1]:82", "server [::1]:82;"):
+                put(proxy, f"web%2F{name}", value)
+                fleet.await_text("web.conf", line)
+                proxy.ask("DELETE", f"/v1/kv/fleet/svc%2Fweb%2F{name}")
+            wait_for("the two servers", lambda: fleet.text("web.conf").count("server ") == 2)
 
             written = (top / "web.conf").stat().st_mtime_ns
             for node in fleet.nodes:
@@ -487,5 +528,5 @@ if __name__ == "__main__":
          a_proxy_that_is_cut_off_keeps_its_list_and_applies_other_changes, two_proxies_that_are_cut_off_together_keep_their_lists,
          a_dead_nodes_key_goes_after_one_renewal_of_a_key_with_a_longer_life,
          a_key_that_was_never_renewed_expires_without_its_node, the_last_key_expires_only_if_its_node_responds,
-         a_proxy_whose_clock_jumps_ahead_keeps_its_list,
+         a_proxy_whose_clock_jumps_ahead_keeps_its_list, a_site_that_starts_offline_uses_its_own_keys_but_no_empty_or_incomplete_replica,
          an_ephemeral_node_deletes_its_keys_and_a_restored_node_ends_the_watch, the_recipe_keeps_the_upstreams_of_nginx_current)

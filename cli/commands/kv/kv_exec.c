@@ -31,6 +31,7 @@ struct runner {
     int signals;
 
     struct gn_os_child *watch;
+    bool has_caught_up;          /* The watch starts only on a replica that is complete and not damaged. */
     gn_time_us read_at, read_by; /* The time of the next read and its limit, or GN_TIME_NEVER. */
     struct gn_follow_retry read_retry;
 
@@ -116,8 +117,10 @@ static void read_events(struct runner *r)
     for (const char *line; (line = gn_os_child_next_line(r->watch, GN_OS_CHILD_STDOUT));) {
         json_auto_t *event = json_loads(line, 0, NULL);
         gn_kv_view_note_change(r->view, json_object_get(event, "data"));
-        if (strcmp(gn_cli_text(event, "type"), "kv.caught_up") == 0) /* A request for a sync can succeed again. */
-            r->sync_at = 0;
+        if (strcmp(gn_cli_text(event, "type"), "kv.caught_up") == 0) {
+            r->has_caught_up = true;
+            r->sync_at = 0; /* A request for a sync can succeed again. */
+        }
         schedule_read(r);
     }
 }
@@ -138,9 +141,8 @@ static int read_keys(struct runner *r, struct gn_kv_proof proof)
 
 /* ---- The sync that the view needs ---- */
 
-static void warn_of_failed_sync(struct runner *r)
+static void warn_of_failed_sync(struct runner *r, const char *why)
 {
-    const char *why = gn_os_child_text(r->sync, GN_OS_CHILD_STDOUT);
     if (!gn_kv_view_content(r->view))
         gn_cli_warn("the command has not run yet, because %s. Retrying", why);
     else if (r->proof.kind == GN_KV_PROOF_WRITER)
@@ -148,6 +150,19 @@ static void warn_of_failed_sync(struct runner *r)
     else
         gn_cli_warn("expired keys are kept, because %s. Retrying", why);
     r->has_warned = true;
+}
+
+/* A site that boots without its line still needs its configuration, and its local services. */
+static void on_sync_timeout(struct runner *r)
+{
+    const char *why = gn_os_child_text(r->sync, GN_OS_CHILD_STDOUT);
+    const bool is_complete = r->has_caught_up && !strstr(why, GN_API_SPACE_INCOMPLETE);
+    if (is_complete && gn_kv_view_start_offline(r->view)) {
+        gn_cli_warn("the command gets only this node's keys, if there are any, because %s. Retrying", why);
+        r->has_warned = true;
+    } else if (!r->has_warned) {
+        warn_of_failed_sync(r, why);
+    }
 }
 
 static void end_sync(struct runner *r)
@@ -161,8 +176,8 @@ static int reap_sync(struct runner *r)
     struct gn_os_child_exit exit;
     if (!r->sync || !gn_os_child_has_ended(r->sync, &exit))
         return GN_EXIT_DONE;
-    if (exit.code == GN_EXIT_TIMEOUT && !r->has_warned) /* The watch reports all other failures. */
-        warn_of_failed_sync(r);
+    if (exit.code == GN_EXIT_TIMEOUT) /* The watch reports all other failures. */
+        on_sync_timeout(r);
     end_sync(r);
     r->sync_wait_s = r->sync_wait_s < SYNC_WAIT_MAX_S ? 2U * r->sync_wait_s : SYNC_WAIT_MAX_S;
     /* Renewals cause no event, so only a new read shows whether a sync with another member would now suffice. */
@@ -237,7 +252,7 @@ static void run_command_if_due(struct runner *r)
 static gn_time_us next_deadline(const struct runner *r)
 {
     const bool awaits_sync_retry = r->proof.kind != GN_KV_PROOF_NONE && !r->sync;
-    const bool awaits_command_retry = r->has_failed && !r->command;
+    const bool awaits_command_retry = r->has_failed && !r->command && gn_kv_view_content(r->view);
     const gn_time_us at = gn_time_min(r->read_at, awaits_sync_retry ? r->sync_at : GN_TIME_NEVER);
     return gn_time_min(at, awaits_command_retry ? r->command_retry.due : GN_TIME_NEVER);
 }

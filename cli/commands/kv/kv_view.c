@@ -16,6 +16,7 @@ struct gn_kv_view {
     json_t *content;   /* An object with the value of each entry. Both are NULL before the first update. */
     json_t *deletions; /* An object with the keys that have ended for certain since the last update. */
     struct gn_kv_proof needs;
+    bool has_synced, is_started_offline;
 };
 
 struct gn_kv_view *gn_kv_view_new(struct gn_cli *cli, const char *space, const char *prefix, const char *self)
@@ -181,9 +182,17 @@ static bool adopt_entries(struct gn_kv_view *v, json_t *entries)
     return true;
 }
 
+bool gn_kv_view_start_offline(struct gn_kv_view *v)
+{
+    if (v->has_synced || v->is_started_offline)
+        return false;
+    v->is_started_offline = true;
+    return true;
+}
+
 int gn_kv_view_update(struct gn_kv_view *v, struct gn_kv_proof proof)
 {
-    if (!v->entries && proof.kind == GN_KV_PROOF_NONE)
+    if (!v->has_synced && !v->is_started_offline && proof.kind == GN_KV_PROOF_NONE)
         return GN_EXIT_DONE;
     json_auto_t *live = json_array(), *merged = json_array();
     const json_t *kept = NULL;
@@ -197,7 +206,10 @@ int gn_kv_view_update(struct gn_kv_view *v, struct gn_kv_proof proof)
     const bool keeps_keys = proof.kind < needs.kind;
     if (!adopt_entries(v, keeps_keys ? merged : live))
         return fail_without_memory();
+    v->has_synced |= proof.kind != GN_KV_PROOF_NONE;
     v->needs = keeps_keys ? needs : GN_KV_NO_PROOF;
+    if (!v->has_synced) /* Any member can have keys that this node has missed. */
+        v->needs = (struct gn_kv_proof){.kind = GN_KV_PROOF_ANY_MEMBER};
     return GN_EXIT_DONE;
 }
 
@@ -208,7 +220,7 @@ struct gn_kv_proof gn_kv_view_needs(const struct gn_kv_view *v)
 
 json_t *gn_kv_view_content(const struct gn_kv_view *v)
 {
-    return v->content;
+    return v->has_synced || json_object_size(v->content) > 0 ? v->content : NULL;
 }
 
 static int append_text(const char *text, size_t len, void *buffer)
