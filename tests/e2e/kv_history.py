@@ -99,6 +99,12 @@ def wrong_arguments_and_settings_are_explained():
                                   (["k", "--space", "own", "--at", "1m"], 2, "own keys"), (["_default/none/", "--prefix", "--at", "1m"], 3, "no key"),
                                   (["_default/dir/", "--prefix", "--at", "31d"], 1, "forgotten")]:
             check(words in say(node, "kv", "restore", *args, code=code)[1], args)
+        for hours, minutes, offset in (5, 30, "+05:30"), (-8, 0, "-0800"), (0, 0, "Z"):
+            for ahead, words in (600, "in the past"), (-600, "no key"):
+                at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + ahead + hours * 3600 + minutes * 60)) + offset
+                check(words in say(node, "kv", "restore", "_default/none/", "--prefix", "--at", at, code=2 if ahead > 0 else 3)[1], at)
+        for at in "2026-03-01-05", "2026-03-01T14:30+25:00", "2026-03-01T14:30+01:00x", "2026-02-30T14:30+01:00":
+            check("expected a time such as" in say(node, "kv", "restore", "_default/dir/key", "--at", at, code=2)[1], at)
         check(restore(node, "_default/dir/", "31d", "--prefix", "--force") == {"dir/key": "unknown"}, "a key may have existed over 30 days ago")
         for query in "next=zz", "next=00", "prefix=" + "k" * 256:
             node.json("GET", "/v1/spaces/later/history?" + query, expect=(400,))

@@ -121,7 +121,7 @@ struct gn_cli_ids {
     const char *forms; /* The accepted forms of the argument, for error messages. */
 };
 extern const struct gn_cli_ids gn_cli_peer_ids, gn_cli_file_ids;
-/* Returns the Unix time for a date and time (local, or UTC with "Z"), "@" and seconds, or a duration before now. */
+/* Returns the Unix time for a date and time (local, or with "Z" or an offset), "@" and seconds, or an age. */
 bool gn_cli_parse_time(json_int_t *out, const char *text);
 /* Parses the id in `text` into `id`, ignoring whitespace, quotes and punctuation around it. */
 GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text);

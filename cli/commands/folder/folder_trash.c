@@ -104,6 +104,15 @@ const struct gn_cli_command gn_cli_cmd_folder_trash = {
     .run = cmd_folder_trash,
 };
 
+/* Parses "Z", or an offset such as "+01:00" into the seconds east of UTC. After a date alone, "-05" is a slip. */
+static bool parse_zone(long *out, const char *text, bool has_clock_time)
+{
+    struct tm zone = {0};
+    const char *end = has_clock_time || *text == 'Z' ? strptime(text, "%z", &zone) : NULL;
+    *out = zone.tm_gmtoff;
+    return end && !*end && labs(*out) < 24L * 3600;
+}
+
 bool gn_cli_parse_time(json_int_t *out, const char *text)
 {
     static const char *const formats[] = {"%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M",
@@ -117,8 +126,9 @@ bool gn_cli_parse_time(json_int_t *out, const char *text)
         struct tm local = {.tm_isdst = -1};
         const char *end = strptime(text, formats[i], &local);
         const int day = local.tm_mday;
-        if (end && (!*end || strcmp(end, "Z") == 0)) {
-            *out = (json_int_t)(*end ? timegm(&local) : mktime(&local));
+        long offset = 0;
+        if (end && (!*end || parse_zone(&offset, end, strchr(formats[i], 'H') != NULL))) {
+            *out = (json_int_t)(*end ? timegm(&local) - offset : mktime(&local));
             return *out >= 0 && local.tm_mday == day; /* mktime turns February 30 into a day of March. */
         }
     }
