@@ -122,7 +122,7 @@ def a_part_of_a_restricted_share_is_neither_announced_nor_served():
 
 @extended
 def the_recipe_replaces_a_lost_copy_within_one_round():
-    line = re.search(r"^\[ .*?--once$", RECIPE.read_text(), re.S | re.M)[0]
+    line = re.search(r"^link=.*?; }$", RECIPE.read_text(), re.S | re.M)[0]
     with Swarm() as swarm:
         publisher, *volunteers = swarm.start(5)
         expect(publisher.cli("kv", "space", "new", "--name", "archive"))
@@ -151,7 +151,11 @@ def the_recipe_replaces_a_lost_copy_within_one_round():
         check(run_round(volunteers[1:]) == volunteers[1:3], "a dead node's copy was not replaced once")
         shutil.rmtree(pathlib.Path(volunteers[1].dir + "-home/mirror/current/eu").resolve())
         expect(volunteers[1].cli("files", "--check", "--repair"))
-        wait_for("the damaged copy", lambda: copies(publisher, link)[volunteers[1].id] == "part", 30)
+        check(read_tree(pathlib.Path(volunteers[1].dir + "-home/mirror/current").resolve()) == FILES, "the missing files were not repaired")
+        wait_for("the repaired copy", lambda: copies(publisher, link)[volunteers[1].id] == "whole", 30)
+        pathlib.Path(volunteers[1].dir + "-home/mirror/current/us/0").write_bytes(FILES["us/0"] + b"an edit")
+        expect(volunteers[1].cli("files", "--check", "--repair"))
+        wait_for("the edited copy", lambda: copies(publisher, link)[volunteers[1].id] == "part", 30)
         check(run_round(volunteers[1:]) == volunteers[1:], "an incomplete copy was not replaced")
 
 
