@@ -7,6 +7,7 @@
 #include "node/api/folders.h"
 #include "node/api/mainline.h"
 #include "node/api/replicas.h"
+#include "node/doctor/doctor.h"
 #include "node/doctor/health.h"
 #include "node/events/events.h"
 #include "node/streams/streams.h"
@@ -259,7 +260,7 @@ static void emit_disk(struct gn_node *n, gn_api_metric_fn emit, void *data)
          .histogram = &durations},
         {"ghostnet_disk_slow", "1 if three commits of the last five minutes took over a second each.", GN_API_GAUGE,
          .value = stats.slow_us > 0},
-        {"ghostnet_disk_full", "1 if the disk of the data folder has less than 64 MiB free.", GN_API_GAUGE,
+        {"ghostnet_disk_full", "1 if the disk of the data folder has less than 64 MiB or 16 inodes free.", GN_API_GAUGE,
          .value = gn_machine_is_disk_full(n->dir.path)},
     };
     for (size_t i = 0; i < GN_ARRAY_LEN(metrics); i++)
@@ -404,6 +405,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_rows(overlay_rows, GN_ARRAY_LEN(overlay_rows), gn_overlay_counters(overlay), emit, data);
     emit_lookups(n, emit, data);
     gn_api_health_emit(n, emit, data);
+    gn_doctor_emit(n, emit, data);
     emit_limits(n, emit, data);
     emit_build(emit, data);
     emit_identity(n, emit, data);

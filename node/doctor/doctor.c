@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/os_clock.h"
 #include "base/units.h"
@@ -16,6 +17,7 @@
 #include "node/host/advice.h"
 #include "node/loop/loop.h"
 #include "node/mainline/mainline.h"
+#include "node/observe/health.h"
 #include "node/spaces/spaces.h"
 #include "node/streams/streams.h"
 #include "node/system/checks.h"
@@ -253,12 +255,15 @@ static void finish_with_report(struct gn_node *n, struct gn_api_call *call, cons
     gn_api_done(call, &nat);
 }
 
-/* Returns the node's reachability. `reach` and the Mainline test `test` have ended. Each may be NULL. */
+/* Returns the node's reachability. `reach` and the Mainline test `test` have ended. Each may be NULL.
+ * Every node of a fleet takes a sample at each scrape, so a sample pings no peer. */
 static const char *add_checks(struct gn_node *node, struct gn_machine_report *r, const struct gn_reach_test *reach,
-                              const struct gn_selftest *test)
+                              const struct gn_selftest *test, bool is_sample)
 {
     check_sockets(node, r);
     check_peers(node, r);
+    if (!is_sample)
+        gn_health_verify(node->health, node->host);
     gn_doctor_check_network_key(node, r);
     const char *reachability = gn_api_check_reachability(node, r, reach);
     gn_doctor_check_mainline(node, r);
@@ -270,7 +275,7 @@ static const char *add_checks(struct gn_node *node, struct gn_machine_report *r,
     check_forwards(node, r);
     gn_doctor_check_replicas(node, r);
     check_report_to(node, r);
-    gn_doctor_check_voters(node, r);
+    gn_doctor_check_voters(node, r, is_sample);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
     gn_machine_check_quic(r);
@@ -282,8 +287,37 @@ static const char *add_checks(struct gn_node *node, struct gn_machine_report *r,
 size_t gn_doctor_check_passively(struct gn_node *n, struct gn_api_check out[GN_MACHINE_CHECKS_MAX],
                                  struct gn_machine_report *r)
 {
-    (void)add_checks(n, r, NULL, NULL);
+    (void)add_checks(n, r, NULL, NULL, false);
     return list_checks(out, r);
+}
+
+/* A check can have several findings, but a metric has one sample for each label. */
+static void emit_check(const struct gn_machine_report *r, size_t at, gn_api_metric_fn emit, void *data)
+{
+    bool is_failing = false;
+    for (size_t i = 0; i < r->len; i++) {
+        if (strcmp(r->checks[i].name, r->checks[at].name) != 0)
+            continue;
+        if (i < at)
+            return;
+        is_failing |= strcmp(r->checks[i].status, "fail") == 0;
+    }
+    emit(data, &(struct gn_api_metric){.name = "ghostnet_check_failing",
+                                       .help = "1 if this check of doctor fails. A check without a finding is absent.",
+                                       .type = GN_API_GAUGE,
+                                       .label = "check",
+                                       .label_value = r->checks[at].name,
+                                       .value = is_failing});
+}
+
+void gn_doctor_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
+{
+    struct gn_machine_report report = {0};
+    if (n->closing) /* The checks use services that a closing node has already freed. */
+        return;
+    (void)add_checks(n, &report, NULL, NULL, true);
+    for (size_t i = 0; i < report.len; i++)
+        emit_check(&report, i, emit, data);
 }
 
 static void run_checks(struct gn_node *node, struct gn_api_call *call, const struct gn_reach_test *reach,
@@ -294,7 +328,7 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    finish_with_report(node, call, r, add_checks(node, r, reach, test));
+    finish_with_report(node, call, r, add_checks(node, r, reach, test, false));
     free(r);
 }
 

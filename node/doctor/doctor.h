@@ -10,5 +10,7 @@ void gn_api_nat(void *node, struct gn_api_call *call); /* libghostnet.so.1 expor
  * its length. */
 size_t gn_doctor_check_passively(struct gn_node *n, struct gn_api_check out[GN_MACHINE_CHECKS_MAX],
                                  struct gn_machine_report *r);
+/* Emits whether each of those checks fails. */
+void gn_doctor_emit(struct gn_node *n, gn_api_metric_fn emit, void *data);
 
 #endif

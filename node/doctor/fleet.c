@@ -6,7 +6,9 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/replicas.h"
+#include "node/doctor/subjects.h"
 #include "node/doctor/verdict.h"
+#include "node/spaces/locks/locks.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/members/report.h"
 
@@ -23,7 +25,7 @@ struct health_call {
     struct gn_id space;
     struct gn_report_poll *poll;
     bool includes_self;
-    gn_time_us until;
+    gn_time_us until, voters_until;
 };
 
 static bool find_parts(const struct gn_node *n, struct gn_spaces_parts *out, const struct gn_id *space)
@@ -122,7 +124,15 @@ static void advance_health_call(void *data)
     struct gn_spaces_parts parts;
     if (!find_parts(c->node, &parts, &c->space)) {
         fail_health_call(c, GN_E_NOT_FOUND, NOT_A_MEMBER);
-    } else if (gn_report_poll_advance(c->poll, parts.members) || gn_os_clock_now() >= c->until) {
+        return;
+    }
+    /* Only the voters' replies show whether this node can get a lock. One query of them is enough. */
+    const bool awaits_voters =
+        c->includes_self && gn_os_clock_now() < c->voters_until && gn_doctor_has_pending_voters(c->node);
+    if (!awaits_voters)
+        c->voters_until = 0;
+    const bool is_complete = gn_report_poll_advance(c->poll, parts.members) && !awaits_voters;
+    if (is_complete || gn_os_clock_now() >= c->until) {
         c->call->cancel = NULL;
         finish_with_health(c);
         free_health_call(c);
@@ -197,7 +207,8 @@ static void space_health(void *node, struct gn_api_call *call, const struct gn_a
                                   .node = n,
                                   .call = call,
                                   .space = req->space,
-                                  .until = gn_os_clock_now() + GN_SECONDS(timeout_s)};
+                                  .until = gn_os_clock_now() + GN_SECONDS(timeout_s),
+                                  .voters_until = gn_os_clock_now() + GN_LOCK_SURVEY_PATIENCE + ADVANCE_INTERVAL};
         err = start_poll(c, why, &list, req->members);
     }
     free(list.items);

@@ -140,7 +140,6 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
     struct gn_api_health health;
     gn_health_sample(n->health, &health, n->host, n->bootstrap, n->topics);
-    gn_health_verify(n->health, n->host);
     const bool has_lost_peers = health.isolated && peers > 0; /* The caller explains an empty routing table. */
     if (has_lost_peers) /* A node whose only peer has stopped is not broken, unless it has a bootstrap peer. */
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",

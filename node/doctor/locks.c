@@ -6,9 +6,11 @@
 #include "base/os_clock.h"
 #include "node/api/replicas.h"
 #include "node/spaces/locks/locks.h"
+#include "node/spaces/members/members.h"
 #include "node/spaces/spaces.h"
 
 #define VOTERS_ADVICE "name the voters again with 'ghostnet kv space voters' on an owner's node"
+#define DOWN_ADVICE "start the voters' nodes. If they are retired, an owner must name other voters"
 #define REPLY_POLL GN_MS(20)
 
 /* ---- Waiting for the voters ---- */
@@ -22,7 +24,7 @@ struct voters_wait {
     gn_time_us until;
 };
 
-static bool has_pending_voters(struct gn_node *n)
+bool gn_doctor_has_pending_voters(struct gn_node *n)
 {
     struct gn_api_members list = {0};
     struct gn_locks *locks = NULL;
@@ -46,14 +48,14 @@ static void cancel_voters_wait(struct gn_api_call *call)
 static void poll_voters(void *data)
 {
     struct voters_wait *w = data;
-    if (gn_os_clock_now() >= w->until || !has_pending_voters(w->node))
+    if (gn_os_clock_now() >= w->until || !gn_doctor_has_pending_voters(w->node))
         w->resume(w->node, end_voters_wait(w));
 }
 
 void gn_doctor_await_voters(struct gn_node *n, struct gn_api_call *call,
                             void (*resume)(void *node, struct gn_api_call *call))
 {
-    struct voters_wait *w = has_pending_voters(n) ? malloc(sizeof *w) : NULL;
+    struct voters_wait *w = gn_doctor_has_pending_voters(n) ? malloc(sizeof *w) : NULL;
     if (!w) {
         resume(n, call);
         return;
@@ -70,34 +72,44 @@ void gn_doctor_await_voters(struct gn_node *n, struct gn_api_call *call,
 /* ---- The findings ---- */
 
 /* Not every report waits for the replies, so a voter without a recent reply is judged by its syncs. */
-static bool is_voter_down(const struct gn_api_voter *voter, const struct gn_api_replica *r)
+static bool is_voter_down(const struct gn_api_voter *voter, const struct gn_api_replica *r,
+                          const struct gn_members *members)
 {
-    for (size_t i = 0; i < r->members_len && voter->state == GN_API_VOTER_UNKNOWN; i++)
+    if (voter->state != GN_API_VOTER_UNKNOWN)
+        return voter->state == GN_API_VOTER_UNREACHABLE;
+    for (size_t i = 0; i < r->members_len; i++)
         if (gn_id_eq(&r->members[i].id, &voter->id))
             return gn_api_member_is_down(&r->members[i]);
-    return voter->state == GN_API_VOTER_UNREACHABLE;
+    const struct gn_member *record = gn_members_record(members, &voter->id); /* A forgotten member is not listed. */
+    return record && gn_members_has_left(record);
 }
 
-static void check_voters(struct gn_machine_report *report, const struct gn_api_replica *r, struct gn_locks *locks)
+static void check_voters(struct gn_machine_report *report, const struct gn_api_replica *r,
+                         const struct gn_spaces_parts *parts, bool is_sample)
 {
     char id[GN_ID_TEXT_LEN + 1U];
     struct gn_api_members list = {0};
     size_t lost = 0, down = 0;
     bool has_lost_own_vote = false;
-    gn_locks_list_voters(locks, &list, false);
+    if (is_sample)
+        gn_locks_sample_voters(parts->locks, &list);
+    else
+        gn_locks_list_voters(parts->locks, &list, false);
     const struct gn_api_voters voters = list.voters;
     for (size_t i = 0; i < voters.len; i++) {
         const bool is_lost = voters.items[i].state == GN_API_VOTER_LOST;
         lost += is_lost;
-        down += is_voter_down(&voters.items[i], r);
+        down += is_voter_down(&voters.items[i], r, parts->members);
         has_lost_own_vote |= is_lost && voters.items[i].is_self;
     }
-    if (lost + down == 0 || (report->is_for_members && !has_lost_own_vote))
+    const bool has_majority = 2U * (lost + down) < voters.len;
+    /* Without a majority, the programs of this machine get no lock, even if the missing voters are no longer listed. */
+    const bool concerns_this_machine = has_lost_own_vote || !has_majority;
+    if (lost + down == 0 || (report->is_for_members && !concerns_this_machine))
         return;
     gn_id_print(id, &r->id);
     id[8] = '\0';
-    const bool has_majority = 2U * (lost + down) < voters.len;
-    gn_machine_say(report, "locks", has_majority ? "warn" : "fail", lost ? VOTERS_ADVICE : "start the voters' nodes",
+    gn_machine_say(report, "locks", has_majority ? "warn" : "fail", lost ? VOTERS_ADVICE : DOWN_ADVICE,
                    "of the %zu voters of the space %s, %zu %s unreachable and %zu %s stopped voting%s%s", voters.len,
                    *r->name ? r->name : id, down, down == 1 ? "is" : "are", lost, lost == 1 ? "has" : "have",
                    has_majority ? "" : ", so no lock is granted",
@@ -107,13 +119,13 @@ static void check_voters(struct gn_machine_report *report, const struct gn_api_r
                        : "");
 }
 
-void gn_doctor_check_voters(struct gn_node *n, struct gn_machine_report *r)
+void gn_doctor_check_voters(struct gn_node *n, struct gn_machine_report *r, bool is_sample)
 {
     size_t len = 0;
     struct gn_spaces_parts parts;
     struct gn_api_replica *items = gn_api_list_replicas(n, &len);
     for (size_t i = 0; items && i < len; i++)
         if (gn_spaces_parts(n->spaces, &items[i].id, &parts))
-            check_voters(r, &items[i], parts.locks);
+            check_voters(r, &items[i], &parts, is_sample);
     free(items);
 }

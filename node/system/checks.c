@@ -25,6 +25,7 @@
 
 #define DESCRIPTORS_FEW 256U
 #define DISK_LOW (UINT64_C(64) << 20)
+#define INODES_LOW 16U /* The node needs a few, because it replaces its small files through temporary ones. */
 /* A limit on UDP socket buffers below this size causes a warning. The value is just below the Linux default of 208
  * KiB. */
 #define BUFFER_SMALL (UINT64_C(200) << 10)
@@ -87,10 +88,17 @@ bool gn_machine_read_disk_free(uint64_t *out, const char *data_dir)
     return true;
 }
 
+/* A file system without a fixed number of inodes, such as Btrfs, reports a total of zero. */
+static bool lacks_inodes(const struct statvfs *disk)
+{
+    return disk->f_files > 0 && disk->f_favail < INODES_LOW;
+}
+
 bool gn_machine_is_disk_full(const char *data_dir)
 {
-    uint64_t left = 0;
-    return gn_machine_read_disk_free(&left, data_dir) && left < DISK_LOW;
+    struct statvfs disk;
+    return stat_disk(&disk, data_dir) && disk.f_blocks > 0 &&
+           ((uint64_t)disk.f_bavail * disk.f_frsize < DISK_LOW || lacks_inodes(&disk));
 }
 
 void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
@@ -106,8 +114,12 @@ void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
     uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
     bool low = left < DISK_LOW;
     gn_units_show_size(text, left);
-    gn_machine_say(r, "disk", low ? "fail" : "ok", low ? "free some disk space, or writes will soon fail" : NULL,
-                   "%s free for %.120s", text, data_dir);
+    if (!low && lacks_inodes(&disk))
+        gn_machine_say(r, "disk", "fail", "delete files on that file system, or the node cannot create any",
+                       "%s free for %.120s, but only %u inodes", text, data_dir, (unsigned)disk.f_favail);
+    else
+        gn_machine_say(r, "disk", low ? "fail" : "ok", low ? "free some disk space, or writes will soon fail" : NULL,
+                       "%s free for %.120s", text, data_dir);
 }
 
 static void compare_clock_with_peers(struct gn_machine_report *r, const struct gn_seal_time *time)

@@ -66,7 +66,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the disk of {{ $labels.instance }} is full"
-          description: "The data folder has less than 64 MiB left. Free some space, or enlarge the volume."
+          description: "The data folder has less than 64 MiB or 16 inodes left. Delete files, or enlarge the volume."
       - alert: GhostnetDiskSlow
         expr: ghostnet_disk_slow == 1
         for: 10m
@@ -138,6 +138,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses changes of the space {{ or $labels.space_name $labels.space }}"
           description: "The replica may return old values. Run 'ghostnet doctor' to see the cause, and check the clocks of all members."
+      # The omitted checks have alerts of their own.
+      - alert: GhostnetCheckFails
+        expr: ghostnet_check_failing{check!~"clock|disk|folders|peers|spaces"} == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "the check '{{ $labels.check }}' fails on {{ $labels.instance }}"
+          description: "Run 'ghostnet doctor' on that machine to see the cause and the remedy."
       - alert: GhostnetFolderStuck
         expr: ghostnet_folders{state=~"held|blocked|missing"} > 0
         for: 15m

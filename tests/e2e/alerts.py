@@ -194,7 +194,7 @@ def faults_of_the_machine_and_the_process_are_reported():
             limit = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
             resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (int(scrape(node)["process_open_fds"]) + 3, limit[1]))
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limit)
-        with alerts_of(node, "GhostnetStoreErrors"):
+        with alerts_of(node, "GhostnetStoreErrors", "GhostnetCheckFails"):
             resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1, resource.RLIM_INFINITY))
             check(request(node, "POST", "/v1/records", bytes(900))[0] != 201, "a value was stored without disk space")
         with alerts_of(node, "GhostnetDown"):
@@ -244,6 +244,30 @@ def a_slow_and_nearly_full_disk_is_reported():
             wait_for("the log", lambda: {"store.disk.slow", "store.disk.full"} <= set(pathlib.Path(f"{node.dir}.log").read_text().split()), 60)
         check(scrape(node)["ghostnet_store_commit_duration_seconds_sum"] > 3, "the commits were not timed")
         check(findings(node)["commits"] == "warn" and findings(node)["disk"] == "fail", findings(node))
+
+
+FEW_INODES = """
+#include <sys/statvfs.h>
+#include <unistd.h>
+int statvfs(const char *path, struct statvfs *out) {
+    *out = (struct statvfs){.f_frsize = 4096, .f_blocks = 999999, .f_bavail = 900000, .f_files = access(FLAG, F_OK) == 0 ? 1000 : 0};
+    return 0;
+}
+int statvfs64(const char *path, struct statvfs *out) { return statvfs(path, out); }
+"""
+
+
+def a_disk_without_free_inodes_is_full():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "counts inodes")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{FEW_INODES}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node, = swarm.start(1, env=env)
+        check(findings(node)["disk"] == "ok" and not scrape(node)["ghostnet_disk_full"], "a disk that counts no inodes is full")
+        flag.touch()
+        done = node.cli("doctor")
+        check(done.returncode == 1 and b"only 0 inodes" in done.stdout and scrape(node)["ghostnet_disk_full"], f"{done}")
 
 
 @extended
@@ -300,6 +324,31 @@ def a_replica_that_refuses_entries_for_their_dates_is_reported():
         expect_alerts(samples, samples, "GhostnetSpaceBehind")
 
 
+@extended
+def a_lost_majority_of_voters_is_reported_also_after_they_are_forgotten():
+    def fails(node):
+        return scrape(node).get('ghostnet_check_failing{check="locks"}') == 1
+
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        owner, member, *voters = swarm.start(4)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        for node in member, *voters:
+            join(owner, space, node)
+            node.json("GET", f"/v1/spaces/{space}/synced?timeout=30", expect=(204,))
+        wait_for("the voters", lambda: owner.cli("kv", "space", "voters", space, "self", *(node.id for node in voters)).returncode == 0, 30)
+        for node, has_majority in zip(voters, (True, False)):
+            check(not fails(owner) and not fails(member), "a majority of the voters is reported as lost")
+            node.kill()
+            check(owner.cli("kv", "space", "forget", space, node.id).returncode == 0, "forget")
+            wait_for("the finding", lambda: findings(owner).get("locks") == ("warn" if has_majority else "fail"), 30)
+        for node in owner, member:
+            wait_for("the metric", lambda: fails(node), 30)
+        samples = {sample: value for sample, value in scrape(owner).items() if sample.startswith("ghostnet_check_failing")}
+        expect_alerts(samples, samples, "GhostnetCheckFails")
+
+
 def every_rule_has_a_situation():
     expected_somewhere = set(re.findall(r'"(Ghostnet[A-Z]\w+)"', pathlib.Path(__file__).read_text()))
     rules = set(re.findall(r"alert: (\w+)", RULES.read_text()))
@@ -314,4 +363,5 @@ if __name__ == "__main__":
          faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
          a_slow_and_nearly_full_disk_is_reported,
          a_replica_that_refuses_entries_for_their_dates_is_reported,
-         a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections, every_rule_has_a_situation)
+         a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections,
+         a_lost_majority_of_voters_is_reported_also_after_they_are_forgotten, a_disk_without_free_inodes_is_full, every_rule_has_a_situation)

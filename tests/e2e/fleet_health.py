@@ -120,6 +120,25 @@ def the_healthy_ones_of_twelve_members_stay_unmarked():
     return check_sick_fleet(12)
 
 
+def the_check_fails_while_forgotten_voters_leave_no_majority():
+    def results_of_locks(node):
+        return [finding["status"] for finding in health(node)[1][node.id]["findings"] if finding["name"] == "locks"]
+
+    with Swarm(REPORTS) as swarm:
+        owner, member, voter = nodes = swarm.start(3)
+        found_fleet(nodes)
+        wait_for("the voters", lambda: owner.cli("kv", "space", "voters", "fleet", "self", voter.id).returncode == 0, 30)
+        check(health(owner)[0] == 0, "the fleet is not healthy at the start")
+        member.kill(), voter.kill()
+        for node, is_voter in (member, False), (voter, True):
+            done = owner.cli("kv", "space", "forget", "fleet", node.id)
+            check(done.returncode == 0 and (b"is still a voter" in done.stderr) == is_voter, done)
+        wait_for("the failure", lambda: results_of_locks(owner) == ["fail"], 10)  # A node reuses the voters' replies for half a second.
+        check(health(owner)[0] == 1, "the check passes")
+        check(owner.cli("kv", "space", "voters", "fleet", "self", "--force").returncode == 0, "the new voters")
+        check(not results_of_locks(owner), "the new voters are reported as missing")
+
+
 def only_current_writers_of_the_named_space_get_a_report():
     with Swarm() as swarm:
         server = swarm.start(1, REPORTS)[0]
@@ -276,6 +295,7 @@ def a_host_name_selects_a_member_but_grants_no_access():
 
 if __name__ == "__main__":
     main(one_call_names_a_full_replica_a_failing_release_and_a_stopped_node, the_healthy_ones_of_twelve_members_stay_unmarked,
+         the_check_fails_while_forgotten_voters_leave_no_majority,
          only_current_writers_of_the_named_space_get_a_report, the_setting_applies_without_a_restart_and_a_report_quotes_no_file,
          a_report_has_the_warnings_about_the_machines_relay, a_follower_is_reported_until_it_stops, a_silent_follower_fails_and_makes_room_for_a_running_one,
          a_follower_whose_terminal_is_closed_is_forgotten, a_host_name_selects_a_member_but_grants_no_access)

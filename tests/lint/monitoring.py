@@ -12,7 +12,8 @@ from _lint import ROOT, finish, must_accept, must_refuse
 FOLDER = ROOT / "packaging/monitoring"
 NAME = re.compile(r"\bghostnet_[a-z0-9_]+")
 source = "".join((ROOT / path).read_text() for path in (
-    "node/api/metrics.c", "node/doctor/health.c", "node/api/replicas.c", "node/api/folders.c", "rpc/routes/metrics.c"))
+    "node/api/metrics.c", "node/doctor/doctor.c", "node/doctor/health.c", "node/api/replicas.c", "node/api/folders.c",
+    "rpc/routes/metrics.c"))
 known = set(NAME.findall(source))
 
 

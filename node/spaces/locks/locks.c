@@ -368,17 +368,32 @@ static void list_seats(const struct gn_locks *l, struct gn_api_members *list)
     }
 }
 
-void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list, bool is_awaited)
+static void read_survey(const struct gn_locks *l, struct gn_api_members *list)
 {
-    if (!l->is_closed && gn_locks_has_voters(l))
-        start_survey(l, is_awaited);
-    list_seats(l, list);
     const struct gn_lock_survey *survey = machine_of(l)->survey;
     for (size_t i = 0; survey && i < list->voters.len; i++) {
         const struct gn_lock_survey_seat seat = gn_lock_survey_seat(survey, i, gn_lock_driver_time().now);
         list->voters.items[i].state = describe_seat(seat);
         list->pending += seat.is_pending && l->is_survey_awaited;
     }
+}
+
+void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list, bool is_awaited)
+{
+    if (!l->is_closed && gn_locks_has_voters(l))
+        start_survey(l, is_awaited);
+    list_seats(l, list);
+    read_survey(l, list);
+}
+
+void gn_locks_sample_voters(struct gn_locks *l, struct gn_api_members *list)
+{
+    const bool is_voter = gn_voter_list_find(voters_of(l), gn_host_id(l->parts.env->host)) < voters_of(l)->len;
+    list_seats(l, list);
+    if (l->is_closed || !is_voter)
+        return;
+    read_survey(l, list);
+    start_survey(l, false);
 }
 
 void gn_locks_list_new_voters(struct gn_locks *l, struct gn_api_members *list)

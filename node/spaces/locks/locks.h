@@ -35,6 +35,9 @@ bool gn_locks_has_voters(struct gn_locks *l);
  * again. list->pending counts the missing replies only if some call has set `is_awaited` for that query, so that a
  * client's polling ends. */
 void gn_locks_list_voters(struct gn_locks *l, struct gn_api_members *list, bool is_awaited);
+/* Sets list->voters for a caller that repeats this call and never waits. A voter gets the replies to the previous
+ * query, and asks again. Any other node gets unknown states, so that a large fleet does not load its voters. */
+void gn_locks_sample_voters(struct gn_locks *l, struct gn_api_members *list);
 /* Sets list->voters from the replies that have ended a change. Call this when gn_locks_set_voters reports success. */
 void gn_locks_list_new_voters(struct gn_locks *l, struct gn_api_members *list);
 
