@@ -189,10 +189,19 @@ static int request_scan(struct gn_cli *cli, const struct gn_cli_folder *folder)
     return gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, NULL);
 }
 
-/* `*blocked_since` is the time since which another member has blocked the folder, or 0. */
+static bool lacks_content(const json_t *folder)
+{
+    const json_t *problems = json_object_get(folder, "problems");
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        if (strstr(gn_cli_text(json_array_get(problems, i), "reason"), gn_folder_reason_text(GN_FOLDER_UNAVAILABLE)))
+            return strcmp(gn_cli_text(folder, "state"), "blocked") == 0;
+    return false;
+}
+
+/* `*blocked_since` is the time since which another member, or its absence, has blocked the folder, or 0. */
 static bool is_worth_waiting(const json_t *folder, gn_time_us *blocked_since)
 {
-    if (!*gn_cli_text(folder, "blocked_by") && !has_unkept_files(folder))
+    if (!*gn_cli_text(folder, "blocked_by") && !has_unkept_files(folder) && !lacks_content(folder))
         return is_progressing(folder);
     if (*blocked_since == 0)
         *blocked_since = gn_os_clock_now();

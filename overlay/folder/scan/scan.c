@@ -442,7 +442,9 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
     gn_folder_index_load(s->local.index, &row, path);
     if (s->full)
         gn_folder_index_migrate(s->local.index, &row);
-    if (s->full || gn_folder_problems_has(store, GN_FOLDER_T_WAITING, path))
+    /* Unavailable content has its own retries. Each request hides the problem until all members have responded. */
+    const bool is_due = s->full && gn_folder_problems_failure(store, path).reason != GN_FOLDER_UNAVAILABLE;
+    if (is_due || gn_folder_problems_has(store, GN_FOLDER_T_WAITING, path))
         gn_folder_index_review(s->local.index, &row);
     visit_row(s, &row, origin);
 }

@@ -346,17 +346,15 @@ static bool attend(struct member *m, struct problem *out)
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
             client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
-    /* The problems are read before the scan, which retries unavailable files and briefly hides their problems. */
-    const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
-    replace_unavailable(m, json_object_get(r->json, "problems"));
     client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/scan", folder.id);
     note_digests(&observer);
-    r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
+    const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
     excuse_notices(m, r);
     if (accept_status(&observer, r))
         return true;
+    replace_unavailable(m, json_object_get(r->json, "problems"));
     folder.owner_forgot = folder.owner_forgot || (r->status == 404 && !m->ticket && folder.was_restored);
     if (r->status == 404 && m->ticket)
         add(m);
