@@ -109,7 +109,7 @@ def changes_arrive_and_survive_a_kill():
         wait_for("the valid edit", (b.root / "later").exists)
         (b.root / "later").write_text("revoked")
         b.reach("blocked")
-        say(b.node, "folder", "join", a.folder("invite", "--write", "--name", "again"), b.root)
+        say(b.node, "folder", "join", a.folder("invite", "--write", "--name", "again"), b.root, "--yes")
         wait_for("the conflict copy", lambda: [p.read_text() for p in a.root.glob("later.conflict-*")] == ["revoked"], 30)
         check((a.root / "later").read_text() == "valid", "an edit of the revoked member has replaced a later edit")
         b.folder("leave")

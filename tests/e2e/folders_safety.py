@@ -156,6 +156,31 @@ def a_path_that_other_users_cannot_read_stays_so_unless_the_umask_is_the_cause()
 
 
 @extended
+def a_folder_whose_content_no_member_has_is_blocked_directly_after_a_scan():
+    with Swarm() as swarm:
+        author, member, other = start(swarm, "write", "write")
+        for partial in member, other:
+            partial.folder("set", "only=work")
+        (author.root / "work").mkdir()
+        (author.root / "video").write_text("the only copy")
+        author.reach("alone")
+        wait_for("the directories", lambda: (member.root / "work").exists() and (other.root / "work").exists())
+        author.node.stop()
+        member.folder("set", "only=default")
+        member.reach("blocked")
+
+        def is_blocked_after_a_scan():
+            status = member.node.json("POST", f"/v1/folders/{author.id}/scan")
+            return status["state"] == "blocked" and [p["path"] for p in status["problems"] if "no reachable member" in p["reason"]] == ["video"]
+
+        wait_for("a scan between two retries", is_blocked_after_a_scan, 30)
+        author.node.start().wait_ready()
+        say(author.node, "connect", member.node.address)
+        member.folder("status", "--wait", "--timeout", "40s")
+        check((member.root / "video").exists(), "the content has not arrived after its author's return")
+
+
+@extended
 def the_refusal_of_an_ignore_file_names_the_file_and_the_limit():
     with Swarm() as swarm:
         a, = start(swarm)
@@ -533,7 +558,7 @@ def other_bytes_under_the_same_time_are_doubtful_after_a_snapshot_or_a_move():
                 b.folder("resume")
             else:
                 b = Member(b.node, shutil.copytree(b.root, f"{swarm.dir}/copy"))
-                say(b.node, "folder", "join", ticket, b.root)
+                say(b.node, "folder", "join", ticket, b.root, "--yes")
             wait_for("both versions", lambda name=name: sorted(p.read_text() for p in a.root.glob(f"{name}*")) == ["gold", "good"], 30)
             check((a.root / name).read_text() == "good", "the doubtful bytes have replaced the file")
 
@@ -641,6 +666,7 @@ if __name__ == "__main__":
         check_repairs_a_bad_sector,
         received_files_keep_local_permissions_and_follow_their_directory,
         a_path_that_other_users_cannot_read_stays_so_unless_the_umask_is_the_cause,
+        a_folder_whose_content_no_member_has_is_blocked_directly_after_a_scan,
         the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
         the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
         the_trash_keeps_a_hard_link_as_it_was_without_rename_flags,

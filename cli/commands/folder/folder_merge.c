@@ -45,19 +45,10 @@ static size_t count_existing_files(const char *directory)
     return files;
 }
 
-static void describe_merge(char out[NOTICE_MAX], size_t files, const char *directory)
-{
-    char shown[1024];
-    gn_cli_sanitize(shown, sizeof shown, directory);
-    (void)snprintf(out, NOTICE_MAX,
-                   "%s already has %zu file%s. Every member of the folder receives the files that are not ignored",
-                   shown, files, gn_cli_plural((double)files));
-}
-
-int gn_cli_folder_confirm_merge(struct gn_cli *cli, size_t *unconfirmed, const char *directory)
+int gn_cli_folder_confirm_merge(struct gn_cli *cli, const char *directory)
 {
     struct gn_cli_folder folder;
-    char notice[NOTICE_MAX];
+    char shown[1024], notice[NOTICE_MAX], refusal[2U * NOTICE_MAX];
     if (gn_cli_value(cli, "yes"))
         return GN_EXIT_DONE;
     const int code = gn_cli_folder_look_up(cli, &folder, directory);
@@ -65,22 +56,13 @@ int gn_cli_folder_confirm_merge(struct gn_cli *cli, size_t *unconfirmed, const c
     if (code || (*folder.id && !folder.is_reader && !gn_cli_value(cli, "replace")))
         return code;
     const size_t files = count_existing_files(directory);
-    const bool is_script = cli->json && !isatty(STDERR_FILENO); /* A script inherits the terminal as its stdin. */
-    if (files == 0 || is_script || gn_prompt_is_skipped(cli, GN_PROMPT_PROCEED)) {
-        *unconfirmed = files;
-        return GN_EXIT_DONE;
-    }
-    describe_merge(notice, files, directory);
-    return gn_prompt_confirm(cli, GN_PROMPT_PROCEED,
-                             "nothing was sent. To keep your files private, choose a new directory",
-                             "%s.\nMerge the directory with the folder?", notice);
-}
-
-void gn_cli_folder_warn_of_merge(size_t files, const char *directory)
-{
-    char notice[NOTICE_MAX];
     if (files == 0)
-        return;
-    describe_merge(notice, files, directory);
-    gn_cli_warn("%s", notice);
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, directory);
+    (void)snprintf(notice, sizeof notice,
+                   "%s already has %zu file%s. Every member of the folder receives the files that are not ignored",
+                   shown, files, gn_cli_plural((double)files));
+    (void)snprintf(refusal, sizeof refusal, "nothing was sent. %s. To keep your files private, choose a new directory",
+                   notice);
+    return gn_prompt_confirm(cli, GN_PROMPT_REFUSE, refusal, "%s.\nMerge the directory with the folder?", notice);
 }

@@ -4,10 +4,8 @@
 
 #include "cli/args/cli.h"
 
-/* Asks on a terminal if `directory` has files that are not synced yet, and returns an exit code. Without a terminal
- * and without --yes, sets `*unconfirmed` to the number of those files instead. */
-int gn_cli_folder_confirm_merge(struct gn_cli *cli, size_t *unconfirmed, const char *directory);
-/* Warns that the join is sending this many existing files, unless the number is 0. */
-void gn_cli_folder_warn_of_merge(size_t files, const char *directory);
+/* Asks for a confirmation if `directory` has files that are not synced yet, and returns an exit code. Without a
+ * terminal, only --yes confirms. */
+int gn_cli_folder_confirm_merge(struct gn_cli *cli, const char *directory);
 
 #endif

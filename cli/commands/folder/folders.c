@@ -69,7 +69,6 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
 {
     const bool joins = ticket || offer;
     char path[PATH_MAX];
-    size_t unconfirmed = 0;
     json_auto_t *answer = NULL;
     int code = *directory ? gn_cli_absolute(path, directory)
                           : gn_cli_fail(GN_EXIT_USAGE, "invalid directory '': expected a path");
@@ -78,7 +77,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     if (!code)
         code = joins ? gn_cli_same_path_target(cli, path) : gn_cli_same_path_source(cli, path);
     if (!code && may_send)
-        code = gn_cli_folder_confirm_merge(cli, &unconfirmed, path);
+        code = gn_cli_folder_confirm_merge(cli, path);
     if (code)
         return code;
     json_t *body = ticket ? json_pack("{ss}", "ticket", ticket) : json_object();
@@ -100,8 +99,6 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
         gn_cli_print_json(answer);
     else
         print_added(cli, answer, directory, joins);
-    if (strcmp(gn_cli_text(answer, "role"), "reader") != 0)
-        gn_cli_folder_warn_of_merge(unconfirmed, path);
     print_folder_warning(answer);
     return GN_EXIT_DONE;
 }
@@ -171,7 +168,7 @@ static int cmd_folder_join(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_join_options[] = {
     {"only", 0, "PATH", "keep only this subdirectory on this machine; can be repeated"},
-    {"yes", 'y', NULL, "do not ask before sending the files that DIR already has"},
+    {"yes", 'y', NULL, "send the files that DIR already has without asking; a script needs this option"},
     {0},
 };
 
@@ -221,7 +218,7 @@ static int cmd_folder_accept(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option folder_accept_options[] = {
-    {"yes", 'y', NULL, "do not ask before sending the files that DIR already has"},
+    {"yes", 'y', NULL, "send the files that DIR already has without asking; a script needs this option"},
     {"replace", 0, NULL, "if DIR is another synced folder, leave that folder, as needed after 'folder takeover'"},
     {0},
 };
