@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import socketserver
+import struct
 import subprocess
 import threading
 import time
@@ -152,12 +153,12 @@ class Site(Swarm):
 
 
 @contextlib.contextmanager
-def new_site(*options, joins=True):
+def new_site(*options, joins=True, writes=False):
     with Site() as site:
         site.build, site.web = site.start(2)
         site.space = expect(site.build.cli("kv", "space", "new", "--name", "releases", *options))
         if joins:
-            expect(site.web.cli("kv", "space", "join", expect(site.build.cli("kv", "space", "invite", "releases"))))
+            expect(site.web.cli("kv", "space", "join", expect(site.build.cli("kv", "space", "invite", "releases", *["--write"] * writes))))
         yield site
 
 
@@ -402,7 +403,8 @@ def a_directory_of_format_1_keeps_its_names_and_its_files():
 
 
 def only_the_files_that_a_program_has_written_are_saved():
-    install = f"mkdir -p modules/bin && echo m > modules/m && ln modules/m modules/bin/m && ln ../../store modules/linked && {RECORD}"
+    install = "mkdir -p node_modules/bin && echo m > node_modules/m && ln node_modules/m node_modules/bin/m && " \
+        f"ln ../../store node_modules/linked && chmod -R g+w . && {RECORD}"
     with new_site() as s:
         (s.top / "store").write_text("a module that every version links")
         uploads = write_tree(s.top / "uploads", {"photo": b"older than the version"})
@@ -426,10 +428,65 @@ def only_the_files_that_a_program_has_written_are_saved():
         check(len(s.saved()) == 1 and len(s.versions()) == 2, f"installed files were saved: {s.saved()}")
 
 
+def only_a_tools_own_directories_count_as_regenerated():
+    tag = b"Signature: 8a477f597d28d172789f06886806bc55\n"
+    deleted = {"env/pyvenv.cfg": b"", "env/lib/module": b"m", "only/cache/CACHEDIR.TAG": tag, "only/cache/item": b"i", "web/node_modules/m": b"m"}
+    kept = {"pyvenv.cfg": b"", "only/pyvenv.cfg": b"", "only/database": b"d", "uploads/CACHEDIR.TAG": b"text", "uploads/photo": b"p"}
+    with new_site() as s:
+        s.deploy(1)
+        for name, content in (deleted | kept).items():
+            (s.app / "current" / name).parent.mkdir(parents=True, exist_ok=True)
+            (s.app / "current" / name).write_bytes(content)
+        (s.app / "current/env/photo").hardlink_to(s.app / "current/uploads/photo")
+        for number in 2, 3:
+            s.deploy(number)
+        check(s.saved() == [kept], s.saved())
+        check(sorted(os.listdir(s.app / ".ghostnet-files")) == sorted(s.roots()), "a removed version has kept its list")
+
+
+def the_list_of_a_versions_files_has_format_1():
+    with new_site() as s:
+        version = s.path_of(s.deploy(1))
+        stored = s.app / ".ghostnet-files" / version.name
+        entries = [struct.pack(">QQ", 2**64 - 1 if path.is_dir() else path.stat().st_size, path.stat().st_mtime_ns) +
+                   bytes(path.relative_to(version)) + b"\0" for path in version.rglob("*")]
+        text = stored.read_bytes()
+        check(text[0] == 1 and all(entry in text for entry in entries) and len(text) == 1 + sum(map(len, entries)), text)
+        check(stored.parent.stat().st_mode & 0o777 == 0o700, "other users can read the names of private files")
+        stored.write_bytes(text[:-1])
+        (version / "database").write_bytes(b"orders")
+        for number in 2, 3:
+            s.deploy(number)
+        expected = {name: content for name, content in files_of(1).items() if name != "same"} | {"database": b"orders"}
+        check(s.saved() == [expected], "a damaged list has cost a file that the current release lacks")
+
+
+def a_rollback_downloads_a_version_that_lacks_a_file_but_not_an_edited_one():
+    with new_site(writes=True) as s:
+        first, second = s.deploy(1), s.deploy(2)
+        (s.path_of(first) / "only/1").unlink()
+        (s.path_of(first) / "database").write_bytes(b"orders")
+        (s.path_of(second) / "changed").write_bytes(b"edited")
+        s.put(first)
+        s.build.stop()
+        expect(s.once("--timeout", "500ms"), 5, "lacks the file 'only/1'")
+        check(s.current() == root_of(second), "an incomplete version is current")
+        s.build.start().wait_ready()
+        expect(s.web.cli("connect", f"{s.build.id}@{s.build.listen}"))
+        expect(s.once())
+        check(read_tree(s.app / "current") == files_of(1), "the rollback is incomplete")
+        s.build.stop()
+        for link, files in (second, files_of(2) | {"changed": b"edited"}), (first, files_of(1)):
+            expect(s.web.cli("kv", "put", KEY, link))
+            expect(s.once("--timeout", "5s"))
+            check(read_tree(s.app / "current") == files, "a complete version was not used as it is")
+        check(s.saved() == [{"database": b"orders"}], s.saved())
+
+
 def a_file_that_is_written_between_two_runs_of_the_command_is_saved():
     with new_site() as s:
         s.put(s.share(1))
-        expect(s.once("--exec", "touch module; false"), 1)
+        expect(s.once("--exec", "false"), 1)
         (s.app / "current/database").write_bytes(b"orders")
         expect(s.once("--exec", "true"))
         s.put(s.share(2))
@@ -719,6 +776,8 @@ if __name__ == "__main__":
          a_running_command_delays_the_switch_even_after_a_kill, only_its_own_versions_are_deleted_or_unshared, the_state_file_has_format_3,
          only_keeps_a_part_and_drops_deleted_files, an_abandoned_part_is_cancelled_after_a_restart_of_follow,
          a_directory_of_format_1_keeps_its_names_and_its_files, only_the_files_that_a_program_has_written_are_saved,
+         only_a_tools_own_directories_count_as_regenerated, the_list_of_a_versions_files_has_format_1,
+         a_rollback_downloads_a_version_that_lacks_a_file_but_not_an_edited_one,
          a_file_that_is_written_between_two_runs_of_the_command_is_saved, an_interrupted_removal_continues_and_is_never_switched_to,
          new_permissions_install_the_same_content_again, read_only_versions_are_removed_for_an_ordinary_user,
          a_hanging_command_is_named_while_it_delays_the_next_version, a_restored_node_that_is_alone_keeps_the_current_version,

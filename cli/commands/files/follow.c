@@ -3,7 +3,9 @@
  * update() has the steps of one update, in their order. A step that blocks runs in a child process, so that a new link
  * or a signal can end it. The key and the command are the work of follow_loop.c.
  */
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
@@ -12,6 +14,7 @@
 #include "cli/args/service.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/files/follow_command.h"
+#include "cli/commands/files/follow_files.h"
 #include "cli/commands/files/follow_loop.h"
 #include "cli/commands/files/follow_retire.h"
 #include "rpc/json/json.h"
@@ -63,9 +66,8 @@ static int run_cancel(void *follower)
     return run_subcommand(f->cli, words);
 }
 
-static int run_fetch(void *follower)
+static int fetch_version(const struct follower *f)
 {
-    const struct follower *f = follower;
     char target[GN_FOLLOW_PATH_MAX], reuse[GN_FOLLOW_PATH_MAX], timeout[48];
     /* The node keeps serving an unrestricted download, even if the same content arrives under a restricted link. */
     const int code = f->release.is_restricted ? gn_follow_retire_download(f->dir, f->cli, f->release.id, f->name) : 0;
@@ -89,6 +91,40 @@ static int run_fetch(void *follower)
         words[len++] = f->cli->given[i].value;
     }
     return run_subcommand(f->cli, words);
+}
+
+static int run_fetch(void *follower)
+{
+    const struct follower *f = follower;
+    const char *dir = gn_follow_dir_path(f->dir);
+    const int code = fetch_version(f);
+    const enum gn_err err = code ? GN_OK : gn_follow_files_record(dir, f->name);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err),
+                           "follow: cannot list the new version's files in %s/" GN_FOLLOW_FILES_DIR ": %s", dir,
+                           gn_err_text(err));
+    return code;
+}
+
+/* Fails if the version lacks a file of its release. The contents are not compared, because commands edit files. */
+static int run_check(void *follower)
+{
+    const struct follower *f = follower;
+    char path[GN_FOLLOW_PATH_MAX], shown[256];
+    struct gn_follow_files files;
+    gn_follow_dir_join(f->dir, path, f->name);
+    const int version = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    const bool has_list = gn_follow_files_load(&files, gn_follow_dir_path(f->dir), f->name) == GN_OK;
+    const char *missing = has_list && version >= 0 ? gn_follow_files_find_missing(&files, version) : NULL;
+    const int code = missing || version < 0 ? GN_EXIT_NOT_FOUND : GN_EXIT_DONE;
+    if (missing) {
+        gn_cli_sanitize(shown, sizeof shown, missing);
+        gn_cli_say(f->cli, "the kept version %s lacks the file '%s', so the release is downloaded again", path, shown);
+    }
+    gn_follow_files_fini(&files);
+    if (version >= 0)
+        (void)close(version);
+    return code;
 }
 
 static int run_retire(void *follower)
@@ -174,13 +210,17 @@ static bool download(struct follower *f)
     return true;
 }
 
-/* A version that has been current is used as it is, because its program and its data may still be in use. */
+/* A complete version that has been current is used as it is, because its program and its data may still be in use. */
 static bool find_or_download(struct follower *f)
 {
     const struct gn_follow_version *kept = gn_follow_dir_find_used(f->dir, &f->release);
     if (!kept)
         return download(f);
     memcpy(f->name, kept->name, sizeof f->name);
+    if (!run_job(f, "the check of a kept version", run_check, is_superseded))
+        return false;
+    if (f->job.code)
+        return download(f);
     json_decref(f->result);
     const uint64_t size = gn_cli_value(f->cli, "only") ? 0 : f->release.size; /* The link has no size of a part. */
     f->result = json_pack("{s:o,s:o,s:i}", "size", gn_json_u64(size), "reused", gn_json_u64(size), "transferred", 0);
@@ -362,8 +402,8 @@ const struct gn_cli_command gn_cli_cmd_follow = {
             "and then points the symbolic link DIR/current at that version, so DIR/current is always complete.\n"
             "DIR must be new or empty at first. To roll back, store an earlier link in KEY.\n\n"
             "COMMAND runs through 'sh -c', with the link in GHOSTNET_LINK. After it has succeeded, all versions but\n"
-            "the current and the previous one are deleted. The files that a program has written into those\n"
-            "versions are moved to DIR/saved.\n\n"
+            "the current and the previous one are deleted. The files that COMMAND or another program has written\n"
+            "into those versions are moved to DIR/saved, apart from node_modules, virtual environments and caches.\n\n"
             "Failures are printed and retried, after pauses from 2 seconds to 5 minutes. --timeout limits each\n"
             "attempt to download a version.\n\n"
             "Every writer of the space can replace the files, and can therefore run code on this machine.\n"

@@ -29,9 +29,6 @@ struct gn_follow_dir {
     char linked[GN_FOLLOW_NAME_MAX]; /* The version that the link `current` names, or an empty string. */
     struct gn_follow_state state;
     bool has_unsaved_changes;
-    /* This process has made the first switch to the current version, and no command has ended since. After a restart,
-     * the program may have been running for any time, so a later run of the command proves nothing about its files. */
-    bool awaits_first_command;
 };
 
 /* ---- Opening ---- */
@@ -182,7 +179,7 @@ const struct gn_follow_version *gn_follow_dir_current(const struct gn_follow_dir
 const struct gn_follow_version *gn_follow_dir_find_used(const struct gn_follow_dir *d,
                                                         const struct gn_follow_release *release)
 {
-    for (size_t i = 0; i < d->state.versions_len; i++) {
+    for (size_t i = d->state.versions_len; i-- > 0;) {
         const struct gn_follow_version *version = &d->state.versions[i];
         if (version->is_used && gn_follow_version_holds(version, release) && has_directory(d, version->name))
             return version;
@@ -234,7 +231,7 @@ static int64_t read_file_clock(const struct gn_follow_dir *d)
     struct stat st;
     if (futimens(d->state_fd, NULL) != 0 || fstat(d->state_fd, &st) != 0)
         return 0;
-    return gn_follow_dir_changed_at(&st);
+    return (int64_t)st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec;
 }
 
 /* That clock advances in steps, and a file that is written after this call must not get the time `stamp`. */
@@ -262,8 +259,7 @@ static void forget_version(struct gn_follow_dir *d, size_t index)
     d->has_unsaved_changes = true;
 }
 
-/* An error other than a missing entry counts as an entry. */
-static bool has_entry_or_remains(const struct gn_follow_dir *d, const char *name)
+bool gn_follow_dir_has_remains(const struct gn_follow_dir *d, const char *name)
 {
     char retired[GN_FOLLOW_NAME_MAX + sizeof GN_FOLLOW_RETIRED_SUFFIX];
     struct stat st;
@@ -277,7 +273,7 @@ static void forget_removed_versions(struct gn_follow_dir *d)
 {
     for (size_t i = d->state.versions_len; i-- > 0;) {
         const char *name = d->state.versions[i].name;
-        if (!is_current_or_previous(d, name) && !has_entry_or_remains(d, name))
+        if (!is_current_or_previous(d, name) && !gn_follow_dir_has_remains(d, name))
             forget_version(d, i);
     }
 }
@@ -304,7 +300,7 @@ static enum gn_err choose_name(const struct gn_follow_dir *d, char name[GN_FOLLO
 {
     (void)snprintf(name, GN_FOLLOW_NAME_MAX, "%s", release->discovery_key);
     for (unsigned number = 2; number <= NAME_NUMBER_MAX; number++) {
-        if (!gn_follow_state_find(&d->state, name) && !has_entry_or_remains(d, name))
+        if (!gn_follow_state_find(&d->state, name) && !gn_follow_dir_has_remains(d, name))
             return GN_OK;
         (void)snprintf(name, GN_FOLLOW_NAME_MAX, "%s.%u", release->discovery_key, number);
     }
@@ -366,8 +362,7 @@ enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const char *name, cons
         return GN_E_NOT_FOUND;
     struct gn_follow_version *version = version_to_change(&next, name);
     GN_CHECK(gn_follow_version_holds(version, release));
-    const bool is_first_use = !version->is_used;
-    if (is_first_use)
+    if (!version->is_used)
         version->installed_until = read_file_clock(d);
     version->is_used = true;
     memcpy(version->access, release->access, sizeof version->access);
@@ -382,7 +377,6 @@ enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const char *name, cons
     if (err)
         return err;
     d->state = next;
-    d->awaits_first_command = false;
     await_later_time(d, version->installed_until);
     (void)unlinkat(d->fd, NEW_LINK_NAME, 0);
     if (symlinkat(next.current, d->fd, NEW_LINK_NAME) != 0 || renameat(d->fd, NEW_LINK_NAME, d->fd, "current") != 0)
@@ -390,7 +384,6 @@ enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const char *name, cons
     err = gn_os_file_sync_dir(d->path);
     /* After a failed sync, the link may name either version, so the switch must be repeated. */
     (void)snprintf(d->linked, sizeof d->linked, "%s", err ? "" : next.current);
-    d->awaits_first_command = is_first_use && !err;
     return err;
 }
 
@@ -403,21 +396,10 @@ enum gn_err gn_follow_dir_begin_command(struct gn_follow_dir *d, const char *pro
 
 enum gn_err gn_follow_dir_end_command(struct gn_follow_dir *d, bool has_succeeded)
 {
-    struct gn_follow_version *version = version_to_change(&d->state, d->state.current);
-    const bool has_run = d->state.process[0] != '\0';
-    if (d->awaits_first_command && has_run)
-        version->installed_until = read_file_clock(d);
-    d->awaits_first_command = false;
     d->state.process[0] = '\0';
     d->state.done = has_succeeded;
     const enum gn_err err = write_state(d, &d->state, SYNCED);
     if (err)
         d->state.done = false;
-    await_later_time(d, version->installed_until);
     return err;
-}
-
-int64_t gn_follow_dir_changed_at(const struct stat *st)
-{
-    return (int64_t)st->st_ctim.tv_sec * 1000000000 + st->st_ctim.tv_nsec;
 }

@@ -6,7 +6,6 @@
 #define GN_CLI_COMMANDS_FILES_FOLLOW_DIR_H
 
 #include <limits.h>
-#include <sys/stat.h>
 
 #include "cli/commands/files/follow_state.h"
 
@@ -31,11 +30,13 @@ bool gn_follow_dir_was_deleted(const struct gn_follow_dir *d);
 
 /* Returns the version that both `current` and the state name, or NULL if they disagree or there is no version. */
 const struct gn_follow_version *gn_follow_dir_current(const struct gn_follow_dir *d);
-/* Returns a version that holds `release` and has been current, or NULL. */
+/* Returns the newest version that holds `release` and has been current, or NULL. */
 const struct gn_follow_version *gn_follow_dir_find_used(const struct gn_follow_dir *d,
                                                         const struct gn_follow_release *release);
 /* Returns true if no program can still need an older version, because the command has succeeded or has never run. */
 bool gn_follow_dir_is_settled(const struct gn_follow_dir *d);
+/* Returns true if the entry `name` exists, perhaps with GN_FOLLOW_RETIRED_SUFFIX, or if an error hides that fact. */
+bool gn_follow_dir_has_remains(const struct gn_follow_dir *d, const char *name);
 /* Returns true if the directory `name` is the current version, the previous version, or holds `wanted`. */
 bool gn_follow_dir_keeps(const struct gn_follow_dir *d, const char *name, const struct gn_follow_release *wanted);
 
@@ -47,15 +48,11 @@ GN_MUST_CHECK enum gn_err gn_follow_dir_switch(struct gn_follow_dir *d, const ch
                                                const struct gn_follow_release *release);
 /* Records the process that is about to run the command. */
 GN_MUST_CHECK enum gn_err gn_follow_dir_begin_command(struct gn_follow_dir *d, const char *process);
-/* Records the end of that process, or that there is no command. The files that the command has written in its first run
- * count as installed. */
+/* Records the end of that process, or that there is no command. */
 GN_MUST_CHECK enum gn_err gn_follow_dir_end_command(struct gn_follow_dir *d, bool has_succeeded);
 /* Remembers the state of the key. The next change of the state, or gn_follow_dir_flush, stores that mark. */
 void gn_follow_dir_set_mark(struct gn_follow_dir *d, const struct gn_follow_mark *mark);
 /* Forgets the versions that were removed, and stores the state if it has changed. */
 GN_MUST_CHECK enum gn_err gn_follow_dir_flush(struct gn_follow_dir *d);
-
-/* Returns the status change time of a file, in the unit of a version's installation times. */
-int64_t gn_follow_dir_changed_at(const struct stat *st);
 
 #endif

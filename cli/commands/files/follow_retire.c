@@ -1,4 +1,4 @@
-/* cli/commands/files/follow_retire.c - unshares old versions, deletes their installed files, and saves the rest. */
+/* cli/commands/files/follow_retire.c - unshares old versions, deletes their releases' files, and saves the rest. */
 #include "cli/commands/files/follow_retire.h"
 
 #include <dirent.h>
@@ -10,47 +10,98 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/map.h"
+#include "base/os_io.h"
 #include "base/path.h"
+#include "cli/commands/files/follow_files.h"
 #include "cli/commands/files/transfer.h"
 #include "storage/folder/os_tree.h"
 
 #define SAVED_NAME "saved"
 #define SAVED_NAME_MAX 128U
 #define REQUEST_TIMEOUT GN_SECONDS(30)
-#define LINKED_FILES_MAX 1000000U /* Further files with several hard links are saved instead of deleted. */
-
-/* A closed range of status change times. */
-struct period {
-    int64_t from, until;
-};
-
-static const struct period always = {INT64_MIN, INT64_MAX};
+#define CACHE_TAG_SIGNATURE "Signature: 8a477f597d28d172789f06886806bc55" /* The start of every CACHEDIR.TAG. */
+#define COMPARED_LEN 65536U
 
 struct sweep {
     struct gn_os_tree tree;
-    char path[PATH_MAX]; /* The entry that is being examined, relative to the directory. */
-    /* The inodes of installed files that have lost a hard link to this sweep, which has changed their status. */
-    struct gn_map unlinked;
+    char path[PATH_MAX];          /* The entry that is being examined, relative to the directory. */
+    struct gn_follow_files files; /* The list of the version that is being removed, or else of `model`. */
+    /* A version that 0.9.0 has installed has no list. It is compared with this version, which is otherwise NULL. */
+    const char *model;
 };
 
-/* ---- Deleting the installed files ---- */
+/* ---- Deleting the files that a download or a tool can create again ---- */
 
-static bool is_disposable(struct sweep *s, const struct stat *st, struct period installed)
+/* Returns the path of the examined entry inside its version, which is empty for the version itself. */
+static const char *path_in_version(const struct sweep *s)
 {
-    const uint64_t inode = st->st_ino;
-    const int64_t changed_at = gn_follow_dir_changed_at(st);
-    const bool is_installed = changed_at >= installed.from && changed_at <= installed.until;
-    if (S_ISSOCK(st->st_mode) || S_ISFIFO(st->st_mode))
+    const char *slash = strchr(s->path, '/');
+    return slash ? slash + 1 : "";
+}
+
+static bool have_same_bytes(int a, int b)
+{
+    uint8_t left[COMPARED_LEN], right[COMPARED_LEN];
+    size_t left_len = 0, right_len = 0;
+    do {
+        if (gn_os_io_read(a, left, sizeof left, &left_len) || gn_os_io_read(b, right, sizeof right, &right_len) ||
+            left_len != right_len || memcmp(left, right, left_len) != 0)
+            return false;
+    } while (left_len > 0);
+    return true;
+}
+
+/* Returns true if the examined file equals the file that the model's release has at the same path. */
+static bool is_in_model(struct sweep *s, const struct stat *st)
+{
+    char path[PATH_MAX + GN_FOLLOW_NAME_MAX];
+    struct stat other;
+    bool is_mount = false;
+    int fds[2] = {-1, -1};
+    (void)snprintf(path, sizeof path, "%s/%s", s->model, path_in_version(s));
+    const bool is_equal = S_ISREG(st->st_mode) && !gn_os_tree_stat(&s->tree, &other, &is_mount, path) &&
+                          other.st_size == st->st_size &&
+                          gn_follow_files_is_unchanged(&s->files, path_in_version(s), &other) &&
+                          !gn_os_tree_open(&s->tree, &fds[0], s->path, O_RDONLY) &&
+                          !gn_os_tree_open(&s->tree, &fds[1], path, O_RDONLY) && have_same_bytes(fds[0], fds[1]);
+    for (size_t i = 0; i < GN_ARRAY_LEN(fds); i++)
+        if (fds[i] >= 0)
+            (void)close(fds[i]);
+    return is_equal;
+}
+
+static bool is_disposable(struct sweep *s, const struct stat *st)
+{
+    if (S_ISSOCK(st->st_mode) || S_ISFIFO(st->st_mode)) /* These entries hold no data. */
         return true;
-    /* The data stays under its other name. pnpm and uv link their modules, and each new link changes the status. */
-    if (st->st_nlink > 1) {
-        if (is_installed)
-            (void)!gn_map_set(&s->unlinked, &inode, NULL);
-        return true;
-    }
-    /* The entry is removed, because a new file can get the number of a deleted inode. */
-    return gn_map_remove(&s->unlinked, &inode) || is_installed;
+    return s->model ? is_in_model(s, st) : gn_follow_files_is_unchanged(&s->files, path_in_version(s), st);
+}
+
+/* Returns true if the examined directory has the file `name`, which starts with `start`. A marker that was added to a
+ * directory of the release does not count, because `python3 -m venv .` leaves a program's data beside its marker. */
+static bool has_marker(struct sweep *s, const char *name, const char *start)
+{
+    char path[PATH_MAX + NAME_MAX], text[sizeof CACHE_TAG_SIGNATURE];
+    size_t len = 0;
+    int fd = -1;
+    GN_CHECK(strlen(start) <= sizeof text);
+    (void)snprintf(path, sizeof path, "%s/%s", s->path, name);
+    const bool was_added =
+        gn_follow_files_has(&s->files, path_in_version(s)) && !gn_follow_files_has(&s->files, strchr(path, '/') + 1);
+    if (was_added || gn_os_tree_open(&s->tree, &fd, path, O_RDONLY | O_NONBLOCK))
+        return false;
+    const bool was_read = gn_os_io_read(fd, text, sizeof text, &len) == GN_OK;
+    (void)close(fd);
+    return was_read && len >= strlen(start) && memcmp(text, start, strlen(start)) == 0;
+}
+
+/* Returns true for a directory that a tool creates again whenever it is missing. */
+static bool is_regenerated(struct sweep *s, const char *name)
+{
+    if (!*path_in_version(s))
+        return false;
+    return strcmp(name, "__pycache__") == 0 || strcmp(name, "node_modules") == 0 || has_marker(s, "pyvenv.cfg", "") ||
+           has_marker(s, "CACHEDIR.TAG", CACHE_TAG_SIGNATURE);
 }
 
 /* Lets the owner change a directory that a command has made read-only. Returns true if the mode must be restored. */
@@ -67,10 +118,10 @@ static void restore_mode(int parent, const char *name, const struct stat *st)
     (void)!fchmodat(parent, name, st->st_mode & 07777U, AT_SYMLINK_NOFOLLOW);
 }
 
-static void sweep_entry(struct sweep *s, int parent, const char *name, struct period installed);
+static void sweep_entry(struct sweep *s, int parent, const char *name, bool deletes_all);
 
 /* NOLINTNEXTLINE(misc-no-recursion): PATH_MAX limits the depth. */
-static void sweep_contents(struct sweep *s, struct period installed)
+static void sweep_contents(struct sweep *s, bool deletes_all)
 {
     const size_t len = strlen(s->path);
     int fd = -1;
@@ -85,7 +136,7 @@ static void sweep_contents(struct sweep *s, struct period installed)
         const char *name = entry->d_name;
         const bool fits = (size_t)snprintf(s->path + len, sizeof s->path - len, "/%s", name) < sizeof s->path - len;
         if (fits && strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
-            sweep_entry(s, fd, name, installed);
+            sweep_entry(s, fd, name, deletes_all);
     }
     (void)closedir(dir);
 }
@@ -93,22 +144,53 @@ static void sweep_contents(struct sweep *s, struct period installed)
 /* Deletes the disposable files at s->path, and the directories that become empty. Follows no symbolic link, and enters
  * no mount. An entry that cannot be examined or deleted stays, and is saved with the program's files. */
 static void sweep_entry(struct sweep *s, int parent, const char *name, /* NOLINT(misc-no-recursion) */
-                        struct period installed)
+                        bool deletes_all)
 {
     struct stat st;
     bool is_mount = false;
     if (gn_os_tree_stat(&s->tree, &st, &is_mount, s->path) || is_mount)
         return;
     if (!S_ISDIR(st.st_mode)) {
-        if (is_disposable(s, &st, installed))
+        if (deletes_all || is_disposable(s, &st))
             (void)unlinkat(parent, name, 0);
         return;
     }
     const bool was_read_only = make_writable(parent, name, &st);
-    /* Python writes this cache whenever it runs, so every version would otherwise leave files behind. */
-    sweep_contents(s, strcmp(name, "__pycache__") == 0 ? always : installed);
+    sweep_contents(s, deletes_all || is_regenerated(s, name));
     if (unlinkat(parent, name, AT_REMOVEDIR) != 0 && was_read_only)
         restore_mode(parent, name, &st);
+}
+
+/* Returns false if the version stays whole, because no list tells the release's files from those of a program. */
+static bool sweep_version(struct sweep *s, const struct gn_follow_state *state, const char *name)
+{
+    const struct gn_follow_version *record = gn_follow_state_find(state, name);
+    const bool is_unused = record && !record->is_used; /* No program has written into such a version. */
+    const bool has_period = record && record->installed_from != 0;
+    enum gn_err err = gn_follow_files_load(&s->files, s->tree.root, name);
+    s->model = err && has_period ? state->current : NULL;
+    if (s->model) {
+        gn_follow_files_fini(&s->files);
+        err = gn_follow_files_load(&s->files, s->tree.root, s->model);
+    }
+    if (is_unused || !err)
+        sweep_entry(s, s->tree.fd, s->path, is_unused);
+    gn_follow_files_fini(&s->files);
+    return is_unused || !err;
+}
+
+/* Deletes the lists of the removed versions, and the temporary files of an interrupted download's list. */
+static void delete_unused_lists(struct sweep *s, const struct gn_follow_dir *d)
+{
+    int fd = -1;
+    DIR *dir = gn_os_tree_open(&s->tree, &fd, GN_FOLLOW_FILES_DIR, O_RDONLY | O_DIRECTORY) ? NULL : fdopendir(fd);
+    for (const struct dirent *entry; dir && (entry = readdir(dir));)
+        if (!gn_follow_is_version_name(entry->d_name) || !gn_follow_dir_has_remains(d, entry->d_name))
+            (void)unlinkat(fd, entry->d_name, 0);
+    if (dir)
+        (void)closedir(dir);
+    else if (fd >= 0)
+        (void)close(fd);
 }
 
 /* ---- Saving the rest ---- */
@@ -137,7 +219,7 @@ static enum gn_err move_to_saved(struct sweep *s, const struct stat *st, const c
 }
 
 /* `entry` is the version's directory, which either has the name `name` or is already retired. */
-static int retire_version(struct sweep *s, const struct gn_cli *cli, const struct gn_follow_version *record,
+static int retire_version(struct sweep *s, const struct gn_cli *cli, const struct gn_follow_state *state,
                           const char *entry, const char *name)
 {
     char saved[SAVED_NAME_MAX];
@@ -150,13 +232,7 @@ static int retire_version(struct sweep *s, const struct gn_cli *cli, const struc
         return gn_cli_fail(gn_cli_exit_of(err), "follow: cannot rename %s/%s: %s", s->tree.root, entry,
                            gn_err_text(err));
 
-    /* No program has written into an unused version. Without a record, any file can be a program's. */
-    const bool is_unused = record && !record->is_used;
-    const bool has_period = record && record->installed_from != 0;
-    if (is_unused)
-        sweep_entry(s, s->tree.fd, s->path, always);
-    else if (has_period)
-        sweep_entry(s, s->tree.fd, s->path, (struct period){record->installed_from, record->installed_until});
+    const bool was_swept = sweep_version(s, state, name);
     if (fstatat(s->tree.fd, s->path, &st, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
         return GN_EXIT_DONE;
 
@@ -166,8 +242,8 @@ static int retire_version(struct sweep *s, const struct gn_cli *cli, const struc
         return gn_cli_fail(gn_cli_exit_of(err), "follow: cannot move %s/%s to %s: %s", s->tree.root, s->path, saved,
                            gn_err_text(err));
     gn_cli_say(cli, "%s in %s/%s. Delete that directory if you do not need it",
-               has_period ? "saved the files that were written into an old version"
-                          : "saved an old version whose installation was not recorded",
+               was_swept && !s->model ? "saved the files that were written into an old version"
+                                      : "saved an old version whose installation was not recorded",
                s->tree.root, saved);
     return GN_EXIT_DONE;
 }
@@ -271,7 +347,6 @@ int gn_follow_retire_versions(const struct gn_follow_dir *d, struct gn_cli *cli,
     const int len = gn_os_tree_attach(&s.tree) ? -1 : scandir(s.tree.root, &entries, NULL, NULL);
     if (len < 0)
         code = gn_cli_fail(GN_EXIT_FAILED, "follow: cannot read %s: %s", s.tree.root, strerror(errno));
-    gn_map_init(&s.unlinked, gn_alloc_default(), sizeof(uint64_t), 0, LINKED_FILES_MAX);
     for (int i = 0; i < len; i++) {
         char name[GN_FOLLOW_NAME_MAX];
         const char *entry = entries[i]->d_name;
@@ -280,12 +355,12 @@ int gn_follow_retire_versions(const struct gn_follow_dir *d, struct gn_cli *cli,
                 code = unshare_old_versions(d, cli, wanted);
             has_unshared = true;
             if (!code)
-                code = retire_version(&s, cli, gn_follow_state_find(gn_follow_dir_state(d), name), entry, name);
+                code = retire_version(&s, cli, gn_follow_dir_state(d), entry, name);
         }
         free(entries[i]);
     }
     free((void *)entries);
-    gn_map_fini(&s.unlinked);
+    delete_unused_lists(&s, d);
     gn_os_tree_detach(&s.tree);
     return code;
 }

@@ -6,7 +6,7 @@
 #include "cli/args/cli.h"
 #include "cli/commands/files/follow_dir.h"
 
-/* Unshares every version that the directory no longer keeps, deletes its installed files, and moves the other files
+/* Unshares every version that the directory no longer keeps, deletes its release's files, and moves the other files
  * into DIR/saved. A later call continues after an interruption. Returns an exit code, and has printed the error. */
 int gn_follow_retire_versions(const struct gn_follow_dir *d, struct gn_cli *cli,
                               const struct gn_follow_release *wanted);

@@ -31,8 +31,8 @@ struct gn_follow_version {
     char id[GN_ID_TEXT_LEN + 1U];
     char access[GN_FOLLOW_DIGEST_MAX]; /* Empty for the previous version of format 1, whose link is unknown. */
     bool is_used;                      /* `current` has named the directory, so a program may have written into it. */
-    /* A file whose status change time is in this closed range comes from the download or from the command. The times
-     * are nanoseconds of the file system's clock, and both are 0 if the range is unknown. */
+    /* The start of the download, and the first switch. Version 0.9.0 has stored the end of the command instead. The
+     * times are nanoseconds of the file system's clock, and both are 0 if the range is unknown. */
     int64_t installed_from, installed_until;
 };
 
