@@ -1,6 +1,6 @@
 /* cli/commands/files/follow_files.h - the list of the entries that a download has written into a version of `follow`.
  *
- * The list tells a release's files from those of a program. docs/reference/follow.md defines its format. All functions
+ * The list separates a release's files from a program's. docs/reference/follow.md defines its format. All functions
  * block. `dir` is the path of the followed directory, and `name` is the name of a version.
  */
 #ifndef GN_CLI_COMMANDS_FILES_FOLLOW_FILES_H

@@ -161,7 +161,7 @@ static void sweep_entry(struct sweep *s, int parent, const char *name, /* NOLINT
         restore_mode(parent, name, &st);
 }
 
-/* Returns false if the version stays whole, because no list tells the release's files from those of a program. */
+/* Returns false if the version stays whole, because no list identifies the release's files. */
 static bool sweep_version(struct sweep *s, const struct gn_follow_state *state, const char *name)
 {
     const struct gn_follow_version *record = gn_follow_state_find(state, name);
