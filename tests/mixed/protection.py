@@ -43,7 +43,11 @@ def modes(member: Member) -> dict[str, int]:
 
 
 def texts(member: Member) -> dict[str, str]:
-    return {name: entry[0].decode() for name, entry in tree(member.root).items() if entry}
+    """Returns no files if the node renames one meanwhile."""
+    try:
+        return {name: entry[0].decode() for name, entry in tree(member.root).items() if entry}
+    except FileNotFoundError:
+        return {}
 
 
 def an_upgrade_alone_changes_nothing_and_can_be_undone() -> None:
@@ -82,7 +86,7 @@ def old_members_ask_for_the_upgrade_and_lose_nothing() -> None:
             save(old, f"team/{name}", "old")
         wait_for("the old member's files", lambda: len(texts(new)) == len(texts(reader)) == 2, 30)
         (new.root / "team/plan").write_text("open edit")
-        wait_for("an ordinary edit", lambda: texts(old)["team/plan"] == "open edit", 30)
+        wait_for("an ordinary edit", lambda: texts(old).get("team/plan") == "open edit", 30)
         check(modes(old)["team/plan"] == 0o660, f"{modes(old)}")
 
         save(new, "team/plan", "protected edit")
@@ -93,10 +97,10 @@ def old_members_ask_for_the_upgrade_and_lose_nothing() -> None:
         new.reach("blocked")
         (old.root / "team/notes").write_text("later")
         (old.root / "team/plan").write_text("concurrent edit")
-        wait_for("the old member's edits", lambda: {"later", "concurrent edit"} <= set(texts(new).values()), 30)
+        # If the concurrent edit loses, its conflict copy appears only after its author's upgrade.
+        wait_for("the old member's edit", lambda: texts(new).get("team/notes") == "later", 30)
 
         restart(new, OLD)
-        before = texts(new)
         new.reach("blocked")
         for member in new, old, reader:
             restart(member, NEW)
@@ -105,7 +109,7 @@ def old_members_ask_for_the_upgrade_and_lose_nothing() -> None:
         for member in old, reader, new:
             member.reach("synced")
         settle(new, old, reader)
-        check(texts(old) == before and sorted(before.values()) == ["budget", "concurrent edit", "later", "protected edit"], f"{texts(old)}")
+        check(sorted(texts(old).values()) == ["budget", "concurrent edit", "later", "protected edit"], f"{texts(old)}")
         check(set(modes(old).values()) == {0o660, 0o770} and modes(reader)["team/budget"] == 0o660, f"{modes(old)} {modes(reader)}")
 
 
