@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_umask.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "cli/code/spool.h"
@@ -119,8 +120,11 @@ static void on_shared(struct gn_api_call *call, enum gn_err err, const char *det
 /* Hashes a path, and adds it to the offer. The content is served to nobody until a peer has proved the code. */
 static int share_path(struct sending *s, const char *path, struct gn_files_exclude *exclude)
 {
-    const struct gn_files_share share = {
-        .path = path, .restricted = true, .never = s->data_dir[0] ? s->data_dir : NULL, .exclude = exclude};
+    const struct gn_files_share share = {.path = path,
+                                         .restricted = true,
+                                         .umask = gn_os_umask_read(),
+                                         .never = s->data_dir[0] ? s->data_dir : NULL,
+                                         .exclude = exclude};
     int code = GN_EXIT_DONE;
     s->call = (struct gn_api_call){.finish = on_shared, .part = on_share_progress, .asker = s};
     s->is_sharing = true;
@@ -152,10 +156,10 @@ static int offer_source(struct sending *s, size_t i)
     struct stat st;
     struct gn_files_exclude *exclude = source->path ? s->exclude->set : NULL;
     int code = source->path ? GN_EXIT_DONE : spool_source(s, source);
+    if (!code && exclude)
+        code = gn_cli_exclude_enter(s->exclude, s->temp.cli->args[i]);
     if (code)
         return code;
-    if (exclude)
-        gn_cli_exclude_enter(s->exclude, s->temp.cli->args[i]);
     /* The argument was matched as the user wrote it. The canonical path of "." has a name that must not be matched. */
     const bool is_dir = exclude && stat(source->path, &st) == 0 && S_ISDIR(st.st_mode);
     (void)snprintf(path, sizeof path, "%s%s", source->path, is_dir ? "/." : "");

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_umask.h"
 #include "cli/code/settings.h"
 #include "node/config/service_spec.h"
 #include "node/files/share/os_walk.h"
@@ -21,7 +22,8 @@ struct listing {
     struct gn_web_outbox *outbox;
     struct gn_cli *cli;
     struct gn_blob_guard *guard;
-    struct gn_files_exclude *exclude;
+    struct gn_cli_exclude *exclude;
+    uint32_t umask;
     char data_dir[PATH_MAX]; /* The canonical path of the user's data folder, or an empty string. */
     struct gn_web_names names;
     size_t renamed;
@@ -69,6 +71,16 @@ static void report_rename(struct listing *l, const char *full)
                                    : "another path has the same name, or one that differs only in case");
 }
 
+/* The unpacked file gets the permissions that `receive` gives it under the umask 022. */
+static uint16_t permissions_of(const struct listing *l, const struct gn_walk_file *file, mode_t mode)
+{
+    const uint32_t access = gn_os_walk_access(file, l->umask);
+    const uint16_t permissions = file->folder || (mode & S_IXUSR) ? 0755U : 0644U;
+    if (access == GN_BLOB_PRIVATE)
+        return permissions & 0700U;
+    return access == GN_BLOB_PROTECTED ? permissions & 0770U : permissions;
+}
+
 /* Appends an entry to the last item, for which the caller has reserved space. `name` is the item's name on the disk. */
 static int add_entry(struct listing *l, const char *name, const struct gn_walk_file *file)
 {
@@ -95,7 +107,7 @@ static int add_entry(struct listing *l, const char *name, const struct gn_walk_f
                                                             .modified = modified,
                                                             .dos_time = gn_zip_dos_time(modified),
                                                             .is_folder = file->folder,
-                                                            .is_executable = (st.st_mode & S_IXUSR) != 0},
+                                                            .permissions = permissions_of(l, file, st.st_mode)},
                                                  .version = gn_web_outbox_version(&st),
                                                  .path = text,
                                                  .item = (uint32_t)(o->items_len - 1U)};
@@ -156,9 +168,10 @@ static int walk_path(struct listing *l, const char *path)
                            .checks_access = true,
                            .never = l->data_dir[0] ? l->data_dir : NULL,
                            .guard = l->guard,
-                           .exclude = l->exclude};
-    char absolute[PATH_MAX];
-    gn_files_exclude_set_base(l->exclude, gn_slice_str(path), gn_cli_absolute(absolute, path) ? "" : absolute);
+                           .exclude = l->exclude->set};
+    int code = gn_cli_exclude_enter(l->exclude, path);
+    if (code)
+        return code;
     const enum gn_err err = gn_os_walk(&walk, path, &stop);
     for (size_t i = 0; !err && i < walk.skipped && i < GN_WALK_SKIPS_LISTED; i++) {
         gn_cli_sanitize(shown, sizeof shown, walk.left_out[i]);
@@ -168,7 +181,6 @@ static int walk_path(struct listing *l, const char *path)
         gn_cli_say(l->cli, "skipped: %zu more", walk.skipped - GN_WALK_SKIPS_LISTED);
     l->unreadable += walk.unreadable;
     const bool is_data_folder = err == GN_E_PERMISSION && !walk.root[0] && access(path, F_OK) == 0;
-    int code = GN_EXIT_DONE;
     if (!err)
         code = add_item(l, path, &walk);
     else if (walk.detail[0] && walk.root[0])
@@ -180,9 +192,9 @@ static int walk_path(struct listing *l, const char *path)
 }
 
 int gn_web_listing_load(struct gn_web_outbox *o, uint64_t *unreadable, struct gn_cli *cli,
-                        struct gn_files_exclude *exclude)
+                        struct gn_cli_exclude *exclude)
 {
-    struct listing l = {.outbox = o, .cli = cli, .exclude = exclude};
+    struct listing l = {.outbox = o, .cli = cli, .exclude = exclude, .umask = gn_os_umask_read()};
     o->items = calloc((size_t)cli->args_len + 1U, sizeof *o->items);
     if (!o->items)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");

@@ -249,7 +249,7 @@ static int check_paths(const struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
+int gn_web_send(struct gn_cli *cli, struct gn_cli_exclude *exclude)
 {
     static const struct gn_web_app app = {.title = "Files for you",
                                           .invitation = "Someone wants to send files to you.",
@@ -269,7 +269,7 @@ int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude)
     uint64_t unreadable = 0;
     int code = gn_web_options_check(cli);
     code = code ? code : check_paths(cli);
-    code = code ? code : gn_web_listing_load(&s.outbox, &unreadable, cli, exclude->set);
+    code = code ? code : gn_web_listing_load(&s.outbox, &unreadable, cli, exclude);
     if (!code)
         gn_cli_exclude_warn(exclude);
     code = code ? code : gn_web_site_run(&s.site);

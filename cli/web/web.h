@@ -22,7 +22,7 @@
 
 /* Returns true if the user has given --web, or an option that requires --web. */
 bool gn_web_is_requested(const struct gn_cli *cli);
-int gn_web_send(struct gn_cli *cli, const struct gn_cli_exclude *exclude);
+int gn_web_send(struct gn_cli *cli, struct gn_cli_exclude *exclude);
 int gn_web_receive(struct gn_cli *cli);
 
 #endif

@@ -474,9 +474,16 @@ GN_EXPORT bool gn_peer_change_has_conflict(const struct gn_peer_entry *change);
 
 /* Shares the file or folder at `path` without copying it, and returns a download link in `*link`, which the caller
  * frees. The link works whenever a node is running with this data folder. Returns GN_E_NOT_FOUND or GN_E_PERMISSION
- * if `path` cannot be read. Anyone who has the link can fetch the content, which includes a folder's hidden entries. */
+ * if `path` cannot be read. Anyone who has the link can fetch the content. Inside a folder, the entries that usually
+ * hold credentials, such as .env, .git and .ssh, are omitted, and the log event files.share.omitted names them. Returns
+ * GN_E_REFUSED and shares nothing if a symbolic link of the folder leads to such an entry. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
                                                   const char *path);
+#define GN_PEER_SHARE_ALL 1U /* Also shares the entries that usually hold credentials. */
+/* Works like gn_peer_share. `flags` is 0 or GN_PEER_SHARE_ALL, and any other value gives GN_E_INVALID. Anyone
+ * who has the link can fetch the content. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share_with_flags(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                             char **link, const char *path, unsigned flags);
 /* Stops sharing the content that `link` names. `link` may also be a content id. Files outside the data folder are not
  * deleted. Returns GN_E_NOT_FOUND if the peer does not share the content, or GN_E_INVALID if the link is malformed. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_unshare(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link);
@@ -666,6 +673,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_kv_write(struct gn_peer *peer,
  * operation has succeeded, gn_peer_op_text returns the link. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                         struct gn_peer_op **op, const char *path);
+/* Non-blocking version of gn_peer_share_with_flags, which otherwise works like gn_peer_start_share. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_share_with_flags(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                                   struct gn_peer_op **op, const char *path,
+                                                                   unsigned flags);
 /* Non-blocking version of gn_peer_fetch. gn_peer_op_progress reports how many bytes have been verified. When the
  * operation has succeeded, gn_peer_op_text returns the path of the download. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],

@@ -1,6 +1,7 @@
 /* node/api/restricted.c - the operations that can share content with named peers only. */
 #include <stdio.h>
 
+#include "base/os_umask.h"
 #include "node/api/api.h"
 #include "node/api/unknown_peer.h"
 
@@ -40,6 +41,21 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
     return true;
 }
 
+/* Converts the octal `text`, or fails the call and returns false. */
+static bool resolve_umask(struct gn_api_call *call, uint32_t *out, struct gn_slice text)
+{
+    *out = text.len > 0 ? 0U : gn_os_umask_read();
+    for (size_t i = 0; i < text.len; i++) {
+        *out = *out * 8U + (uint32_t)(text.data[i] - '0');
+        if (text.data[i] < '0' || text.data[i] > '7' || *out > 0777U) {
+            gn_api_fail(call, GN_E_INVALID,
+                        "invalid query parameter \"umask\": expected an octal number from 0 to 777");
+            return false;
+        }
+    }
+    return true;
+}
+
 static void share_path(void *node, struct gn_api_call *call, const struct gn_api_share_request *req)
 {
     const struct gn_node *n = node;
@@ -53,12 +69,14 @@ static void share_path(void *node, struct gn_api_call *call, const struct gn_api
                                    .since = req->since,
                                    .to = peers,
                                    .to_len = req->to_len};
-    const enum gn_err err = gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text,
-                                                 req->exclude, req->exclude_len);
+    enum gn_err err = gn_files_exclude_new(&share.exclude, problem, gn_alloc_default(), req->exclude_text, req->exclude,
+                                           req->exclude_len);
+    if (!err)
+        err = gn_files_exclude_set_own(share.exclude, problem, req->exclude_own);
     gn_files_exclude_set_base(share.exclude, req->exclude_base, req->path);
     if (err)
         gn_api_fail(call, err, problem);
-    else if (resolve_peers(n, call, peers, req->to, req->to_len))
+    else if (resolve_umask(call, &share.umask, req->umask) && resolve_peers(n, call, peers, req->to, req->to_len))
         gn_files_share(n->files, call, &share);
     gn_files_exclude_release(share.exclude);
 }
@@ -67,15 +85,16 @@ static void upload_open(void *node, struct gn_api_call *call, const struct gn_ap
 {
     const struct gn_node *n = node;
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const struct gn_files_share share = {.path = req->name,
-                                         .bundle = req->is_bundle,
-                                         .limited = req->is_limited,
-                                         .exclude_base = req->exclude_base,
-                                         .since = req->since,
-                                         .restricted = req->to != NULL,
-                                         .to = peers,
-                                         .to_len = req->to_len};
-    if (resolve_peers(n, call, peers, req->to, req->to_len))
+    struct gn_files_share share = {.path = req->name,
+                                   .bundle = req->is_bundle,
+                                   .limited = req->is_limited,
+                                   .exclude_base = req->exclude_base,
+                                   .exclude_own = req->exclude_own,
+                                   .since = req->since,
+                                   .restricted = req->to != NULL,
+                                   .to = peers,
+                                   .to_len = req->to_len};
+    if (resolve_umask(call, &share.umask, req->umask) && resolve_peers(n, call, peers, req->to, req->to_len))
         gn_files_open_upload(n->files, call, &share);
 }
 

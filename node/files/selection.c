@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/utf8.h"
+#include "node/files/resolve.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/folder/scan/ignore.h"
 
@@ -127,21 +129,108 @@ static void find_literals(struct patterns *all, const struct gn_manifest *manife
             (void)try_literal(p, *p, manifest);
 }
 
-/* Each pattern is tested by itself. Unlike in a gitignore file, a negated pattern therefore also applies inside a
- * folder that an earlier pattern has matched. */
-static bool is_selected(struct patterns *all, const struct gn_manifest_entry *e)
+/* Returns the last matching pattern, or NULL. Each pattern is tested by itself. Unlike in a gitignore file, a negated
+ * pattern therefore also applies inside a folder that an earlier pattern has matched. */
+static const struct pattern *find_deciding(struct patterns *all, const struct gn_manifest_entry *e)
 {
-    bool decided = false, selected = false;
+    const struct pattern *deciding = NULL;
     for (size_t i = all->len; i > 0; i--) {
         struct pattern *p = &all->items[i - 1U];
-        if ((decided && p->matched) || !matches_entry(p, e))
+        if ((deciding && p->matched) || !matches_entry(p, e))
             continue;
         p->matched = true;
-        selected = decided ? selected : !p->negated;
-        decided = true;
+        deciding = deciding ? deciding : p;
     }
-    return selected;
+    return deciding;
 }
+
+static void select_entry(struct gn_files_selection *s, uint32_t index, const struct gn_manifest_entry *e)
+{
+    s->states[index] = ENTRY_SELECTED;
+    s->count++;
+    s->total += e->type == GN_MANIFEST_FOLDER ? 0 : e->length;
+}
+
+/* ---- the destinations of symbolic links ---- */
+
+/* An entry of the manifest that was looked up by its path. */
+struct found_entry {
+    enum { FOUND_NOTHING, FOUND_ENTRY, FOUND_PARENT } kind;
+    uint32_t index;
+    struct gn_manifest_entry entry;
+};
+
+static struct gn_manifest_entry read_entry_at(const struct gn_files_selection *s, uint32_t index)
+{
+    struct gn_manifest_entry e;
+    size_t at = s->offsets[index];
+    const bool exists = gn_manifest_next(s->manifest, &e, &at);
+    GN_CHECK(exists);
+    return e;
+}
+
+static struct found_entry find_path(const struct gn_files_selection *s, struct gn_slice decoded)
+{
+    char coded[GN_NAME_PATH_MAX + 1U];
+    struct found_entry found = {.kind = FOUND_NOTHING};
+    if (decoded.len == 0 || gn_manifest_path_encode(coded, decoded))
+        return found;
+    const struct gn_slice path = gn_slice_str(coded);
+    for (uint32_t high = s->manifest->entries; found.index < high;) {
+        const uint32_t middle = found.index + (high - found.index) / 2U;
+        if (gn_manifest_compare(read_entry_at(s, middle).path, path) < 0)
+            found.index = middle + 1U;
+        else
+            high = middle;
+    }
+    if (found.index == s->manifest->entries)
+        return found;
+    found.entry = read_entry_at(s, found.index);
+    const struct gn_slice next = found.entry.path;
+    if (gn_slice_eq(next, path))
+        found.kind = FOUND_ENTRY;
+    else if (next.len > path.len && next.data[path.len] == '/' && memcmp(next.data, path.data, path.len) == 0)
+        found.kind = FOUND_PARENT;
+    return found;
+}
+
+static struct gn_slice read_listed_link(void *data, struct gn_slice path)
+{
+    const struct found_entry found = find_path(data, path);
+    return found.kind == FOUND_ENTRY ? found.entry.target : gn_slice_of(NULL, 0);
+}
+
+static struct gn_slice imply_and_read_link(void *data, struct gn_slice path)
+{
+    struct gn_files_selection *s = data;
+    const struct found_entry found = find_path(s, path);
+    if (found.kind != FOUND_ENTRY)
+        return gn_slice_of(NULL, 0);
+    if (s->states[found.index] == ENTRY_SKIPPED && !(s->marks[found.index] & GN_FILES_DESELECTED)) {
+        select_entry(s, found.index, &found.entry);
+        s->marks[found.index] |= GN_FILES_IMPLIED;
+    }
+    return found.entry.target;
+}
+
+/* A link that is unsafe or that dangles in the whole folder implies nothing. */
+static void imply_destinations(struct gn_files_selection *s)
+{
+    char path[GN_NAME_PATH_MAX + 1U], destination[GN_FILES_RESOLVED_MAX];
+    struct gn_manifest_entry e;
+    for (size_t at = 0, i = 0; gn_manifest_next(s->manifest, &e, &at); i++) {
+        if (e.type != GN_MANIFEST_SYMLINK || s->states[i] == ENTRY_SKIPPED || (s->marks[i] & GN_FILES_IMPLIED))
+            continue;
+        gn_manifest_path_decode(path, e.path);
+        if (!gn_files_resolve_link(destination, path, e.target, read_listed_link, s) ||
+            (destination[0] && find_path(s, gn_slice_str(destination)).kind == FOUND_NOTHING))
+            continue;
+        s->marks[i] |= GN_FILES_RESOLVES;
+        (void)gn_files_resolve_link(destination, path, e.target, imply_and_read_link, s);
+    }
+}
+
+/* ---- the selection ---- */
 
 static enum gn_err check_matches(struct gn_files_selection *s, const struct patterns *all)
 {
@@ -172,29 +261,54 @@ enum gn_err gn_files_selection_init(struct gn_files_selection *s, const struct g
         return GN_E_INVALID;
     }
     find_literals(&patterns, manifest);
+    const bool follows_links = only && manifest->symlinks > 0;
     s->states = gn_alloc_zeroed(alloc, manifest->entries + 1U, 1);
-    if (!s->states)
-        return GN_E_NO_MEMORY;
-    for (size_t at = 0, i = 0; gn_manifest_next(manifest, &e, &at); i++) {
-        if (only && !is_selected(&patterns, &e))
-            continue;
-        s->states[i] = ENTRY_SELECTED;
-        s->count++;
-        s->total += e.type == GN_MANIFEST_FOLDER ? 0 : e.length;
+    if (follows_links) {
+        s->marks = gn_alloc_zeroed(alloc, manifest->entries, 1);
+        s->offsets = gn_alloc_zeroed(alloc, manifest->entries + 1U, sizeof *s->offsets);
     }
+    if (!s->states || (follows_links && (!s->marks || !s->offsets)))
+        return GN_E_NO_MEMORY;
+    for (struct gn_files_position at = {0}; gn_manifest_next(manifest, &e, &at.at); at.index++) {
+        const struct pattern *deciding = find_deciding(&patterns, &e);
+        if (!only || (deciding && !deciding->negated))
+            select_entry(s, at.index, &e);
+        if (follows_links) {
+            s->marks[at.index] = deciding && deciding->negated ? GN_FILES_DESELECTED : 0U;
+            s->offsets[at.index + 1U] = (uint32_t)at.at;
+        }
+    }
+    if (follows_links)
+        imply_destinations(s);
     return only ? check_matches(s, &patterns) : GN_OK;
 }
 
 void gn_files_selection_fini(struct gn_files_selection *s)
 {
-    if (s->states)
+    if (s->alloc) {
         gn_alloc_free(s->alloc, s->states);
+        gn_alloc_free(s->alloc, s->marks);
+        gn_alloc_free(s->alloc, s->offsets);
+    }
     *s = (struct gn_files_selection){0};
 }
 
 bool gn_files_selection_has(const struct gn_files_selection *s, const struct gn_files_position *entry)
 {
     return s->states && entry->index < s->manifest->entries && s->states[entry->index] != ENTRY_SKIPPED;
+}
+
+bool gn_files_selection_is_marked(const struct gn_files_selection *s, uint32_t index, enum gn_files_mark mark)
+{
+    return s->marks && (s->marks[index] & mark);
+}
+
+bool gn_files_selection_is_path_marked(const struct gn_files_selection *s, const char *path, enum gn_files_mark mark)
+{
+    if (!s->marks)
+        return false;
+    const struct found_entry found = find_path(s, gn_slice_str(path));
+    return found.kind == FOUND_ENTRY && gn_files_selection_is_marked(s, found.index, mark);
 }
 
 bool gn_files_selection_next(struct gn_files_selection *s, struct gn_manifest_entry *out, size_t *end)

@@ -6,8 +6,8 @@
 #include "base/path.h"
 #include "overlay/folder/scan/ignore.h"
 
-static const char patterns[] = ".git\n.git-credentials\n.ssh\n.aws\n.gnupg\n.netrc\n.pypirc\n"
-                               ".env\n.env.*\n!.env*.example\n!.env*.sample\n!.env*.template\n!.env*.dist\n"
+static const char patterns[] = ".git\n.git-credentials\n.ssh\n.aws\n.gnupg\n.netrc\n.pypirc\n.pgpass\n.kube\n"
+                               ".env*\n!.env*.example\n!.env*.sample\n!.env*.template\n!.env*.dist\n"
                                "id_rsa*\nid_dsa*\nid_ecdsa*\nid_ed25519*\nssh_host_*_key\n!id_*.pub\n";
 
 struct gn_slice gn_files_sensitive_patterns(void)

@@ -15,6 +15,7 @@
 
 #include "base/minmax.h"
 #include "base/os_io.h"
+#include "base/os_umask.h"
 #include "base/os_writer.h"
 #include "node/system/own_files.h"
 #include "overlay/folder/path.h"
@@ -452,27 +453,13 @@ static enum gn_err disk_sync(void *ctx, const char *const *paths, size_t paths_l
     return gn_os_tree_sync(&d->tree, paths, paths_len);
 }
 
-/* Reads the umask from /proc, because umask(2) would change it for all threads. */
-static mode_t read_umask(void)
-{
-    char text[512] = "";
-    size_t len = 0;
-    const int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)read_fully(fd, (uint8_t *)text, sizeof text - 1U, &len);
-        (void)close(fd);
-    }
-    const char *line = strstr(text, "\nUmask:");
-    return line ? (mode_t)strtoul(line + strlen("\nUmask:"), NULL, 8) : 022;
-}
-
 struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char *root, struct gn_folders_watch *watch,
                                            const atomic_bool *cancel)
 {
     d->tree = (struct gn_os_tree){.root = root, .own_dir = GN_FOLDER_OWN_DIR, .fd = -1};
     d->watch = watch;
     d->cancel = cancel;
-    d->umask = read_umask();
+    d->umask = gn_os_umask_read();
     return (struct gn_folder_disk){.ctx = d,
                                    .attach = disk_attach,
                                    .clock_ns = disk_clock,

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "base/os_umask.h"
 #include "node/api/api.h"
 #include "node/peer/op.h"
 #include "overlay/files/link.h"
@@ -25,7 +26,15 @@ static enum gn_err make_absolute(char out[PATH_MAX], char why[GN_PEER_WHY_MAX], 
 
 static void begin_share(struct gn_peer_op *op)
 {
-    gn_files_share(op->peer->node->files, &op->call, &(struct gn_files_share){.path = op->args.text});
+    const uint64_t flags = op->args.number;
+    const struct gn_files_share share = {.path = op->args.text,
+                                         .omits_sensitive = !(flags & GN_PEER_SHARE_ALL),
+                                         .needs_destinations = true,
+                                         .umask = gn_os_umask_read()};
+    if (flags & ~(uint64_t)GN_PEER_SHARE_ALL)
+        gn_api_fail(&op->call, GN_E_INVALID, "invalid flags: expected 0 or GN_PEER_SHARE_ALL");
+    else
+        gn_files_share(op->peer->node->files, &op->call, &share);
 }
 
 static void note_share_progress(struct gn_peer_op *op, const void *part)
@@ -54,11 +63,18 @@ static const struct gn_peer_op_type share_op = {.failure = "cannot share",
 
 enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link, const char *path)
 {
+    return gn_peer_share_with_flags(peer, why, link, path, 0);
+}
+
+enum gn_err gn_peer_share_with_flags(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link, const char *path,
+                                     unsigned flags)
+{
     char full[PATH_MAX];
+    const struct gn_peer_args args = {.subject = path, .text = full, .number = flags};
     void *result = NULL;
     enum gn_err err = make_absolute(full, why, &share_op, path, path);
     if (!err)
-        err = gn_peer_op_run(peer, why, &result, &share_op, &(struct gn_peer_args){.subject = path, .text = full});
+        err = gn_peer_op_run(peer, why, &result, &share_op, &args);
     *link = result;
     return err;
 }
@@ -66,8 +82,14 @@ enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char 
 enum gn_err gn_peer_start_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op,
                                 const char *path)
 {
+    return gn_peer_start_share_with_flags(peer, why, op, path, 0);
+}
+
+enum gn_err gn_peer_start_share_with_flags(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op,
+                                           const char *path, unsigned flags)
+{
     char full[PATH_MAX];
-    const struct gn_peer_args args = {.subject = path, .text = full};
+    const struct gn_peer_args args = {.subject = path, .text = full, .number = flags};
     const enum gn_err err = make_absolute(full, why, &share_op, path, path);
     *op = NULL;
     return err ? err : gn_peer_op_start(peer, why, op, &share_op, &args);

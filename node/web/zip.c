@@ -112,7 +112,7 @@ void gn_zip_descriptor(struct gn_writer *w, const struct gn_zip_member *m)
 void gn_zip_directory_entry(struct gn_writer *w, const struct gn_zip_member *m, uint64_t offset)
 {
     const unsigned wide_fields = offset >= UINT32_MAX ? 3U : is_large(m) ? 2U : 0U;
-    const uint32_t mode = m->is_folder ? 040755U : m->is_executable ? 0100755U : 0100644U;
+    const uint32_t mode = (m->is_folder ? 040000U : 0100000U) | m->permissions;
     gn_writer_bytes(w, "PK\1\2", 4);
     put_little_endian(w, MADE_ON_UNIX | VERSION_ZIP64, 2);
     put_shared_fields(w, m, m->crc, wide_fields);

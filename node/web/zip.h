@@ -22,7 +22,8 @@ struct gn_zip_member {
     uint32_t modified; /* Seconds since 1970. */
     uint32_t dos_time; /* The result of gn_zip_dos_time. */
     uint32_t crc;
-    bool is_folder, is_executable;
+    uint16_t permissions; /* The lowest nine bits of the mode. */
+    bool is_folder;
 };
 
 /* Returns the local date and time of `modified` in the format of MS-DOS, which starts in 1980. */

@@ -11,6 +11,7 @@
 
 #define GN_API_SHARE_PEERS_MAX 64U
 #define GN_API_EXCLUDE_MAX 256U
+#define GN_API_EXCLUDE_OWN_MAX 512U
 #define GN_API_RENAMED_MAX 1000U
 
 /* The treatment of the symbolic links inside a shared folder. */
@@ -33,14 +34,16 @@ struct gn_api_share_request {
     size_t exclude_len;
     struct gn_slice exclude_text; /* The unvalidated lines of an ignore file, which precede `exclude`. */
     struct gn_slice exclude_base; /* The path as the user has typed it, under which the patterns also match. */
-    bool dry_run;                 /* Nothing is shared, and the result has only the patterns that match nothing. */
+    struct gn_slice exclude_own;  /* The unvalidated ranges of lines that are from files directly in `path`. */
+    struct gn_slice umask; /* The sharer's umask as unvalidated octal text. An empty slice selects the node's umask. */
+    bool dry_run;          /* Nothing is shared, and the result has only the patterns that match nothing. */
 };
 struct gn_api_upload {
     const char *name;          /* The display name. */
     const struct gn_slice *to; /* See struct gn_api_share_request. */
     size_t to_len;
-    struct gn_slice since, exclude_base; /* See struct gn_api_share_request. */
-    bool is_bundle;                      /* The uploaded bytes are a bundle. */
+    struct gn_slice since, exclude_base, exclude_own, umask; /* See struct gn_api_share_request. */
+    bool is_bundle;                                          /* The uploaded bytes are a bundle. */
     bool is_limited; /* The upload neither renames nor describes another share of the same content. */
 };
 struct gn_api_file_peer {

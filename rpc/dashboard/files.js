@@ -81,7 +81,7 @@ async function sharePaths(paths, to, { symlinks, all }, since, exclude) {
   for (const path of paths) {
     const skipped = [];
     const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, all, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
-    const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read.` : "")
+    const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read or shared.` : "")
       + (shared.warning ? ` ${sentence(shared.warning)}` : "")
       + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");

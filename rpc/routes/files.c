@@ -9,6 +9,7 @@
 
 #define NAME_MAX_BYTES 255U
 #define SINCE_MAX_BYTES 4096U
+#define UMASK_MAX_BYTES 4U
 #define BASE_MAX_BYTES 4095U
 #define TO_MAX_BYTES 3400U /* Enough for GN_API_SHARE_PEERS_MAX ids and their commas. */
 
@@ -43,16 +44,18 @@ struct share_request {
     struct gn_slice since;
     const struct gn_slice *exclude;
     size_t exclude_len;
-    struct gn_slice exclude_text, exclude_base;
+    struct gn_slice exclude_text, exclude_base, exclude_own, umask;
 };
 
 struct upload_request {
     struct gn_slice name;
     struct gn_slice to; /* The peers, separated by commas. */
-    struct gn_slice since, exclude_base;
+    struct gn_slice since, exclude_base, exclude_own, umask;
 };
 
-/* An upload uses the same route as a shared path, so this table also documents the upload's name and body. */
+/* An upload uses the same route as a shared path, so this table also documents the upload's name and body.
+ * `exclude_own` and `umask` are in the query, because a bundle has no JSON, and earlier releases reject unknown fields.
+ */
 static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
                      GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
@@ -60,6 +63,8 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
                      GN_FIELD(since, GN_OPTIONAL, .max = SINCE_MAX_BYTES),
                      GN_FIELD_VALUES("exclude", exclude, exclude_len, GN_OPTIONAL, .max = GN_API_EXCLUDE_MAX),
                      GN_FIELD(exclude_text, GN_OPTIONAL), GN_FIELD(exclude_base, GN_OPTIONAL, .max = BASE_MAX_BYTES),
+                     GN_FIELD(exclude_own, GN_AS_QUERY, .max = GN_API_EXCLUDE_OWN_MAX),
+                     GN_FIELD(umask, GN_AS_QUERY, .max = UMASK_MAX_BYTES),
                      GN_FIELD_COMPUTED("since", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
@@ -75,12 +80,16 @@ static GN_JSON_TABLE(unmatched_json, struct gn_api_shared, NULL,
 static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
                      GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
-                     GN_FIELD(exclude_base, GN_AS_QUERY, .max = BASE_MAX_BYTES));
+                     GN_FIELD(exclude_base, GN_AS_QUERY, .max = BASE_MAX_BYTES),
+                     GN_FIELD(exclude_own, GN_AS_QUERY, .max = GN_API_EXCLUDE_OWN_MAX),
+                     GN_FIELD(umask, GN_AS_QUERY, .max = UMASK_MAX_BYTES));
 
 static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
                      GN_FIELD(since, GN_AS_QUERY, .max = SINCE_MAX_BYTES),
                      GN_FIELD(exclude_base, GN_AS_QUERY, .max = BASE_MAX_BYTES),
+                     GN_FIELD(exclude_own, GN_AS_QUERY, .max = GN_API_EXCLUDE_OWN_MAX),
+                     GN_FIELD(umask, GN_AS_QUERY, .max = UMASK_MAX_BYTES),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
@@ -261,6 +270,8 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
                                       .to_len = restricted ? split_peers(peers, upload->to) : 0,
                                       .since = upload->since,
                                       .exclude_base = upload->exclude_base,
+                                      .exclude_own = upload->exclude_own,
+                                      .umask = upload->umask,
                                       .is_bundle = bundle,
                                       .is_limited = t->limited};
     if (restricted && t->limited)
@@ -318,7 +329,9 @@ static void begin_share(struct gn_rpc_task *t, void *request)
                                        .exclude = share->exclude,
                                        .exclude_len = share->exclude_len,
                                        .exclude_text = share->exclude_text,
-                                       .exclude_base = share->exclude_base};
+                                       .exclude_base = share->exclude_base,
+                                       .exclude_own = share->exclude_own,
+                                       .umask = share->umask};
     if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
         gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
     else if (has_query(t, "exclude") || has_query(t, "exclude_text") || (has_query(t, "to") && !req.to))

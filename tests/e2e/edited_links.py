@@ -115,7 +115,7 @@ def an_interrupted_download_of_a_cut_link_resumes():
             check(files(target) == [".big", "a", "mine"], f"{files(target)}")
 
 
-def only_the_link_of_a_folder_writes_hidden_entries_into_a_home_folder():
+def only_the_forced_link_of_a_folder_writes_hidden_entries_into_a_home_folder():
     with Swarm() as swarm:
         top = pathlib.Path(swarm.dir)
         home = top / "homes/me"
@@ -128,7 +128,12 @@ def only_the_link_of_a_folder_writes_hidden_entries_into_a_home_folder():
         fetch(user, share(author, top / "all", ["me/.profile"]).split("?")[0], home.parent, code=6)
         check(files(home) == [], f"{files(home)}")
         fetch(user, share(author, top / "plain", ["code/.gitignore"]).split("?")[0], home)
-        fetch(user, link, home)
+        for text, target in (link, home), (share(author, top / "all", []), home.parent):
+            done = user.cli("fetch", text, "-o", target)
+            check(done.returncode == 6 and b"pass --force" in done.stderr and files(home) == ["code/.gitignore"], f"{done}")
+        fetch(user, bare, home, "--force", code=6)
+        fetch(user, link, home, "--force")
+        fetch(user, link, home)  # An identical file is not written.
         check(files(home) == [".ssh/authorized_keys", "code/.gitignore"], f"{files(home)}")
 
 
@@ -171,6 +176,6 @@ def a_restart_does_not_turn_the_name_in_a_link_into_the_users_choice():
 
 if __name__ == "__main__":
     main(a_link_that_shows_a_file_merges_no_hidden_entry, cut_links_and_bare_ids_still_fetch_and_update_their_folders,
-         an_interrupted_download_of_a_cut_link_resumes, only_the_link_of_a_folder_writes_hidden_entries_into_a_home_folder,
+         an_interrupted_download_of_a_cut_link_resumes, only_the_forced_link_of_a_folder_writes_hidden_entries_into_a_home_folder,
          a_standalone_fetch_of_such_a_link_leaves_an_empty_home_folder_alone,
          a_restart_does_not_turn_the_name_in_a_link_into_the_users_choice)

@@ -88,6 +88,33 @@ def a_pattern_matches_under_the_typed_path():
             check(file["renamed"] == [{"from": "app-1", "to": "app-2"}], str(file))
 
 
+def the_folders_own_ignore_file_has_the_meaning_of_git():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice:
+        node, = swarm.start(1)
+        kept = {".gitignore": b"/shop\n!/shop/\nshop/static/\n*.csv\n!shop/*.csv\n", "static/logo": b"1", "shop/countries.csv": b"1", "shop/views": b"1"}
+        shop = make(alice.home / "shop", kept | dict.fromkeys(("customers.csv", "shop/static/bundle", "first", "last", "single"), b"secret"))
+        make(alice.home / "tool", {".gitignore": b"/tool\n", "main.go": b"1", "tool": b"secret"})
+        for name in "first", "last":
+            (alice.home / name).write_text(f"# The typed path still counts in this file.\n/shop/{name}")
+        options = "--exclude-from", "first", "--exclude-from", "shop/.gitignore", "--exclude-from", "last", "--exclude", "shop/single"
+        for mode in MODES:
+            found = paths_of(node, expect(node.cli("share", "shop", *options, *mode, cwd=alice.home)))
+            check(found == set(kept), str(found))
+            found = paths_of(node, expect(node.cli("share", "tool", "--exclude-from", alice.home / "tool/.gitignore", *mode, cwd=alice.home)))
+            check(found == {".gitignore", "main.go"}, str(found))
+        process, url = alice.host("send", "--web", "shop", *options, *LOOPBACK)
+        names = zipfile.ZipFile(io.BytesIO(Visitor(url).enter().ask("GET", "zip/1").body)).namelist()
+        interrupt(alice, process, 0, "")
+        check(set(names) == {f"shop/{name}" for name in kept}, str(names))
+        process, code = alice.host("send", "shop", *options, "--via", node.address)
+        alice.run("receive", code, "--yes", "-o", "in", "--via", node.address)
+        alice.ends(process)
+        check({str(path.relative_to(alice.home / "in/shop")) for path in alice.home.glob("in/**/*") if path.is_file()} == set(kept), "send differs")
+        for ranges in "1", "0-1", "2-1", "1-2,2-3", "1-,3-4", "-", "a", "9" * 30 + "-":
+            refusal = node.json("POST", f"/v1/files?exclude_own={ranges}", {"path": str(shop), "exclude_text": "a\n"}, expect=(400,))
+            check("exclude_own" in str(refusal), str(refusal))
+
+
 def a_path_inside_another_path_is_refused_beside_a_pattern():
     with nodes(1) as (top, node):
         site = make(top / "site", {"a.key": b"secret", "b.key": b"secret", "c.key": "/etc/hostname", "sub/page": b"page", "sub2/page": b"other"})
@@ -174,6 +201,7 @@ def send_omits_the_matching_entries_with_a_code_and_with_a_browser():
 if __name__ == "__main__":
     main(share_omits_the_matching_entries_and_warns_about_a_pattern_without_a_match, a_faulty_pattern_or_an_excluded_path_shares_nothing,
          a_named_relative_path_is_matched_with_its_folders, a_pattern_matches_under_the_typed_path,
-         a_path_inside_another_path_is_refused_beside_a_pattern, a_line_of_rsync_or_an_absolute_path_is_honoured_or_refused,
+         a_path_inside_another_path_is_refused_beside_a_pattern,
+         the_folders_own_ignore_file_has_the_meaning_of_git, a_line_of_rsync_or_an_absolute_path_is_honoured_or_refused,
          a_followed_link_does_not_lead_to_an_excluded_entry, a_patch_uses_no_excluded_old_file,
          send_omits_the_matching_entries_with_a_code_and_with_a_browser)

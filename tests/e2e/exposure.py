@@ -48,7 +48,7 @@ ROUTES = {
         post /v1/folders/{folder}/rekey, post /v1/spaces/{space}/rekey, post /v1/folders/{folder}/conflicts""",
 }
 FUNCTIONS = {
-    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, kv_lock, space_create, space_ticket, share, fetch, publish, space_publish, provide, listen, service_ticket""",
+    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, kv_lock, space_create, space_ticket, share, share_with_flags, fetch, publish, space_publish, provide, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey*, space_members, set_name, kv_get, kv_get_many, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
         kv_watch_values, watch_peers, providers, space_subscribe, space_unsubscribe, space_topic_neighbours,

@@ -189,6 +189,17 @@ async def use_two_nodes(folder, one, two):
     check([(each.size, each.omitted) for each in shares] == [(26, 1), (32, 0), (26, 0)], f"the credentials: {shares}")
     check([".env" in str(each.message) for each in caught] == [True], "the warning about the credentials")
     await one.unshare(shares[1].link)
+    tool = pathlib.Path(folder, "tool")
+    tool.mkdir()
+    (tool / "rules").write_text(tool.name)
+    (tool / "rules").chmod(0o640)
+    (tool / tool.name).write_text("ignored")
+    for mask, is_marked in (0o022, True), (0o027, False):
+        old = os.umask(mask)
+        own = await one.share(tool, exclude_from=tool / "rules")
+        os.umask(old)
+        check(own.size == len(tool.name) and ("&protected=" in own.link) == is_marked, f"the umask {mask:o} and the folder's own patterns: {own}")
+    await one.unshare(own.link)
     album_link = shares[0].link
     await two.start_fetch(album_link, only="*.jpg")
     check(await two.read_file(album_link, "b.jpg", offset=8, size=3) == b"b.j", "a range of an entry")

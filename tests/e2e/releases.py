@@ -151,7 +151,7 @@ def only_links_that_stay_inside_are_created_and_none_is_written_through():
         check(sorted(os.listdir(live)) == ["d", "mine", "real"] and os.readlink(live / "real/top") == "..", os.listdir(live))
         check("/symlinks?" in taker.json("GET", "/v1/files")["files"][0]["link"], "an earlier release would accept the mirror's link")
         check(expect(taker.cli("ls", link, "--only", "d")).startswith("symlink"), "ls does not show the type")
-        expect(taker.cli("fetch", link, "-o", top / "part", "--only", "d"))
+        expect(taker.cli("fetch", link, "-o", top / "part", "--only", "d"), 1, "omit the destination of 1 symbolic link: d")
         check(os.listdir(top / "part") == ["d"], "--only does not apply to links")
         link = share(giver, top / "v2", {"d/f": b"2"})
         expect(taker.cli("fetch", link, "-o", live), 1, "--force")

@@ -177,6 +177,16 @@ def a_member_owns_a_download_and_loses_no_file():
         m.member("fetch", link, "-o", "part", "--only", "deep/run")
         check(list(tree(m.home + "/part")) == ["deep", "deep/run"], "--only selected other entries")
 
+        os.symlink("deep/run", photos + "/start")
+        linked = m.other.json("POST", "/v1/files", {"path": photos})["link"]
+        os.remove(photos + "/start")
+        m.member("fetch", linked, "-o", "linked", "--only", "start")
+        check(os.path.isfile(m.home + "/linked/start"), "a selected link lacks its file")
+        write(m.home + "/linked/deep/run", b"mine")
+        m.member("fetch", linked, "-o", "linked", "--only", "start", "--force", code=1, text="select it too")
+        m.member("fetch", m.other.json("POST", "/v1/files", {"path": photos + "/settings"})["link"])
+        check(os.stat(m.home + "/settings").st_mode & 0o777 == 0o640, "a single file has lost its protection")
+
         m.member("fetch", m.other.json("POST", "/v1/files", {"path": photos + "/deep/run"})["link"])
         check(tree(m.home)["run"] == tree(photos)["deep/run"], "a single file is not executable")
 

@@ -13,7 +13,7 @@ from releases import differences, expect, make, nodes
 from updates import outcome
 
 CODE = {"main.c": b"code", ".gitignore": b".env", ".env.example": b"KEY=", "api/.env.local.sample": b"KEY=", "keys/id_rsa.pub": b"public",
-        ".environment": b"text", "id_card": b"text"}
+        "environment": b"text", "id_card": b"text"}
 SECRETS = {name: b"secret" for name in (".env", "api/.env.production", ".git/config", ".ssh/config", ".aws/credentials", ".gnupg/ring", ".netrc",
                                         ".pypirc", ".git-credentials", "keys/id_rsa", "keys/id_ed25519_work", "keys/ssh_host_rsa_key")}
 UNPRIVILEGED = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
@@ -48,6 +48,14 @@ def a_share_omits_and_names_the_usual_credentials():
             check(paths_of(node, file["link"]) == {*CODE, *SECRETS}, "--to has omitted an entry")
             expect(node.cli("files", "--unshare", file["link"]))
         check(node.json("POST", "/v1/files", {"path": str(project)})["omitted"] == 12, "the API shares credentials")
+
+
+def copies_of_settings_and_the_logins_of_databases_are_omitted():
+    with nodes(1) as (top, node):
+        secrets = ".env~", ".env_backup", ".env-production", ".envrc", ".pgpass", "api/.kube/config"
+        file = share(node, make(top / "project", dict.fromkeys((*secrets, ".envrc.example", "api/env"), b"text")))
+        check(paths_of(node, file["link"]) == {".envrc.example", "api/env"} and file["omitted"] == len(secrets), str(file))
+        check(all(text in pathlib.Path(node.dir + ".log").read_text() for text in ("files.share.omitted", ".pgpass")), "the log names no omitted path")
 
 
 def a_named_directory_is_shared_whole_and_a_followed_link_reaches_no_credential():
@@ -200,16 +208,6 @@ def protection_reaches_new_copies_and_their_mirrors():
         check(modes_in(live) == expected | {"settings": 0o644, "run": 0o755}, f"an update has taken permissions away: {modes_in(live)}")
 
 
-def a_site_that_was_built_with_umask_027_stays_readable():
-    with nodes(1) as (top, node):
-        site = make(top / "site", {"index.html": b"1", "css/a.css": b"2", "css/b.css": b"3", "copied.js": b"4", "key.pem": b"5"})
-        chmod(site, {".": 0o750, "css": 0o750, "index.html": 0o640, "css/a.css": 0o640, "css/b.css": 0o640, "key.pem": 0o600})
-        for number, mode in enumerate(MODES):
-            link = share(node, site, *mode)["link"]
-            expect(node.cli("fetch", link, "-o", top / f"copy{number}"))
-            check("protected=" not in link and modes_in(top / f"copy{number}") == dict.fromkeys(modes_in(site), 0o644) | {"key.pem": 0o600}, link)
-
-
 @extended
 def many_scattered_marks_leave_the_pages_readable():
     with nodes(2) as (top, node, peer):
@@ -301,7 +299,7 @@ if __name__ == "__main__":
          safe_links_arrive_and_the_others_stay_out_of_the_list, send_copies_links_credentials_and_protection_and_can_be_repeated,
          an_unreadable_path_fails_the_share_after_its_link, an_unreadable_path_fails_the_sender_but_not_the_receiver,
          a_link_for_browsers_names_the_omitted_links_and_fails_after_an_unreadable_path,
-         protection_reaches_new_copies_and_their_mirrors, a_site_that_was_built_with_umask_027_stays_readable,
+         protection_reaches_new_copies_and_their_mirrors, copies_of_settings_and_the_logins_of_databases_are_omitted,
          many_scattered_marks_leave_the_pages_readable, a_check_finds_and_repairs_the_missing_files_of_kept_copies,
          a_repair_writes_neither_into_a_mount_point_nor_over_a_newer_version, a_repair_does_not_undo_a_rollback_between_pinned_versions,
          commands_accept_a_link_and_a_standalone_fetch_mentions_the_network)

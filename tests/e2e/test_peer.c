@@ -140,6 +140,53 @@ static void values_and_files_go_from_one_peer_to_the_other(void **state)
     end(&r);
 }
 
+static void a_share_omits_credentials_unless_it_has_the_flag(void **state)
+{
+    struct rig r;
+    char *link = NULL;
+    (void)state;
+    begin(&r);
+    assert_int_equal(mkdir(path(&r, "project"), 0700), 0);
+    write_file(path(&r, "project/main.c"), "code");
+    write_file(path(&r, "project/.env"), "secret");
+    assert_int_equal(gn_peer_share(r.one, r.why, &link, path(&r, "project")), GN_OK);
+    assert_non_null(strstr(link, "&size=4&"));
+    free(link);
+
+    assert_int_equal(symlink(".env", path(&r, "project/settings")), 0);
+    assert_int_equal(gn_peer_share(r.one, r.why, &link, path(&r, "project")), GN_E_REFUSED);
+    assert_non_null(strstr(r.why, ".env"));
+    assert_int_equal(gn_peer_share_with_flags(r.one, r.why, &link, path(&r, "project"), 2), GN_E_INVALID);
+    assert_int_equal(gn_peer_share_with_flags(r.one, r.why, &link, path(&r, "project"), GN_PEER_SHARE_ALL), GN_OK);
+    assert_non_null(strstr(link, "&size=10&"));
+    free(link);
+
+    struct gn_peer_op *op = NULL;
+    assert_int_equal(gn_peer_start_share_with_flags(r.one, r.why, &op, path(&r, "project"), GN_PEER_SHARE_ALL), GN_OK);
+    assert_int_equal(gn_peer_op_wait(op, r.why, -1), GN_OK);
+    assert_non_null(strstr(gn_peer_op_text(op), "&size=10&"));
+    gn_peer_op_free(op);
+    end(&r);
+}
+
+static void a_share_applies_the_umask_of_the_program(void **state)
+{
+    struct rig r;
+    (void)state;
+    begin(&r);
+    write_file(path(&r, "file"), "content");
+    assert_int_equal(chmod(path(&r, "file"), 0640), 0);
+    for (unsigned i = 0; i < 2U; i++) {
+        char *link = NULL;
+        const mode_t old = umask(i == 0 ? 022 : 027);
+        assert_int_equal(gn_peer_share(r.one, r.why, &link, path(&r, "file")), GN_OK);
+        (void)umask(old);
+        assert_int_equal(strstr(link, "&protected=1") != NULL, i == 0);
+        free(link);
+    }
+    end(&r);
+}
+
 struct heard {
     _Atomic unsigned times, missed;
     struct gn_peer *_Atomic peer;
@@ -450,6 +497,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_and_files_go_from_one_peer_to_the_other),
+        cmocka_unit_test(a_share_omits_credentials_unless_it_has_the_flag),
+        cmocka_unit_test(a_share_applies_the_umask_of_the_program),
         cmocka_unit_test(many_keys_are_read_into_one_block),
         cmocka_unit_test(a_callback_may_ask_the_peer_and_unsubscribe),
         cmocka_unit_test(unsubscribing_waits_for_the_callback),

@@ -36,6 +36,23 @@ static void check_links(const struct gn_manifest *m)
     gn_files_selection_fini(&all);
 }
 
+/* Only a link can add entries to those that the pattern selects. */
+static void check_implied(const struct gn_manifest *m)
+{
+    struct gn_files_selection some;
+    struct gn_manifest_entry e;
+    uint32_t count = 0, links = 0, implied = 0;
+    const enum gn_err err = gn_files_selection_init(&some, gn_alloc_default(), m, "*[a-m]");
+    GN_CHECK(err == GN_OK || err == GN_E_NOT_FOUND);
+    for (size_t end = 0; gn_files_selection_next(&some, &e, &end); count++) {
+        const bool is_implied = gn_files_selection_is_marked(&some, some.next.index - 1U, GN_FILES_IMPLIED);
+        implied += is_implied;
+        links += e.type == GN_MANIFEST_SYMLINK && !is_implied;
+    }
+    GN_CHECK(count == some.count && (implied == 0 || links > 0));
+    gn_files_selection_fini(&some);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gn_manifest m;
@@ -60,5 +77,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(gn_slice_eq(gn_manifest_builder_bytes(&b), gn_slice_of(data, size)));
     gn_manifest_builder_fini(&b);
     check_links(&m);
+    check_implied(&m);
     return 0;
 }

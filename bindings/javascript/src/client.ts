@@ -39,7 +39,7 @@ export interface SharePathOptions extends ShareOptions {
    * result's `omitted`, unless the version `since` has them.
    */
   all?: boolean;
-  /** The path of a text file with further patterns. */
+  /** The path of a text file with further patterns. As in git, those of a file that is directly in the folder are relative to the folder. */
   excludeFrom?: string;
 }
 

@@ -1,10 +1,10 @@
 // The entry point for Node.js, which reaches the node through its Unix socket or over TCP.
 import { accessSync, constants, existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import http from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
-import { basename, isAbsolute, resolve } from "node:path";
+import { basename, dirname, isAbsolute, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { urlToHttpOptions } from "node:url";
 
@@ -89,9 +89,17 @@ class NodeTransport implements Transport {
 }
 
 /** The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns. */
-const SENSITIVE = [".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".env", ".env.*",
+const SENSITIVE = [".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".pgpass", ".kube", ".env", ".env?*",
   "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key"];
 const HARMLESS = ["!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub"];
+
+/** Returns this process's umask, and whether the file of patterns is the folder's own. */
+async function shareQuery(path: string, excludeFrom: string | undefined): Promise<{ umask?: string; exclude_own?: string }> {
+  const status = await readFile("/proc/self/status", "utf8").catch(() => ""); // process.umask would change the umask of all threads.
+  const umask = /^Umask:\s*(\d+)/m.exec(status)?.[1];
+  const isOwn = excludeFrom !== undefined && await realpath(dirname(excludeFrom)) === await realpath(path).catch(() => undefined);
+  return { ...(umask === undefined ? {} : { umask }), ...(isOwn ? { exclude_own: "1-" } : {}) };
+}
 
 /** Rejects anything but strings, because a pattern that is ignored would share the entries that it should omit. */
 function listPatterns(exclude: unknown): string[] {
@@ -120,20 +128,21 @@ export class Client extends BaseClient {
     const hasPatterns = Object.keys(patterns).length > 0;
     const hidesName = hasPatterns && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.
     const body = { ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : "") };
-    const file = await this.api.call("shareFile", { body: { ...body, all, ...(hasPatterns ? { exclude_base: path } : {}) } }, Infinity).catch((error: unknown) => {
+    const query = await shareQuery(path, excludeFrom);
+    const file = await this.api.call("shareFile", { query, body: { ...body, all, ...(hasPatterns ? { exclude_base: path } : {}) } }, Infinity).catch((error: unknown) => {
       if (error instanceof Invalid && /unknown field "(all|exclude_base)"/.test(error.message)) return this.shareOnOldNode(body, all);
       throw error;
     });
     for (const pattern of file.unmatched ?? []) process.emitWarning(`the pattern '${pattern}' in \`exclude\` matched nothing in '${path}'`);
     if (file.omitted) process.emitWarning(`'${path}': ${file.warning ?? ""}. Pass \`all: true\`, or name the paths in \`exclude\``);
-    if (file.unreadable) process.emitWarning(`the share of '${path}' lacks ${String(file.unreadable)} of its paths, which could not be read`);
+    if (file.unreadable) process.emitWarning(`the share of '${path}' lacks ${String(file.unreadable)} of its paths, which could not be read or shared`);
     return file;
   }
 
   /** Sends the sensitive names as exclusions. Such a node reports only the patterns that have not matched. */
   private async shareOnOldNode(body: ShareOptions & { path: string; exclude?: string[]; exclude_text?: string }, all: boolean): Promise<File> {
     const name = basename(resolve(body.path)), given = body.exclude ?? [];
-    const isNamed = SENSITIVE.some((pattern) => new RegExp(`^${pattern.replaceAll(".", "\\.").replace("*", ".*")}$`).test(name));
+    const isNamed = SENSITIVE.some((pattern) => new RegExp(`^${pattern.replaceAll(".", "\\.").replace("?", ".").replace("*", ".*")}$`).test(name));
     const sensitive = all || body.to || isNamed ? [] : SENSITIVE;
     const exclude = [...sensitive, ...(sensitive.length > 0 && body.exclude_text === undefined ? HARMLESS : []), ...given]; // An exception would override the caller's file.
     const symlinks = body.symlinks === undefined || body.symlinks === "safe" ? "keep" : body.symlinks;

@@ -71,8 +71,18 @@ def _exclude_fields(path: Path, exclude: str | Iterable[str] | None, exclude_fro
     return fields
 
 
+def _share_query(path: Path, exclude_from: Path | None) -> dict[str, str]:
+    """Returns this process's umask, and whether the file of patterns is the folder's own."""
+    query: dict[str, str] = {}
+    with contextlib.suppress(OSError), open("/proc/self/status", "rb") as status:  # os.umask would change the umask of all threads.
+        query = {"umask": line.split()[1].decode() for line in status if line.startswith(b"Umask:")}
+    if exclude_from is not None and os.path.realpath(os.path.dirname(exclude_from)) == os.path.realpath(path):
+        query["exclude_own"] = "1-"
+    return query
+
+
 # The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns.
-_SENSITIVE = (".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".env", ".env.*",
+_SENSITIVE = (".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".pgpass", ".kube", ".env", ".env?*",
               "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key")
 _HARMLESS = ("!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub")
 
@@ -913,6 +923,7 @@ class Client:
         `symlinks` is "safe" (the default, which keeps the links that stay inside the folder), "keep", "follow" or "skip".
         `since` is the link of an older version that the node still has. Its downloaders then fetch only a patch.
         `exclude` has gitignore-style patterns of entries to omit, and `exclude_from` names a text file with further patterns.
+        As in git, the patterns of a file that is directly in `path` are relative to that folder.
         A pattern in `exclude` that matches nothing causes a UserWarning, and is listed in the result's `unmatched`.
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
@@ -921,7 +932,7 @@ class Client:
                                 **({} if symlinks in (None, "safe") else {"symlinks": symlinks}), **({"since": since} if since else {}),
                                 **_exclude_fields(path, exclude, exclude_from)}
         try:
-            result = await self._share_path(body, progress)
+            result = await self._share_path(body, progress, _share_query(path, exclude_from))
         except errors.Invalid as error:
             if "unknown field" not in str(error):
                 raise
@@ -932,11 +943,12 @@ class Client:
         if file.omitted:
             warnings.warn(f"{os.fspath(path)!r}: {file.warning}. Pass `all=True`, or name the paths in `exclude`", stacklevel=2)
         if file.unreadable:
-            warnings.warn(f"the share of {os.fspath(path)!r} lacks {file.unreadable} of its paths, which could not be read", stacklevel=2)
+            warnings.warn(f"the share of {os.fspath(path)!r} lacks {file.unreadable} of its paths, which could not be read or shared", stacklevel=2)
         return file
 
-    async def _share_path(self, body: dict[str, Any], progress: Callable[[ShareProgress], object] | None) -> dict[str, Any]:
-        with contextlib.closing(await self._http.stream(Request("POST", "/v1/files", body=body))) as connection:
+    async def _share_path(self, body: dict[str, Any], progress: Callable[[ShareProgress], object] | None,
+                          query: dict[str, str] | None = None) -> dict[str, Any]:
+        with contextlib.closing(await self._http.stream(Request("POST", "/v1/files", query=query or {}, body=body))) as connection:
             while "result" not in (line := await connection.read_object(None)):
                 if progress:
                     progress(decode(ShareProgress, line["progress"]))

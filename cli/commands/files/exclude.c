@@ -18,13 +18,17 @@ static bool append_line(struct gn_cli_exclude *x, struct gn_slice line)
 }
 
 /* Comments are omitted, because they need not be UTF-8, which the request to the node must be. */
-static bool append_patterns(struct gn_cli_exclude *x, struct gn_slice text)
+static bool append_patterns(struct gn_cli_exclude *x, struct gn_slice text, const char *path)
 {
     bool is_appended = true;
-    while (is_appended && text.len > 0) {
+    unsigned number = x->files_count > 0 ? x->files[x->files_count - 1U].last_line : 0U;
+    if (text.len == 0)
+        return true;
+    for (; is_appended && text.len > 0; number++) {
         const struct gn_slice line = gn_folder_ignore_next_line(&text);
         is_appended = append_line(x, gn_folder_ignore_is_comment(line) ? gn_slice_of(line.data, 0) : line);
     }
+    x->files[x->files_count++] = (struct gn_cli_pattern_file){.path = path, .last_line = number};
     return is_appended;
 }
 
@@ -50,7 +54,7 @@ static int read_pattern_file(struct gn_cli_exclude *x, const char *path)
                                                                     : gn_err_text(err));
     else if (gn_files_exclude_new(&alone, problem, alloc, gn_slice_of(text, len), NULL, 0))
         code = gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude-from %s: %s", shown, problem);
-    else if (!append_patterns(x, gn_slice_of(text, len)))
+    else if (!append_patterns(x, gn_slice_of(text, len), path))
         code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     gn_files_exclude_release(alone);
     gn_alloc_free(alloc, text);
@@ -81,28 +85,6 @@ static int create_set(struct gn_cli_exclude *x, const struct gn_cli *cli)
     return gn_cli_fail(GN_EXIT_USAGE, "invalid --exclude: %s", shown);
 }
 
-static int drop_excluded_arguments(const struct gn_cli_exclude *x, struct gn_cli *cli)
-{
-    char shown[SHOWN_MAX];
-    const int given = cli->args_len;
-    cli->args_len = 0;
-    for (int i = 0; i < given; i++) {
-        char *path = cli->args[i];
-        gn_cli_sanitize(shown, sizeof shown, path);
-        if (strcmp(path, "-") == 0 || !gn_files_exclude_has_named(x->set, path))
-            cli->args[cli->args_len++] = path;
-        else
-            gn_cli_say(cli, "excluded: %s", shown);
-    }
-    if (gn_files_exclude_doubt(x->set))
-        return gn_cli_fail(GN_EXIT_USAGE, "%s", gn_files_exclude_doubt(x->set));
-    if (given > 0 && cli->args_len == 0)
-        return gn_cli_fail(
-            GN_EXIT_REFUSED,
-            "the patterns exclude every PATH. To match only the entries inside a folder, write 'PATH/.'");
-    return GN_EXIT_DONE;
-}
-
 /* Returns the canonical path of the directory that contains `path`, which the caller frees, or NULL. A final symbolic
  * link is not followed, because the link itself is the entry that a pattern has matched. */
 static char *find_parent(const char *path)
@@ -117,6 +99,51 @@ static char *find_parent(const char *path)
     else
         (void)snprintf(parent, sizeof parent, "%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
     return realpath(parent, NULL);
+}
+
+/* Finds the files of patterns that are directly in the folder `argument`. Returns an exit code. */
+static int find_own_files(struct gn_cli_exclude *x, const char *argument)
+{
+    char problem[GN_FILES_EXCLUDE_PROBLEM], root[PATH_MAX];
+    size_t len = 0;
+    const size_t count = realpath(argument, root) ? x->files_count : 0;
+    x->own[0] = '\0';
+    for (size_t i = 0; i < count && len < sizeof x->own; i++) {
+        char *parent = find_parent(x->files[i].path);
+        if (parent && strcmp(parent, root) == 0)
+            len += (size_t)snprintf(x->own + len, sizeof x->own - len, "%s%u-%u", len > 0 ? "," : "",
+                                    i > 0 ? x->files[i - 1U].last_line + 1U : 1U, x->files[i].last_line);
+        free(parent);
+    }
+    if (len >= sizeof x->own)
+        return gn_cli_fail(GN_EXIT_USAGE, "too many files of --exclude-from in one folder. Join them into one file");
+    return gn_files_exclude_set_own(x->set, problem, gn_slice_str(x->own)) ? gn_cli_fail(GN_EXIT_FAILED, "%s", problem)
+                                                                           : GN_EXIT_DONE;
+}
+
+static int drop_excluded_arguments(struct gn_cli_exclude *x, struct gn_cli *cli)
+{
+    char shown[SHOWN_MAX];
+    const int given = cli->args_len;
+    cli->args_len = 0;
+    for (int i = 0; i < given; i++) {
+        char *path = cli->args[i];
+        const int code = find_own_files(x, path);
+        if (code)
+            return code;
+        gn_cli_sanitize(shown, sizeof shown, path);
+        if (strcmp(path, "-") == 0 || !gn_files_exclude_has_named(x->set, path))
+            cli->args[cli->args_len++] = path;
+        else
+            gn_cli_say(cli, "excluded: %s", shown);
+    }
+    if (gn_files_exclude_doubt(x->set))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s", gn_files_exclude_doubt(x->set));
+    if (given > 0 && cli->args_len == 0)
+        return gn_cli_fail(
+            GN_EXIT_REFUSED,
+            "the patterns exclude every PATH. To match only the entries inside a folder, write 'PATH/.'");
+    return GN_EXIT_DONE;
 }
 
 /* A shell expands an unquoted pattern. The option takes the first name, and the others become paths to share. */
@@ -162,12 +189,13 @@ int gn_cli_exclude_load(struct gn_cli_exclude *x, struct gn_cli *cli)
     return code ? code : refuse_nested_arguments(cli);
 }
 
-void gn_cli_exclude_enter(struct gn_cli_exclude *x, const char *argument)
+int gn_cli_exclude_enter(struct gn_cli_exclude *x, const char *argument)
 {
     char absolute[PATH_MAX];
     x->argument = argument;
     if (x->set)
         gn_files_exclude_set_base(x->set, gn_slice_str(argument), gn_cli_absolute(absolute, argument) ? "" : absolute);
+    return x->set ? find_own_files(x, argument) : GN_EXIT_DONE;
 }
 
 void gn_cli_exclude_fini(struct gn_cli_exclude *x)
@@ -221,8 +249,9 @@ int gn_cli_fail_if_unreadable(uint64_t count)
 {
     if (count == 0)
         return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_FAILED,
-                       "the content is incomplete, because %llu path%s could not be read. To omit a path on purpose, "
-                       "pass --exclude",
-                       (unsigned long long)count, gn_cli_plural((double)count));
+    return gn_cli_fail(
+        GN_EXIT_FAILED,
+        "the content is incomplete, because %llu path%s could not be read or shared. To omit a path on purpose, "
+        "pass --exclude",
+        (unsigned long long)count, gn_cli_plural((double)count));
 }

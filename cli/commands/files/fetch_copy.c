@@ -69,7 +69,9 @@ static int fail_target(struct copy *c, const char *path, enum gn_err err)
 {
     char shown[PATH_SHOWN];
     const char *why = gn_err_text(err);
-    if (err == GN_E_EXISTS)
+    if (err == GN_E_EXISTS && gn_files_selection_is_path_marked(&c->selection, c->entry, GN_FILES_IMPLIED))
+        why = "a selected link leads to this different file. To replace the file, select it too and pass --force";
+    else if (err == GN_E_EXISTS)
         why = "a different file already exists. Use --force to overwrite it";
     else if (err == GN_E_INVALID)
         why = "a file or folder of another type is in the way";
@@ -102,7 +104,7 @@ static void single_target(const struct copy *c, struct gn_save_target *out, uint
                                    .size = size,
                                    .folder = c->folder,
                                    .executable = c->link->executable,
-                                   .access = c->link->private_files[0] ? GN_BLOB_PRIVATE : 0U,
+                                   .access = gn_os_update_single_access(c->link),
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL};
     memcpy(out->path, c->target, sizeof out->path);
 }
@@ -118,12 +120,14 @@ static bool next_target(struct copy *c, struct gn_save_target *out, int *code)
             return false;
         }
     } while (e.type == GN_MANIFEST_SYMLINK);
+    const uint32_t index = c->selection.next.index - 1U;
+    const bool is_implied = gn_files_selection_is_marked(&c->selection, index, GN_FILES_IMPLIED);
     *out = (struct gn_save_target){.root_len = strlen(c->target),
                                    .size = e.length,
                                    .folder = e.type == GN_MANIFEST_FOLDER,
                                    .executable = e.type == GN_MANIFEST_PROGRAM,
-                                   .access = gn_os_update_access(&c->update, c->selection.next.index - 1U, end),
-                                   .overwrite = gn_cli_value(c->cli, "force") != NULL};
+                                   .access = gn_os_update_access(&c->update, index, end),
+                                   .overwrite = gn_cli_value(c->cli, "force") && !is_implied};
     if (!out->folder)
         gn_files_member_id(&out->id, &e);
     gn_manifest_path_decode(c->entry, e.path);

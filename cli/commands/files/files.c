@@ -141,8 +141,11 @@ static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, e
         json_pack("{s:b,s:s*,s:s*}", "all", gn_cli_value(cli, "all") != NULL, "symlinks",
                   symlinks == GN_API_SYMLINKS_SAFE ? NULL : gn_cli_value(cli, "symlinks"), "since", since_of(cli));
     body = gn_cli_exclude_request(exclude, with_peers(cli, gn_cli_with_path(body, path)));
+    struct gn_rpc_target target;
+    gn_rpc_target_init(&target, "/v1/files");
+    gn_cli_share_query(&target, exclude);
     cli->allow_unknown_field = true;
-    const int code = gn_cli_transfer_post(cli, "/v1/files", json_incref(body), file);
+    const int code = gn_cli_transfer_post(cli, target.text, json_incref(body), file);
     cli->allow_unknown_field = false;
     if (code == GN_CLI_UNKNOWN_FIELD)
         return gn_cli_share_on_old_node(cli, file, body, path, symlinks, exclude);
@@ -154,11 +157,11 @@ static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, e
 static void explain_empty_share(const json_t *file, enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude)
 {
     const bool is_folder = strcmp(gn_cli_text(file, "kind"), "folder") == 0;
-    if (gn_cli_number(file, "skipped") > gn_cli_number(file, "omitted"))
+    const double skipped = gn_cli_number(file, "skipped") - gn_cli_number(file, "omitted");
+    const bool may_follow = symlinks != GN_API_SYMLINKS_FOLLOW && skipped > gn_cli_number(file, "unreadable");
+    if (skipped > 0)
         gn_cli_warn("the share contains no data, because its entries were skipped%s",
-                    symlinks == GN_API_SYMLINKS_FOLLOW
-                        ? ""
-                        : ". To share the destinations of symbolic links, pass --symlinks follow");
+                    may_follow ? ". To share the destinations of symbolic links, pass --symlinks follow" : "");
     else if (exclude->set && is_folder) /* An ignore file can have a line for all files of the build's directory. */
         gn_cli_warn("the share contains no data. Patterns also match the path as you have typed it. To match only the "
                     "entries inside a folder, write 'PATH/.'");
@@ -171,7 +174,8 @@ static int share_one(struct gn_cli *cli, uint64_t *unreadable, const char *argum
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
-    gn_cli_exclude_enter(exclude, argument);
+    if (!code)
+        code = gn_cli_exclude_enter(exclude, argument);
     if (!code)
         code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0
                    ? gn_cli_share_stdin(cli, &file)
@@ -295,7 +299,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
             "With --since, downloaders that have the older version fetch only a small patch.\n"
             "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
-            "If an entry cannot be read, the command shares the rest, prints the link, and exits with 1.\n"
+            "If an entry cannot be read, or a symbolic link leads to an omitted credential, the command shares the\n"
+            "rest, prints the link, and exits with 1.\n"
             "The PATH '-' shares a copy of stdin.",
     .options = share_options,
     .args_min = 1,
@@ -453,7 +458,7 @@ static const struct gn_cli_option fetch_options[] = {
     {"output", 'o', "PATH",
      "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
     {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
-    {"force", 'f', NULL, "overwrite existing files"},
+    {"force", 'f', NULL, "overwrite existing files, and allow hidden files in a home folder"},
     {"reuse", 0, "PATH", "take unchanged data from this folder or single file, such as the previous version"},
     {"delete", 0, NULL,
      "with -o and --force: finally delete the entries that the folder lacks, except .env, .git and other credentials"},
@@ -473,6 +478,7 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
             "result. To resume an interrupted download, run the same command again.\n"
             "The node continues a download after Ctrl-C, but a download with --delete stops with the command.\n"
             "With '-o -', verified bytes are written as they arrive. For a folder, --only must then match one file.\n"
+            "With --only, a selected symbolic link brings the file to which it leads.\n"
             "If the node runs as another user, this command writes the files, and the node does not serve them.\n"
             "Put LINK in quotes, because the shell treats '&' specially.\n"
             "Unless the link is restricted, anyone who has it can then fetch the content from this node too.",

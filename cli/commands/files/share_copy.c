@@ -34,7 +34,7 @@ struct sender {
     const char *target;       /* The unsent part of the target of a symbolic link. */
     struct gn_slice patterns; /* The record of the patterns, which follows the first header, or an empty slice. */
     size_t patterns_at;
-    const char *typed; /* The path as the user has typed it. */
+    const struct gn_cli_exclude *exclude;
     uint64_t left, sent;
     bool failed; /* An error has been printed. */
     struct gn_progress bar;
@@ -250,8 +250,9 @@ static int upload(struct sender *s, json_t **file)
     const char *base = strrchr(s->walk.root, '/') + 1;
     gn_name_sanitize(s->name, gn_slice_str(*base ? base : "root"));
     make_target(cli, &target, "/v1/bundles", s->name);
+    gn_cli_share_query(&target, s->exclude);
     if (s->patterns.len > 0)
-        gn_rpc_target_query(&target, "exclude_base", gn_slice_str(s->typed));
+        gn_rpc_target_query(&target, "exclude_base", gn_slice_str(s->exclude->argument));
     struct gn_rpc_request request = {.method = "POST", .target = target.text, .source = produce, .data = s};
     gn_progress_init(&s->bar, cli);
     cli->bar = &s->bar;
@@ -296,7 +297,7 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum 
     s->last = s->target = "";
     s->fd = -1;
     s->walk.exclude = exclude->set;
-    s->typed = exclude->argument;
+    s->exclude = exclude;
     if (exclude->set && gn_cli_value(cli, "since") && *gn_cli_value(cli, "since")) {
         /* Only the node knows the old version's files. A node that cannot apply the patterns rejects this record. */
         s->patterns = gn_slice_of(exclude->text.data, exclude->text.len);

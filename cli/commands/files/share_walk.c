@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/os_umask.h"
 #include "base/path.h"
 #include "cli/commands/files/transfer.h"
 #include "node/system/os_datadir.h"
@@ -111,6 +112,15 @@ void gn_cli_share_walk_describe(json_t *file, const struct gn_walk *w)
         (void)json_object_set_new(file, "unmatched", json_array());
     for (size_t i = 0; i < len; i++)
         (void)json_array_append_new(json_object_get(file, "unmatched"), json_string((const char *)patterns[i].data));
+}
+
+void gn_cli_share_query(struct gn_rpc_target *target, const struct gn_cli_exclude *exclude)
+{
+    char umask[16];
+    (void)snprintf(umask, sizeof umask, "%03o", (unsigned)gn_os_umask_read());
+    gn_rpc_target_query(target, "umask", gn_slice_str(umask));
+    if (exclude->own[0])
+        gn_rpc_target_query(target, "exclude_own", gn_slice_str(exclude->own));
 }
 
 /* ---- a node of 0.8.0 ---- */

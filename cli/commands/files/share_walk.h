@@ -15,4 +15,7 @@ void gn_cli_share_walk_describe(json_t *file, const struct gn_walk *w);
 int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, const char *path,
                              enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude);
 
+/* Adds the command's umask and the query parameter of the patterns to the `target` of a share. */
+void gn_cli_share_query(struct gn_rpc_target *target, const struct gn_cli_exclude *exclude);
+
 #endif

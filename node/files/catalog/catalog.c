@@ -851,6 +851,8 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
         gn_files_item_entry(c, &old, &e.id) == GN_OK)
         /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
         e = old;
+    if (name && !(entry->flags & GN_BLOB_FETCHED)) /* The link follows the mode of the file that was shared last. */
+        e.flags = (e.flags & ~(uint32_t)GN_BLOB_PRIVATE) | (entry->flags & GN_BLOB_PRIVATE);
     e.flags =
         (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & (GN_BLOB_PUBLIC | GN_BLOB_SYMLINKS));
     e.flags = (e.flags & ~ACCESS_FLAGS) | access;
@@ -907,6 +909,17 @@ enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id
     if (old && !old->name && old != find_bitmap(c, item))
         erase_item(c, old);
     return err;
+}
+
+enum gn_err gn_files_item_protect(struct gn_files_catalog *c, const struct gn_id *id, bool is_protected)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item)
+        return GN_E_NOT_FOUND;
+    if (is_protected == (item->protected_files != NULL))
+        return GN_OK;
+    return set_list(c, &item->protected_files, is_protected ? "1" : NULL) ? GN_E_NO_MEMORY
+                                                                          : gn_files_item_rewrite(c, item);
 }
 
 static void remove_patch(struct gn_files_catalog *c, struct gn_files_item *version)

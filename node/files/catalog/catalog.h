@@ -152,6 +152,9 @@ GN_MUST_CHECK enum gn_err gn_files_item_put_partial(struct gn_files_catalog *c, 
 GN_MUST_CHECK enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id,
                                                 const char *private_files, const char *protected_files,
                                                 const struct gn_private_ref *bitmap);
+/* Sets and stores whether the link of a listed single file marks that file as protected. Returns GN_E_NOT_FOUND for an
+ * unknown id, or the errors of gn_files_item_rewrite. */
+GN_MUST_CHECK enum gn_err gn_files_item_protect(struct gn_files_catalog *c, const struct gn_id *id, bool is_protected);
 /* Returns the content id of a bitmap. It may be called on any thread. */
 struct gn_id gn_files_bitmap_id(const struct gn_private_ref *bitmap);
 /* Adds `patch` to the index as an unlisted item, which is served and removed together with the item `id`. An earlier

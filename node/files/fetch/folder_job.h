@@ -107,8 +107,9 @@ const struct gn_manifest *gn_files_folder_job_manifest(const struct gn_files_fol
 const struct gn_files_selection *gn_files_folder_job_selection(const struct gn_files_folder_job *job);
 /* Returns the deletions and differences that the sync has reported, or an empty string. The job must not be busy. */
 const char *gn_files_folder_job_summary(const struct gn_files_folder_job *job);
-/* After a successful sync, returns GN_E_UNSUPPORTED if the disk cannot store the symbolic links, or GN_E_PERMISSION if
- * this user may not delete some entries. The summary names those entries. The job must not be busy. */
+/* After a successful sync, returns GN_E_UNSUPPORTED if the disk cannot store the symbolic links or the patterns omit
+ * the destination of one, or GN_E_PERMISSION if this user may not delete some entries. The summary names those entries.
+ * The job must not be busy. */
 enum gn_err gn_files_folder_job_shortfall(const struct gn_files_folder_job *job);
 /* Returns true if an entry was downloaded to a temporary path because of an obstacle. The job must not be busy. */
 bool gn_files_folder_job_has_staged(const struct gn_files_folder_job *job);

@@ -53,10 +53,12 @@ struct update_walk {
     struct gn_os_tree disk;
     enum update_pass pass;
     size_t files, obstacles, spared, deleted; /* Numbers of entries in the current pass. */
-    bool has_entries;                         /* The root is not empty. */
+    size_t implied;   /* Number of existing files that only a selected link implies, in the current pass. */
+    bool has_entries; /* The root is not empty. */
     bool needs_marker;
     struct update_tally omitted;     /* The symbolic links that are unsafe. */
     struct update_tally unsupported; /* The symbolic links that the file system cannot store. */
+    struct update_tally dangling;    /* The selected symbolic links whose destinations were not selected. */
     struct update_tally denied;      /* The entries that this user may not read or delete. */
     struct update_tally sensitive;   /* The unlisted entries that stay because they may hold credentials. */
     struct update_tally hidden;      /* The files that are private here, but not in the shared folder. */
@@ -87,13 +89,27 @@ static enum gn_err fail_system(struct update_walk *w, const char *before)
     return fail_update(w->u, err, before, w->path, gn_err_text(err));
 }
 
+static bool is_implied(const struct update_walk *w)
+{
+    return gn_files_selection_is_path_marked(w->u->selection, w->relative, GN_FILES_IMPLIED);
+}
+
+/* The folder's author has chosen the path of an implied entry, so the user's permission does not cover that path. */
+static bool may_overwrite(const struct update_walk *w)
+{
+    return w->u->overwrite && !is_implied(w);
+}
+
 static enum gn_err fail_conflict(struct update_walk *w, const struct stat *st)
 {
-    return fail_update(
-        w->u, GN_E_EXISTS, S_ISDIR(st->st_mode) ? "a folder already exists at" : "a different file already exists at",
-        w->path,
-        w->u->overwrite && !w->u->prunes && w->obstacles > 0 ? "only --delete changes the type of a directory entry"
-                                                             : NULL);
+    const char *reason = NULL;
+    if (is_implied(w))
+        reason = "a selected link leads there. To replace that path, select it too and pass --force";
+    else if (w->u->overwrite && !w->u->prunes && w->obstacles > 0)
+        reason = "only --delete changes the type of a directory entry";
+    return fail_update(w->u, GN_E_EXISTS,
+                       S_ISDIR(st->st_mode) ? "a folder already exists at" : "a different file already exists at",
+                       w->path, reason);
 }
 
 static void tally_path(struct update_tally *t, const char *path)
@@ -146,6 +162,13 @@ uint32_t gn_os_update_access(const struct gn_update *u, uint32_t index, size_t e
         return GN_BLOB_PRIVATE;
     const bool is_exempt = !has_bit && gn_private_is_in_open_range(u->link->protected_files, end);
     return !is_exempt && gn_private_has(u->link->protected_files, end) ? GN_BLOB_PROTECTED : 0U;
+}
+
+uint32_t gn_os_update_single_access(const struct gn_file_link *link)
+{
+    if (link->private_files[0])
+        return GN_BLOB_PRIVATE;
+    return link->protected_files[0] ? GN_BLOB_PROTECTED : 0U;
 }
 
 /* Finds the files that another user's program, such as a web server, may unexpectedly be unable to read. */
@@ -375,7 +398,7 @@ static enum gn_err place_link(struct update_walk *w, int folder, const struct gn
     struct stat st;
     const bool exists = fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
     const bool is_obstacle = exists && w->u->prunes && S_ISDIR(st.st_mode);
-    if (exists && (!w->u->overwrite || !(is_obstacle || gn_place_is_replaceable(folder, name)) ||
+    if (exists && (!may_overwrite(w) || !(is_obstacle || gn_place_is_replaceable(folder, name)) ||
                    gn_blob_guard_uses(w->u->guard, folder, name)))
         return fail_conflict(w, &st);
     (void)snprintf(part, sizeof part, ".%.200s" GN_PATH_PART_SUFFIX, name);
@@ -440,6 +463,19 @@ static enum gn_err create_links(struct update_walk *w)
             err = create_link(w, &w->tree.entries[i]);
     }
     return err;
+}
+
+/* The disk decides, because an earlier download may have brought the destination. */
+static void find_dangling_links(struct update_walk *w)
+{
+    struct stat st;
+    for (size_t i = 0; i < w->tree.len; i++) {
+        const char *path = (const char *)w->tree.entries[i].path.data;
+        if (w->tree.entries[i].type == GN_MANIFEST_SYMLINK &&
+            gn_files_selection_is_path_marked(w->u->selection, path, GN_FILES_RESOLVES) &&
+            fstatat(w->disk.fd, path, &st, AT_SYMLINK_NOFOLLOW) == 0 && fstatat(w->disk.fd, path, &st, 0) != 0)
+            tally_path(&w->dangling, path);
+    }
 }
 
 /* ---- the passes ---- */
@@ -517,7 +553,7 @@ static enum gn_err visit_obstacle(struct update_walk *w, int folder, const char 
 {
     const size_t spared = w->spared;
     w->obstacles++;
-    if (!w->u->prunes && !(w->u->overwrite && S_ISLNK(st->st_mode)))
+    if (!w->u->prunes && !(may_overwrite(w) && S_ISLNK(st->st_mode)))
         return fail_conflict(w, st);
     if (w->pass == PASS_CHECK && e->type != GN_MANIFEST_SYMLINK && record_obstacle(w->u, w->relative))
         return GN_E_NO_MEMORY;
@@ -554,7 +590,8 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
     if (S_ISDIR(st.st_mode))
         return walk_directory(w, folder, name);
     w->files += gn_manifest_is_file(e);
-    return !w->u->overwrite && is_different(w, folder, name, &st, e) ? fail_conflict(w, &st) : GN_OK;
+    w->implied += gn_manifest_is_file(e) && is_implied(w);
+    return !may_overwrite(w) && is_different(w, folder, name, &st, e) ? fail_conflict(w, &st) : GN_OK;
 }
 
 /* The length of w->path limits the depth of the recursion. */
@@ -594,7 +631,7 @@ static enum gn_err walk_directory(struct update_walk *w, int parent, const char 
 static enum gn_err run_pass(struct update_walk *w, enum update_pass pass)
 {
     w->pass = pass;
-    w->files = w->obstacles = w->spared = 0;
+    w->files = w->implied = w->obstacles = w->spared = 0;
     w->denied = w->sensitive = (struct update_tally){0};
     (void)snprintf(w->path, sizeof w->path, "%s", w->u->root);
     return w->disk.fd >= 0 ? walk_directory(w, w->disk.fd, ".") : GN_OK;
@@ -618,9 +655,9 @@ static enum gn_err close_walk(struct update_walk *w, enum gn_err err)
     return err && !w->u->message[0] ? fail_update(w->u, err, "cannot update", w->u->root, gn_err_text(err)) : err;
 }
 
-/* ---- links without kind=folder ---- */
+/* ---- hidden entries ---- */
 
-/* The marker is an empty file, which shows that a download of this folder has passed check_unlabelled. */
+/* The marker is an empty file, which shows that a download of this folder has passed check_hidden_entries. */
 static bool name_marker(const struct gn_update *u, char out[PATH_MAX])
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -674,13 +711,27 @@ static enum gn_err refuse_unlabelled(struct update_walk *w, const char *before, 
                        "the link lacks kind=folder. Use the complete link in quotes, or fetch to a new directory");
 }
 
-/* A shell cuts the label `kind` off, but so does an author who wants to plant files such as .git/config. Needs the
- * result of PASS_CHECK. */
-static enum gn_err check_unlabelled(struct update_walk *w)
+static enum gn_err refuse_hidden(struct update_walk *w)
+{
+    if (is_update_stopped(w->u))
+        return GN_E_CANCELLED;
+    if (w->u->lacks_kind)
+        return refuse_unlabelled(w, "refusing to write", w->path);
+    return fail_update(w->u, GN_E_REFUSED, "refusing to write", w->path,
+                       is_implied(w) ? "a selected link leads to this hidden path of a home folder. Fetch to a new "
+                                       "directory"
+                                     : "programs obey the hidden files of a home folder. Fetch to a new directory, or "
+                                       "pass --force if you trust the sender");
+}
+
+/* Programs obey hidden files such as .ssh/authorized_keys and .git/config. A shell cuts the label `kind` off, but so
+ * does an author who wants to plant such files. Needs the result of PASS_CHECK. */
+static enum gn_err check_hidden_entries(struct update_walk *w)
 {
     struct gn_update *u = w->u;
     const bool merges = u->shows_file && !owns_root(w);
-    bool has_hidden = false;
+    char parent[PATH_MAX] = ""; /* The last directory that was examined. The user database may be slow. */
+    bool has_hidden = false, is_guarded = false;
     if (merges && u->prunes)
         return refuse_unlabelled(w, "refusing to delete files in", u->root);
     for (size_t i = 0; i < w->tree.len; i++) {
@@ -688,14 +739,17 @@ static enum gn_err check_unlabelled(struct update_walk *w)
         if (snprintf(w->path, sizeof w->path, "%s/%s", u->root, (const char *)e->path.data) >= PATH_MAX)
             continue; /* The download reports this path. */
         char *hidden = strstr(w->path + strlen(u->root), "/.");
-        if (!hidden)
+        if (!hidden || (!u->lacks_kind && may_overwrite(w)))
             continue;
         has_hidden = true;
         *hidden = '\0';
-        const bool is_protected = merges ? gn_os_part_is_folder(w->path) : gn_os_part_is_home(w->path);
+        if (strcmp(parent, w->path) != 0) {
+            memcpy(parent, w->path, strlen(w->path) + 1U);
+            is_guarded = merges ? gn_os_part_is_folder(parent) : gn_os_part_is_home(parent);
+        }
         *hidden = '/';
-        if (is_protected && would_write(w, e))
-            return is_update_stopped(u) ? GN_E_CANCELLED : refuse_unlabelled(w, "refusing to write", w->path);
+        if (is_guarded && would_write(w, e))
+            return refuse_hidden(w);
     }
     w->needs_marker = has_hidden && u->shows_file;
     return GN_OK;
@@ -712,9 +766,9 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
     enum gn_err err = open_walk(&w, u);
     if (!err)
         err = run_pass(&w, PASS_CHECK);
-    if (!err && u->lacks_kind)
-        err = check_unlabelled(&w);
-    u->lacks_kind &= err != GN_OK; /* A repeated check would find the download's own files. */
+    if (!err && !u->is_checked)
+        err = check_hidden_entries(&w);
+    u->is_checked |= err == GN_OK;
     if (u->obstacles_len > 0)
         qsort(u->obstacles, u->obstacles_len, sizeof *u->obstacles, compare_obstacles);
     u->had_files = w.files > 0;
@@ -722,7 +776,8 @@ enum gn_err gn_os_update_begin(struct gn_update *u)
     const bool needs_equal_files = !u->overwrite && !u->trusts_files && u->had_files;
     const bool compares = needs_equal_files && w.files < w.tree.files;
     u->may_differ = needs_equal_files && !compares;
-    if (!err && compares)
+    const bool guards_implied = u->overwrite && !u->trusts_files && w.implied > 0;
+    if (!err && (compares || guards_implied))
         err = run_pass(&w, PASS_COMPARE);
     if (!err && w.needs_marker && !u->may_differ)
         create_marker(&w);
@@ -782,6 +837,7 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
         err = complete_tree(&w);
     if (err)
         return close_walk(&w, err);
+    find_dangling_links(&w);
     if (checks_modes)
         find_hidden_files(&w, has_kept_modes);
     if (is_inexact)
@@ -789,6 +845,8 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
                        "too many files may be private, because their exact list is unavailable");
     add_to_report(u, "saved the files, but the file system cannot store", w.unsupported.count, "symbolic link",
                   w.unsupported.names);
+    add_to_report(u, "saved the files, but the patterns omit the destination of", w.dangling.count, "symbolic link",
+                  w.dangling.names);
     add_to_report(u, "updated the files, but had no permission to delete", w.denied.count, "path", w.denied.names);
     add_to_report(u, "deleted", w.deleted, "unlisted path", "");
     add_to_report(u, "kept", w.sensitive.count, "sensitive path", w.sensitive.names);
@@ -796,7 +854,7 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     add_to_report(u, "skipped", w.omitted.count, "unsafe symbolic link", w.omitted.names);
     add_to_report(u, "only the owner and the group can read", w.protected.count, "file", w.protected.names);
     add_to_report(u, "kept the private mode of", w.hidden.count, "public file", w.hidden.names);
-    if (w.unsupported.count > 0)
+    if (w.unsupported.count > 0 || w.dangling.count > 0)
         err = GN_E_UNSUPPORTED;
     else if (w.denied.count > 0)
         err = GN_E_PERMISSION;

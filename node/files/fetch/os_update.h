@@ -28,15 +28,16 @@ struct gn_update {
     struct gn_files_anchor anchor; /* The root is not created while this directory is missing. */
     bool overwrite;
     bool prunes;       /* Unlisted entries are deleted. This needs `overwrite`, and a selection of all entries. */
-    bool lacks_kind;   /* The link lacks kind=folder, so no hidden entry is written into a home folder. */
+    bool lacks_kind;   /* The link lacks kind=folder, so not even `overwrite` writes a hidden entry of a home folder. */
     bool shows_file;   /* The link also has a name, so no hidden entry is written into any existing directory. */
     bool trusts_files; /* The caller decides whether an existing file is a conflict. */
     atomic_bool stop;  /* Any thread may set this field to end a step with GN_E_CANCELLED. */
     char message[320]; /* Explains an error. After a success, reports deletions and differences from
                                             the folder. */
+    bool is_checked;   /* The hidden entries were accepted. A repeated check would find the download's own files. */
     bool had_files;    /* A listed file existed before the download. */
     bool may_differ;   /* Existing files were not compared, so the download may still be refused. */
-    bool falls_short;  /* All files are in place, but an entry could not be deleted, or the disk cannot store links. */
+    bool falls_short;  /* All files are in place, but an entry could not be deleted, or a link is missing or dangles. */
     char **obstacles;  /* The sorted relative paths whose replacements are staged. Each entry has at most one. */
     size_t obstacles_len, obstacles_cap;
     uint8_t *bitmap; /* The valid bitmap of the private files, or NULL. */
@@ -50,6 +51,8 @@ GN_MUST_CHECK enum gn_err gn_os_update_set_bitmap(struct gn_update *u, const str
 /* Returns GN_BLOB_PRIVATE, GN_BLOB_PROTECTED or 0 for the entry `index`, which ends at the offset `end` of the
  * manifest. */
 uint32_t gn_os_update_access(const struct gn_update *u, uint32_t index, size_t end);
+/* Returns the same flags for the link of a single file. */
+uint32_t gn_os_update_single_access(const struct gn_file_link *link);
 /* Writes the path under `root` to which the entry `relative` must be downloaded. Returns false if it is too long. */
 bool gn_os_update_path(const struct gn_update *u, char out[GN_BLOB_PATH_MAX + 1U], const char *root,
                        const char *relative);
@@ -60,8 +63,8 @@ GN_MUST_CHECK enum gn_err gn_os_update_check_root(struct gn_update *u);
  * nothing, except that a success with `shows_file` may create the root and a marker file in it. */
 GN_MUST_CHECK enum gn_err gn_os_update_begin(struct gn_update *u);
 /* Completes a directory whose files are all in place and durable. Returns the errors of gn_os_update_begin. After
- * finishing all other work, sets `falls_short` and returns GN_E_UNSUPPORTED if the disk cannot store symbolic links, or
- * GN_E_PERMISSION if a deletion was denied. */
+ * finishing all other work, sets `falls_short` and returns GN_E_UNSUPPORTED if the disk cannot store symbolic links or
+ * the selection omits the destination of one, or GN_E_PERMISSION if a deletion was denied. */
 GN_MUST_CHECK enum gn_err gn_os_update_finish(struct gn_update *u);
 
 typedef void (*gn_update_list_fn)(void *data, const char *path);

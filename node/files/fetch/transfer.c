@@ -13,6 +13,7 @@
 #include "node/files/fetch/availability.h"
 #include "node/files/fetch/folder_job.h"
 #include "node/files/fetch/os_part.h"
+#include "node/files/fetch/os_update.h"
 #include "node/files/fetch/patch_job.h"
 #include "node/files/fetch/status.h"
 #include "node/files/fetch/target.h"
@@ -250,11 +251,13 @@ static bool is_pinned(const struct gn_files_transfer *t)
 static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
                                    bool folder)
 {
+    const bool is_implied =
+        path.len > 0 && gn_files_selection_is_marked(gn_files_folder_job_selection(t->job), t->entry, GN_FILES_IMPLIED);
     struct gn_files_part_config config = {
         .what = *what,
         .kind = folder ? GN_PART_FOLDER : part_kind_of(t, what),
         .policy = t->origin == GN_FILES_TRANSFER_REPAIR ? GN_PLACE_KEEP_COPY
-                  : t->overwrite                        ? GN_PLACE_REPLACE
+                  : t->overwrite && !is_implied         ? GN_PLACE_REPLACE
                                                         : GN_PLACE_REFUSE,
         .is_pinned = t->origin == GN_FILES_TRANSFER_REPAIR && is_pinned(t),
         .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
@@ -332,7 +335,7 @@ static enum gn_err add_single(struct gn_files_transfer *t)
                                  .length = t->length,
                                  .started_at = gn_os_clock_wall(),
                                  .folder_ino = t->target ? t->folder_ino : 0,
-                                 .flags = t->link.private_files[0] ? GN_BLOB_PRIVATE : 0U};
+                                 .flags = gn_os_update_single_access(&t->link)};
     enum gn_err err = GN_OK;
     if (t->link.executable)
         what.flags |= GN_BLOB_EXECUTABLE;
@@ -846,8 +849,11 @@ static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files
         gn_name_sanitize(name, gn_files_entry_name(gn_files_active_entry(&t->active, g)->path));
         return gn_files_item_put(t->shared->catalog, &entry, name, NULL, entry.length);
     }
-    return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->target : NULL,
-                             t->total);
+    const enum gn_err err = gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL,
+                                              single ? t->target : NULL, t->total);
+    if (err || !single || is_own_share(t))
+        return err;
+    return gn_files_item_protect(t->shared->catalog, &entry.id, t->link.protected_files[0] != '\0');
 }
 
 /* Restarts the transfer because a supposed file has turned out to be a folder's manifest, or the reverse. */

@@ -1,14 +1,10 @@
-/* node/files/fetch/tree.c - a sorted array of entries, and the resolution of symbolic links as text. */
+/* node/files/fetch/tree.c - a sorted array of entries with a binary search. */
 #include "node/files/fetch/tree.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "overlay/files/manifest_path.h"
-
-#define STEPS_MAX 256U /* Maximum number of names that are looked up to resolve one link. */
-#define RESOLVED_MAX (GN_NAME_PATH_MAX + 2U)
 
 static int compare_tree_entries(const void *a, const void *b)
 {
@@ -66,53 +62,25 @@ const struct gn_manifest_entry *gn_files_tree_find(const struct gn_files_tree *t
     return e->path.len == path.len ? e : e->path.data[path.len] == '/' ? &parent : NULL;
 }
 
-static size_t parent_end(const char *path, size_t end)
-{
-    while (path[--end] != '/')
-        continue;
-    return end;
-}
+struct tree_lookup {
+    const struct gn_files_tree *tree;
+    gn_files_link_fn existing;
+    void *data;
+};
 
-/* Replaces the link whose name ends at path[*end] with its target, and sets *end to the length of the part that is
- * resolved. A slash precedes each name in `path`. Returns false if the target is not acceptable. */
-static bool substitute_link(char path[RESOLVED_MAX], size_t *end, struct gn_slice target)
+static struct gn_slice read_tree_link(void *data, struct gn_slice path)
 {
-    char text[RESOLVED_MAX], *rest = NULL;
-    const int n = snprintf(text, sizeof text, "%.*s%s", (int)target.len, (const char *)target.data, path + *end);
-    if ((size_t)n >= sizeof text || text[0] == '/')
-        return false;
-    size_t len = *end = parent_end(path, *end);
-    for (const char *name = strtok_r(text, "/", &rest); name; name = strtok_r(NULL, "/", &rest)) {
-        const bool ascends = strcmp(name, "..") == 0;
-        if (ascends ? len == 0 || len > *end : len + 1U + strlen(name) >= RESOLVED_MAX)
-            return false;
-        if (ascends)
-            len = *end = parent_end(path, len);
-        else if (strcmp(name, ".") != 0)
-            len += (size_t)snprintf(path + len, RESOLVED_MAX - len, "/%s", name);
-    }
-    path[len] = '\0';
-    return true;
+    const struct tree_lookup *lookup = data;
+    const struct gn_manifest_entry *e = gn_files_tree_find(lookup->tree, path);
+    if (e && e->type != GN_MANIFEST_FOLDER)
+        return e->target;
+    return lookup->existing ? lookup->existing(lookup->data, path) : gn_slice_of(NULL, 0);
 }
 
 bool gn_files_tree_confines(const struct gn_files_tree *t, const struct gn_manifest_entry *link,
-                            gn_files_tree_link_fn existing, void *data)
+                            gn_files_link_fn existing, void *data)
 {
-    char path[RESOLVED_MAX];
-    struct gn_slice target = link->target;
-    size_t end = (size_t)snprintf(path, sizeof path, "/%s", (const char *)link->path.data);
-    for (unsigned step = 0; step < STEPS_MAX; step++) {
-        if (target.len > 0 && !substitute_link(path, &end, target))
-            return false;
-        if (path[end] == '\0')
-            return true;
-        end += 1U + strcspn(path + end + 1U, "/");
-        const struct gn_slice prefix = gn_slice_of(path + 1, end - 1U);
-        const struct gn_manifest_entry *e = gn_files_tree_find(t, prefix);
-        if (e && e->type != GN_MANIFEST_FOLDER)
-            target = e->target;
-        else
-            target = existing ? existing(data, prefix) : gn_slice_of(NULL, 0);
-    }
-    return false;
+    char destination[GN_FILES_RESOLVED_MAX];
+    struct tree_lookup lookup = {.tree = t, .existing = existing, .data = data};
+    return gn_files_resolve_link(destination, (const char *)link->path.data, link->target, read_tree_link, &lookup);
 }

@@ -3,6 +3,7 @@
 #ifndef GN_NODE_FILES_FETCH_TREE_H
 #define GN_NODE_FILES_FETCH_TREE_H
 
+#include "node/files/resolve.h"
 #include "node/files/selection.h"
 
 struct gn_files_tree {
@@ -20,12 +21,9 @@ void gn_files_tree_sort(struct gn_files_tree *t);
 /* Returns the entry at the relative `path`, or NULL. The parent of an entry is a folder entry without a path. */
 const struct gn_manifest_entry *gn_files_tree_find(const struct gn_files_tree *t, struct gn_slice path);
 
-/* Returns the target of an existing symbolic link at the relative `path`, or an empty slice. */
-typedef struct gn_slice (*gn_files_tree_link_fn)(void *data, struct gn_slice path);
-/* Returns true if `link`, and each link through which it leads, is relative and stays inside the folder. A ".." is
- * accepted only at the start of a target, because a later version could replace the name before it with a link. A loop
- * is rejected. `existing` may be NULL. */
+/* Returns true if gn_files_resolve_link accepts `link`. `existing` reads the paths that the tree does not list as a
+ * file or link, and may be NULL. */
 bool gn_files_tree_confines(const struct gn_files_tree *t, const struct gn_manifest_entry *link,
-                            gn_files_tree_link_fn existing, void *data);
+                            gn_files_link_fn existing, void *data);
 
 #endif

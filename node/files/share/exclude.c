@@ -18,7 +18,7 @@
 
 struct exclude_part {
     struct gn_folder_ignore rules; /* The input, with rsync's lines translated. */
-    struct gn_buffer given;        /* A single pattern as it was given, followed by a NUL. */
+    struct gn_buffer given;        /* The input as it was given, followed by a NUL. */
     bool has_matched, is_from_rsync;
 };
 
@@ -30,6 +30,7 @@ struct exclude_entry {
     struct gn_slice relative;
     char full[BASES][2U * PATH_MAX];
     bool is_dir;
+    bool is_named;        /* `relative` starts with the name of the shared folder or file, or with a name before it. */
     bool needs_certainty; /* A pattern that may not be meant as an absolute path is ignored. */
 };
 
@@ -38,6 +39,8 @@ struct gn_files_exclude {
     unsigned references;
     char bases[BASES][PATH_MAX];
     char doubt[GN_FILES_EXCLUDE_PROBLEM];
+    bool has_own;                /* Some lines of the text are from a file in the shared folder. */
+    struct exclude_part foreign; /* With `has_own`, the text in which those lines are empty. */
     size_t len;
     struct exclude_part parts[]; /* The text, followed by the single patterns. */
 };
@@ -123,7 +126,7 @@ static enum gn_err parse_part(struct gn_files_exclude *x, char problem[GN_FILES_
     else if (is_single && !is_one_line(input))
         fault.text = "has a line break or a byte order mark";
     else if (!fault.text && gn_folder_ignore_faults(rules, 1, keep_fault, &fault) == 0)
-        return is_single ? keep_given(part, x->alloc, input) : GN_OK;
+        return keep_given(part, x->alloc, input);
     if (is_single)
         (void)snprintf(problem, GN_FILES_EXCLUDE_PROBLEM, "the pattern '%.*s' %s",
                        (int)gn_utf8_cut(input.data, input.len, PATTERN_SHOWN), (const char *)input.data, fault.text);
@@ -178,7 +181,83 @@ void gn_files_exclude_release(struct gn_files_exclude *x)
         gn_buffer_fini(&x->parts[i].given, x->alloc);
         gn_folder_ignore_fini(&x->parts[i].rules, x->alloc);
     }
+    gn_folder_ignore_fini(&x->foreign.rules, x->alloc);
     gn_alloc_free(x->alloc, x);
+}
+
+/* ---- the folder's own files of patterns ---- */
+
+struct line_range {
+    size_t first, last;
+};
+
+/* Returns 0 if `text` does not start with a digit. */
+static size_t take_line_number(struct gn_slice *text)
+{
+    size_t number = 0;
+    for (; text->len > 0 && text->data[0] >= '0' && text->data[0] <= '9' && number <= GN_FILES_EXCLUDE_BYTES;
+         *text = gn_slice_of(text->data + 1, text->len - 1U))
+        number = number * 10U + (size_t)(text->data[0] - '0');
+    return number;
+}
+
+static bool take_separator(struct gn_slice *text, const char *separator)
+{
+    const bool exists = has_prefix(*text, separator);
+    if (exists)
+        *text = gn_slice_of(text->data + 1, text->len - 1U);
+    return exists;
+}
+
+/* Replaces `range` with the next range of `text`. Returns false if that range is malformed or out of order. */
+static bool take_range(struct line_range *range, struct gn_slice *text)
+{
+    const size_t previous = range->last;
+    range->first = take_line_number(text);
+    if (range->first <= previous || !take_separator(text, "-"))
+        return false;
+    range->last = text->len > 0 ? take_line_number(text) : SIZE_MAX;
+    return range->last >= range->first && (text->len == 0 || take_separator(text, ","));
+}
+
+/* The lines in `ranges` become empty, so that the other lines keep their numbers. */
+static enum gn_err copy_foreign_lines(struct gn_buffer *out, const struct gn_files_exclude *x, struct gn_slice ranges)
+{
+    struct gn_slice text = gn_slice_of(x->parts[0].given.data, x->parts[0].given.len - 1U);
+    size_t number = 1;
+    for (struct line_range own = {0}; text.len > 0 || ranges.len > 0;) {
+        if (ranges.len == 0)
+            own.first = SIZE_MAX;
+        else if (!take_range(&own, &ranges))
+            return GN_E_INVALID;
+        for (; text.len > 0 && (number < own.first || number <= own.last); number++) {
+            const struct gn_slice line = gn_folder_ignore_next_line(&text);
+            if (!gn_folder_ignore_append_line(out, x->alloc, number < own.first ? line : gn_slice_of(line.data, 0)))
+                return GN_E_NO_MEMORY;
+        }
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_files_exclude_set_own(struct gn_files_exclude *x, char problem[GN_FILES_EXCLUDE_PROBLEM],
+                                     struct gn_slice ranges)
+{
+    struct gn_buffer text = {0};
+    struct exclude_fault fault = {0};
+    if (!x)
+        return GN_OK;
+    gn_folder_ignore_fini(&x->foreign.rules, x->alloc);
+    x->has_own = ranges.len > 0;
+    enum gn_err err = x->has_own ? copy_foreign_lines(&text, x, ranges) : GN_OK;
+    if (!err)
+        err = parse_rules(&x->foreign, &fault, x->alloc, gn_slice_of(text.data, text.len));
+    gn_buffer_fini(&text, x->alloc);
+    if (err)
+        (void)snprintf(problem, GN_FILES_EXCLUDE_PROBLEM, "%s",
+                       err == GN_E_INVALID
+                           ? "invalid \"exclude_own\": expected ascending ranges of lines, such as 1-20,35-"
+                           : gn_err_text(err));
+    return err;
 }
 
 /* ---- the spellings of a path ---- */
@@ -261,18 +340,19 @@ static struct gn_folder_match find_absolute(bool *is_certain, const struct gn_fo
     return match;
 }
 
-/* Finds the last pattern that matches any spelling. Sets *is_certain to false if it may not be meant for the entry. */
+/* Finds the last pattern that matches any spelling. Only the `foreign` rules match a spelling that has the typed name.
+ * Sets *is_certain to false if the pattern may not be meant for the entry. */
 static struct gn_folder_match find_last(bool *is_certain, const struct gn_folder_ignore *rules,
-                                        const struct exclude_entry *e)
+                                        const struct gn_folder_ignore *foreign, const struct exclude_entry *e)
 {
-    struct gn_folder_match last = gn_folder_ignore_find(rules, e->relative, e->is_dir, "");
+    struct gn_folder_match last = gn_folder_ignore_find(e->is_named ? foreign : rules, e->relative, e->is_dir, "");
     *is_certain = true;
     for (size_t i = 0; i < BASES; i++) {
         bool is_meant = true;
         const char *path = e->full[i];
-        const struct gn_folder_match match = path[0] == '/'
-                                                 ? find_absolute(&is_meant, rules, path, e->is_dir)
-                                                 : gn_folder_ignore_find(rules, gn_slice_str(path), e->is_dir, "");
+        const struct gn_folder_match match = path[0] == '/' ? find_absolute(&is_meant, rules, path, e->is_dir)
+                                                            : gn_folder_ignore_find(i == BASE_TYPED ? foreign : rules,
+                                                                                    gn_slice_str(path), e->is_dir, "");
         /* A doubtful pattern matters only if it would exclude an entry that is otherwise shared. */
         const bool matters = match.verdict == GN_FOLDER_IGNORED && last.verdict != GN_FOLDER_IGNORED;
         if (match.number > last.number && (is_meant || (matters && !e->needs_certainty))) {
@@ -289,7 +369,9 @@ static bool is_entry_excluded(struct gn_files_exclude *x, const struct exclude_e
     bool is_last_certain = true;
     for (size_t i = 0; i < x->len; i++) {
         bool is_certain = true;
-        const struct gn_folder_match match = find_last(&is_certain, &x->parts[i].rules, e);
+        const struct gn_folder_ignore *rules = &x->parts[i].rules;
+        const struct gn_folder_match match =
+            find_last(&is_certain, rules, i == 0 && x->has_own ? &x->foreign.rules : rules, e);
         if (match.verdict == GN_FOLDER_UNMATCHED || (!is_certain && last.verdict == GN_FOLDER_IGNORED))
             continue;
         x->parts[i].has_matched = true;
@@ -304,18 +386,22 @@ static bool is_entry_excluded(struct gn_files_exclude *x, const struct exclude_e
     return last.verdict == GN_FOLDER_IGNORED;
 }
 
-/* Matches the relative `path` and its parents. `has_bases` is true if the path starts in the shared folder. */
-static bool is_path_excluded(struct gn_files_exclude *x, const char *path, bool is_dir, bool has_bases)
+/* A relative path starts in the shared folder, leads to that folder, or leads to a place outside it. */
+enum path_kind { PATH_INSIDE, PATH_NAMED, PATH_OUTSIDE };
+
+/* Matches the relative `path` and its parents. */
+static bool is_path_excluded(struct gn_files_exclude *x, const char *path, bool is_dir, enum path_kind kind)
 {
     struct exclude_entry e GN_UNFILLED; /* An initializer would clear 24 KiB for each file. */
     e.needs_certainty = false;
+    e.is_named = kind == PATH_NAMED;
     for (const char *end = path; x && *end;) {
         end = strchrnul(end + 1, '/');
         e.relative = gn_slice_of(path, (size_t)(end - path));
         e.is_dir = is_dir || *end;
         for (size_t i = 0; i < BASES; i++) {
             e.full[i][0] = '\0';
-            if (has_bases && x->bases[i][0])
+            if (kind == PATH_INSIDE && x->bases[i][0])
                 (void)snprintf(e.full[i], sizeof e.full[i], "%s/%.*s", x->bases[i], (int)e.relative.len, path);
         }
         if (is_entry_excluded(x, &e))
@@ -326,7 +412,7 @@ static bool is_path_excluded(struct gn_files_exclude *x, const char *path, bool 
 
 bool gn_files_exclude_has(struct gn_files_exclude *x, const char *path, bool is_dir)
 {
-    return is_path_excluded(x, path, is_dir, true);
+    return is_path_excluded(x, path, is_dir, PATH_INSIDE);
 }
 
 /* Matches the absolute path of an entry that the user has named, and its parents. */
@@ -357,11 +443,11 @@ bool gn_files_exclude_has_named(struct gn_files_exclude *x, const char *path)
     const bool is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
     if (is_dots(name))
         return false;
-    if (is_path_excluded(x, name, is_dir, false) || is_absolute_excluded(x, given, is_dir) ||
-        (path[0] != '/' && is_path_excluded(x, after_last_dots(given), is_dir, false)))
+    if (is_path_excluded(x, name, is_dir, PATH_NAMED) || is_absolute_excluded(x, given, is_dir) ||
+        (path[0] != '/' && is_path_excluded(x, after_last_dots(given), is_dir, PATH_NAMED)))
         return true;
     return realpath(path, real) &&
-           (is_absolute_excluded(x, real, is_dir) || is_path_excluded(x, trim_to_name(real), is_dir, false));
+           (is_absolute_excluded(x, real, is_dir) || is_path_excluded(x, trim_to_name(real), is_dir, PATH_NAMED));
 }
 
 /* Returns the part of the absolute `path` below the nearest folder that also contains `root`. */
@@ -378,7 +464,7 @@ static const char *below_common_folder(const char *root, const char *path)
 static bool is_destination_excluded(struct gn_files_exclude *x, const char *root, const char *path, bool is_dir)
 {
     const bool is_inside = gn_path_below(root, path) != NULL;
-    return is_path_excluded(x, below_common_folder(root, path), is_dir, is_inside) ||
+    return is_path_excluded(x, below_common_folder(root, path), is_dir, is_inside ? PATH_INSIDE : PATH_OUTSIDE) ||
            (!is_inside && is_absolute_excluded(x, path, is_dir));
 }
 

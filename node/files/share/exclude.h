@@ -32,6 +32,11 @@ void gn_files_exclude_release(struct gn_files_exclude *x);
 
 /* Copies the shared folder's path as the user has typed it, and its absolute path. Either may be empty. */
 void gn_files_exclude_set_base(struct gn_files_exclude *x, struct gn_slice typed, const char *absolute);
+/* Names the lines of the text that are from files directly in the shared folder. As in git, those lines match neither
+ * that folder itself nor the typed path. `ranges` has line numbers in the form "1-20,35-", and may be empty. Returns
+ * GN_E_INVALID or GN_E_NO_MEMORY, and then fills `problem`. */
+GN_MUST_CHECK enum gn_err gn_files_exclude_set_own(struct gn_files_exclude *x, char problem[GN_FILES_EXCLUDE_PROBLEM],
+                                                   struct gn_slice ranges);
 /* Copies the shared folder's canonical path. */
 void gn_files_exclude_set_root(struct gn_files_exclude *x, const char *root);
 

@@ -88,9 +88,11 @@ struct share {
     struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
     struct access access;
-    struct gn_id since;   /* The version from which a patch is shared, or zeros. */
-    bool is_since_folder; /* The catalog has that version, and it is a folder. */
-    bool dry_run;         /* The share ends after the walk. */
+    struct gn_id since;      /* The version from which a patch is shared, or zeros. */
+    bool is_since_folder;    /* The catalog has that version, and it is a folder. */
+    bool dry_run;            /* The share ends after the walk. */
+    bool needs_destinations; /* This field and the next one are described in struct gn_files_share. */
+    uint32_t umask;
     struct gn_files_exclude *exclude;
     struct gn_walk walk;
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
@@ -134,6 +136,11 @@ static uint32_t entry_flags(const struct share *s, size_t i)
     /* The index describes content, and protection belongs to one path in one folder. */
     const uint32_t flags = s->walk.files[i].flags & ~(uint32_t)GN_BLOB_PROTECTED;
     return s->unpack ? flags | GN_BLOB_OWN_FILE : s->found[i].flags | (flags & GN_BLOB_PRIVATE);
+}
+
+static bool is_protected(const struct share *s, size_t i)
+{
+    return is_hashed(s, i) && gn_os_walk_access(&s->walk.files[i], s->umask) == GN_BLOB_PROTECTED;
 }
 
 static enum gn_err describe_file(const struct share *s, struct gn_blob_entry *e, size_t i)
@@ -183,9 +190,10 @@ static void apply_access(struct gn_files_import *import, struct access *a, struc
         gn_files_item_unrestrict(import->catalog, &entry->id, is_root);
 }
 
-/* Adds the shared file or folder to the list of files. After an error, `*detail` is a message or NULL. */
+/* Adds the shared file or folder to the list of files. `is_protected` applies to a single file. After an error,
+ * `*detail` is a message or NULL. */
 static enum gn_err list_root(struct gn_files_import *import, const char **detail, struct access *a,
-                             const struct gn_blob_entry *root, const struct gn_api_file *file)
+                             const struct gn_blob_entry *root, const struct gn_api_file *file, bool is_protected)
 {
     struct gn_blob_entry entry = *root;
     *detail = find_conflict(import, a, &entry.id);
@@ -198,6 +206,8 @@ static enum gn_err list_root(struct gn_files_import *import, const char **detail
         entry.flags |= item->flags & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_MANIFEST);
     enum gn_err err =
         gn_files_item_put(import->catalog, &entry, keeps_listing ? NULL : file->name, file->path, file->size);
+    if (!err && !keeps_listing && !(entry.flags & GN_BLOB_MANIFEST))
+        err = gn_files_item_protect(import->catalog, &entry.id, is_protected);
     if (!err && a->restricted) {
         err = gn_files_item_admit(import->catalog, &entry.id, a->to, a->to_len);
         *detail = err == GN_E_LIMIT ? "too many peers: a file or folder can be shared with at most 64" : NULL;
@@ -417,7 +427,7 @@ static void list_share(struct share *s)
     const struct gn_api_file file = {.name = name, .path = s->unpack ? NULL : s->walk.root, .size = s->walk.total};
     const char *detail = NULL;
     if (!err)
-        err = list_root(import, &detail, &s->access, &s->manifest, &file);
+        err = list_root(import, &detail, &s->access, &s->manifest, &file, !s->walk.folder && is_protected(s, 0));
     if (detail)
         (void)snprintf(s->detail, sizeof s->detail, "%s", detail);
     if (err)
@@ -490,23 +500,6 @@ static bool leaves_empty(const struct share *s, struct gn_slice *folder, struct 
            (i + 1U == s->walk.len || !is_path_inside(listed_path(s, i + 1U), *folder));
 }
 
-static bool is_protected(const struct share *s, size_t i)
-{
-    return is_hashed(s, i) && (s->walk.files[i].flags & GN_BLOB_PROTECTED);
-}
-
-/* If most files are protected, the cause is a umask such as 027 and not a choice. Copies with that protection would
- * give a site whose pages the web server cannot read. */
-static bool is_protection_chosen(const struct share *s)
-{
-    size_t files = 0, protected_files = 0;
-    for (size_t i = 0; i < s->walk.len; i++) {
-        files += is_hashed(s, i);
-        protected_files += is_protected(s, i);
-    }
-    return protected_files <= files - protected_files;
-}
-
 /* Sets the bits of the protected entries that the list's open range covers. `marks` is a bitmap of all of them. */
 static void mark_open_range(const struct share *s, uint8_t *bitmap, struct gn_slice marks, struct gn_slice bytes)
 {
@@ -523,7 +516,6 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
 {
     struct gn_slice last = {0};
     enum gn_err err = GN_OK;
-    const bool keeps_protection = is_protection_chosen(s);
     bool was_private = false, was_protected = false; /* These flags describe the previous entry. */
     for (size_t i = 0; !err && i < s->walk.len; i++) {
         struct gn_manifest_entry m = listed_entry(s, i);
@@ -543,7 +535,7 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
             gn_private_add(s->private_files, b->len, was_private);
             gn_private_bitmap_set(bitmap, b->entries - 1U);
         }
-        const bool is_marked = !is_private && keeps_protection && is_protected(s, i);
+        const bool is_marked = !is_private && is_protected(s, i);
         if (!err && is_marked) {
             gn_private_add(s->protected_files, b->len, was_protected);
             gn_private_bitmap_set(marks, b->entries - 1U);
@@ -640,6 +632,9 @@ static void report_left_out(struct share *s)
     if (w->skipped > 0)
         GN_LOG(s->import->env->log, GN_LOG_INFO, "files.share.skipped", GN_F_U64("entries", w->skipped),
                GN_F_STR("first", w->left_out[0]));
+    if (w->omitted > 0)
+        GN_LOG(s->import->env->log, GN_LOG_WARN, "files.share.omitted", GN_F_STR("path", w->root),
+               GN_F_STR("detail", w->warning));
 }
 
 static void make_root(struct share *s)
@@ -926,7 +921,11 @@ static enum gn_err walk_path(struct share *s)
     const enum gn_err err = gn_os_walk(&s->walk, s->path, &s->stop);
     s->walk.older = NULL;
     gn_alloc_free(s->import->env->alloc, bytes);
-    return err;
+    if (err || !s->needs_destinations || s->walk.dangling == 0)
+        return err;
+    (void)snprintf(s->walk.detail, sizeof s->walk.detail,
+                   "the folder's symbolic links need paths that a share omits by default (%.170s)", s->walk.warning);
+    return GN_E_REFUSED;
 }
 
 /* Refuses a folder with too long a list before any of its files is read. */
@@ -1036,6 +1035,8 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->access = *access;
     s->since = *since;
     s->dry_run = req->dry_run;
+    s->needs_destinations = req->needs_destinations;
+    s->umask = req->umask;
     const struct gn_files_item *older = gn_files_item_get(import->catalog, since);
     s->is_since_folder = older && (older->flags & GN_BLOB_MANIFEST);
     s->walk.is_older_unknown = !older && !gn_id_is_zero(since);
@@ -1084,7 +1085,8 @@ struct upload {
     struct access access;
     struct gn_id since; /* See struct share. */
     char name[GN_NAME_COMPONENT_MAX + 1U];
-    char exclude_base[GN_BLOB_PATH_MAX + 1U];
+    char exclude_base[GN_BLOB_PATH_MAX + 1U], exclude_own[GN_API_EXCLUDE_OWN_MAX + 1U];
+    uint32_t umask;
     char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
     struct gn_unpack *unpack; /* Receives the bytes of a bundle, in place of `path` and `fd`. */
@@ -1154,6 +1156,9 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     u->since = since;
     if (req->exclude_base.len > 0 && req->exclude_base.len < sizeof u->exclude_base)
         memcpy(u->exclude_base, req->exclude_base.data, req->exclude_base.len);
+    if (req->exclude_own.len > 0 && req->exclude_own.len < sizeof u->exclude_own)
+        memcpy(u->exclude_own, req->exclude_own.data, req->exclude_own.len);
+    u->umask = req->umask;
     copy_access(&u->access, req);
     u->handle = import->next_handle++;
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
@@ -1297,7 +1302,7 @@ static void on_upload_committed(struct gn_job *w)
     const char *detail = NULL;
     if (!err)
         err = list_root(import, &detail, &u->access, &u->entry,
-                        &(struct gn_api_file){.name = u->name, .size = u->entry.length});
+                        &(struct gn_api_file){.name = u->name, .size = u->entry.length}, false);
     if (detail && err == GN_E_EXISTS)
         gn_files_discard(import->catalog, &u->entry.id, GN_BLOB_OWN_FILE);
     const struct gn_files_item *item = gn_files_item_get(import->catalog, &u->entry.id);
@@ -1318,9 +1323,11 @@ static void on_upload_committed(struct gn_job *w)
 static void commit_bundle(struct upload *u, struct gn_api_call *call)
 {
     char problem[GN_FILES_EXCLUDE_PROBLEM];
-    struct gn_files_share share = {.path = u->name};
-    const enum gn_err err =
+    struct gn_files_share share = {.path = u->name, .umask = u->umask};
+    enum gn_err err =
         gn_files_exclude_new(&share.exclude, problem, u->import->env->alloc, gn_os_unpack_patterns(u->unpack), NULL, 0);
+    if (!err)
+        err = gn_files_exclude_set_own(share.exclude, problem, gn_slice_str(u->exclude_own));
     gn_files_exclude_set_base(share.exclude, gn_slice_str(u->exclude_base), "");
     if (err)
         gn_api_fail(call, err, problem);

@@ -171,6 +171,12 @@ uint32_t gn_os_walk_flags(uint32_t mode)
     return mode & S_IROTH ? executable : executable | GN_BLOB_PROTECTED;
 }
 
+uint32_t gn_os_walk_access(const struct gn_walk_file *file, uint32_t umask)
+{
+    const bool is_usual_mode = (umask & S_IROTH) && !(umask & S_IRGRP);
+    return file->flags & (GN_BLOB_PRIVATE | (is_usual_mode ? 0U : GN_BLOB_PROTECTED));
+}
+
 enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target)
 {
     w->files[w->len - 1U].target = copy_walk_text(w->alloc, target);
@@ -322,6 +328,10 @@ static void close_screen(struct gn_walk *w, struct screen *s)
     w->omitted = s->omitted.count;
     add_to_warning(w, "omitted", &s->omitted, "");
     add_to_warning(w, "included", &s->included, ", as the old version did");
+    const size_t len = strlen(w->warning);
+    if (w->dangling > 0)
+        (void)snprintf(w->warning + len, sizeof w->warning - len, "; %zu symbolic link%s into the omitted paths",
+                       w->dangling, w->dangling == 1 ? " leads" : "s lead");
     gn_files_tree_fini(&s->older);
     gn_files_selection_fini(&s->older_entries);
     gn_files_exclude_release(s->patterns);
@@ -344,6 +354,17 @@ static enum gn_err screen_entry(struct gn_walk *w, struct screen *s, bool *is_om
     *is_omitted = !w->older || !gn_files_tree_find(&s->older, gn_slice_str(relative));
     tally_name(*is_omitted ? &s->omitted : &s->included, relative);
     return GN_OK;
+}
+
+/* A followed link that is omitted for its destination makes the share incomplete, as a listed link does, unless that
+ * destination is outside the folder. */
+static void count_omitted_link(struct gn_walk *w, const char *full)
+{
+    char real[PATH_MAX];
+    if (!realpath(full, real) || !gn_path_below(w->root, real))
+        return;
+    w->dangling++;
+    w->unreadable++;
 }
 
 /* ---- directories ---- */
@@ -435,6 +456,8 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
         (gn_files_sensitive_has(name) ||
          (follows && gn_files_exclude_has_destination(t->screen.patterns, w->root, full, is_dir)));
     const enum gn_err err = is_sensitive ? screen_entry(w, &t->screen, &is_omitted, relative) : GN_OK;
+    if (is_sensitive && is_omitted && follows && !gn_files_sensitive_has(name))
+        count_omitted_link(w, full);
     if (err || is_omitted)
         return err || !w->on_omitted ? err : w->on_omitted(w->data, relative, is_dir);
     if (!why)
@@ -535,8 +558,35 @@ static void remove_unsafe_links(struct gn_walk *w)
     w->len = len;
 }
 
-/* Marks and counts the links that receivers would not create. */
-static enum gn_err find_unsafe_links(struct gn_walk *w)
+/* The state of following one link through the entries that are not links. */
+struct link_route {
+    const struct gn_walk *walk;
+    const struct screen *screen;
+    bool meets_omitted;
+};
+
+/* An entry that the user has excluded does not count, because its receivers may have their own. */
+static struct gn_slice note_route_step(void *data, struct gn_slice step)
+{
+    struct link_route *route = data;
+    const struct gn_walk *w = route->walk;
+    char path[GN_FILES_RESOLVED_MAX], full[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    (void)snprintf(path, sizeof path, "%.*s", (int)step.len, (const char *)step.data);
+    if (gn_files_sensitive_has(path) && join_walk_path(full, w->root, path) && lstat(full, &st) == 0)
+        route->meets_omitted |= !gn_files_exclude_has(w->exclude, path, S_ISDIR(st.st_mode)) &&
+                                !(w->older && gn_files_tree_find(&route->screen->older, step));
+    return gn_slice_of(NULL, 0);
+}
+
+static bool leads_somewhere(const struct gn_walk *w, const struct gn_walk_file *link)
+{
+    char full[GN_BLOB_PATH_MAX + 1U];
+    return join_walk_path(full, w->root, link->path) && access(full, F_OK) == 0;
+}
+
+/* Marks and counts the links that receivers would not create, and those that would lose their destinations. */
+static enum gn_err examine_links(struct gn_walk *w, const struct screen *screen)
 {
     struct gn_files_tree links = {.alloc = w->alloc};
     links.entries = gn_alloc_zeroed(w->alloc, w->len + 1U, sizeof *links.entries);
@@ -554,9 +604,16 @@ static enum gn_err find_unsafe_links(struct gn_walk *w)
             continue;
         const struct gn_manifest_entry *link = gn_files_tree_find(&links, gn_slice_str(file->path));
         GN_CHECK(link);
-        file->is_unsafe = !gn_files_tree_confines(&links, link, NULL, NULL);
-        if (file->is_unsafe)
+        struct link_route route = {.walk = w, .screen = screen};
+        file->is_unsafe =
+            !gn_files_tree_confines(&links, link, screen->omitted.count > 0 ? note_route_step : NULL, &route);
+        if (file->is_unsafe) {
             gn_os_walk_skip(w, file->path, "receivers omit a symbolic link that may lead out of the folder");
+        } else if (route.meets_omitted && leads_somewhere(w, file)) {
+            gn_os_walk_skip_unreadable(w, file->path,
+                                       "the link's destination is omitted, because it may hold credentials");
+            w->dangling++;
+        }
     }
     gn_files_tree_fini(&links);
     return GN_OK;
@@ -576,15 +633,15 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     while (t.len > 0)
         gn_alloc_free(w->alloc, t.paths[--t.len]);
     gn_alloc_free(w->alloc, t.paths);
-    close_screen(w, &t.screen);
     if (!err && gn_files_exclude_doubt(w->exclude)) {
         (void)snprintf(w->detail, sizeof w->detail, "%s", gn_files_exclude_doubt(w->exclude));
         err = GN_E_INVALID;
     }
-    if (err || w->len == 0)
-        return err;
-    qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
-    err = find_unsafe_links(w);
+    if (!err && w->len > 0) {
+        qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
+        err = examine_links(w, &t.screen);
+    }
+    close_screen(w, &t.screen);
     /* With GN_API_SYMLINKS_KEEP, those links stay listed, so that an exact copy keeps its own entries at their paths.
      */
     if (!err && w->symlinks == GN_API_SYMLINKS_SAFE)
@@ -637,7 +694,10 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, why_secret);
         return GN_E_PERMISSION;
     }
-    return gn_os_walk_add(w, "", "", false, (uint64_t)st.st_size);
+    const enum gn_err err = gn_os_walk_add(w, "", "", false, (uint64_t)st.st_size);
+    if (!err)
+        w->files[0].flags = gn_os_walk_flags(st.st_mode);
+    return err;
 }
 
 void gn_os_walk_free(struct gn_walk *w)

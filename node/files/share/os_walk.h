@@ -60,6 +60,7 @@ struct gn_walk {
     uint64_t total;    /* Total size of the files in bytes. */
     size_t skipped;    /* Number of skipped entries, and of listed symbolic links that receivers will omit. */
     size_t unreadable; /* The part of `skipped` that is the user's data, so that the copy is incomplete. */
+    size_t dangling;   /* The part of `unreadable` that is symbolic links to omitted sensitive entries. */
     size_t omitted;    /* Number of omitted sensitive entries, which `skipped` does not include. */
     /* A message with the path and the reason for each of the first skipped entries. */
     char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
@@ -81,6 +82,10 @@ GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, co
 GN_MUST_CHECK enum gn_err gn_os_walk_path(const struct gn_walk *w, char out[GN_BLOB_PATH_MAX + 1U], size_t index);
 /* Returns GN_BLOB_EXECUTABLE and either GN_BLOB_PRIVATE or GN_BLOB_PROTECTED, as far as a file's mode has them. */
 uint32_t gn_os_walk_flags(uint32_t mode);
+/* Returns the mark of a regular file, which is GN_BLOB_PRIVATE, GN_BLOB_PROTECTED or 0. A umask such as 027 closes
+ * every new file to the users outside its group. That mode is then no choice of the sharer, and is not marked, because
+ * a web server could not read the copies. */
+uint32_t gn_os_walk_access(const struct gn_walk_file *file, uint32_t umask);
 /* Makes the last entry a symbolic link. Copies `target`. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target);
 /* Records that `path` is skipped for the reason `why`. */

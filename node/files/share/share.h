@@ -16,6 +16,9 @@ struct gn_files_share {
     bool omits_sensitive; /* A folder's sensitive entries (node/files/sensitive.h) are omitted, unless `since` has them.
                            */
     bool dry_run;         /* See struct gn_api_share_request. */
+    /* The caller cannot report an incomplete share, so a symbolic link to an omitted sensitive entry is an error. */
+    bool needs_destinations;
+    uint32_t umask; /* The sharer's umask, which gn_os_walk_access applies. */
     enum gn_api_symlinks symlinks;
     const struct gn_id *to;
     size_t to_len; /* At most GN_API_SHARE_PEERS_MAX. */
@@ -25,6 +28,7 @@ struct gn_files_share {
     struct gn_slice since; /* The unvalidated link of an older version to share a patch from, or an empty slice. */
     struct gn_files_exclude *exclude; /* The entries to omit, or NULL. The share holds its own reference. */
     struct gn_slice exclude_base;     /* The typed path of a bundle's folder, under which its patterns also match. */
+    struct gn_slice exclude_own;      /* The unvalidated lines of a bundle's patterns for gn_files_exclude_set_own. */
 };
 
 #endif

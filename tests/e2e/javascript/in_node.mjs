@@ -1,6 +1,6 @@
 // in_node.mjs - uses the package over the Unix socket and over TCP. The process must exit by itself afterwards.
 import assert from "node:assert/strict";
-import { mkdirSync, openAsBlob, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, openAsBlob, readFileSync, writeFileSync } from "node:fs";
 import { Client, text } from "ghostnet";
 import { perform, settings } from "./driver.mjs";
 import { checkPackage, fails, revokingEndsAWatch } from "./portable.mjs";
@@ -28,6 +28,14 @@ for (const exclude of [new Set(["/site/a.log"]), "*.log"]) assert.equal((await n
 for (const exclude of [/log$/, [/log$/], { log: true }]) await fails(node.share("site", { exclude }), "Invalid");
 const screened = await node.share("site");
 assert.deepEqual([screened.size, screened.omitted, screened.skipped], [10, 1, 1]);
+mkdirSync("tool");
+for (const name of ["tool/rules", "tool/tool"]) writeFileSync(name, "/tool");
+chmodSync("tool/rules", 0o640);
+for (const [mask, isMarked] of [[0o022, true], [0o027, false]]) {
+  const old = process.umask(mask), own = await node.share("tool", { excludeFrom: "tool/rules" });
+  process.umask(old);
+  assert.deepEqual([own.size, own.link.includes("&protected=")], [5, isMarked]);
+}
 assert.equal((await node.call("listPeers", {})).peers.length, 1);
 const large = await node.createSpace("large", { largeValues: true });
 await large.put("key", new Uint8Array(100000));
