@@ -32,12 +32,10 @@
 #include "overlay/spaces/conflict.h"
 #include "overlay/turns/lender.h"
 
-#define KEEP_MAX GN_MS(50) /* A turn waits this long for the write that follows a read. */
-/* The lease also covers the time since the last ping, and the recovery of the connection. */
-#define LEASE (GN_LINK_SHORT_OUTAGE + GN_SECONDS(1))
-#define LEASE_RTTS 3U
-#define STANDSTILL (LEASE / 4U * 3U) /* After a shorter pause, the next ping still renews every loan. */
-#define STALL GN_MS(400)             /* After a longer pause, the responses to pings may be waiting in the socket. */
+#define KEEP_MAX GN_MS(50)                           /* A turn waits this long for the write that follows a read. */
+#define LEASE (GN_LINK_SHORT_OUTAGE + GN_SECONDS(1)) /* The shortest lease that this node asks for. */
+#define STANDSTILL (LEASE / 4U * 3U)                 /* After a shorter pause, the next ping still renews every loan. */
+#define STALL GN_MS(400) /* After a longer pause, the responses to pings may be waiting in the socket. */
 #define PROBE_PERIOD (GN_SKIPS_PROBE_INTERVAL / 2U)
 #define REFUSED_ENTRY_PAUSE GN_MS(100)
 /* A lender that responds to pings but grants nothing for longer than any loan lasts is skipped. */
@@ -303,12 +301,16 @@ static void send_return(struct gn_turns *t, const struct gn_turn_outbox *out, co
                        &(struct gn_turn_message){.type = GN_TURN_RETURN, .request = turn->requester.request});
 }
 
+/* A lender has last heard this node up to a probe and a round trip before an outage. After the outage, a keep-alive,
+ * its acknowledgement and the repeated RETURN must travel. A longer lease would delay a lender that is cut off. */
 static gn_time_us choose_lease(const struct gn_turns *t, const struct gn_turn_lenders *lenders)
 {
     gn_time_us rtt = 0;
     for (size_t i = 0; i < lenders->len; i++)
         rtt = gn_time_max(rtt, gn_channel_status(t->config.channel, &lenders->ids[i], false).rtt);
-    return gn_time_min(LEASE + LEASE_RTTS * rtt, GN_TURN_LEASE_MAX);
+    const gn_time_us before = GN_SKIPS_PROBE_INTERVAL + PROBE_PERIOD + rtt;
+    const gn_time_us after = GN_LINK_URGE_INTERVAL + rtt + rtt / 2U;
+    return gn_time_min(gn_time_max(LEASE, before + GN_LINK_SHORT_OUTAGE + after), GN_TURN_LEASE_MAX);
 }
 
 static bool has_only_claims(const struct turn *turn)
