@@ -178,7 +178,8 @@ static bool has_seen_author_since(const struct gn_kv_entry *e, uint64_t author, 
 
 bool gn_kv_conflict_is_lost_renewal(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
-    const uint16_t renewals = count_renewals(loser);
+    /* If the removal of an expiry loses, the value will be lost when it expires. */
+    const uint16_t renewals = loser->expires != 0 ? count_renewals(loser) : 0;
     const uint64_t written = loser->version - renewals;
     /* The writes from that version on have the same value, so the winner's author needs to have seen only one. */
     for (size_t i = 0; i < loser->seen_len && renewals > 0; i++) {

@@ -30,11 +30,11 @@ struct gn_api_kv_batch_request {
     /* Number of replicas that must store the batch before the call returns, and the time limit for that in seconds. */
     uint64_t wait, timeout_s;
     /* The caller has checked the space and `len`, and the batch does not wait for the first sync of the replica. Only
-     * such a batch may set the following fields. */
+     * such a batch may set the following fields. It fails with GN_E_STALE instead of waiting for the turn that a plain
+     * write needs, and reports progress without a value once its entries are in the store. */
     bool is_direct;
     const struct gn_api_kv_expiry *expiries; /* One item for each operation, or NULL. */
-    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads.
-     * Such a batch cannot wait for the turn that a plain write needs, and fails with GN_E_STALE instead. */
+    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */
     bool is_immediate;
     bool has_turn;            /* The caller has used the turn of a key in this step. */
     bool forgoes_turn;        /* The caller has waited for the turn in vain, so plain writes take none. */

@@ -32,7 +32,7 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
     if (b->value.cap > KEPT_BYTES_MAX)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
-    b->has_read = b->awaits_disk = b->has_turn = b->lacks_turn = b->has_lapsed = false;
+    b->has_read = b->awaits_disk = b->has_turn = b->is_deferred = b->has_lapsed = false;
     b->turn_error = GN_OK;
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
@@ -66,7 +66,7 @@ void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *
 
 static void fail_for_lack_of_turn(struct gn_redis_batch *b)
 {
-    b->lacks_turn |= !b->error[0] && !b->turn_error;
+    b->is_deferred |= !b->error[0] && !b->turn_error;
     gn_redis_batch_fail(b, b->turn_error ? b->turn_error : GN_E_AGAIN,
                         "cannot get the key's turn from the other members. Nothing was written");
 }

@@ -29,7 +29,7 @@ struct gn_redis_batch {
     bool awaits_disk;       /* That state may not be on disk yet. */
     bool is_conditional;    /* The running command is conditional, and this node has the turn of its keys. */
     bool has_turn;          /* A command has used a turn. */
-    bool lacks_turn;        /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
+    bool is_deferred;       /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
     enum gn_err turn_error; /* The reason why the wait for that turn has failed, or GN_OK. */
     bool has_lapsed;        /* The batch has failed, but its writes may still take effect. */
     struct gn_buffer value; /* The last value that was read from the replica. */

@@ -89,6 +89,15 @@ static void on_call_finished(struct gn_api_call *call, enum gn_err err, const ch
     resume_session(s);
 }
 
+static void on_batch_committed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_session *s = call->asker;
+    (void)result;
+    if (err)
+        gn_redis_batch_fail_commit(&s->context.batch, err, detail);
+    resume_session(s);
+}
+
 static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_state state)
 {
     GN_CHECK(s->state == GN_REDIS_READY);
@@ -96,6 +105,13 @@ static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_
     s->has_waited |= state == GN_REDIS_WAITING;
     s->call = (struct gn_api_call){.finish = on_call_finished, .asker = s};
     return &s->call;
+}
+
+static struct gn_api_call *begin_commit(struct gn_redis_session *s)
+{
+    struct gn_api_call *call = begin_call(s, GN_REDIS_COMMITTING);
+    call->finish = on_batch_committed;
+    return call;
 }
 
 /* ---- The commands that use the session's state ---- */
@@ -131,7 +147,7 @@ static void run_flushdb(struct gn_redis_context *c)
     } else if (gn_redis_batch_require_replica(&c->batch)) {
         gn_resp_status(&c->reply, "OK"); /* A failure replaces this reply. */
         c->backend->ops.kv_del_prefix(
-            c->backend->node, begin_call(session_of(c), GN_REDIS_COMMITTING),
+            c->backend->node, begin_commit(session_of(c)),
             &(struct gn_api_kv_prefix){.space = c->login.space, .prefix = gn_slice_str(""), .may_delete_all = true});
     }
 }
@@ -455,13 +471,18 @@ static void add_keys_of_commands(struct gn_redis_session *s, struct gn_redis_tur
     }
 }
 
+/* A client that has timed out may repeat its command, which would then count twice or undo a later write. */
+static void detect_abandonment(struct gn_redis_session *s)
+{
+    const bool has_waited_long = gn_os_clock_now() - s->asked_at >= LONG_WAIT;
+    s->is_abandoned |= has_waited_long && s->has_given_up(s->owner);
+}
+
 /* The turn is valid only during this callback, so the session cannot wait for its owner to run it. */
 static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_session *s = call->asker;
-    /* A client that has timed out may repeat its command, which would then count twice. */
-    const bool has_waited_long = gn_os_clock_now() - s->asked_at >= LONG_WAIT;
-    s->is_abandoned |= has_waited_long && s->has_given_up(s->owner);
+    detect_abandonment(s);
     on_call_finished(call, err, detail, result);
     if (!err) /* Only a failure can arrive before kv_await_turn has returned. */
         (void)gn_redis_session_run(s);
@@ -472,10 +493,12 @@ static void on_deferred_turn_finished(struct gn_api_call *call, enum gn_err err,
 {
     struct gn_redis_session *s = call->asker;
     s->context.batch.turn_error = err;
-    if (err)
-        resume_session(s);
-    else
+    if (!err) {
         on_turn_finished(call, err, detail, result);
+        return;
+    }
+    detect_abandonment(s);
+    resume_session(s);
 }
 
 static void await_turn(struct gn_redis_session *s, const struct gn_redis_turn *turn)
@@ -578,19 +601,21 @@ static bool extend_group(struct gn_redis_session *s)
            s->group_len < GROUP_MAX && c->batch.bytes + c->batch.work + c->reply.bytes.len < GROUP_BYTES;
 }
 
-static void on_batch_committed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+/* The store has copied the values, and a single command is not repeated after that. */
+static void on_batch_stored(struct gn_api_call *call, const void *part)
 {
     struct gn_redis_session *s = call->asker;
-    (void)result;
-    if (err)
-        gn_redis_batch_fail_commit(&s->context.batch, err, detail);
-    resume_session(s);
+    (void)part;
+    if (s->context.batch.bytes > GN_RPC_BUDGET_SMALL && s->group_len == 1U && s->group_size == s->input.len) {
+        gn_buffer_clear(&s->input, NULL);
+        s->group_size = 0;
+    }
 }
 
 static void submit_group(struct gn_redis_session *s)
 {
-    struct gn_api_call *call = begin_call(s, GN_REDIS_COMMITTING);
-    call->finish = on_batch_committed;
+    struct gn_api_call *call = begin_commit(s);
+    call->part = on_batch_stored;
     gn_redis_batch_submit(&s->context.batch, call);
 }
 
@@ -610,12 +635,6 @@ static void start_group(struct gn_redis_session *s)
         submit_group(s);
     else if (c->batch.awaits_disk && !c->batch.error[0])
         c->backend->api->config.peek->await_disk(c->backend->node, begin_call(s, GN_REDIS_COMMITTING));
-    /* The store has copied the values, and a single command is repeated only if it has lacked a turn. */
-    const bool is_last_use = s->group_len == 1U && s->group_size == s->input.len && !c->batch.lacks_turn;
-    if (c->batch.bytes > GN_RPC_BUDGET_SMALL && is_last_use) {
-        gn_buffer_clear(&s->input, NULL);
-        s->group_size = 0;
-    }
 }
 
 static void invalidate_cached_reply(struct gn_redis_session *s)
@@ -658,7 +677,7 @@ static void defer_group(struct gn_redis_session *s)
 static void finish_group(struct gn_redis_session *s)
 {
     struct gn_redis_context *c = &s->context;
-    if (c->batch.lacks_turn)
+    if (c->batch.is_deferred)
         defer_group(s);
     else if (c->batch.error[0] && s->group_len > 1U && !c->batch.has_lapsed)
         s->repeats = s->group_len;

@@ -4,6 +4,8 @@
 #include "base/array.h"
 
 #define SET_FIRST_OPTION 3U
+#define EXPIRE_RENEWAL_WORDS 3U /* EXPIRE key time */
+#define GETEX_RENEWAL_WORDS 4U  /* GETEX key unit time */
 
 static bool has_set_option(const struct gn_resp_request *request, const char *option)
 {
@@ -18,8 +20,8 @@ bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struc
     if (command->flags & GN_REDIS_CONDITIONAL_OPTIONS)
         return has_set_option(request, "nx") || has_set_option(request, "xx") || has_set_option(request, "get") ||
                has_set_option(request, "keepttl");
-    if (command->flags & GN_REDIS_RENEWS) /* These are the lengths of "EXPIRE key time" and "GETEX key unit time". */
-        return request->len != (command->min == 3U ? 3U : 4U);
+    if (command->flags & GN_REDIS_RENEWS)
+        return request->len != (gn_resp_is(request->args[0], "getex") ? GETEX_RENEWAL_WORDS : EXPIRE_RENEWAL_WORDS);
     return (command->flags & GN_REDIS_CONDITIONAL) != 0;
 }
 

@@ -156,6 +156,28 @@ def a_plain_write_waits_only_for_the_turn_of_a_conditional_value() -> None:
         check(waits(pipeline("EXPIRE lasting 600")) and waits(pipeline("EXPIRE missing 600")), "a first expiry has taken no turn")
 
 
+@extended
+def a_plain_write_that_waits_obeys_its_client() -> None:
+    def write(*arguments: str) -> int:
+        return node.cli("kv", *arguments, "--space", space, "--timeout", "1s").returncode
+
+    with Swarm(REDIS) as swarm:
+        (node, other), space = make_team(swarm, ["write"])
+        wait_for_deciders([node, other], space)
+        client = connect(node, space)
+        client.pipeline("INCR small", "INCR large", "INCR put", "INCR deleted")
+        other.kill()
+        for key, value in ("small", b"old"), ("large", b"x" * 60000):
+            impatient = connect(node, space)
+            with impatient.socket, impatient.input:
+                impatient.socket.sendall(encode(["MSET", key, value, "later", "old"]))
+                time.sleep(0.25)  # A client that closes at once is a pipe, whose commands run.
+        client.expect("SET later new", OK)
+        codes = together(lambda arguments: write(*arguments), [("put", "put", "0"), ("del", "deleted"), ("put", "claim", "1", "--if-version", "0")])
+        check(codes == [0, 0, 0], f"the exit codes are {codes}")
+        check(client.pipeline("INCR small", "INCR large", "MGET later put deleted") == [2, 2, [b"new", b"0", None]], "an abandoned write has run")
+
+
 def a_reset_of_a_busy_counter_is_never_lost() -> None:
     def count(node: Node) -> None:
         client = connect(node, space)
@@ -446,4 +468,4 @@ if __name__ == "__main__":
          a_listing_leaves_no_member_with_a_slow_clock_behind, a_revoked_writer_is_no_decider, short_jobs_list_nothing_and_still_count_exactly,
          a_rekey_reports_no_dropped_entry_of_an_idle_writer, a_pipe_that_closes_with_its_last_command_survives_a_slow_turn,
          a_discarded_listing_expires_no_cursor, a_plain_write_waits_only_for_the_turn_of_a_conditional_value,
-         a_reset_of_a_busy_counter_is_never_lost, the_voters_become_the_deciders_one_at_a_time)
+         a_plain_write_that_waits_obeys_its_client, a_reset_of_a_busy_counter_is_never_lost, the_voters_become_the_deciders_one_at_a_time)

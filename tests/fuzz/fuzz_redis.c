@@ -101,7 +101,7 @@ static void kv_batch(void *self, struct gn_api_call *call, const struct gn_api_k
     for (size_t i = 1; i < req->len; i++)
         GN_CHECK(!gn_slice_eq(req->items[0].key, req->items[i].key));
     /* A key of five bytes has the conditional mark. */
-    if (req->is_immediate && !req->forgoes_turn && req->items[0].key.len == 5U)
+    if (!req->forgoes_turn && req->items[0].key.len == 5U)
         gn_api_fail(call, GN_E_STALE, NULL);
     else
         defer(self, &((struct rig *)self)->pending, call);

@@ -13,6 +13,9 @@
 #include "overlay/msg/record.h"
 #include "rpc/api/kv_batch.h"
 
+/* A node that is cut off makes its first conditional write within this time, whatever the timeout is. */
+#define CUT_OFF_WRITE_MAX GN_SECONDS(7)
+
 /* Returns true for `put`, and for the node's own keys. */
 static bool writes_to_dht(const struct gn_cli *cli)
 {
@@ -53,16 +56,20 @@ int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, stru
 {
     char seconds[24];
     const char *wait = gn_cli_value(cli, "wait");
-    const bool may_await_sync = request->headers_len > 0 || strcmp(request->method, "DELETE") == 0;
+    const bool is_conditional = request->headers_len > 0;
+    const bool may_await_members = wait || is_conditional || strcmp(request->method, "DELETE") == 0;
     if (wait && (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --wait '%.40s': expected a number of nodes, such as 3", wait);
     if (wait)
         gn_rpc_target_query(target, "wait", gn_slice_str(wait));
-    if (cli->timeout_us && (wait || may_await_sync)) {
-        (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(cli->timeout_us));
-        gn_rpc_target_query(target, "timeout", gn_slice_str(seconds));
-        request->timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
-    }
+    if (!cli->timeout_us)
+        return GN_EXIT_DONE;
+    /* A plain write that waits for its turn is stored when this timeout ends. */
+    (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(cli->timeout_us));
+    gn_rpc_target_query(target, "timeout", gn_slice_str(seconds));
+    request->timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(may_await_members ? 3 : 1));
+    if (is_conditional)
+        request->timeout_us = gn_time_max(request->timeout_us, CUT_OFF_WRITE_MAX);
     return GN_EXIT_DONE;
 }
 

@@ -42,6 +42,8 @@
 #define WRITER_DELAY_MAX (2U * GN_TURN_LOAN_MAX + GN_SECONDS(5))
 /* A reader is asked only after a start, and must not be able to stop writes. */
 #define READER_DELAY_MAX GN_SECONDS(6)
+/* A plain write outwaits a stalled disk, but is stored before its client gives up. */
+#define PLAIN_TIMEOUT_S 10U
 #define PROGRESS_INTERVAL GN_SECONDS(1)
 #define CLAIM_PATIENCE_MS 1000U /* After this time, a claim may fail without the lenders' replies. */
 #define CLAIM_MARGIN_MS 1000U   /* A claim fails without the turn only if the key stays live for this long. */
@@ -86,7 +88,7 @@ struct turn_wait {
     uint64_t began_ms;     /* The wall-clock time of the request. */
     uint64_t began_change; /* The store's last change at that time. */
     uint32_t joined_round; /* A reply to this round may be older than the request. */
-    bool is_claim;
+    bool is_claim, is_plain;
 };
 
 struct gn_turns {
@@ -236,7 +238,9 @@ static struct turn *need_turn(struct gn_turns *t, struct gn_turn_places *places)
 static enum gn_err add_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req,
                             struct gn_turn_places *places)
 {
-    const uint64_t timeout_s = req->timeout_s ? gn_time_min(req->timeout_s, UINT32_MAX) : GN_TURNS_TIMEOUT_S;
+    const bool is_plain = req->use == GN_API_TURN_PLAIN;
+    const uint64_t wanted_s = req->timeout_s ? req->timeout_s : GN_TURNS_TIMEOUT_S;
+    const uint64_t timeout_s = gn_time_min(wanted_s, is_plain ? PLAIN_TIMEOUT_S : UINT32_MAX);
     struct turn *turn = need_turn(t, places);
     struct turn_wait *w = turn ? gn_alloc_zeroed(t->env->alloc, 1, sizeof *w) : NULL;
     if (!w)
@@ -247,7 +251,8 @@ static enum gn_err add_wait(struct gn_turns *t, struct gn_api_call *call, const 
                             .began_ms = gn_os_clock_wall_ms(),
                             .began_change = gn_spaces_store_last_change(t->store),
                             .joined_round = turn->requester.round,
-                            .is_claim = req->use == GN_API_TURN_CLAIM};
+                            .is_claim = req->use == GN_API_TURN_CLAIM,
+                            .is_plain = is_plain};
     GN_CHECK(turn->phase == ASKING); /* Invariant 1. */
     gn_list_push_back(&turn->waits, &w->node);
     t->waits_len++;
@@ -648,6 +653,8 @@ bool gn_turns_hold(struct gn_turns *t, const struct gn_api_kv_turn *req)
     }
     const bool is_valid = gn_turn_places_init(&places, t->config.replica, req->keys, req->len) == GN_OK;
     bool is_held = is_valid && places.len == 0;
+    if (is_held)
+        t->last_use = (struct gn_turn_use){0};
     for (struct gn_list_node *n = gn_list_first(&t->turns); n && is_valid && !is_held; n = gn_list_next(&t->turns, n)) {
         struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
         is_held = turn->phase != ASKING && gn_turn_places_cover(&turn->places, &places) && use_turn(t, turn, req->use);
@@ -847,7 +854,6 @@ static void probe_lenders(struct gn_turns *t, const struct turn *turn)
     }
 }
 
-/* A silent lender is skipped within seconds. A shorter timeout must not keep a member that is cut off from writing. */
 static bool awaits_silent_lender(const struct gn_turns *t, const struct turn *turn, gn_time_us now)
 {
     const struct gn_requester *a = &turn->requester;
@@ -859,11 +865,16 @@ static bool awaits_silent_lender(const struct gn_turns *t, const struct turn *tu
     return turn->suspects_outage;
 }
 
-static struct turn_wait *find_overdue_wait(const struct turn *turn, gn_time_us now)
+/* A silent lender is skipped within seconds. A shorter timeout must not keep a member that is cut off from writing,
+ * and only a plain write is stored after its timeout. */
+static struct turn_wait *find_overdue_wait(const struct gn_turns *t, const struct turn *turn, gn_time_us now)
 {
-    GN_LIST_FOR (n, &turn->waits)
-        if (GN_CONTAINER_OF(n, struct turn_wait, node)->deadline <= now)
-            return GN_CONTAINER_OF(n, struct turn_wait, node);
+    const bool is_extended = awaits_silent_lender(t, turn, now);
+    GN_LIST_FOR (n, &turn->waits) {
+        struct turn_wait *w = GN_CONTAINER_OF(n, struct turn_wait, node);
+        if (w->deadline <= now && (w->is_plain || !is_extended))
+            return w;
+    }
     return NULL;
 }
 
@@ -877,7 +888,7 @@ static void on_probe_alarm(void *owner)
     GN_LIST_FOR (n, &t->turns) {
         struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
         const struct gn_requester *a = &turn->requester;
-        for (struct turn_wait *w; (w = find_overdue_wait(turn, now)) && !awaits_silent_lender(t, turn, now);)
+        for (struct turn_wait *w; (w = find_overdue_wait(t, turn, now));)
             finish_wait(w, GN_E_TIMEOUT, "timed out while waiting for the other members' turns. Nothing was written");
         const bool is_slow = a->round > 1 || (a->round == 1 && now - a->asked_at >= GN_SKIPS_PROBE_INTERVAL);
         has_slow_turn |= is_slow || turn->suspects_outage;

@@ -53,7 +53,8 @@ struct gn_turn_use gn_turns_last_use(const struct gn_turns *t);
  * acknowledging those writes. */
 bool gn_turns_has_lapsed(struct gn_turns *t, struct gn_turn_use use);
 /* Finishes `call` without a result, from the event loop, while this node has the turn. The call can be cancelled. Fails
- * with GN_E_TIMEOUT after req->timeout_s, or with the error that has kept the node from storing a lender's entry. */
+ * with GN_E_TIMEOUT after req->timeout_s, which is at most 10 s for a plain write, or with the error that has kept the
+ * node from storing a lender's entry. */
 void gn_turns_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req);
 
 /* Call these two functions from the store's callbacks, before the next batch is opened. */

@@ -47,7 +47,7 @@ struct gn_batch {
     struct gn_slice *turn_keys; /* The names of the keys whose turn the batch needs. */
     size_t turn_len;
     bool has_condition;
-    bool lacks_turn; /* True if the batch may still turn out to need the turn of a marked entry. */
+    bool checks_marks; /* True if the batch may still turn out to need the turn of a marked entry. */
     uint64_t dated_ms;
     bool deletes_absent_keys;
     bool depends_on_pending;
@@ -198,7 +198,7 @@ void gn_batch_forgo_turn(struct gn_batch *b)
 {
     GN_CHECK(!b->has_condition);
     b->turn_len = 0;
-    b->lacks_turn = false;
+    b->checks_marks = false;
 }
 
 void gn_batch_set_date(struct gn_batch *b, uint64_t dated_ms)
@@ -265,7 +265,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
         err = check_unique(b, why);
     for (size_t i = 0; i < b->len && b->has_condition && !err; i++)
         err = add_turn_key(b, b->items[i].name);
-    b->lacks_turn = !b->has_condition && !req->forgoes_turn;
+    b->checks_marks = !b->has_condition && !req->forgoes_turn;
     if (err)
         gn_batch_free(b);
     else
@@ -343,14 +343,14 @@ static const struct gn_kv_entry *stored_entry_of(const struct gn_replica_slot *s
 /* Returns GN_E_STALE if plain writes must wait, and adds their keys to the batch's turn. */
 static enum gn_err find_waiting_writes(struct gn_batch *b, const struct gn_replica_slot *slots)
 {
-    for (size_t i = 0; i < b->len && b->lacks_turn; i++) {
+    for (size_t i = 0; i < b->len && b->checks_marks; i++) {
         struct item *item = &b->items[i];
         item->change.lacks_turn = !item->change.is_conditional; /* The caller of a derived write has its turn. */
         if (gn_kv_write_must_wait(&item->change, stored_entry_of(&slots[i])) && add_turn_key(b, item->name))
             return GN_E_NO_MEMORY;
     }
-    const bool must_wait = b->lacks_turn && b->turn_len > 0;
-    b->lacks_turn = false;
+    const bool must_wait = b->checks_marks && b->turn_len > 0;
+    b->checks_marks = false;
     return must_wait ? GN_E_STALE : GN_OK;
 }
 

@@ -103,7 +103,7 @@ struct write {
     struct gn_turn_use use;    /* The turn under which the entries were written, or zero. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
-    bool is_immediate;
+    bool is_direct;         /* The caller waits for the turn by itself. */
     struct gn_batch *batch; /* The entries, until they are in the store. */
     size_t versions_len;
     uint64_t versions[];
@@ -691,7 +691,7 @@ static void store_batch(struct write *w)
         err = write_batch(w, sp, &written, why);
     struct gn_api_kv_turn turn = gn_batch_turn(w->batch);
     turn.timeout_s = w->within_s;
-    if (err == GN_E_STALE && !w->is_immediate) {
+    if (err == GN_E_STALE && !w->is_direct) {
         await_turn(w, sp, &turn);
         return;
     }
@@ -704,6 +704,8 @@ static void store_batch(struct write *w)
         /* Even if nothing was written, wait for the commit, because the conditions may depend on earlier writes that
          * are not on disk yet. */
         w->wanted = written > 0 ? w->wanted : 0;
+        if (w->is_direct)
+            gn_api_part(w->call, NULL);
         await_commit(w, sp, written);
         return;
     }
@@ -836,7 +838,7 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                         .within_s = req->timeout_s,
                         .use = req->has_turn ? gn_turns_last_use(sp->turns) : (struct gn_turn_use){0},
                         .is_batch = true,
-                        .is_immediate = req->is_immediate,
+                        .is_direct = req->is_direct,
                         .writes = s,
                         .space_id = req->space,
                         .batch = batch,

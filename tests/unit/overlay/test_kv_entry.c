@@ -168,7 +168,7 @@ static void only_a_conditional_value_makes_a_plain_write_wait(void **state)
 
 static void a_lost_renewal_loses_no_value_if_the_winner_has_seen_that_value(void **state)
 {
-    const struct gn_kv_change plain = {0}, renewal = {.is_renewal = true};
+    const struct gn_kv_change plain = {0}, renewal = {.ttl_s = 60, .is_renewal = true};
     const struct gn_kv_entry first = write_over(NULL, 1, plain), second = write_over(&first, 1, plain);
     const struct gn_kv_entry informed = write_over(&second, 3, plain), uninformed = write_over(&first, 3, plain);
     struct gn_kv_entry renewed = second;
@@ -179,6 +179,8 @@ static void a_lost_renewal_loses_no_value_if_the_winner_has_seen_that_value(void
         assert_true(gn_kv_conflict_is_lost_renewal(&renewed, &informed));
         assert_false(gn_kv_conflict_is_lost_renewal(&renewed, &uninformed));
     }
+    renewed = write_over(&renewed, 1, (struct gn_kv_change){.is_renewal = true});
+    assert_false(gn_kv_conflict_is_lost_renewal(&renewed, &informed)); /* This renewal has removed the expiry. */
 }
 
 static void an_expiry_keeps_its_milliseconds_whatever_the_salt_was(void **state)
