@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/os_file.h"
@@ -32,6 +34,7 @@
 #define IDENTITY_FILE "identity.key"
 #define SETTINGS_FILE "config.ini"
 #define STORE_FILE "store/data.mdb"
+#define LINKS_MAX 40U   /* Linux follows no more symbolic links in one path. */
 #define OMITTED_MAX 32U /* Maximum number of foreign files in the data folder that a backup names. */
 #define NS_PER_SECOND INT64_C(1000000000)
 
@@ -244,23 +247,46 @@ static enum gn_err seal_settings(struct saving *s)
     return seal_omission(s, s->path);
 }
 
-/* A private node cannot start without its key, which is usually outside the data folder. */
+/* Returns true if `path` means the same file in every process. A relative path does not, and neither does a chain of
+ * links that leads into /proc, as /dev/stdin and /dev/fd/3 do. */
+static bool is_same_in_every_process(const char *path)
+{
+    char link[PATH_MAX], target[PATH_MAX];
+    (void)snprintf(link, sizeof link, "%s", path);
+    for (unsigned i = 0; link[0] == '/' && i < LINKS_MAX; i++) {
+        struct statfs fs;
+        const int fd = open(link, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        if (fd < 0)
+            return false;
+        const bool is_outside_proc = fstatfs(fd, &fs) == 0 && fs.f_type != PROC_SUPER_MAGIC;
+        (void)close(fd);
+        const ssize_t len = readlink(link, target, sizeof target);
+        if (!is_outside_proc || len <= 0)
+            return is_outside_proc;
+        const size_t folder_len = target[0] == '/' ? 0 : (size_t)(strrchr(link, '/') + 1 - link);
+        if (folder_len + (size_t)len >= sizeof link)
+            return false;
+        memcpy(link + folder_len, target, (size_t)len);
+        link[folder_len + (size_t)len] = '\0';
+    }
+    return false;
+}
+
+/* A private node cannot start without its key, which is usually outside the data folder. An unreadable key only warns,
+ * because a credential of systemd exists only while the service runs. */
 static enum gn_err seal_network_key(struct saving *s)
 {
-    char resolved[PATH_MAX];
     if (!gn_private_network_key_path(s->path, s->job->folder))
         return GN_OK;
-    /* The node has resolved the path of a file. A path such as /dev/stdin would mean another file in this process. */
-    const bool is_readable =
-        realpath(s->path, resolved) && strcmp(resolved, s->path) == 0 && access(resolved, R_OK) == 0;
+    const bool is_readable = is_same_in_every_process(s->path) && access(s->path, R_OK) == 0;
     const enum gn_err err = is_readable ? seal_file(s, GN_BACKUP_NETWORK_KEY) : GN_E_NOT_FOUND;
     s->has_network_key = !err;
     if (err != GN_E_NOT_FOUND)
         return err;
     gn_backup_notice(s->job->notices,
-                     "the backup does not include the network key, because the file %.300s cannot be read", s->path);
-    if (s->job->lacks_network_key)
-        *s->job->lacks_network_key = true;
+                     "the backup does not include the network key, because the file %.300s cannot be read. Keep a "
+                     "separate copy of that key",
+                     s->path);
     return seal_omission(s, s->path);
 }
 

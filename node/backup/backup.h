@@ -25,9 +25,8 @@ struct gn_backup_job {
     const struct gn_backup_notices *notices; /* Receives everything that was left out. May be NULL. */
     bool new_identity;                       /* A restore creates an identity instead of using the saved one. */
     /* The other fields apply only to saving. */
-    bool is_running;         /* If this is false, the caller must hold the lock of the data folder. */
-    bool no_content;         /* The uploads and downloads in the data folder are left out. */
-    bool *lacks_network_key; /* Is set to true if the node's network key cannot be read. May be NULL. */
+    bool is_running; /* If this is false, the caller must hold the lock of the data folder. */
+    bool no_content; /* The uploads and downloads in the data folder are left out. */
 };
 
 /* Writes a backup. A new file has mode 0600, and gets its name only when it is complete. `why` describes an error. */

@@ -51,7 +51,7 @@ struct settling {
     size_t len;
     struct tally missing, touched, denied;
     uint64_t lost_members;    /* Files of folders that were stored in the data folder. */
-    char moved_key[PATH_MAX]; /* The missing file of the network key that the saved copy replaces, or "". */
+    char moved_key[PATH_MAX]; /* The former path of the network key that was restored as a copy, or "". */
 };
 
 /* ---- Shared and fetched files ---- */
@@ -360,23 +360,35 @@ static enum gn_err settle_database(struct settling *s, const char *name,
 
 /* ---- Files that the settings name ---- */
 
-/* Fills `out` with the setting `network-key` of the file `settings`. Returns false if there is no such setting. */
-static bool read_configured_key(char out[PATH_MAX], const char *settings)
+struct configured_key {
+    char path[PATH_MAX];
+    size_t folder_len; /* The length of the data folder at the start of `path`, or 0 if the setting is absolute. */
+};
+
+/* Fills `out` with the setting `network-key` of the config.ini in `folder`. Returns false if there is none. */
+static bool read_configured_key(struct configured_key *out, const char *folder)
 {
-    char *errors = NULL;
+    char *errors = NULL, settings[PATH_MAX];
     size_t len = 0;
     struct gn_config config;
     FILE *ignored = open_memstream(&errors, &len);
-    out[0] = '\0';
-    if (ignored && gn_config_init(&config) == GN_OK) {
-        if (gn_config_read_file(&config, settings, ignored) == GN_OK)
-            (void)snprintf(out, PATH_MAX, "%s", gn_config_text(&config, GN_CONF_NETWORK_KEY));
+    *out = (struct configured_key){.folder_len = 0};
+    /* A relative setting inherits this "./", which distinguishes it from an absolute path in the data folder. */
+    if (ignored && gn_datadir_join(settings, folder, "./config.ini") == GN_OK && gn_config_init(&config) == GN_OK) {
+        const bool is_read = gn_config_read_file(&config, settings, ignored) == GN_OK;
+        const char *key = is_read ? gn_config_text(&config, GN_CONF_NETWORK_KEY) : "";
+        const size_t base_len = strlen(settings) - strlen("config.ini");
+        out->folder_len = strncmp(key, settings, base_len) == 0 ? strlen(folder) : 0;
+        if (out->folder_len > 0)
+            (void)snprintf(out->path, sizeof out->path, "%s/%s", folder, key + base_len);
+        else
+            (void)snprintf(out->path, sizeof out->path, "%s", key);
         gn_config_fini(&config);
     }
     if (ignored)
         (void)fclose(ignored);
     free(errors);
-    return out[0] != '\0';
+    return out->path[0] != '\0';
 }
 
 /* Returns true if `copy` and `original` are two files with the same key. */
@@ -398,25 +410,45 @@ static bool is_redundant_key(const char *copy, const char *original)
     return is_equal;
 }
 
-/* The saved network key replaces only a missing file, because the user may have put a newer key in its place. */
+/* Returns true if the setting `key` names the path `recorded`. The folder to which a relative setting referred is
+ * unknown, so such a setting is compared with the end of that path. */
+static bool names_recorded_key(const struct configured_key *key, const char *recorded)
+{
+    const char *end = key->path + key->folder_len;
+    const size_t len = strlen(recorded);
+    const size_t skipped = key->folder_len > 0 && len > strlen(end) ? len - strlen(end) : 0;
+    return strcmp(recorded + skipped, end) == 0;
+}
+
+/* The saved network key replaces only the file from which it was read, and only if that file is missing, because the
+ * user may have chosen a newer key. */
 static enum gn_err settle_network_key(struct settling *s)
 {
-    char copy[PATH_MAX], settings[PATH_MAX], original[PATH_MAX], why[GN_CONF_EDIT_WHY_MAX + GN_WHY_MAX];
+    char copy[PATH_MAX], settings[PATH_MAX], recorded[PATH_MAX], why[GN_CONF_EDIT_WHY_MAX + GN_WHY_MAX];
+    struct configured_key configured;
     if (gn_datadir_join(copy, s->folder, GN_BACKUP_NETWORK_KEY) || access(copy, F_OK) != 0 ||
-        gn_datadir_join(settings, s->folder, "config.ini"))
+        gn_datadir_join(settings, s->folder, "config.ini") || !gn_private_network_key_path(recorded, s->folder))
         return GN_OK;
-    const bool is_configured = read_configured_key(original, settings);
-    if ((!is_configured && !gn_private_network_key_path(original, s->folder)) || strcmp(original, copy) == 0)
+    const bool is_configured = read_configured_key(&configured, s->folder);
+    const char *original = is_configured ? configured.path : recorded;
+    if (strcmp(original, copy) == 0)
         return GN_OK;
     if (is_redundant_key(copy, original))
         return unlink(copy) == 0 ? GN_OK : gn_err_from_errno(errno);
+    memcpy(s->moved_key, recorded, sizeof recorded);
+    if (is_configured && !names_recorded_key(&configured, recorded)) {
+        gn_backup_notice(s->notices,
+                         "the settings name the network key %.150s, but the backup has the key %.150s, with which the "
+                         "node last started. That key was restored as %.150s",
+                         original, recorded, copy);
+        return GN_OK;
+    }
     if (access(original, F_OK) == 0 || errno == EACCES) {
         gn_backup_notice(s->notices,
                          "the network key %.200s is unreadable or differs from the saved key, which is in %.200s",
                          original, copy);
         return GN_OK;
     }
-    memcpy(s->moved_key, original, sizeof original);
     const bool is_set = is_configured && gn_config_edit(why, settings, GN_CONF_NETWORK_KEY, copy) == GN_OK;
     gn_backup_notice(s->notices, "the network key %.200s is missing, and was restored as %.200s. %s", original, copy,
                      is_set ? "The data folder's config.ini now names that file" : "Pass that file to --network-key");

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -135,12 +134,15 @@ enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, cons
     return GN_OK;
 }
 
+/* The key's path keeps its symbolic links, because Kubernetes deletes their targets whenever a Secret changes. */
 static enum gn_err write_note(char why[GN_WHY_MAX], const char *dir, const char *name, const char *key)
 {
-    char path[PATH_MAX], absolute[PATH_MAX], old[NOTE_MAX], note[NOTE_MAX];
+    char path[PATH_MAX], cwd[PATH_MAX], old[NOTE_MAX], note[NOTE_MAX];
     enum gn_err err = gn_datadir_join(path, dir, GN_PRIVATE_NETWORK_FILE);
     if (!err) {
-        (void)snprintf(note, sizeof note, FORMAT_LINE "%.64s\n%s\n", name, realpath(key, absolute) ? absolute : key);
+        char joined[PATH_MAX];
+        const bool is_joined = key[0] != '/' && getcwd(cwd, sizeof cwd) && gn_datadir_join(joined, cwd, key) == GN_OK;
+        (void)snprintf(note, sizeof note, FORMAT_LINE "%.64s\n%s\n", name, is_joined ? joined : key);
         read_note(old, path);
         /* An unchanged file is not written again, so that the node also starts on a full disk. */
         err = strcmp(old, note) == 0 ? GN_OK : gn_os_owned_write(path, note, strlen(note), GN_OWNED_SECRET);

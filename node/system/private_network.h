@@ -3,9 +3,9 @@
  * The DHT records of such a folder are private. A node that started without the key would give them to any node of the
  * open network, so that start is refused unless the user asks to leave the private network.
  *
- * The file GN_PRIVATE_NETWORK_FILE has three lines: the format number 1, the network's name, and the path of the key
- * file. Only the existence of the file decides; its lines serve the advice in the error message,
- * and give a backup the path of the key.
+ * The file GN_PRIVATE_NETWORK_FILE has three lines: the format number 1, the network's name, and the absolute path of
+ * the key file. Only the existence of the file decides; its lines serve the advice in the error message, and give a
+ * backup the path of the key.
  */
 #ifndef GN_NODE_SYSTEM_PRIVATE_NETWORK_H
 #define GN_NODE_SYSTEM_PRIVATE_NETWORK_H

@@ -1,10 +1,12 @@
 """backup_network_key.py - the backup of a private node contains its network key, and a restore uses that key if its file is missing."""
 import json
+import os
 import pathlib
 import shutil
+import subprocess
 
 from backup_snapshot import passphrase
-from libswarm import Node, Swarm, check, extended, main, run
+from libswarm import PROGRAM, Node, Swarm, check, extended, main, run
 
 
 def say(node, *args):
@@ -72,16 +74,63 @@ def a_restore_keeps_an_existing_key_and_follows_a_moved_one():
 
 
 @extended
-def a_backup_without_the_key_is_incomplete():
+def a_backup_without_the_key_only_warns():
     with Swarm() as swarm:
         key = new_key(swarm)
         node = Node(swarm, 0, ["--network-key", str(key)]).start().wait_ready()
         key.unlink()
-        for options, code in ((), 0), (("--require-complete",), 1):
-            file, done = back_up(swarm, node, "--json", *options)
-            check(done.returncode == code and not json.loads(done.stdout)["complete"] and b"network key" in done.stderr, f"{done}")
+        file, done = back_up(swarm, node, "--json", "--require-complete")
+        check(done.returncode == 0 and json.loads(done.stdout)["complete"] and b"network key" in done.stderr, f"{done}")
         _, copy, said = restore(swarm, file, 1)
         check(not copy.exists() and f"does not include {key}" in said, said)
 
 
-main(a_restored_node_starts_without_the_file_of_its_key, a_restore_keeps_an_existing_key_and_follows_a_moved_one, a_backup_without_the_key_is_incomplete)
+@extended
+def a_backup_follows_the_links_of_a_secret_but_not_those_of_its_own_process():
+    with Swarm() as swarm:
+        top = pathlib.Path(swarm.dir)
+        (top / "..first").mkdir()
+        secret = new_key(swarm, "..first/team.key").read_bytes()
+        (top / "..data").symlink_to("..first")
+        (top / "team.key").symlink_to("..data/team.key")
+        node = Node(swarm, 0, ["--network-key", os.path.relpath(top / "team.key")]).start().wait_ready()
+        (top / "..first").rename(top / "..second")
+        (top / "..data").unlink()
+        (top / "..data").symlink_to("..second")
+        file, done = back_up(swarm, node, "--require-complete")
+        check(done.returncode == 0 and b"network key" not in done.stderr, f"{done}")
+        node.stop()
+        (top / "..data").unlink()
+        check(restore(swarm, file, 1)[1].read_bytes() == secret, "the backup has another key")
+        (top / "input").symlink_to("/dev/stdin")
+        for path in "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0", top / "input":
+            pathlib.Path(node.dir, "network.id").write_text(f"1\nteam\n{path}\n")
+            file.unlink()
+            with open(top / "..second/team.key") as other:
+                done = subprocess.run([PROGRAM, "--data-dir", node.dir, "backup", file, *passphrase(swarm)], stdin=other, capture_output=True, timeout=120)
+            check(done.returncode == 0 and b"does not include the network key" in done.stderr, f"{done}")
+
+
+@extended
+def a_restore_rewrites_only_the_setting_of_the_saved_key():
+    with Swarm() as swarm:
+        node = Node(swarm, 0)
+        settings = pathlib.Path(node.dir, "config.ini")
+        settings.parent.mkdir(mode=0o700, exist_ok=True)
+        old, new = new_key(swarm, "a.key"), new_key(swarm, "b.key")
+        settings.write_text("[node]\nnetwork-key = ../a.key\n")
+        node.start().wait_ready().stop()
+        file, hidden = back_up(swarm, node)[0], old.rename(old.with_name("hidden"))
+        restored, copy, said = restore(swarm, file, 1)
+        hidden.rename(old)
+        check(str(copy) in pathlib.Path(restored.dir, "config.ini").read_text(), said)
+        say(node, "config", "set", "network-key", new)
+        file = back_up(swarm, node)[0]
+        new.unlink()
+        restored, copy, said = restore(swarm, file, 2)
+        check(str(new) in pathlib.Path(restored.dir, "config.ini").read_text(), "the old key has replaced the new one")
+        check(copy.read_bytes() == old.read_bytes() and "a.key, with which the node last started" in said, said)
+
+
+main(a_restored_node_starts_without_the_file_of_its_key, a_restore_keeps_an_existing_key_and_follows_a_moved_one, a_backup_without_the_key_only_warns,
+     a_backup_follows_the_links_of_a_secret_but_not_those_of_its_own_process, a_restore_rewrites_only_the_setting_of_the_saved_key)

@@ -347,7 +347,7 @@ static int cmd_backup(struct gn_cli *cli)
         code = check_identity(cli);
     if (!code)
         code = read_passphrase(cli, passphrase, true);
-    bool running = false, lacks_keys = false, lacks_network_key = false;
+    bool running = false, lacks_keys = false;
     if (!code)
         code = find_node(cli, &running);
     const struct gn_backup_job job = {.folder = cli->data_dir,
@@ -357,8 +357,7 @@ static int cmd_backup(struct gn_cli *cli)
                                       .passphrase = gn_slice_str(passphrase),
                                       .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli},
                                       .is_running = running && !move,
-                                      .no_content = gn_cli_value(cli, "no-content") != NULL,
-                                      .lacks_network_key = &lacks_network_key};
+                                      .no_content = gn_cli_value(cli, "no-content") != NULL};
     const bool json = cli->json;
     cli->json = false; /* The report is the only JSON of this command. */
     if (!code && running && move)
@@ -368,8 +367,6 @@ static int cmd_backup(struct gn_cli *cli)
         code = job.is_running ? save_running(cli, report, &lacks_keys, &job)
                               : save_stopped(cli, report, &lacks_keys, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
-    if (!code && lacks_network_key)
-        report_gap(report, "a restored node cannot start without a separate copy of its network key");
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
     if (!code && move)
@@ -391,7 +388,7 @@ static const struct gn_cli_option backup_options[] = {
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
     {"no-content", 0, NULL, "leave out the uploads and downloads that are stored in the data folder"},
-    {"require-complete", 0, NULL, "also exit with 1 if a replica is out of sync, or the network key cannot be read"},
+    {"require-complete", 0, NULL, "also exit with 1 if a replica is out of sync with the other members"},
     {0},
 };
 
