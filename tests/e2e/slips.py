@@ -92,6 +92,7 @@ def a_name_before_a_slash_never_selects_the_default_space():
     with Swarm() as swarm:
         node, owner = swarm.start(2)
         ok(node, "kv", "put", "team/early", "v", "--space", "_default")
+        check("warning" not in ok(node, "kv", "put", "/x", "v")[1], "a node without spaces has warned")
         for args in (("put", "team/x", "v"), ("get", "team/early"), ("del", "team/early"), ("del", "team/", "--prefix"), ("list", "team/"),
                      ("export", "team/"), ("watch", "team/"), ("history", "team/"), ("conflicts", "team/"), ("restore", "team/x", "--at", "1m")):
             result = node.cli("kv", *args)
@@ -100,10 +101,13 @@ def a_name_before_a_slash_never_selects_the_default_space():
         ok(node, "kv", "space", "join", ok(owner, "kv", "space", "invite", "team", "--write")[0])
         ok(node, "kv", "put", "Team/x", "shared", "--wait", "2")
         check(ok(owner, "kv", "get", "team/x")[0] == "shared", "a key of the default space has diverted the write")
-        for key in "_default/meant/x", "plain", "/x", "https://host/x":
-            check("warning" not in ok(node, "kv", "put", key, "v")[1], f"{key} causes a warning")
+        for key, *options in ("_default/meant/x",), ("plain",), ("/x", "--space", "_default"):
+            check("warning" not in ok(node, "kv", "put", key, "v", *options)[1], f"{key} causes a warning")
+        slips = ["/x", "_defualt/x", "own/x", "t\u00ebam/x", f"{node.id[1:]}/x"]
+        for key in slips:
+            check(f"'{key[:-2]}' is not the name of a space" in ok(node, "kv", "put", key, "v", "-q")[1], f"{key} causes no warning")
         stored = [entry["key"] for entry in node.json("GET", "/v1/kv/_default")["entries"]]
-        check(stored == ["/x", "https://host/x", "meant/x", "plain", "team/early"], stored)
+        check(stored == sorted([*slips, "meant/x", "plain", "team/early"]), stored)
 
 
 @extended

@@ -154,6 +154,8 @@ static int cmd_kv_put(struct gn_cli *cli)
     if (!code && gn_cli_value(cli, "check") && !gn_cli_value(cli, "space") && strchr(cli->args[0], '/'))
         code = gn_cli_kv_refuse_unknown_space(cli->args[0]); /* An empty $SPACE would register the service nowhere. */
     if (!code)
+        code = gn_cli_kv_warn_of_mistyped_space(cli, cli->args[0]);
+    if (!code)
         code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code || !answer)
         return code;

@@ -1,6 +1,7 @@
 /* cli/commands/kv/kv_target.c - splits SPACE/KEY into the option --space and a key. */
 #include "cli/commands/kv/kv_target.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/commands/common/names.h"
@@ -43,6 +44,23 @@ int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix)
     cli->args[0] = argument + len + has_slash;
     cli->given[cli->given_len].option = &option;
     cli->given[cli->given_len++].value = argument;
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_kv_warn_of_mistyped_space(struct gn_cli *cli, const char *key)
+{
+    char typed[64], shown[64];
+    bool has_spaces = false;
+    if (gn_cli_value(cli, "space") || !strchr(key, '/'))
+        return GN_EXIT_DONE;
+    const int code = gn_cli_has_spaces(cli, &has_spaces);
+    if (code || !has_spaces)
+        return code;
+    (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(key, "/"), key);
+    gn_cli_sanitize(shown, sizeof shown, typed);
+    gn_cli_warn("'%s' is not the name of a space, so the key goes into this node's default space. See 'ghostnet kv "
+                "space list' for the names, or pass --space " GN_API_DEFAULT_SPACE,
+                shown);
     return GN_EXIT_DONE;
 }
 

@@ -12,6 +12,9 @@ int gn_cli_kv_split_space(struct gn_cli *cli, bool is_prefix);
 /* Works like gn_cli_kv_split_space for a PREFIX argument. The bare name of a space also selects that space, unless it
  * is a prefix of keys in the default space. */
 int gn_cli_kv_split_prefix(struct gn_cli *cli);
+/* Call this after gn_cli_kv_split_space, before a write. Warns if `key` has a slash that has selected no space, as
+ * after an empty variable, unless the node has only its default space. Returns an exit code. */
+int gn_cli_kv_warn_of_mistyped_space(struct gn_cli *cli, const char *key);
 /* Reports that `argument`, a key or a prefix, does not start with the name of a space. Returns the exit code. */
 int gn_cli_kv_refuse_unknown_space(const char *argument);
 
