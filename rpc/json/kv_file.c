@@ -17,6 +17,7 @@
 /* The punctuation that an exported value can have without quotes. Earlier releases used the same set for keys. */
 #define UNQUOTED "_./:@,+-"
 #define DELIMITERS "\t,;"
+#define COMMENT_SIGNS "#;"
 #define CSV_ADVICE "A CSV file must start with the row key,value"
 #define LOOKS_LIKE_CSV \
     "the line looks like CSV: expected KEY=VALUE. " CSV_ADVICE ". Put a key in quotes if it contains ',', ';' or '|'"
@@ -414,16 +415,18 @@ static struct gn_slice title_at(uint8_t *start, const uint8_t *end)
  * table. Commas and semicolons are common in keys and values, so only a header shows that they are delimiters. */
 static uint8_t find_delimiter(uint8_t *start, const uint8_t *end)
 {
-    uint8_t *delimiter = find_any(start, end, DELIMITERS), *tab = find_any(start, end, "\t");
-    const uint8_t *sign = find_any(start, end, "=");
+    /* A key in quotes can contain a tab or '='. */
+    uint8_t *close = is_one_of(*start, "\"'") ? closing_quote(start, end, true) : NULL;
+    uint8_t *rest = close && close + 1 < end && is_one_of(close[1], "= \t") ? close : start;
+    uint8_t *delimiter = find_any(start, end, DELIMITERS), *tab = find_any(rest, end, "\t");
+    const uint8_t *sign = find_any(rest, end, "=");
     if (delimiter == end)
         return 0;
     const struct gn_slice first = title_at(start, end), second = title_at(delimiter + 1, end);
     if (is_header_row(first, second) || is_header_row(second, first))
         return *delimiter;
     /* The '=' of a URL or of base64 is inside the second cell, whereas "KEY<tab>= VALUE" is an aligned pair. */
-    const bool is_sign_in_value =
-        is_alnum(*start) && skip_shell_word(start, end) == start && skip_spaces(tab, end) < sign;
+    const bool is_sign_in_value = skip_shell_word(start, end) == start && skip_spaces(tab, end) < sign;
     return tab < end && (sign == end || is_sign_in_value) ? '\t' : 0;
 }
 
@@ -484,7 +487,9 @@ static enum gn_err parse_row(struct gn_kv_file *f, struct gn_kv_file_item *out)
     if (find_cell(f, out, &key))
         return GN_E_MALFORMED;
     const bool has_one_cell = f->at == f->end || *f->at == '\n';
-    if (has_one_cell && is_one_of(*key.start, "#;")) {
+    /* A spreadsheet pads a comment above its table with a delimiter. */
+    const bool is_padded = is_first && trim_end(f->at, line_end(f)).len == 0;
+    if ((has_one_cell || is_padded) && is_one_of(*key.start, COMMENT_SIGNS)) {
         out->warning = "the line has only one cell, and is skipped as a comment";
         return GN_OK;
     }
@@ -516,10 +521,13 @@ static enum gn_err parse_row(struct gn_kv_file *f, struct gn_kv_file_item *out)
 static enum gn_err check_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
     const bool is_row = f->separator != '=';
-    if (is_row && is_header_row(out->value, out->key))
+    struct gn_slice title = out->key;
+    while (title.len > 0 && is_one_of(title.data[0], COMMENT_SIGNS " "))
+        title = gn_slice_of(title.data + 1, title.len - 1U);
+    if (is_row && is_header_row(out->value, title))
         return suspect(f, out, "the header has the value before the key: expected the keys in the first column");
-    if (is_row && is_header_row(out->key, out->value)) {
-        const bool is_skipped = f->mode == GN_KV_FILE_STRICT || f->separator != '\t';
+    if (is_row && is_header_row(title, out->value)) {
+        const bool is_skipped = f->mode == GN_KV_FILE_STRICT || f->separator != '\t' || title.len < out->key.len;
         out->key.len = is_skipped ? 0 : out->key.len;
         out->warning = is_skipped ? "skipping the header of the table"
                                   : "the row looks like the header of a table, but is stored as a key";
@@ -538,14 +546,35 @@ static bool is_json_object(uint8_t *start, const uint8_t *end)
     return *start == '{' && has_prefix(skip_spaces(start + 1, end), end, "\"");
 }
 
-/* Decides whether the file is a table, unless the line from f->at to `end` is a comment. A row such as "#101<tab>Sales"
- * is not a comment. */
-static void decide_form(struct gn_kv_file *f, const uint8_t *end)
+/* Concatenated files can have a byte order mark at the start of each original file. */
+static void skip_byte_order_mark(struct gn_kv_file *f)
 {
-    const uint8_t delimiter = is_json_object(f->at, end) ? 0 : find_delimiter(f->at, end);
-    const bool is_comment = is_one_of(*f->at, "#;") && !(delimiter && is_alnum(f->at[1]));
-    f->has_first_row = !is_comment;
-    f->delimiter = is_comment ? 0 : delimiter;
+    if (has_prefix(f->at, f->end, BYTE_ORDER_MARK))
+        f->at += strlen(BYTE_ORDER_MARK);
+}
+
+static bool starts_document(const struct gn_kv_file *f)
+{
+    const uint8_t *start = skip_spaces(f->at, f->end);
+    return start < f->end && is_one_of(*start, "[{") && gn_kv_json_is_document(f);
+}
+
+/* Decides whether the file is a table. A line such as "#101<tab>Sales" can be a comment or a row, so the first line
+ * without a comment sign decides. If there is no such line, the last line decides. */
+static void decide_form(struct gn_kv_file *f)
+{
+    f->first_row = f->end;
+    for (struct gn_kv_file ahead = *f; ahead.at < ahead.end; next_line(&ahead)) {
+        skip_byte_order_mark(&ahead);
+        uint8_t *end = line_end(&ahead), *start = skip_spaces(ahead.at, end);
+        if (has_only(trim_end(start, end), DELIMITERS))
+            continue;
+        f->delimiter = is_json_object(start, end) || starts_document(&ahead) ? 0 : find_delimiter(start, end);
+        if (!is_one_of(*start, COMMENT_SIGNS)) {
+            f->first_row = start;
+            return;
+        }
+    }
 }
 
 /* Splits the line at f->at at its first '=' or tab. The key is empty if the line is not such a pair. */
@@ -583,15 +612,15 @@ static enum gn_err parse_line(struct gn_kv_file *f, struct gn_kv_file_item *out)
                                                 : reject(f, "expected KEY=VALUE");
     }
     f->at = skip_spaces(f->at, end);
-    if (f->at == end || (!f->has_first_row && has_only(trim_end(f->at, end), DELIMITERS)))
+    const bool precedes_first_row = f->at < f->first_row;
+    if (f->at == end || (precedes_first_row && has_only(trim_end(f->at, end), DELIMITERS)))
         return GN_E_NOT_FOUND;
-    if (!f->has_first_row)
-        decide_form(f, end);
-    if (f->delimiter) {
+    /* CSV starts with its header, so the lines before that header are comments. */
+    if (f->delimiter == '\t' || (f->delimiter && !precedes_first_row)) {
         const enum gn_err err = parse_row(f, out);
         return err || out->key.len == 0 ? err : check_pair(f, out);
     }
-    if (is_one_of(*f->at, "#;")) {
+    if (is_one_of(*f->at, COMMENT_SIGNS)) {
         out->warning = "the line is skipped as a comment. Use --literal to store it";
         return must_warn ? GN_OK : GN_E_NOT_FOUND;
     }
@@ -612,14 +641,12 @@ enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
     const bool is_literal = f->mode == GN_KV_FILE_LITERAL;
     enum gn_err err = GN_E_NOT_FOUND;
     while (err == GN_E_NOT_FOUND && (f->at < f->end || f->document)) {
-        /* Concatenated files can have a byte order mark at the start of each original file. */
-        if (!f->document && !is_literal && has_prefix(f->at, f->end, BYTE_ORDER_MARK))
-            f->at += strlen(BYTE_ORDER_MARK);
-        uint8_t *start = skip_spaces(f->at, f->end);
-        const bool may_be_json = !is_literal && !f->delimiter && start < f->end && is_one_of(*start, "[{");
-        if (f->document || (may_be_json && gn_kv_json_is_document(f))) {
-            f->has_first_row = true;
-            f->at = f->document ? f->at : start;
+        if (!is_literal && !f->first_row)
+            decide_form(f);
+        if (!is_literal && !f->document)
+            skip_byte_order_mark(f);
+        if (f->document || (!is_literal && !f->delimiter && starts_document(f))) {
+            f->at = f->document ? f->at : skip_spaces(f->at, f->end);
             err = gn_kv_json_next(f, out);
         } else {
             err = parse_line(f, out);

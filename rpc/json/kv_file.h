@@ -48,6 +48,7 @@ struct gn_kv_file_evidence {
  * and `values`, and zero the other fields. */
 struct gn_kv_file {
     uint8_t *at, *end;
+    const uint8_t *first_row; /* The first line without a comment sign, or NULL before the form has been decided. */
     enum gn_kv_file_mode mode;
     enum gn_kv_file_values values;
     struct gn_kv_file_evidence with_flags, without_flags;
@@ -55,7 +56,6 @@ struct gn_kv_file {
     bool has_saved;      /* gn_kv_file_batch has warned of a saved line. */
     unsigned lines;      /* Number of input lines that have been consumed. */
     uint8_t separator;   /* The separator of the previous pair, or 0 before the first pair. */
-    bool has_first_row;  /* The first row has been seen, and has decided whether the file is a table. */
     uint8_t delimiter;   /* The tab, ',' or ';' between the cells of a table, or 0 if the file is not a table. */
     enum { GN_KV_FILE_NO_DOCUMENT, GN_KV_FILE_ARRAY, GN_KV_FILE_ETCD } document; /* The open JSON document. */
     unsigned entries;                                                            /* Entries read from that document. */

@@ -67,11 +67,28 @@ def only_double_quotes_are_syntax_in_a_table():
             text = io.StringIO()
             csv.writer(text, delimiter=delimiter, quoting=quoting).writerows([("Key", "Value"), ("", ""), *cells.items()])
             importer.reads(text.getvalue(), cells, warned=[1])
-        importer.reads("# rooms\n#101\tSales\n# closed\nhall\t\t'A'\n", {"#101": "Sales", "hall": "'A'"}, warned=[3])
+        importer.reads("# rooms\n#101\tSales\n# closed\nhall\t\t'A'\n", {"#101": "Sales", "hall": "'A'"}, warned=[1, 3])
         importer.reads("url\thttp://host/?a=b\n#101\tSales\n", {"url": "http://host/?a=b", "#101": "Sales"})
         importer.reads("key,value\na,1\n", {"a": "1"}, "put", "--from", "-", warned=[1])
         for first in "#\ta comment\nA=1", "A\t= 1", "export\tA=1", '{"key":\t"A", "value": "1"}':
             importer.reads(first + "\n#old\t2\nB='x' # note\n", {"A": "1", "B": "x"})
+
+
+def the_first_line_without_a_comment_sign_decides_the_form():
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for key, value in ("/svc/url", "http://h/?a=b"), ("_tok", "YQ=="), ("\u00dcberschrift", "a=b"), ("# 101", "Sales"), ("#\u00e9", "1"):
+            importer.reads(f"{key}\t{value}\ncsp\t'self'\n#2\tx\n", {key: value, "csp": "'self'", "#2": "x"})
+        importer.reads('"cn=a"\tread\n#2\tx\n', {"cn=a": "read", "#2": "x"})
+        importer.reads('"a\tb"=1\n#2\tx\n', {"a\tb": "1"})
+        for rest in "A=1", '[{"key":\t"A", "value": "1"}]':
+            importer.reads(f"#comment\ttext\n\n{rest}\n", {"A": "1"})
+        for first in "#key\tvalue", "# Key\tValue", "# rooms\t":
+            for command in ("import",), ("put", "--from", "-"):
+                importer.reads(f"{first}\nA\t1\n", {"A": "1"}, *command, warned=[1])
+        importer.reads("# rooms, halls\nkey,value\n#1,a\n", {"#1": "a"}, warned=[2])
+        importer.reads("#1\ta\n#2\tb\n", {"#1": "a", "#2": "b"})
+        importer.reads("#comment\ttext\n#A=1\n", {})
 
 
 @extended
@@ -249,7 +266,9 @@ def import_keeps_values_that_are_newer_than_unsent_writes():
 
 if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
-         only_double_quotes_are_syntax_in_a_table, import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
+         only_double_quotes_are_syntax_in_a_table,
+         the_first_line_without_a_comment_sign_decides_the_form,
+         import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
          import_refuses_a_file_for_consul_whose_encoding_is_unclear,
          import_keeps_values_that_are_newer_than_a_backup, import_keeps_values_that_are_newer_than_unsent_writes,
