@@ -108,7 +108,7 @@ static void on_access_changed(void *data)
 {
     const struct session *s = data;
     char state[GN_SERVICE_STATE_TEXT_MAX];
-    gn_service_state_print(state, &s->service->spec, &s->service->single_use);
+    gn_service_state_print(state, &s->node->identity.id, &s->service->spec, &s->service->single_use);
     report(s, "state", &(struct gn_id){{0}}, state, 0);
     sodium_memzero(state, sizeof state);
 }
@@ -155,11 +155,14 @@ static enum gn_err parse_access(const struct gn_node *n, struct gn_service_spec 
             err = parse_allowed(n, spec, why, req->allow[i]);
         return err;
     }
-    if (req->resumable && gn_service_state_parse(ticket, spec, req->state) == GN_OK)
+    err = req->resumable ? gn_service_state_parse(ticket, spec, &n->identity.id, req->state) : GN_E_MALFORMED;
+    if (!err)
         return GN_OK;
-    (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot resume the service '%s': expected its last state, and resumable=1",
-                   spec->name);
-    return GN_E_INVALID;
+    (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot resume the service '%s': %s", spec->name,
+                   err == GN_E_CHANGED ? "the node now has another id, so the ticket no longer works. Expose the "
+                                         "service again, and pass on its new ticket"
+                                       : "expected its last state, and resumable=1");
+    return err == GN_E_CHANGED ? err : GN_E_INVALID;
 }
 
 static void expose(void *node, struct gn_api_call *call, const struct gn_api_expose *req)

@@ -6,13 +6,14 @@
 
 #define STATE_FORMAT 1U
 
-void gn_service_state_print(char out[GN_SERVICE_STATE_TEXT_MAX], const struct gn_service_spec *spec,
-                            const struct gn_service_ticket *ticket)
+void gn_service_state_print(char out[GN_SERVICE_STATE_TEXT_MAX], const struct gn_id *node,
+                            const struct gn_service_spec *spec, const struct gn_service_ticket *ticket)
 {
     uint8_t bytes[GN_SERVICE_STATE_BYTES_MAX];
     struct gn_writer w;
     gn_writer_init(&w, bytes, sizeof bytes);
     gn_writer_u8(&w, STATE_FORMAT);
+    gn_writer_bytes(&w, node, sizeof *node);
     gn_writer_u8(&w, (uint8_t)spec->allow_len);
     gn_writer_bytes(&w, spec->allow, spec->allow_len * sizeof *spec->allow);
     if (ticket->expires > 0)
@@ -21,11 +22,14 @@ void gn_service_state_print(char out[GN_SERVICE_STATE_TEXT_MAX], const struct gn
     sodium_memzero(bytes, sizeof bytes);
 }
 
-static bool read_state(struct gn_service_ticket *ticket, struct gn_service_spec *spec, struct gn_slice bytes)
+static bool read_state(struct gn_service_ticket *ticket, struct gn_service_spec *spec, struct gn_id *node,
+                       struct gn_slice bytes)
 {
     struct gn_reader r;
     gn_reader_init(&r, bytes);
-    const unsigned format = gn_reader_u8(&r), allow_len = gn_reader_u8(&r);
+    const unsigned format = gn_reader_u8(&r);
+    gn_reader_copy(&r, node, sizeof *node);
+    const unsigned allow_len = gn_reader_u8(&r);
     if (format != STATE_FORMAT || allow_len > GN_SPEC_ALLOW_MAX)
         return false;
     spec->allow_len = allow_len;
@@ -36,13 +40,17 @@ static bool read_state(struct gn_service_ticket *ticket, struct gn_service_spec 
     return !r.failed && gn_reader_left(&r) == 0;
 }
 
-enum gn_err gn_service_state_parse(struct gn_service_ticket *ticket, struct gn_service_spec *spec, struct gn_slice text)
+enum gn_err gn_service_state_parse(struct gn_service_ticket *ticket, struct gn_service_spec *spec,
+                                   const struct gn_id *node, struct gn_slice text)
 {
     uint8_t bytes[GN_SERVICE_STATE_TEXT_MAX];
+    struct gn_id issuer;
     size_t len = 0;
     *ticket = (struct gn_service_ticket){.expires = 0};
     const bool is_valid = text.len < sizeof bytes && gn_base64_decode(bytes, &len, text) == GN_OK &&
-                          read_state(ticket, spec, gn_slice_of(bytes, len));
+                          read_state(ticket, spec, &issuer, gn_slice_of(bytes, len));
     sodium_memzero(bytes, sizeof bytes);
-    return is_valid ? GN_OK : GN_E_MALFORMED;
+    if (!is_valid)
+        return GN_E_MALFORMED;
+    return gn_id_eq(&issuer, node) ? GN_OK : GN_E_CHANGED;
 }

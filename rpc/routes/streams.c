@@ -104,7 +104,9 @@ const struct gn_rpc_route gn_rpc_streams_routes[] = {
      "Accept an incoming stream over a WebSocket (Unix socket only)",
      GN_RPC_PLAIN(stream_accept, accept_json, gn_json_none), .status = 101, .begin = begin_accept},
     {GN_HTTP_POST, "/v1/services/{service}/tickets", "createServiceTicket",
-     "Create or show a ticket for a service (Unix socket only). Anyone who has the ticket can connect",
+     "Create or show a ticket for a service (Unix socket only). Anyone who has the ticket can connect. It also opens "
+     "later services of that name until it expires or is revoked, except the ticket default of a service with once or "
+     "resumable",
      GN_RPC_PLAIN(service_issue, issue_json, issued_json), .begin = begin_issue},
     {GN_HTTP_DELETE, "/v1/services/{service}/tickets/{name}", "revokeServiceTicket",
      "Revoke a ticket and end its streams", GN_RPC_PLAIN(service_revoke_ticket, revoke_json, gn_json_none),

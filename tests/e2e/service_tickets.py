@@ -1,6 +1,7 @@
 """service_tickets.py - the ticket that `expose` prints ends with that command, and not with a restart of the node."""
 import json
 import pathlib
+import shutil
 import signal
 
 from libstreams import WAIT, Command, Echo, expose
@@ -95,5 +96,17 @@ def a_resumed_service_keeps_its_revocations_expiry_and_devices():
             server.json("POST", "/v1/services?resumable=1", {"name": "x", "target": echo.target, "tickets": True, "state": state}, expect=(400,))
 
 
+@extended
+def a_service_is_not_resumed_on_a_node_with_another_id():
+    with Swarm() as swarm:
+        server, = start_server(swarm, 1)
+        with expose(server, "web", Echo().target, "--ticket") as demo:
+            server.stop()
+            demo.says("Waiting for its restart")
+            shutil.rmtree(server.dir)
+            server.start().wait_ready()
+            check(demo.process.wait(WAIT) == 1 and "another id" in demo.read("err") and not services(server), demo.read("err"))
+
+
 main(the_printed_ticket_survives_the_node_but_not_the_command, a_resumed_service_keeps_its_revocations_expiry_and_devices,
-     the_ticket_of_a_command_that_has_ended_without_its_node_opens_no_permanent_service)
+     the_ticket_of_a_command_that_has_ended_without_its_node_opens_no_permanent_service, a_service_is_not_resumed_on_a_node_with_another_id)

@@ -90,15 +90,18 @@ static void check_state(struct gn_slice input)
     struct gn_service_spec spec = {.name = "web"}, again = spec;
     struct gn_service_ticket ticket;
     char text[GN_SERVICE_STATE_TEXT_MAX], printed[GN_SERVICE_STATE_TEXT_MAX];
-    (void)!gn_service_state_parse(&ticket, &spec, input);
+    struct gn_id node = {{0}};
+    if (input.len > sizeof node) /* The id follows the format number. */
+        memcpy(&node, input.data + 1, sizeof node);
+    (void)!gn_service_state_parse(&ticket, &spec, &node, input);
     if (input.len > GN_SERVICE_STATE_BYTES_MAX)
         return;
     gn_base64_encode(text, input);
-    if (gn_service_state_parse(&ticket, &spec, gn_slice_str(text)))
+    if (gn_service_state_parse(&ticket, &spec, &node, gn_slice_str(text)))
         return;
-    gn_service_state_print(text, &spec, &ticket);
-    GN_CHECK(gn_service_state_parse(&ticket, &again, gn_slice_str(text)) == GN_OK);
-    gn_service_state_print(printed, &again, &ticket);
+    gn_service_state_print(text, &node, &spec, &ticket);
+    GN_CHECK(gn_service_state_parse(&ticket, &again, &node, gn_slice_str(text)) == GN_OK);
+    gn_service_state_print(printed, &node, &again, &ticket);
     GN_CHECK(strcmp(text, printed) == 0);
 }
 

@@ -1194,6 +1194,8 @@ class Client:
         """Returns the secret ticket called `name` of a service, and creates it if necessary. It expires after `ttl` seconds.
 
         Anyone who has the ticket can connect. With `once`, only the first device that uses the ticket is admitted.
+        The ticket of a `start_server` is stored, like one from `ghostnet service invite`. It outlasts that server and a restart of the node,
+        and opens every later service of that name that accepts tickets, until it expires or you revoke it.
         """
         body = {"name": name, "ttl_s": whole_seconds(ttl), "once": once or None}
         request = Request("POST", "/v1/services/{service}/tickets", service, body=body)
