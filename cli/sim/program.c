@@ -8,7 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/name.h"
 #include "base/os_file.h"
+#include "base/utf8.h"
 
 #define MIB_MAX 16U
 #define FILES_MAX 1000U
@@ -115,9 +117,9 @@ static void search_folder(struct file_search *s, const char *folder)
             continue;
         }
         if (S_ISDIR(st.st_mode) && !is_study_or_venv(s, path, &st)) {
-            (void)json_array_append_new(s->folders, json_string(relative));
+            (void)json_array_append_new(s->folders, json_string_nocheck(relative));
         } else if (S_ISREG(st.st_mode) && (!s->only_python || gn_program_is_python(relative))) {
-            (void)json_array_append_new(s->files, json_string(relative));
+            (void)json_array_append_new(s->files, json_string_nocheck(relative));
             s->bytes += (uint64_t)st.st_size;
         }
     }
@@ -186,7 +188,26 @@ static bool is_report_or_plan(const char *name)
     return dot && (strcmp(dot, ".html") == 0 || strcmp(dot, ".svg") == 0 || strcmp(dot, ".plan") == 0);
 }
 
-static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file_search s)
+/* The study lists its files in JSON, which holds only UTF-8. Returns -1, or an exit code after an error. */
+static int check_file_names(const json_t *files, const char *program)
+{
+    char shown[256];
+
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *name = json_string_value(json_array_get(files, i));
+        if (!gn_utf8_is_valid((const uint8_t *)name, strlen(name))) {
+            (void)snprintf(shown, sizeof shown, "%s", name);
+            gn_name_mask(shown, false);
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "cannot copy '%s' from the folder of %s into the study: the name is not UTF-8. Rename "
+                               "or move that file",
+                               shown, program);
+        }
+    }
+    return -1;
+}
+
+static int plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file_search s)
 {
     char inputs[PATH_MAX], copy[PATH_MAX], current[GN_CLI_SIM_HASH_MAX], copied[GN_CLI_SIM_HASH_MAX];
     const bool exists = has_entry(join_path(copy, join_path(inputs, s.study, "inputs"), hash), s.program);
@@ -200,6 +221,12 @@ static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file
                                s.program, MIB_MAX, FILES_MAX, files ? "its Python files" : "the program");
     }
     files = files ? files : json_array();
+    const int code = check_file_names(files, s.program);
+    if (code >= 0) {
+        json_decref(names);
+        json_decref(files);
+        return code;
+    }
     (void)json_array_extend(files, exists ? names : NULL); /* A copied file may have been deleted. */
     in->program_files = json_object();
     in->program_hashes = json_object();
@@ -216,6 +243,7 @@ static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file
     (void)snprintf(in->program_copy, sizeof in->program_copy, "%s/%.230s", hash, s.program);
     json_decref(names);
     json_decref(files);
+    return -1;
 }
 
 int gn_program_identify(struct gn_cli_sim_input *in, const char *study)
@@ -227,9 +255,6 @@ int gn_program_identify(struct gn_cli_sim_input *in, const char *study)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: expected a readable file of at most %zu MiB", path,
                            GN_CLI_SIM_SOURCE_MAX >> 20U);
     }
-    if (study) {
-        plan_copy(in, hash, (struct file_search){.root = folder, .program = name, .study = study});
-    }
     (void)snprintf(in->program_source.name, sizeof in->program_source.name, "%s.py", hash);
-    return -1;
+    return study ? plan_copy(in, hash, (struct file_search){.root = folder, .program = name, .study = study}) : -1;
 }

@@ -895,6 +895,9 @@ def a_study_runs_its_copy_of_the_programs_folder() -> None:
     errors = sim("replay", plan, code=1).stderr
     check("the study's copy" in errors and "violated: answer" in errors, errors)
     sim("replay", plan, "--program", "p.py")
+    (latin1 := pathlib.Path(os.fsdecode(b"app/Z\xfcrich.txt"))).touch()
+    check("is not UTF-8" in sim("sweep", "s.ini", "--out=latin1", "--prepare", code=1).stderr, "a file was omitted silently")
+    latin1.unlink()
     os.truncate("answer.txt", 17 << 20)
     check("only its Python files" in sim("sweep", "s.ini", "--out=large", "--prepare").stderr, "no warning")
     check(copied("large") == {"p.py", "logic.py", "analysis.py"}, copied("large"))
