@@ -186,12 +186,24 @@ def a_lost_lock_ends_the_whole_job() -> None:
 
 
 @extended
-def a_killed_guard_ends_the_command() -> None:
-    with voting_members(1) as (node,), running(node, "sleep 60 & echo $PPID $!; wait") as (client, pids):
-        guard, process = pids.split()
+def a_killed_guard_ends_the_whole_job() -> None:
+    script = f"{DAEMON} | cat; echo $PPID; timeout 1h {DEAF} | cat & (timeout 1h {DEAF} &); {DEAF} & wait"
+    with voting_members(1) as (node,), running(node, script) as (client, daemon), surviving(daemon):
+        guard, *processes = [client.stdout.readline() for _ in range(4)]
         os.kill(int(guard), signal.SIGKILL)
         check(client.wait(WAIT) == 6, f"exit code {client.returncode}")
-        wait_for("the end of the command", lambda: not is_running(process), 2)
+        wait_for("the end of the job", lambda: not any(map(is_running, processes)), 2)
+
+
+def a_closed_job_of_python_is_no_longer_held() -> None:
+    async def is_held_after_close(node: Node) -> bool:
+        async with ghostnet.aio.Client(node.dir) as client:
+            lock = await client.space("jobs").lock("a", once=True)
+            lock.close()
+            return lock.held
+
+    with voting_members(1) as (node,):
+        check(not asyncio.run(is_held_after_close(node)), "a closed lock is held")
 
 
 def a_started_job_of_once_survives_its_node() -> None:
@@ -479,6 +491,6 @@ if __name__ == "__main__":
          the_terminal_works_as_without_a_lock, ctrl_z_suspends_a_pipeline_whose_command_then_needs_the_terminal,
          the_lock_lasts_until_the_last_process_of_the_job_has_ended, a_daemon_and_an_inherited_child_do_not_keep_the_lock,
          a_forwarded_signal_ends_the_whole_job_under_the_lock, a_killed_client_takes_its_whole_job_with_it, a_lost_lock_ends_the_whole_job,
-         a_killed_guard_ends_the_command, a_started_job_of_once_survives_its_node, the_terminal_controls_the_rest_of_a_job,
-         the_recipes_nested_locks_keep_a_slow_run_from_overlapping_the_next,
+         a_killed_guard_ends_the_whole_job, a_started_job_of_once_survives_its_node, the_terminal_controls_the_rest_of_a_job,
+         the_recipes_nested_locks_keep_a_slow_run_from_overlapping_the_next, a_closed_job_of_python_is_no_longer_held,
          python_holds_a_lock_over_the_socket_and_over_tcp, python_notices_a_loss_without_the_node)

@@ -21,8 +21,7 @@
 
 #define GUARD_NAME "lock-guard"
 #define STAT_ARG_START 48U /* The number of the field arg_start in proc_pid_stat(5). The field arg_end follows. */
-/* The timeout of poll does not count a suspend, and no signal announces a new session, so the guard wakes this often.
- */
+/* The guard wakes this often, because poll does not count a suspend, and no signal announces a new session. */
 #define CHECK_INTERVAL GN_MS(100)
 #define KILL_INTERVAL GN_MS(20)
 
@@ -354,5 +353,9 @@ enum gn_err gn_lock_guard_read(struct gn_lock_guard *g, struct gn_lock_job_state
             stop_signal = report.job.stop_signal;
     }
     state->stop_signal = state->is_gone ? 0 : stop_signal;
-    return len == 0 ? GN_OK : GN_E_CLOSED;
+    if (len == 0)
+        return GN_OK;
+    gn_os_child_free(g->process); /* A dying process closes its descriptors before it gives up its children. */
+    g->process = NULL;
+    return GN_E_CLOSED;
 }

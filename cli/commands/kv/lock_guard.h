@@ -11,9 +11,8 @@
 
 #include "base/os_child.h"
 
-#define GN_LOCK_GUARD_KILL_TIME \
-    GN_MS(500) /* The guard repeats SIGKILL for this long, because a job can still fork. \
-                */
+/* The guard repeats SIGKILL for this long, because a job can still fork. */
+#define GN_LOCK_GUARD_KILL_TIME GN_MS(500)
 
 struct gn_lock_guard;
 
@@ -53,7 +52,7 @@ void gn_lock_guard_forward(struct gn_lock_guard *g, int number);
 
 /* Returns a descriptor that is readable when the job's state has changed, or the guard has ended. */
 int gn_lock_guard_fd(const struct gn_lock_guard *g);
-/* Updates `state` without waiting. Returns GN_E_CLOSED if the guard has ended. */
+/* Updates `state` without waiting. Returns GN_E_CLOSED if the guard has ended and left its children to this process. */
 GN_MUST_CHECK enum gn_err gn_lock_guard_read(struct gn_lock_guard *g, struct gn_lock_job_state *state);
 
 #endif

@@ -9,12 +9,14 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/kv/lock_tree.h"
 
 #define NOT_EXECUTABLE 126 /* Shells use this exit code for a command that exists, but cannot be started. */
 
@@ -137,8 +139,7 @@ bool gn_lock_job_wait(struct gn_lock_job *j, int wake_fd, gn_time_us timeout)
     (void)poll(inputs, GN_ARRAY_LEN(inputs), (int)gn_time_min((timeout + 999U) / 1000U, INT_MAX));
     forward_signals(j);
     if (gn_lock_guard_read(j->guard, &j->state)) {
-        GN_CHECK(j->state.group > 1);
-        (void)kill(-j->state.group, SIGKILL);
+        gn_lock_tree_signal(&(struct gn_lock_tree){.group = j->state.group}, SIGKILL);
         return false;
     }
     if (was_running && j->state.has_ended)
@@ -234,6 +235,7 @@ enum gn_err gn_lock_job_start_guard(struct gn_lock_job *j, struct gn_lock_guard 
 {
     config.command = exec_command;
     config.data = j;
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* This process inherits the job if the guard is killed. */
     const enum gn_err err = gn_lock_guard_start(out, &j->state, config);
     j->guard = *out;
     return err;

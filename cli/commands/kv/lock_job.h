@@ -24,8 +24,8 @@ GN_MUST_CHECK enum gn_err gn_lock_job_start_guard(struct gn_lock_job *j, struct 
 void gn_lock_job_begin(struct gn_lock_job *j);
 
 /* Waits up to `timeout` for a signal, for news of the job or for input on `wake_fd`, which may be -1. Forwards the
- * signals, and blocks while the user has suspended the job. If the guard was killed, kills the command's
- * process group and returns false. */
+ * signals, and blocks while the user has suspended the job. If the guard was killed, kills the job and
+ * returns false. */
 bool gn_lock_job_wait(struct gn_lock_job *j, int wake_fd, gn_time_us timeout);
 const struct gn_lock_job_state *gn_lock_job_state(const struct gn_lock_job *j);
 /* Ends this process with SIGINT, after that signal has ended the job. Only then does a shell leave its loop. */

@@ -64,7 +64,7 @@ static bool belongs_to_job(const struct gn_lock_tree *t, struct process_list all
     const pid_t self = getpid();
     for (size_t steps = 0; p && steps < all.len; steps++) { /* An id that was reused could form a circle. */
         if (p->parent == self)
-            return is_job_session(t, p->session);
+            return p->group != getpgrp() && is_job_session(t, p->session);
         p = bsearch(&(struct process){.pid = p->parent}, all.items, all.len, sizeof *p, compare_processes);
     }
     return false;

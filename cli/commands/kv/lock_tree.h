@@ -1,8 +1,8 @@
 /* cli/commands/kv/lock_tree.h - finds and signals the processes of a job of `kv lock`.
  *
  * The job is the command and all of its descendants, apart from daemons. A daemon is an orphan with a session of its
- * own, together with its descendants. The calling process must have no child but the command, and must adopt the
- * orphans (PR_SET_CHILD_SUBREAPER). Without /proc, only the command's process group is found.
+ * own, together with its descendants. The calling process must adopt the orphans (PR_SET_CHILD_SUBREAPER), and its
+ * other children must be in its own process group. Without /proc, only the command's process group is found.
  */
 #ifndef GN_CLI_COMMANDS_KV_LOCK_TREE_H
 #define GN_CLI_COMMANDS_KV_LOCK_TREE_H
@@ -10,9 +10,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define GN_LOCK_TREE_SESSIONS_MAX \
-    1024U /* The processes of further sessions leave the job when they become orphans. \
-           */
+/* The processes of further sessions leave the job when they become orphans. */
+#define GN_LOCK_TREE_SESSIONS_MAX 1024U
 
 /* Set `group` to the command's process group, and the other fields to zero. */
 struct gn_lock_tree {
