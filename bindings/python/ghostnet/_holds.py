@@ -39,12 +39,12 @@ class Lease:
     def _fail(self, error: errors.Error) -> None:
         if not self._connection.closed:
             self._error = error
-        self.close()
+        self._disconnect()
 
     def _poll(self) -> None:
         """Records the end of the lease if the node has reported it. Does not wait."""
         if self._connection.closed:
-            self.close()
+            self._disconnect()
             return
         with self._reading:
             try:
@@ -71,6 +71,9 @@ class Lease:
 
     def close(self) -> None:
         """Ends the renewals. The node deletes a held key, and an announcement expires within three minutes."""
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         self._connection.close()
         Lease._open.discard(self)
 

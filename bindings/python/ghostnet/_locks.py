@@ -48,7 +48,7 @@ class Lock(Lease):
 
     def _fail(self, error: errors.Error) -> None:
         if self._is_running_job:
-            self.close()
+            self._disconnect()
         else:
             super()._fail(errors.LockLost(str(error), "EXPIRED"))
 
@@ -87,11 +87,15 @@ class Lock(Lease):
         if self._error:
             raise self._error
 
+    def close(self) -> None:
+        """Ends the renewals without a release, so the lock lapses within ten seconds."""
+        self._disconnect()
+        self._is_running_job = False
+
     async def release(self) -> None:
         """Lets the next holder start. Raises LockLost if the lock was lost before, so that the work was not protected."""
         was_held = self._leased_seconds() > 0
         self.close()
-        self._is_running_job = False
         if self._error:
             raise self._error
         if was_held:
