@@ -157,6 +157,9 @@ def the_recipe_replaces_a_lost_copy_within_one_round():
         expect(volunteers[1].cli("files", "--check", "--repair"))
         wait_for("the edited copy", lambda: copies(publisher, link)[volunteers[1].id] == "part", 30)
         check(run_round(volunteers[1:]) == volunteers[1:], "an incomplete copy was not replaced")
+        pathlib.Path(volunteers[1].dir + "-home/mirror/current/us/0").unlink()
+        expect(volunteers[1].cli("files", "--check", "--repair"))
+        check(read_tree(pathlib.Path(volunteers[1].dir + "-home/mirror/current").resolve()) == FILES, "the deleted edit was not repaired")
 
 
 def ls_sums_each_directory_down_to_a_depth():

@@ -489,7 +489,7 @@ def the_recipe_keeps_the_upstreams_of_nginx_current():
             wait_for("a proxy without servers", lambda: replies(port) == {502}, 30)
 
             for number, value in enumerate((b"1.2.3.4:80; evil", b"300.1.1.1:80", b"1.2.3.4:99999", b"1.2.3.4:80\n", b"\xff", b"", b"[1::2::3]:80",
-                                            b"nowhere.invalid:80", b"*:80")):
+                                            b"nowhere.invalid:80", b"*:80", b"[.]:80")):
                 put(webs[0], f"web%2Fbad{number}", value)
             backends = {name: Backend(name) for name in "ab"}
             for node, (name, backend) in zip(webs, backends.items()):
@@ -498,7 +498,10 @@ def the_recipe_keeps_the_upstreams_of_nginx_current():
             wait_for("both servers", lambda: replies(port) == {"a", "b"}, 30)
             check(fleet.text("web.conf").count("server ") == 2, f"a bad value was accepted: {fleet.text('web.conf')}")
 
-            check(all(f'"svc/web/bad{number}"' in fleet.text("proxy.err") for number in range(9)), "a value was skipped silently")
+            check(all(f'"svc/web/bad{number}"' in fleet.text("proxy.err") for number in range(10)), "a value was skipped silently")
+            check("exit code 1. Retrying" in fleet.text("proxy.err"), "a failure of the DNS is not retried")
+            for number in 6, 7:
+                proxy.ask("DELETE", f"/v1/kv/fleet/svc%2Fweb%2Fbad{number}")
             for name, value, line in ("name", b"localhost:81", "server 127.0.0.1:81;"), ("ipv6", b"[::1]:82", "server [::1]:82;"):
                 put(proxy, f"web%2F{name}", value)
                 fleet.await_text("web.conf", line)
