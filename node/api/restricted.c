@@ -1,7 +1,6 @@
 /* node/api/restricted.c - the operations that can share content with named peers only. */
 #include <stdio.h>
 
-#include "base/os_umask.h"
 #include "node/api/api.h"
 #include "node/api/unknown_peer.h"
 
@@ -41,10 +40,11 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
     return true;
 }
 
-/* Converts the octal `text`, or fails the call and returns false. */
+/* Converts the octal `text`, or fails the call and returns false. An empty text gives 0, which protects each 0640
+ * file. The node's umask is not used, because it may differ from that of the client. */
 static bool resolve_umask(struct gn_api_call *call, uint32_t *out, struct gn_slice text)
 {
-    *out = text.len > 0 ? 0U : gn_os_umask_read();
+    *out = 0;
     for (size_t i = 0; i < text.len; i++) {
         *out = *out * 8U + (uint32_t)(text.data[i] - '0');
         if (text.data[i] < '0' || text.data[i] > '7' || *out > 0777U) {

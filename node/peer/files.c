@@ -29,7 +29,7 @@ static void begin_share(struct gn_peer_op *op)
     const uint64_t flags = op->args.number;
     const struct gn_files_share share = {.path = op->args.text,
                                          .omits_sensitive = !(flags & GN_PEER_SHARE_ALL),
-                                         .needs_destinations = true,
+                                         .has_silent_caller = true,
                                          .umask = gn_os_umask_read()};
     if (flags & ~(uint64_t)GN_PEER_SHARE_ALL)
         gn_api_fail(&op->call, GN_E_INVALID, "invalid flags: expected 0 or GN_PEER_SHARE_ALL");

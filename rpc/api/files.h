@@ -35,7 +35,7 @@ struct gn_api_share_request {
     struct gn_slice exclude_text; /* The unvalidated lines of an ignore file, which precede `exclude`. */
     struct gn_slice exclude_base; /* The path as the user has typed it, under which the patterns also match. */
     struct gn_slice exclude_own;  /* The unvalidated ranges of lines that are from files directly in `path`. */
-    struct gn_slice umask; /* The sharer's umask as unvalidated octal text. An empty slice selects the node's umask. */
+    struct gn_slice umask; /* The sharer's umask as unvalidated octal text, or an empty slice if it is unknown. */
     bool dry_run;          /* Nothing is shared, and the result has only the patterns that match nothing. */
 };
 struct gn_api_upload {

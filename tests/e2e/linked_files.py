@@ -36,9 +36,8 @@ def a_selected_link_brings_its_file():
             listed = {json.loads(line)["path"] for line in expect(peer.cli("ls", link, *only(pattern), "--json")).splitlines()}
             check(entries_in(top / f"copy{number}") == listed == expected, f"{pattern}: {entries_in(top / f'copy{number}')}, {listed}")
         check((top / "copy1/default.yaml").read_bytes() == CACHE["blobs/01"], "the chain leads to another file")
-        check(expect(peer.cli("fetch", link, *only("*.yaml"), "-o", "-")).encode() == CACHE["blobs/01"], "stdout has another file")
-        expect(peer.cli("fetch", link, *only("*.json"), "-o", "-"), 2, "several files")
-        expect(peer.cli("fetch", link, *only("absent.json"), "-o", "-"), 2, "leads to no file")
+        for patterns in ["*.yaml"], ["absent.json"], ["latest", "main"]:
+            expect(peer.cli("fetch", link, *only(*patterns), "-o", "-"), 2, "cannot write a symbolic link")
 
 
 def a_link_without_its_destination_makes_the_download_incomplete():

@@ -142,12 +142,12 @@ def the_link_of_a_single_file_follows_its_mode_and_reaches_its_mirrors():
             check("&protected=1" in listed, f"node {each.index} lists {listed}")
 
 
-def the_api_takes_the_umask_of_the_request_or_else_that_of_the_node():
+def the_api_takes_the_umask_of_the_request_and_never_that_of_the_node():
     with Swarm() as swarm:
         with umask(0o027):
             node, = swarm.start(1)
         body = {"path": str(fill(pathlib.Path(swarm.dir, "site")))}
-        for query, is_marked in ("", False), ("?umask=022", True), ("?umask=0", True), ("?umask=0007", False), ("?umask=077", True):
+        for query, is_marked in ("", True), ("?umask=022", True), ("?umask=0", True), ("?umask=0007", False), ("?umask=077", True):
             check(("&protected=" in node.json("POST", f"/v1/files{query}", body)["link"]) == is_marked, query)
         for text in "8", "1000", "-1", "u=rw", "00022":
             check("umask" in str(node.json("POST", f"/v1/files?umask={text}", body, expect=(400,))), text)
@@ -204,5 +204,5 @@ def nginx_serves_the_pages_of_a_site_and_not_its_secrets():
 if __name__ == "__main__":
     os.umask(0o022)
     main(closed_files_stay_closed_on_every_way, a_umask_of_027_closes_no_copy_and_one_of_077_opens_none,
-         the_link_of_a_single_file_follows_its_mode_and_reaches_its_mirrors, the_api_takes_the_umask_of_the_request_or_else_that_of_the_node,
+         the_link_of_a_single_file_follows_its_mode_and_reaches_its_mirrors, the_api_takes_the_umask_of_the_request_and_never_that_of_the_node,
          nginx_serves_the_pages_of_a_site_and_not_its_secrets)

@@ -56,6 +56,7 @@ def copies_of_settings_and_the_logins_of_databases_are_omitted():
         file = share(node, make(top / "project", dict.fromkeys((*secrets, ".envrc.example", "api/env"), b"text")))
         check(paths_of(node, file["link"]) == {".envrc.example", "api/env"} and file["omitted"] == len(secrets), str(file))
         check(all(text in pathlib.Path(node.dir + ".log").read_text() for text in ("files.share.omitted", ".pgpass")), "the log names no omitted path")
+        check(b"files.share.omitted" not in node.cli("doctor").stdout, "an ordinary share has left a warning")
 
 
 def a_named_directory_is_shared_whole_and_a_followed_link_reaches_no_credential():

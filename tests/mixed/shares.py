@@ -69,14 +69,20 @@ def the_python_package_omits_credentials_through_an_old_node() -> None:
         check(paths_of(old, file.link) == set(CODE) and file.skipped == file.omitted == 11 and file.unmatched == ["none"], str(file))
         whole = client.share(project, all=True)
         check(paths_of(old, whole.link) == {*CODE, *SECRETS} and client.share(project / ".ssh").omitted == 0, str(whole))
-        try:
-            client.share(project, since=whole.link)
-        except ghostnet.Denied:
-            return
-        raise AssertionError("an update has withdrawn the credentials of its old version")
+        check(client.share(project, since=whole.link).root == whole.root, "an update has withdrawn the credentials of its old version")
 
 
-def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> None:
+def an_old_node_accepts_the_umask_and_the_folders_own_patterns() -> None:
+    with Swarm() as swarm:
+        old = start_node(swarm, OLD)
+        site = make(pathlib.Path(swarm.dir, "site"), {".gitignore": b"*.log\n", "page": b"page", "db.ini": b"secret", "a.log": b"secret"})
+        chmod(site, {".gitignore": 0o644, "page": 0o644, "db.ini": 0o640})
+        for mode in MODES:
+            link = share(old, site, "--exclude-from", site / ".gitignore", *mode)["link"]
+            check(paths_of(old, link) == {".gitignore", "page", "db.ini"} and "&protected=" in link, link)
+
+
+def an_old_receiver_gets_links_and_private_and_protected_files() -> None:
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob", program=OLD) as bob:
         new, old = start_node(swarm, NEW), start_node(swarm, OLD)
         shared = {f"{number:02}/{name}": mode for number in range(60) for name, mode in (("a", 0o644), ("b", 0o640), ("c", 0o644))}
@@ -87,7 +93,7 @@ def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> Non
         check(outcome(old, start(old, link, bob.home / "fetched")) == "done", "the download has failed")
         send(alice, bob, new, "site")
         for copy in bob.home / "fetched", bob.home / "in/site":
-            check(not differences(site, copy) and modes_in(copy) == dict.fromkeys(shared, 0o644) | {"closed/list": 0o600}, str(modes_in(copy)))
+            check(not differences(site, copy) and modes_in(copy) == shared | {"closed/list": 0o600}, str(modes_in(copy)))
         new.stop()
         new.launcher = lambda _, *words, **options: subprocess.Popen([OLD, *words], **options)
         new.start().wait_ready()
@@ -98,4 +104,4 @@ def an_old_receiver_gets_links_and_private_files_and_ignores_protection() -> Non
 if __name__ == "__main__":
     main(old_and_new_nodes_download_each_others_updates_with_renamed_files, an_old_node_never_ignores_a_pattern_to_exclude,
          the_command_omits_credentials_through_an_old_node, the_python_package_omits_credentials_through_an_old_node,
-         an_old_receiver_gets_links_and_private_files_and_ignores_protection)
+         an_old_node_accepts_the_umask_and_the_folders_own_patterns, an_old_receiver_gets_links_and_private_and_protected_files)

@@ -332,18 +332,12 @@ static int copy_to_stdout(struct piped *p)
                        (unsigned long long)p->written);
 }
 
-/* Returns the page's only entry that is not a symbolic link, which is the destination of a selected link, or NULL. */
-static const json_t *find_only_content(const json_t *page)
+static bool lists_link(const json_t *entries)
 {
-    const json_t *entries = json_object_get(page, "entries"), *found = NULL;
-    size_t count = 0;
-    for (size_t i = 0; i < json_array_size(entries); i++) {
+    for (size_t i = 0; i < json_array_size(entries); i++)
         if (strcmp(gn_cli_text(json_array_get(entries, i), "kind"), "symlink") == 0)
-            continue;
-        found = json_array_get(entries, i);
-        count++;
-    }
-    return count == 1 && gn_cli_number(page, "next") == 0 ? found : NULL;
+            return true;
+    return false;
 }
 
 /* Finds the one file that --only selects. */
@@ -355,15 +349,15 @@ static int choose_entry(struct piped *p)
         code = gn_cli_transfer_entries(p->cli, &page, &p->link->root, 0);
     if (code)
         return code;
-    const json_t *entry = find_only_content(page);
-    if (!entry && gn_cli_number(page, "count") > 1)
+    const json_t *entries = json_object_get(page, "entries"), *entry = json_array_get(entries, 0);
+    if (lists_link(entries)) /* The count includes the link's file, although the patterns may match only the link. */
+        code = gn_cli_fail(GN_EXIT_USAGE, "cannot write a symbolic link to stdout. Select only the file that it leads "
+                                          "to, which 'ghostnet ls --only' lists");
+    else if (gn_cli_number(page, "count") > 1)
         code = gn_cli_fail(GN_EXIT_USAGE, "cannot write several files to stdout: --only matches %.0f entries",
                            gn_cli_number(page, "count"));
     else if (strcmp(gn_cli_text(entry, "kind"), "folder") == 0)
         code = gn_cli_fail(GN_EXIT_USAGE, is_folder);
-    else if (!entry)
-        code = gn_cli_fail(GN_EXIT_USAGE,
-                           "cannot write a symbolic link to stdout, because it leads to no file of the folder");
     gn_rpc_target_query(&p->target, "path", gn_slice_str(gn_cli_text(entry, "path")));
     if (!code && p->target.overflow)
         code = gn_cli_fail(GN_EXIT_FAILED, "the file's path is too long for '-o -'. Use -o PATH to download the file");

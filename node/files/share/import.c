@@ -88,10 +88,10 @@ struct share {
     struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
     struct access access;
-    struct gn_id since;      /* The version from which a patch is shared, or zeros. */
-    bool is_since_folder;    /* The catalog has that version, and it is a folder. */
-    bool dry_run;            /* The share ends after the walk. */
-    bool needs_destinations; /* This field and the next one are described in struct gn_files_share. */
+    struct gn_id since;     /* The version from which a patch is shared, or zeros. */
+    bool is_since_folder;   /* The catalog has that version, and it is a folder. */
+    bool dry_run;           /* The share ends after the walk. */
+    bool has_silent_caller; /* This field and the next one are described in struct gn_files_share. */
     uint32_t umask;
     struct gn_files_exclude *exclude;
     struct gn_walk walk;
@@ -632,9 +632,10 @@ static void report_left_out(struct share *s)
     if (w->skipped > 0)
         GN_LOG(s->import->env->log, GN_LOG_INFO, "files.share.skipped", GN_F_U64("entries", w->skipped),
                GN_F_STR("first", w->left_out[0]));
+    /* `doctor` repeats each warning, so an omission is a warning only if the caller cannot report it. */
     if (w->omitted > 0)
-        GN_LOG(s->import->env->log, GN_LOG_WARN, "files.share.omitted", GN_F_STR("path", w->root),
-               GN_F_STR("detail", w->warning));
+        GN_LOG(s->import->env->log, s->has_silent_caller ? GN_LOG_WARN : GN_LOG_INFO, "files.share.omitted",
+               GN_F_STR("path", w->root), GN_F_STR("detail", w->warning));
 }
 
 static void make_root(struct share *s)
@@ -921,7 +922,7 @@ static enum gn_err walk_path(struct share *s)
     const enum gn_err err = gn_os_walk(&s->walk, s->path, &s->stop);
     s->walk.older = NULL;
     gn_alloc_free(s->import->env->alloc, bytes);
-    if (err || !s->needs_destinations || s->walk.dangling == 0)
+    if (err || !s->has_silent_caller || s->walk.dangling == 0)
         return err;
     (void)snprintf(s->walk.detail, sizeof s->walk.detail,
                    "the folder's symbolic links need paths that a share omits by default (%.170s)", s->walk.warning);
@@ -1035,7 +1036,7 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->access = *access;
     s->since = *since;
     s->dry_run = req->dry_run;
-    s->needs_destinations = req->needs_destinations;
+    s->has_silent_caller = req->has_silent_caller;
     s->umask = req->umask;
     const struct gn_files_item *older = gn_files_item_get(import->catalog, since);
     s->is_since_folder = older && (older->flags & GN_BLOB_MANIFEST);

@@ -16,8 +16,8 @@ struct gn_files_share {
     bool omits_sensitive; /* A folder's sensitive entries (node/files/sensitive.h) are omitted, unless `since` has them.
                            */
     bool dry_run;         /* See struct gn_api_share_request. */
-    /* The caller cannot report an incomplete share, so a symbolic link to an omitted sensitive entry is an error. */
-    bool needs_destinations;
+    /* The caller cannot report omissions, so the node warns of them, and a link to an omitted entry is an error. */
+    bool has_silent_caller;
     uint32_t umask; /* The sharer's umask, which gn_os_walk_access applies. */
     enum gn_api_symlinks symlinks;
     const struct gn_id *to;
