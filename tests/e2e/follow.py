@@ -430,13 +430,16 @@ def only_the_files_that_a_program_has_written_are_saved():
 
 def only_a_tools_own_directories_count_as_regenerated():
     tag = b"Signature: 8a477f597d28d172789f06886806bc55\n"
-    deleted = {"env/pyvenv.cfg": b"", "env/lib/module": b"m", "only/cache/CACHEDIR.TAG": tag, "only/cache/item": b"i", "web/node_modules/m": b"m"}
-    kept = {"pyvenv.cfg": b"", "only/pyvenv.cfg": b"", "only/database": b"d", "uploads/CACHEDIR.TAG": b"text", "uploads/photo": b"p"}
+    deleted = {"env/pyvenv.cfg": b"", "env/lib/module": b"m", "only/cache/CACHEDIR.TAG": tag, "only/cache/item": b"i", "web/node_modules/m": b"m",
+               "env/bin/activate": b"a", ".venv/module": b"m", "target/CACHEDIR.TAG": tag}
+    kept = {"pyvenv.cfg": b"", "only/pyvenv.cfg": b"", "only/database": b"d", "cached/CACHEDIR.TAG": b"text", "uploads/photo": b"p",
+            "uploads/CACHEDIR.TAG": tag, "uploads/pyvenv.cfg": b"home = /usr/bin\n", "uploads/bin/python": b"a stranger's upload"}
     with new_site() as s:
         s.deploy(1)
         for name, content in (deleted | kept).items():
             (s.app / "current" / name).parent.mkdir(parents=True, exist_ok=True)
             (s.app / "current" / name).write_bytes(content)
+        (s.app / "current/env/bin/python").symlink_to("python3")
         (s.app / "current/env/photo").hardlink_to(s.app / "current/uploads/photo")
         for number in 2, 3:
             s.deploy(number)

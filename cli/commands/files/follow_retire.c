@@ -95,13 +95,28 @@ static bool has_marker(struct sweep *s, const char *name, const char *start)
     return was_read && len >= strlen(start) && memcmp(text, start, strlen(start)) == 0;
 }
 
-/* Returns true for a directory that a tool creates again whenever it is missing. */
+/* Returns true if the examined directory has the link or the executable file `bin/python`. */
+static bool has_interpreter(struct sweep *s)
+{
+    char path[PATH_MAX + NAME_MAX];
+    struct stat st;
+    bool is_mount = false;
+    (void)snprintf(path, sizeof path, "%s/bin/python", s->path);
+    return !gn_os_tree_stat(&s->tree, &st, &is_mount, path) && !S_ISDIR(st.st_mode) && (st.st_mode & S_IXUSR);
+}
+
+/* Returns true for a directory that a tool creates again whenever it is missing. A marker alone proves nothing, because
+ * a stranger can upload one into a directory of the program's data. */
 static bool is_regenerated(struct sweep *s, const char *name)
 {
     if (!*path_in_version(s))
         return false;
-    return strcmp(name, "__pycache__") == 0 || strcmp(name, "node_modules") == 0 || has_marker(s, "pyvenv.cfg", "") ||
-           has_marker(s, "CACHEDIR.TAG", CACHE_TAG_SIGNATURE);
+    if (strcmp(name, "__pycache__") == 0 || strcmp(name, "node_modules") == 0 || strcmp(name, ".venv") == 0)
+        return true;
+    if (has_marker(s, "pyvenv.cfg", "") && has_interpreter(s))
+        return true;
+    const bool is_named_like_cache = strcasestr(name, "cache") || strcmp(name, "target") == 0;
+    return is_named_like_cache && has_marker(s, "CACHEDIR.TAG", CACHE_TAG_SIGNATURE);
 }
 
 /* Lets the owner change a directory that a command has made read-only. Returns true if the mode must be restored. */
