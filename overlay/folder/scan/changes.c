@@ -130,6 +130,15 @@ static bool ends_with_text(const struct gn_folder_disk *disk, const char *path, 
     return is_text;
 }
 
+/* tar and cp keep a path private until they have filled it. They then open it, and give a file its source's earlier
+ * time. */
+static bool is_finished_copy(const struct gn_folder_stat *st, const struct gn_folder_base *base)
+{
+    const bool is_opened = base->content.mode & base->stat.mode & ~st->mode & GN_FOLDER_MODE_NO_GROUP;
+    return is_opened &&
+           (st->kind == GN_FOLDER_DIR || (st->inode == base->stat.inode && st->mtime_ns < base->stat.mtime_ns));
+}
+
 uint8_t gn_folder_changes_mode(const struct gn_folder_tree *tree, const struct gn_folder_stat *st,
                                const struct gn_folder_base *base)
 {
@@ -143,6 +152,8 @@ uint8_t gn_folder_changes_mode(const struct gn_folder_tree *tree, const struct g
     const bool is_written = !has_base || (st->kind == GN_FOLDER_FILE && st->mtime_ns != base->stat.mtime_ns);
     if (is_written && gn_folder_mode_is_protected(st->mode))
         changed = tree->protects_all ? changed & ~GN_FOLDER_MODE_PROTECTED : changed | GN_FOLDER_MODE_PROTECTED;
+    if (has_base && tree->protects_all && is_finished_copy(st, base))
+        return st->mode & GN_FOLDER_MODE_EXEC;
     /* A program such as git replaces a file without copying its mode, and that must not expose the other copies. */
     if (is_written && gn_folder_mode_is_protected(old) && !(st->mode & GN_FOLDER_MODE_PROTECTED))
         changed &= GN_FOLDER_MODE_EXEC;
