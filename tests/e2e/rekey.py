@@ -153,14 +153,14 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             wait_for("the cause", lambda: "rekeyed" in m.reach("blocked")["detail"], 20)
             check("rekeyed" in say(m.node, "kv", "space", "list", "--json"), "the space does not name the cause")
         say(clone, "kv", "space", "join", tickets[1], code=6)
-        say(clone, "folder", "join", tickets[0], copy.root, code=6)
+        say(clone, "folder", "join", tickets[0], copy.root, "--yes", code=6)
         check("rekeyed without this node" in lost.cli("doctor").stdout.decode(), "the doctor does not name the cause")
         for node in (owner, member):
             check([get(node, space, key) for key in ("early-key", "laptop", "pushed")] == ["early-value", "kept", None], "a wrong value")
         check("stolen" not in {**tree(desk.root), **tree(home.root)}, "a later file of the removed device was accepted")
         check(b"secret-" not in recording.read_bytes(), "the removed device has received a later change")
 
-        say(clone, "folder", "join", home.folder("invite"), copy.root)
+        say(clone, "folder", "join", home.folder("invite"), copy.root, "--yes")
         wait_for("the way back", lambda: f"secret-name{owner.index}" in tree(copy.root), 20)
         check(owner.json("GET", f"/v1/folders/{folder}/rekey")["epoch"] == 1, "another epoch")
 
