@@ -1,4 +1,4 @@
-"""The previous release opens a data folder that has a history, and its writes leave a gap that a restore notices.
+"""The previous release continues the history of a data folder, and the writes of its members can be restored.
 
 usage: history.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
@@ -15,7 +15,7 @@ OLD = os.path.abspath(sys.argv.pop(1))
 NEW = os.path.abspath(libswarm.PROGRAM)
 
 
-def a_history_survives_a_downgrade_and_reveals_the_writes_of_that_time():
+def a_history_survives_a_downgrade_and_has_the_writes_of_that_time():
     with Swarm() as swarm:
         libswarm.PROGRAM = NEW
         node, = start_hosts(swarm, "owner")
@@ -28,10 +28,6 @@ def a_history_survives_a_downgrade_and_reveals_the_writes_of_that_time():
         node.stop()
 
         libswarm.PROGRAM = OLD
-        check("history" in say(node, "run", "--listen", "127.0.0.1:0", code=2)[1], "the old release accepts the setting")
-        libswarm.PROGRAM = NEW
-        say(node, "config", "unset", "storage.history")
-        libswarm.PROGRAM = OLD
         node.start().wait_ready()
         check(values(node, "fleet/") == {"a": "2", "b": "2"}, "the old release has other keys")
         say(node, "kv", "put", "fleet/a", "3")
@@ -43,10 +39,10 @@ def a_history_survives_a_downgrade_and_reveals_the_writes_of_that_time():
         check("repaired" not in pathlib.Path(node.dir + ".log").read_text(), "the old release has found damage")
 
         libswarm.PROGRAM = NEW
-        say(node, "config", "set", "storage.history", "fleet/")
         node.start().wait_ready()
-        check(writes(node, "fleet/") == [("a", "1"), ("a", "3"), ("b", "1"), ("b", "2")], writes(node, "fleet/"))
-        check(restore(node, "fleet/", second, "--prefix", code=1) == {"a": "unknown"}, "the gap is not noticed")
+        check(writes(node, "fleet/") == [("a", "1"), ("a", "2"), ("a", "3"), ("b", "1"), ("b", "2")], writes(node, "fleet/"))
+        restore(node, "fleet/", second, "--prefix")
+        check(values(node, "fleet/") == {"a": "2", "b": "2"}, "the old release's write was not undone")
         restore(node, "fleet/", first, "--prefix")
         check(values(node, "fleet/") == {"a": "1", "b": "1"}, "the restore")
 
@@ -62,7 +58,6 @@ def the_writes_of_an_old_member_are_named_and_restored():
         new, = start_hosts(swarm, "new", history="fleet/")
         join(ticket, new)
         at = moment()
-        check("restart the node" in say(old, "kv", "conflicts", "fleet/", "--dismiss-all", code=1)[1], "the new command with the old node")
         say(old, "kv", "put", "fleet/a", "2", "--wait", "2")
         check([(w["node"], w["host"]) for w in lines(new, "kv", "history", "fleet/")] == [(old.id, old.host)] * 2, "the machine")
         restore(new, "fleet/a", at)
@@ -74,4 +69,4 @@ def the_writes_of_an_old_member_are_named_and_restored():
 
 
 if __name__ == "__main__":
-    main(a_history_survives_a_downgrade_and_reveals_the_writes_of_that_time, the_writes_of_an_old_member_are_named_and_restored)
+    main(a_history_survives_a_downgrade_and_has_the_writes_of_that_time, the_writes_of_an_old_member_are_named_and_restored)

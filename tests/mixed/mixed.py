@@ -138,7 +138,7 @@ def conditional_writes_work_beside_an_earlier_writer_which_sees_no_hidden_entry(
             check(len(done.stdout.splitlines()) == 3 and b"hidden" not in done.stdout + done.stderr, done)
             check(len(say(node, "kv", "list", "--space", name, "--json").splitlines()) == 3, f"the keys of node {node.index}")
             check(not say(node, "kv", "conflicts", "--space", name, "--json"), f"node {node.index} has a conflict")
-        wait_for("the warning", lambda: b"are not exact, because it runs 0.8.0" in new[0].cli("doctor").stdout, 30)
+        check(b"are not exact" not in new[0].cli("doctor").stdout, "the doctor distrusts a member that takes turns")
         for node in reversed(members):
             done = node.cli("kv", "space", "leave", name, *(["--force"] if node is new[0] else []))
             check(done.returncode == 0 and b"unsent" not in done.stdout + done.stderr, done)

@@ -34,10 +34,12 @@ def doctor_reports_an_outdated_member(node: Node) -> bool:
     return b"before 0.8.0" in done.stdout + done.stderr
 
 
-def an_outdated_member_is_reported_until_its_upgrade_and_loses_nothing() -> None:
+def an_outdated_member_is_reported_until_its_upgrade_and_loses_nothing() -> str | None:
     with Swarm() as swarm:
         libswarm.PROGRAM = OLD
         owner, member = swarm.start(2)
+        if tuple(map(int, owner.json("GET", "/v1/node")["version"].split(".")[:2])) >= (0, 8):
+            return "SKIPPED: the old program is not outdated"
         for node in owner, member:
             node.options += ["--listen", node.listen]  # The nodes must find each other after a restart.
         space_id = owner.json("POST", "/v1/spaces", {})["id"]
@@ -59,6 +61,7 @@ def an_outdated_member_is_reported_until_its_upgrade_and_loses_nothing() -> None
         start(member, NEW)
         wait_for("equal replicas", lambda: keys_of(owner, space) == keys_of(member, space) == {"unsent", "missed"}, 90)
         wait_for("the end of the report", lambda: not doctor_reports_an_outdated_member(owner), 90)
+    return None
 
 
 if __name__ == "__main__":

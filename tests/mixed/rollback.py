@@ -167,7 +167,7 @@ def nothing_is_lost_in_a_rollback_and_a_second_upgrade():
         site.fetch("v3", site.top / "second")
 
 
-def the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys():
+def the_default_space_survives_a_rollback():
     with Swarm() as swarm:
         libswarm.PROGRAM = NEW
         friend, node = swarm.start(2)
@@ -179,38 +179,15 @@ def the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys():
         node.start().wait_ready()
         check(say(node, "kv", "get", "k", "--space", space) == "private", "the old node has lost the key")
         ticket = say(node, "kv", "space", "invite", space, "--write")
-        say(node, "kv", "space", "new", "--name", "default")
 
         libswarm.PROGRAM = NEW
-        for args in (("kv", "put", "k", "v"), ("kv", "get", "k"), ("kv", "del", "k"), ("kv", "list"), ("kv", "watch"), ("kv", "import"),
-                     ("kv", "export"), ("follow", "k", f"{swarm.dir}/app", "--once")):
-            done = node.cli(*args, stdin=b"k=v\n")
-            check(done.returncode == 1 and b"restart the node" in done.stderr, f"{done}")
-        check(say(node, "kv", "list", "--space", "own") == say(node, "kv", "list", "default") == "", "a key has gone to another space")
-
+        check(say(node, "kv", "get", "k") == "private", "the new command cannot read through the old node")
         node.stop()
         node.start().wait_ready()
         say(friend, "kv", "space", "join", ticket)
         say(friend, "kv", "put", "later", "v", "--space", space, "--wait", "2")
         check((say(node, "kv", "get", "k"), say(node, "kv", "get", "later")) == ("private", "v"), "the default space has changed")
         wait_for("the topic", lambda: node.cli("publish", "probe", "x", "--space", space).returncode == 0)
-
-
-def the_old_release_refuses_a_65th_space_without_damage():
-    """Only the old release counts the default space towards the limit."""
-    with Swarm() as swarm:
-        libswarm.PROGRAM = NEW
-        node, = swarm.start(1)
-        spaces = [node.json("POST", "/v1/spaces", {})["id"] for _ in range(64)]
-        say(node, "kv", "put", "k", "v")
-        node.stop()
-        libswarm.PROGRAM = OLD
-        check("damaged" in say(node, "run", "--listen", node.listen, code=2), "the manual quotes another error")
-        restart_with(NEW, [node])
-        check(len(node.json("GET", "/v1/spaces")["spaces"]) == 65 and say(node, "kv", "get", "k") == "v", "the refusal has lost data")
-        say(node, "kv", "space", "leave", spaces[0])
-        restart_with(OLD, [node])
-        check(len(node.json("GET", "/v1/spaces")["spaces"]) == 64, "the old release lacks a space")
 
 
 def voters_jobs_and_counters_survive_a_rollback():
@@ -280,12 +257,11 @@ def the_old_release_takes_no_part_for_a_whole_folder():
         say(follower, "kv", "space", "join", say(publisher, "kv", "space", "invite", "app"))
         follow = "follow", "app/latest", top / "app", "--once"
         say(follower, *follow, "--only", "/eu/")
-        followed = read_tree(top / "app")
 
         restart_with(OLD, swarm.nodes)
-        check(listed(node) == listed(follower) == [], f"the old release lists {listed(node)} and {listed(follower)}")
-        check("a later release has written" in say(follower, *follow, code=6), "the old release does not explain its refusal")
-        check(read_tree(top / "app") == followed, "the refusal has changed the directory")
+        await_copies(publisher, link, {publisher: "whole", node: "part", follower: "part"})
+        say(follower, *follow, "--only", "/eu/")
+        check(read_tree(top / "app/current") == files_in("eu"), "the old release has changed the followed part")
 
         restart_with(NEW, swarm.nodes)
         await_copies(publisher, link, {publisher: "whole", node: "part", follower: "part"})
@@ -327,7 +303,7 @@ def a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade():
 
 
 if __name__ == "__main__":
-    main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, the_default_space_survives_a_rollback_and_an_old_node_refuses_its_keys,
-         the_old_release_refuses_a_65th_space_without_damage, voters_jobs_and_counters_survive_a_rollback,
+    main(nothing_is_lost_in_a_rollback_and_a_second_upgrade, the_default_space_survives_a_rollback,
+         voters_jobs_and_counters_survive_a_rollback,
          protected_files_and_reused_hashes_survive_a_rollback, the_old_release_takes_no_part_for_a_whole_folder,
          a_swarm_with_a_cut_survives_a_rollback_and_a_second_upgrade)
