@@ -106,7 +106,7 @@ static bool has_interpreter(struct sweep *s)
 }
 
 /* Returns true for a directory that a tool creates again whenever it is missing. A marker alone proves nothing, because
- * a stranger can upload one into a directory of the program's data. */
+ * anyone can upload one into a directory of the program's data. */
 static bool is_regenerated(struct sweep *s, const char *name)
 {
     if (!*path_in_version(s))
