@@ -71,11 +71,11 @@ static const struct {
     {",folder invite,folder join,folder status,folder members,folder revoke,folder leave,",
      "  alice$ ghostnet folder add Notes\n"
      "  alice$ ghostnet folder invite Notes --write --name bob  # prints TICKET\n"
-     "  bob$   ghostnet folder join 'TICKET' Notes\n"
-     "  bob$   ghostnet folder status Notes --wait\n"
+     "  bob$   ghostnet folder join 'TICKET' Shared\n"
+     "  bob$   ghostnet folder status Shared --wait\n"
      "  alice$ ghostnet folder members Notes\n"
      "  alice$ ghostnet folder revoke Notes bob\n"
-     "  bob$   ghostnet folder leave Notes\n"},
+     "  bob$   ghostnet folder leave Shared\n"},
     {",folder restore,folder trash,", "  alice$ ghostnet folder add Notes\n"
                                       "  alice$ ghostnet folder invite Notes --write --name bob  # prints TICKET\n"
                                       "  bob$   ghostnet folder join 'TICKET' Shared\n"

@@ -561,7 +561,7 @@ def requests_of_all_methods():
     for owner in client.space(), client.folder("x"):  # With all of its arguments, this method requests an invitation instead.
         raises(Recorded, asyncio.run, owner.ticket(name="x"))
 
-    lock = unittest.mock.Mock(held=True, _error=None, _http=client._http, _request=next(r for r in requests if "/locks/" in r.route))
+    lock = unittest.mock.Mock(_leased_seconds=lambda: 1, _error=None, _http=client._http, _request=next(r for r in requests if "/locks/" in r.route))
     raises(Recorded, asyncio.run, aio.Lock.release(lock))
 
     async def finish_transfer(*_):

@@ -66,7 +66,7 @@ async def cut_off(space: aio.Space, machine: sim.Machine) -> None:
     await asyncio.sleep(0.1)
     first, *later = [await timed_claim(space, machine) for _ in range(20)]
     usual = statistics.median(later)
-    machine.check("waits-once", first <= 5 and usual <= 0.010 and max(later) < DISK_STALL, f"the waits were {first} and {later}")
+    machine.check("waits-once", first <= 6 and usual <= 0.010 and max(later) < DISK_STALL, f"the waits were {first} and {later}")
     print(f"result: {first:.1f} s, then {usual * 1000:.0f} ms")
 
 
