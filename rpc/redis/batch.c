@@ -32,7 +32,7 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
     if (b->value.cap > KEPT_BYTES_MAX)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
-    b->has_read = b->awaits_disk = b->has_turn = b->is_deferred = b->has_lapsed = false;
+    b->has_read = b->awaits_disk = b->has_turn = b->is_deferred = b->is_resumed = b->has_lapsed = false;
     b->turn_error = GN_OK;
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
@@ -317,7 +317,7 @@ void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *c
                                                 .len = b->len,
                                                 .is_direct = true,
                                                 .expiries = expiries,
-                                                .is_immediate = b->has_read || b->has_turn,
+                                                .is_immediate = b->has_read || b->has_turn || b->is_resumed,
                                                 .has_turn = b->has_turn,
                                                 .forgoes_turn = b->turn_error != GN_OK,
                                                 .depends_on_pending = b->awaits_disk,

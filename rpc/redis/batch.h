@@ -23,13 +23,14 @@ struct gn_redis_batch {
     const struct gn_id *space;
     struct gn_redis_write *writes; /* At most GN_API_KV_DIRECT_BATCH_MAX writes, with GN_REDIS_BATCH_BYTES of values. */
     size_t len, cap, bytes;
-    uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
-    size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
-    bool has_read;          /* The writes or the replies depend on the state of the replica. */
-    bool awaits_disk;       /* That state may not be on disk yet. */
-    bool is_conditional;    /* The running command is conditional, and this node has the turn of its keys. */
-    bool has_turn;          /* A command has used a turn. */
-    bool is_deferred;       /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
+    uint16_t buckets[256]; /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
+    size_t work;           /* The bytes of values that were read or built. A limit bounds the time of one batch. */
+    bool has_read;         /* The writes or the replies depend on the state of the replica. */
+    bool awaits_disk;      /* That state may not be on disk yet. */
+    bool is_conditional;   /* The running command is conditional, and this node has the turn of its keys. */
+    bool has_turn;         /* A command has used a turn. */
+    bool is_deferred;      /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
+    bool is_resumed;       /* The wait for that turn has ended, and the batch must be stored before the turn returns. */
     enum gn_err turn_error; /* The reason why the wait for that turn has failed, or GN_OK. */
     bool has_lapsed;        /* The batch has failed, but its writes may still take effect. */
     struct gn_buffer value; /* The last value that was read from the replica. */

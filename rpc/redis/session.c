@@ -492,6 +492,7 @@ static void on_turn_finished(struct gn_api_call *call, enum gn_err err, const ch
 static void on_deferred_turn_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_session *s = call->asker;
+    s->context.batch.is_resumed = true;
     s->context.batch.turn_error = err;
     if (!err) {
         on_turn_finished(call, err, detail, result);

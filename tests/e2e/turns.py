@@ -142,6 +142,7 @@ def a_plain_write_waits_only_for_the_turn_of_a_conditional_value() -> None:
         client, path = connect(node, space), f"/v1/kv/{space}"
         writes = {"SET": pipeline("SET k 0"), "DEL": pipeline("DEL k"), "EXPIRE": pipeline("EXPIRE k 900"), "GETEX": pipeline("GETEX k EX 900"),
                   "a large value": pipeline("GET k", ["MSET", "k", b"x" * 60000, "new", 1]),
+                  "many keys": pipeline(["MSET", "k", 0, *(word for i in range(1100) for word in (f"many{i}", i))]),
                   "a transaction": pipeline("MULTI", "GET k", "PEXPIRE k 900000", "EXEC"),
                   "PUT": lambda: check(node.ask("PUT", f"{path}/k", b"0", BYTES)[0] == 200, "the put"),
                   "DELETE": lambda: check(node.ask("DELETE", f"{path}/k")[0] == 200, "the deletion"),
