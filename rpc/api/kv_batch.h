@@ -31,7 +31,7 @@ struct gn_api_kv_batch_request {
     uint64_t wait, timeout_s;
     /* The caller has checked the space and `len`, and the batch does not wait for the first sync of the replica. Only
      * such a batch may set the following fields. It fails with GN_E_STALE instead of waiting for the turn that a plain
-     * write needs, and reports progress without a value once its entries are in the store. */
+     * write needs, and reports progress without a value once it cannot fail in that way. */
     bool is_direct;
     const struct gn_api_kv_expiry *expiries; /* One item for each operation, or NULL. */
     /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */

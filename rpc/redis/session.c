@@ -602,8 +602,8 @@ static bool extend_group(struct gn_redis_session *s)
            s->group_len < GROUP_MAX && c->batch.bytes + c->batch.work + c->reply.bytes.len < GROUP_BYTES;
 }
 
-/* The store has copied the values, and a single command is not repeated after that. */
-static void on_batch_stored(struct gn_api_call *call, const void *part)
+/* The store has copied the values and needs no turn, so a single command will not be repeated. */
+static void on_batch_accepted(struct gn_api_call *call, const void *part)
 {
     struct gn_redis_session *s = call->asker;
     (void)part;
@@ -616,7 +616,7 @@ static void on_batch_stored(struct gn_api_call *call, const void *part)
 static void submit_group(struct gn_redis_session *s)
 {
     struct gn_api_call *call = begin_commit(s);
-    call->part = on_batch_stored;
+    call->part = on_batch_accepted;
     gn_redis_batch_submit(&s->context.batch, call);
 }
 

@@ -9,6 +9,7 @@
 #include "node/spaces/write/author.h"
 #include "node/spaces/write/batch.h"
 #include "node/spaces/write/batch_queue.h"
+#include "overlay/spaces/conflict.h"
 
 /* Maximum number of writes that are queued or in the open batch. The budget of the API's clients limits their bytes. */
 #define WRITES_MAX 1024U
@@ -810,6 +811,17 @@ static bool is_void_deletion(const struct gn_writes_space *sp, const struct gn_a
     return is_void;
 }
 
+/* A direct caller keeps its own copy of a value for as long as the batch may turn out to need a turn. That would double
+ * the memory of the values that wait for a stalled disk, so the mark of such a value's key is checked in advance. */
+static void release_caller_of_queued_value(const struct gn_writes_space *sp, struct write *w, struct gn_slice key)
+{
+    struct gn_kv_entry e;
+    if (gn_replica_skim_key(sp->replica, &e, key) == GN_OK && gn_kv_conflict_is_conditional(&e))
+        return;
+    gn_batch_forgo_turn(w->batch);
+    gn_api_part(w->call, NULL);
+}
+
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                            const struct gn_api_kv_batch_request *req)
 {
@@ -847,6 +859,8 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
         store_batch(w);
         return;
     }
+    if (req->is_direct && req->len == 1 && must_queue(s, 1))
+        release_caller_of_queued_value(sp, w, req->items[0].key);
     s->signing_len++;
     gn_batch_sign(batch, on_batch_signed, w);
 }
