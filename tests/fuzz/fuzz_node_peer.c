@@ -376,9 +376,15 @@ static void check_turns(void)
 {
     const struct gn_api_kv_write_request claim = {
         .space = group, .key = gn_slice_str("claimed"), .value = gn_slice_str("value"), .cond = GN_API_KV_IF_ABSENT};
+    enum gn_err err = GN_OK;
 
     check_space();
-    (void)require(call_kv_put(HONEST, NOTHING, &claim));
+    /* A claim waits only ten seconds for the first sync, which the peer can delay. */
+    while ((err = await(call_kv_put(HONEST, NOTHING, &claim))->err) == GN_E_UNREACHABLE) {
+        requests_len--;
+        keep_waiting();
+    }
+    GN_CHECK(err == GN_OK);
 }
 
 /* All three nodes vote, so the victim and the honest node are a majority. */
