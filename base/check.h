@@ -21,9 +21,13 @@
 
 /* The number of elements in the array `a`. */
 #define GN_ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))
+/* Evaluates to `ptr`, and fails to compile unless `ptr` can point to the field `member` of a `type`. The second branch
+ * is never evaluated, but the compiler requires both branches to have compatible types. */
+#define GN_POINTER_TO_FIELD(ptr, type, member) (1 ? (ptr) : &((type *)0)->member)
 /* Converts `ptr`, which points to the field `member` of a `type`, to a pointer to the enclosing object. */
-#define GN_CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
+#define GN_CONTAINER_OF(ptr, type, member) \
+    ((type *)(void *)((char *)GN_POINTER_TO_FIELD(ptr, type, member) - offsetof(type, member)))
 #define GN_CONTAINER_OF_CONST(ptr, type, member) \
-    ((const type *)(const void *)((const char *)(ptr)-offsetof(type, member)))
+    ((const type *)(const void *)((const char *)GN_POINTER_TO_FIELD(ptr, type, member) - offsetof(type, member)))
 
 #endif

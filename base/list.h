@@ -124,4 +124,16 @@ static inline void gn_list_move_back(struct gn_list *l, struct gn_list_node *n)
     for (struct gn_list_node *n = gn_list_first(l), *after = n ? gn_list_next((l), n) : NULL; n; \
          n = after, after = n ? gn_list_next((l), n) : NULL)
 
+/* Returns the object that embeds `n` at `offset`, or NULL if `n` is NULL. */
+static inline void *gn_list_object(struct gn_list_node *n, size_t offset)
+{
+    return n ? (char *)n - offset : NULL;
+}
+
+/* Iterates over the objects of the list `l` from first to last, and declares the loop variable `type *object`. The
+ * objects are linked through their field `member`. The body must not remove `object`. */
+#define GN_LIST_EACH(type, object, member, l) \
+    for (typeof(type) *object = gn_list_object(gn_list_first(l), offsetof(type, member)); object; \
+         object = gn_list_object(gn_list_next((l), &object->member), offsetof(type, member)))
+
 #endif

@@ -39,6 +39,7 @@ if(PROJECT_IS_TOP_LEVEL OR GN_WERROR)
     target_compile_options(gn_flags INTERFACE
         -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes -Wvla
         -Wcast-qual -Wformat=2 -Wswitch-enum -Wnull-dereference)
+    target_compile_definitions(gn_flags INTERFACE "GN_ERR_ATTRIBUTE=[[nodiscard]]")
 endif()
 target_compile_options(gn_flags INTERFACE
     -fno-common -fvisibility=default

@@ -54,6 +54,7 @@ def chunks_of(source: str) -> Iterator[str]:
 def declaration_of(code: str, text: str) -> Item:
     if code.startswith("#"):
         return Item("macros", "", text, code)
+    code = code.replace("enum GN_ERR_ATTRIBUTE ", "enum ")
     named = re.match(r"((?:struct|enum|union) \w+)(?: \{|;)", code) or re.match(r"typedef [^(;]*?(?:\(\*)?(\w+)[();]", code)
     if named:
         return Item("type", named[1], text, code)

@@ -47,7 +47,13 @@ extern "C" {
     X(SYSTEM, 29, FATAL, "system call failed") \
     X(IN_USE, 30, CALLER, "address already in use")
 
-enum gn_err {
+#ifndef GN_ERR_ATTRIBUTE
+/* An attribute of enum gn_err, which is empty by default. A C23 program can define this macro as `[[nodiscard]]`, so
+ * that the compiler warns about every ignored error code. */
+#define GN_ERR_ATTRIBUTE
+#endif
+
+enum GN_ERR_ATTRIBUTE gn_err {
 #define X(name, number, class, text) GN_E_##name = (number),
     GN_ERR_TABLE(X)
 #undef X

@@ -234,7 +234,7 @@ static void reload_on_signal(struct gn_daemon *d)
     readmit_group(d);
     /* The result is ignored, because gn_reload_settings logs its own errors. */
     (void)gn_reload_settings(&d->reload, d->node, changes, &len, why);
-    gn_https_reload(&d->https);
+    (void)gn_https_reload(&d->https); /* It logs its own errors. */
     (void)reload_token_list(d, why);
     notify_manager(d, "READY=1");
 }

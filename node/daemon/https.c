@@ -103,5 +103,5 @@ enum gn_err gn_https_reload(struct gn_https *h)
 void gn_https_upkeep(struct gn_https *h)
 {
     if (h->url[0] && gn_os_clock_wall() >= h->cert_read_at + DAY_S)
-        gn_https_reload(h);
+        (void)gn_https_reload(h); /* It logs its own errors. */
 }

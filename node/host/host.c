@@ -121,7 +121,7 @@ static void announce_network_change(void *owner)
     gn_seal_network_changed(h->seal, gn_os_clock_now());
     update_self(h);
     struct gn_input in = {.type = GN_IN_NET_CHANGED};
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run(h);
 }
 
@@ -198,7 +198,7 @@ void gn_host_cancel(struct gn_host *h, gn_op_id op)
     if (gn_group_is_closing(&h->group))
         return;
     gn_host_commands_cancel(h->commands, op);
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run_soon(h);
 }
 
@@ -239,7 +239,7 @@ static void on_stream_reply(void *owner, uint64_t txid, const struct gn_contact 
     struct gn_host *h = owner;
     struct gn_input in = {.type = GN_IN_REPLY};
     in.u.reply = (struct gn_input_reply){.txid = txid, .from = *peer, .via = GN_VIA_STREAM, .body = body};
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run(h);
 }
 
@@ -249,7 +249,7 @@ static void on_failed(void *owner, uint64_t txid, enum gn_err err)
     if (gn_group_is_closing(&h->group))
         return;
     struct gn_input in = {.type = GN_IN_QUERY_FAILED, .u.failed = {.txid = txid, .err = err}};
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run(h);
 }
 
@@ -313,7 +313,7 @@ static void update_self(struct gn_host *h)
     gn_seal_epoch_key(h->seal, in.u.self.contact.epk);
     if (h->addrs.advertised_len > 0)
         in.u.self.contact.addr = h->addrs.advertised[0];
-    host_input(h, &in);
+    (void)host_input(h, &in);
 }
 
 /* Updates this host's addresses if the address that peers see, or the result of a reachability test, has changed. */
@@ -677,7 +677,7 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
         struct gn_input in = {.type = GN_IN_REPLY};
         in.u.reply = (struct gn_input_reply){
             .txid = ev.cookie, .from = ev.from, .observed = ev.observed, .via = GN_VIA_DATAGRAM, .body = ev.body};
-        host_input(h, &in);
+        (void)host_input(h, &in);
         break;
     }
     }
@@ -804,13 +804,13 @@ bool gn_host_is_newcomer(const struct gn_host *h)
 
 void gn_host_note_listed(struct gn_host *h)
 {
-    host_input(h, &(struct gn_input){.type = GN_IN_LISTED});
+    (void)host_input(h, &(struct gn_input){.type = GN_IN_LISTED});
 }
 
 void gn_host_leave(struct gn_host *h)
 {
     h->has_left = true;
-    host_input(h, &(struct gn_input){.type = GN_IN_STOP});
+    (void)host_input(h, &(struct gn_input){.type = GN_IN_STOP});
     host_run_soon(h);
 }
 
@@ -820,7 +820,7 @@ static void report_connection(void *owner, const struct gn_id *peer)
 {
     struct gn_host *h = owner;
     if (!gn_group_is_closing(&h->group))
-        host_input(h, &(struct gn_input){.type = GN_IN_CONNECTED, .u.peer = *peer});
+        (void)host_input(h, &(struct gn_input){.type = GN_IN_CONNECTED, .u.peer = *peer});
 }
 
 static void send_query(struct gn_host *h, const struct gn_effect *fx)
@@ -856,7 +856,7 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
                                  NULL, packet, len);
     if (err) {
         struct gn_input in = {.type = GN_IN_QUERY_FAILED, .u.failed = {.txid = txid, .err = err}};
-        host_input(h, &in);
+        (void)host_input(h, &in);
     }
 }
 
@@ -973,7 +973,7 @@ static void on_timer(void *data)
     if (gn_seal_deadline(h->seal) <= gn_os_clock_now())
         host_run_seal(h);
     struct gn_input in = {.type = GN_IN_TIMER};
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run(h);
 }
 
@@ -1114,7 +1114,7 @@ static enum gn_err make_seal(struct gn_host *h)
 static void on_store_answer(void *owner, const struct gn_store_answer *answer)
 {
     struct gn_input in = {.type = GN_IN_STORE, .u.store = *answer};
-    host_input(owner, &in);
+    (void)host_input(owner, &in);
 }
 
 static void on_stored(void *owner, const struct gn_store_entry *entry)
@@ -1182,7 +1182,7 @@ static void restore_table(struct gn_host *h)
 {
     struct gn_input in = {.type = GN_IN_TABLE};
     if (gn_host_store_table(h->store, &in.u.table))
-        host_input(h, &in);
+        (void)host_input(h, &in);
 }
 
 static enum gn_err make_overlay(struct gn_host *h)
@@ -1281,7 +1281,7 @@ static void end_journal(struct gn_host *h)
 void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
 {
     struct gn_input in = {.type = GN_IN_STOP};
-    host_input(h, &in);
+    (void)host_input(h, &in);
     host_run(h);
     while (gn_host_store_commit(h->store))
         gn_outbox_clear(h->outbox);

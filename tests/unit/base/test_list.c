@@ -33,6 +33,22 @@ static void a_zeroed_node_is_unlinked_and_may_be_removed(void **state)
     assert_false(gn_list_is_linked(&a.node));
 }
 
+static void a_typed_loop_visits_every_object_in_order(void **)
+{
+    struct gn_list l;
+    struct item items[3] = {{.number = 1}, {.number = 2}, {.number = 3}};
+    int digits = 0;
+
+    gn_list_init(&l);
+    GN_LIST_EACH (struct item, item, node, &l)
+        fail();
+    for (size_t i = 0; i < GN_ARRAY_LEN(items); i++)
+        gn_list_push_back(&l, &items[i].node);
+    GN_LIST_EACH (const struct item, item, node, &l)
+        digits = 10 * digits + item->number;
+    assert_int_equal(digits, 123);
+}
+
 static void a_walk_may_unlink_the_node_it_stands_on(void **state)
 {
     struct gn_list l;
@@ -137,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_empty_list_has_no_ends),
         cmocka_unit_test(a_zeroed_node_is_unlinked_and_may_be_removed),
+        cmocka_unit_test(a_typed_loop_visits_every_object_in_order),
         cmocka_unit_test(a_walk_may_unlink_the_node_it_stands_on),
         cmocka_unit_test(random_operations_do_what_an_array_does),
     };
