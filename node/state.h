@@ -20,6 +20,7 @@
 #include "node/host/host.h"
 #include "node/host/last_holder.h"
 #include "node/loop/loop.h"
+#include "node/loop/wait.h"
 #include "node/names/names.h"
 #include "node/node.h"
 #include "node/observe/disk_health.h"
@@ -88,8 +89,9 @@ struct gn_node {
     struct gn_rotation_member *rotation;        /* NULL without a network key, and once the shutdown has started. */
     struct gn_rotation_sender *rotation_sender; /* The key rotation that this node's user has requested, or NULL. */
     struct gn_list activities;
-    size_t holds_len;     /* Number of keys that kv_hold calls are currently renewing. */
-    size_t delayed_bytes; /* Memory of the requests that wait for the first sync of a space. */
+    struct gn_waits waits; /* The calls that wait for the node as a whole. */
+    size_t holds_len;      /* Number of keys that kv_hold calls are currently renewing. */
+    size_t delayed_bytes;  /* Memory of the requests that wait for the first sync of a space. */
     struct gn_declared {
         struct gn_id id;
         bool was_complete;
