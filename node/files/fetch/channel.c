@@ -1016,38 +1016,62 @@ static enum gn_err request_gaps(struct gn_files_channel *c, const struct gn_file
     return err;
 }
 
+/* Returns true if a leaf from `from` up to but not including `end` is missing, and sets *first to the first one. */
+static bool find_missing_leaf(const struct gn_blob_part *part, uint64_t *first, uint64_t from, uint64_t end)
+{
+    uint64_t run = 0;
+    return gn_blob_part_missing(part, first, &run, from, 1) && *first < end;
+}
+
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes, const struct gn_files_part *g,
                                      const struct gn_fetch_act *act)
 {
     const struct gn_blob_part *part = gn_files_part_blob(g);
     GN_CHECK(part);
-    const uint64_t size = gn_files_part_range_leaves(g), start = act->range * size;
-    const uint64_t leaves = gn_blob_part_leaves(part);
-    const uint64_t end = leaves - start < size ? leaves : start + size;
-    uint64_t first = 0, needed = 0, run = 0;
+    const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
     const bool is_search = gn_files_part_pass(g) == GN_FILES_PASS_SEARCH;
-    if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end || (is_search && !is_worth_searching(c, g)))
+    const uint64_t file_leaves = gn_blob_part_leaves(part);
+    const uint64_t range_leaves = gn_files_part_range_leaves(g);
+    const uint64_t start = act->range * range_leaves;
+    const uint64_t end = gn_min(start + range_leaves, file_leaves);
+
+    uint64_t first = 0;
+    if (!find_missing_leaf(part, &first, start, end))
         return GN_E_EXISTS;
-    /* On a new stream, a search first requests one leaf. An outdated provider would reset the stream at
-     * a request for checksums, and could then not be told from a busy one. */
+    if (is_search && !is_worth_searching(c, g))
+        return GN_E_EXISTS;
+
+    /* On a new stream, a search first requests one leaf. An outdated provider would reset the stream at a request for
+     * checksums, and could then not be told from a busy one. */
     if (is_search && c->client.is_extended) {
         *bytes = (end - start) * SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
     }
-    const bool is_probe = gn_files_part_pass(g) == GN_FILES_PASS_PROBE;
-    const bool needs_hashes = is_probe || is_search || gn_files_part_expects_zeros(g, first);
-    const bool skips = start + act->skip / GN_MERKLE_LEAF > first &&
-                       gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
-    if (skips)
-        first = needed;
-    else if (is_probe && end == leaves && gn_files_part_target(g)->length % GN_MERKLE_LEAF != 0 &&
-             !gn_blob_part_have(part, end - 1U))
-        first = end - 1U; /* A short last leaf must be downloaded anyway. */
+
+    /* A reader that waits in the middle of the range gets its data first. The skipped leaves follow later. */
+    const uint64_t reader_leaf = start + act->skip / GN_MERKLE_LEAF;
+    uint64_t first_for_reader = 0;
+    const bool skips_to_reader = reader_leaf > first && find_missing_leaf(part, &first_for_reader, reader_leaf, end);
+    /* Every leaf arrives with the hashes of its group, through which the other leaves are found in an older version or
+     * are recognized as zeros. One leaf is then enough. */
+    const bool needs_only_hashes = is_probe || is_search || gn_files_part_expects_zeros(g, first);
+    /* A probe may choose any leaf, and a short last leaf must be downloaded anyway. */
+    const bool has_short_last_leaf = end == file_leaves && gn_files_part_target(g)->length % GN_MERKLE_LEAF != 0;
+    if (skips_to_reader)
+        first = first_for_reader;
+    else if (is_probe && has_short_last_leaf && !gn_blob_part_have(part, end - 1U))
+        first = end - 1U;
+
     struct gaps gaps = {0};
-    find_gaps(&gaps, part, first, end, needs_hashes ? 1U : gaps_allowed(c), needs_hashes ? 1U : size);
-    gaps.tail = !is_probe && (skips || gaps.tail);
-    /* A request for hashes counts as a whole range, so that the window also limits the copying. */
-    *bytes = (needs_hashes ? size : gaps.leaves) * GN_MERKLE_LEAF;
+    if (needs_only_hashes) {
+        find_gaps(&gaps, part, first, end, 1, 1);
+        *bytes = range_leaves * GN_MERKLE_LEAF; /* The whole range counts, so that the window limits the copying. */
+    } else {
+        find_gaps(&gaps, part, first, end, gaps_allowed(c), range_leaves);
+        *bytes = gaps.leaves * GN_MERKLE_LEAF;
+    }
+    /* A probe is done with its range after one request, because the later passes fetch the missing leaves. */
+    gaps.tail = !is_probe && (skips_to_reader || gaps.tail);
     return request_gaps(c, g, act, &gaps);
 }
 

@@ -91,7 +91,8 @@ static bool has_same_content(const struct cursor *a, const struct cursor *b)
     return gn_id_eq(&ids[0], &ids[1]);
 }
 
-bool gn_files_plan_conflicts(const struct gn_files_plan *a, const struct gn_files_plan *b)
+/* Returns true if the plans put different content at one path, or if a file of one is a folder of the other. */
+static bool have_conflicting_entries(const struct gn_files_plan *a, const struct gn_files_plan *b)
 {
     struct cursor x = {.plan = a}, y = {.plan = b};
     for (bool more = advance_cursor(&x) && advance_cursor(&y); more;) {
@@ -103,4 +104,28 @@ bool gn_files_plan_conflicts(const struct gn_files_plan *a, const struct gn_file
         more = advance_cursor(first);
     }
     return false;
+}
+
+enum gn_files_plan_outcome gn_files_plan_compete(const struct gn_files_plan *older, const struct gn_files_plan *newer)
+{
+    /* Transfers cannot disturb each other in the data folder, where a file is named after its content. */
+    const bool share_paths = older->path && newer->path && gn_files_plan_overlaps(older->path, newer->path);
+    if (!share_paths)
+        return GN_FILES_PLAN_CONTINUES;
+    const bool are_equal = gn_id_eq(older->id, newer->id) && strcmp(older->path, newer->path) == 0;
+    if (are_equal)
+        return GN_FILES_PLAN_CONTINUES;
+
+    /* Only a user's request replaces a download, and only once that request is certain to start. Otherwise its
+     * refusal would leave the user with neither download. */
+    if (newer->is_repair || newer->lacks_entries || newer->may_be_refused)
+        return GN_FILES_PLAN_CONTINUES;
+    /* A transfer that prunes would delete the files of the other transfer, whichever entries the two have. */
+    if (older->prunes || newer->prunes)
+        return GN_FILES_PLAN_IS_REPLACED;
+    /* The plans are compared again when the older transfer knows its entries, unless the newer one has ended by then.
+     * The files of a complete transfer therefore need another protection. */
+    if (older->lacks_entries)
+        return newer->is_complete ? GN_FILES_PLAN_STOPS_OVERWRITING : GN_FILES_PLAN_CONTINUES;
+    return have_conflicting_entries(older, newer) ? GN_FILES_PLAN_IS_REPLACED : GN_FILES_PLAN_CONTINUES;
 }

@@ -1531,13 +1531,15 @@ void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_tr
     gn_files_transfer_suspend(old);
 }
 
-/* Returns false if the transfer does not know its entries yet. */
-static bool get_plan(const struct gn_files_transfer *t, struct gn_files_plan *out)
+static struct gn_files_plan plan_of(const struct gn_files_transfer *t)
 {
-    *out = (struct gn_files_plan){.path = t->resolved,
+    return (struct gn_files_plan){.path = t->target ? t->resolved : NULL,
                                   .id = &t->link.root,
-                                  .selection = t->link.folder ? gn_files_folder_job_selection(t->job) : NULL};
-    return !t->link.folder || t->phase >= PHASE_ADMISSION;
+                                  .selection = t->link.folder ? gn_files_folder_job_selection(t->job) : NULL,
+                                  .lacks_entries = t->link.folder && t->phase < PHASE_ADMISSION,
+                                  .prunes = t->prunes,
+                                  .is_repair = t->origin == GN_FILES_TRANSFER_REPAIR,
+                                  .may_be_refused = t->may_be_refused};
 }
 
 /* Closes the part files of `t` that the folder of `newer` has too, so that they can be resumed. */
@@ -1560,19 +1562,25 @@ static void hand_over_parts(struct gn_files_transfer *t, const struct gn_files_t
 
 void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_transfer *newer, bool is_complete)
 {
-    struct gn_files_plan ours, theirs;
-    if (!t->fetch || !newer->fetch || !t->target || !newer->target || newer->origin == GN_FILES_TRANSFER_REPAIR ||
-        newer->may_be_refused || !gn_files_plan_overlaps(t->resolved, newer->resolved) || !get_plan(newer, &theirs) ||
-        (gn_files_transfer_is_sibling(t, newer) && strcmp(t->resolved, newer->resolved) == 0))
+    GN_CHECK(t != newer);
+    if (!t->fetch || !newer->fetch)
         return;
-    const bool is_known = get_plan(t, &ours);
-    if (t->prunes || newer->prunes || (is_known && gn_files_plan_conflicts(&ours, &theirs))) {
+    const struct gn_files_plan ours = plan_of(t);
+    struct gn_files_plan theirs = plan_of(newer);
+    theirs.is_complete = is_complete;
+
+    switch (gn_files_plan_compete(&ours, &theirs)) {
+    case GN_FILES_PLAN_CONTINUES:
+        return;
+    case GN_FILES_PLAN_STOPS_OVERWRITING:
+        t->overwrite = false; /* The end of `newer` stores the change. */
+        return;
+    case GN_FILES_PLAN_IS_REPLACED:
         if (theirs.selection && strcmp(t->target, newer->target) == 0)
             hand_over_parts(t, newer);
         end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED,
                      "a newer download to the same path has replaced this download");
-    } else if (!is_known && is_complete) {
-        t->overwrite = false; /* The end of `newer` stores the change. */
+        return;
     }
 }
 
