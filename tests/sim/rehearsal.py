@@ -441,9 +441,10 @@ def the_team_needs_a_second_server():
     alone, pair = (json.loads(path.read_text()) for path in sorted(pathlib.Path("team/runs").iterdir()))
     assert [doc["groups"]["servers"]["churn"]["crashes"] for doc in (alone, pair)] == [1, 1]
     assert alone["pass"][0]["value"] < 60 and pair["outcome"] == "ok" and pair["workload"]["count"] > 10, (alone["pass"], pair["pass"])
-    # Failed downloads alone must fail a run. Without a server, chance decides which writes still find a direct path, so their share is waived.
-    few = run("team", "--nodes", 10, "--duration", "4m", "--set", "group.servers.nodes=1", "--set", "pass.operations_ok=0%", code=1)
-    assert all(criterion["met"] for criterion in few["pass"]) and few["invariants"]["failures"][0]["invariant"] == "downloaded", few["invariants"]
+    # Failed downloads alone must fail a run. The writes still arrive over direct paths, because no laptop of this plan starts after the server's crash.
+    few = run("team", "--nodes", 10, "--duration", "4m", "--set", "group.servers.nodes=1", code=1)
+    assert all(criterion["met"] for criterion in few["pass"]) and few["workload"]["count"] > 10, (few["pass"], few["workload"])
+    assert few["invariants"]["failures"][0]["invariant"] == "downloaded", few["invariants"]
     assert pair["workload"]["operations"]["fetch"]["ok"] > 0 and list(pair["relays"]["bytes"])[-1] == "1"
     assert 0 < sum(pair["relays"]["bytes"].values()) < pair["groups"]["servers"]["traffic_bytes_per_node_s"] * pair["groups"]["servers"]["node_seconds"]
     assert read("team.csv").splitlines()[2].endswith(f",{max(pair['relays']['bytes'].values())}")
