@@ -23,7 +23,7 @@
 
 struct gn_rpc_client;
 
-#define GN_RPC_OLDEST_NODE "0.8.0" /* The oldest release whose API the commands support. */
+#define GN_RPC_OLDEST_NODE "0.9.0" /* The oldest release whose API the commands support. */
 #define GN_RPC_TARGET_MAX 8192U
 #define GN_RPC_DETAIL_MAX 512U
 #define GN_RPC_BODY_MAX 16777216U

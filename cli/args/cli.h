@@ -26,9 +26,8 @@ enum gn_cli_exit {
     GN_EXIT_INTERRUPTED = 130, /* Shells use this exit code for a command that Ctrl-C has interrupted. */
 };
 
-/* The result of a request that has a field which the running node is too old to know. It is not an exit code. */
-#define GN_CLI_UNKNOWN_FIELD (-2)
-/* The result of a request whose node has stopped or is not running, if the command outlives its node. */
+/* The result of a request whose node has stopped or is not running, if the command outlives its node. It is not an
+ * exit code. */
 #define GN_CLI_NODE_STOPPED (-3)
 
 struct gn_cli_option {
@@ -68,7 +67,6 @@ struct gn_cli {
     bool listening;               /* True if the command runs until Ctrl-C, so an interrupt is not an error. */
     int write_error;              /* The errno of a failed write to stdout, or 0. */
     bool allow_not_found;         /* If true, gn_cli_request returns GN_EXIT_NOT_FOUND without printing an error. */
-    bool allow_unknown_field;     /* If true, gn_cli_request returns GN_CLI_UNKNOWN_FIELD instead of that error. */
     bool outlives_node;           /* If true, gn_cli_request returns GN_CLI_NODE_STOPPED instead of that error. */
     bool is_optional;             /* If true, gn_cli_request prints no error when the request fails. */
     bool stream_complete;         /* True if the command cancelled a streamed response on purpose. */

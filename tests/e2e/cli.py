@@ -685,7 +685,7 @@ def run_beside_release(version, *args):
 
 
 def an_outdated_node_is_refused_at_its_first_response():
-    for version in "0.1.0", "0.7.0", "0.7.12":
+    for version in "0.1.0", "0.8.0", "0.8.12":
         for args, is_change in ((["id"], False), (["get", KEY], False), (["subscribe", "news"], False), (["put", "x"], True),
                                 (["share", __file__, "--exclude", "x"], False), (["share", __file__, "--copy", "--exclude", "x"], False)):
             done, asked = run_beside_release(version, *args)
@@ -697,13 +697,13 @@ def an_outdated_node_is_refused_at_its_first_response():
 
 
 def a_supported_node_gets_no_request_for_its_version():
-    for version in "0.8.0", "0.8.1", "0.10.0", "1.0.0-rc1", None:
+    for version in "0.9.0", "0.9.1", "0.10.0", "1.0.0-rc1", None:
         done, asked = run_beside_release(version, "put", "x")
         check(done.returncode == 0 and len(asked) == 1 and b"Restart" not in done.stderr, f"{version}: {done}, after {asked}")
 
 
 def a_request_that_the_node_does_not_know_is_a_failure():
-    done, _ = run_beside_release("0.8.0", "providers", f"ghost:{KEY}")
+    done, _ = run_beside_release("0.9.0", "providers", f"ghost:{KEY}")
     check(done.returncode == 1 and b"restart the node" in done.stderr, f"{done}")
 
 

@@ -25,8 +25,6 @@ export function toBytes(data: Data): Uint8Array {
   throw new Invalid(`invalid value: expected a string or bytes, got a value of type ${typeof data}`, "INVALID");
 }
 
-export const toBase64 = (bytes: Uint8Array): string => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-
 export function fromBase64(encoded: string): Bytes {
   // Node.js has this method, but browsers have had it only since 2025.
   const native = (Uint8Array as { fromBase64?(encoded: string): Bytes }).fromBase64?.(encoded);

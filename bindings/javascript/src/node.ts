@@ -10,8 +10,8 @@ import { urlToHttpOptions } from "node:url";
 
 import { Api } from "./api.js";
 import type { Bytes } from "./bytes.js";
-import { BaseClient, type FetchOptions, type File, type ShareOptions, type SharePathOptions, type Transfer } from "./client.js";
-import { Denied, Invalid } from "./errors.js";
+import { BaseClient, type FetchOptions, type File, type SharePathOptions, type Transfer } from "./client.js";
+import { Invalid } from "./errors.js";
 import { IDLE_MS, Pool } from "./pool.js";
 import { type HttpRequest, type HttpResponse, parseUrl, type Transport } from "./transport.js";
 
@@ -88,11 +88,6 @@ class NodeTransport implements Transport {
   }
 }
 
-/** The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns. */
-const SENSITIVE = [".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".pgpass", ".kube", ".env", ".env?*",
-  "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key"];
-const HARMLESS = ["!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub"];
-
 /** Returns this process's umask, and whether the file of patterns is the folder's own. */
 async function shareQuery(path: string, excludeFrom: string | undefined): Promise<{ umask?: string; exclude_own?: string }> {
   const status = await readFile("/proc/self/status", "utf8").catch(() => ""); // process.umask would change the umask of all threads.
@@ -121,37 +116,24 @@ export class Client extends BaseClient {
   async share(path: string, { exclude, excludeFrom, all = false, ...options }: SharePathOptions = {}): Promise<File> {
     if (!path) throw new Invalid("the path must not be empty", "INVALID"); // It would name the working directory.
     const given = listPatterns(exclude);
-    const patterns = { // A node that does not know these fields rejects them, so they are sent only if they are given.
+    const patterns = {
       ...(given.length > 0 ? { exclude: given } : {}),
       ...(excludeFrom === undefined ? {} : { exclude_text: await readText(excludeFrom) }),
     };
     const hasPatterns = Object.keys(patterns).length > 0;
     const hidesName = hasPatterns && [".", ".."].includes(basename(path)); // The folder's own name is then not matched.
-    const body = { ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : "") };
+    // `all` is sent even if it is false, so that a node that would share the sensitive entries rejects the request.
+    const body = { all, ...options, ...patterns, path: resolve(path) + (hidesName ? "/." : ""), ...(hasPatterns ? { exclude_base: path } : {}) };
     const query = await shareQuery(path, excludeFrom);
-    const file = await this.api.call("shareFile", { query, body: { ...body, all, ...(hasPatterns ? { exclude_base: path } : {}) } }, Infinity).catch((error: unknown) => {
-      if (error instanceof Invalid && /unknown field "(all|exclude_base)"/.test(error.message)) return this.shareOnOldNode(body, all);
+    const file = await this.api.call("shareFile", { query, body }, Infinity).catch((error: unknown) => {
+      if (error instanceof Invalid && error.message.includes('unknown field "all"'))
+        throw new Invalid("the running node is older than 0.9.0, and would share credentials. Restart the node", error.code);
       throw error;
     });
     for (const pattern of file.unmatched ?? []) process.emitWarning(`the pattern '${pattern}' in \`exclude\` matched nothing in '${path}'`);
     if (file.omitted) process.emitWarning(`'${path}': ${file.warning ?? ""}. Pass \`all: true\`, or name the paths in \`exclude\``);
     if (file.unreadable) process.emitWarning(`the share of '${path}' lacks ${String(file.unreadable)} of its paths, which could not be read or shared`);
     return file;
-  }
-
-  /** Sends the sensitive names as exclusions. Such a node reports only the patterns that have not matched. */
-  private async shareOnOldNode(body: ShareOptions & { path: string; exclude?: string[]; exclude_text?: string }, all: boolean): Promise<File> {
-    const name = basename(resolve(body.path)), given = body.exclude ?? [];
-    const isNamed = SENSITIVE.some((pattern) => new RegExp(`^${pattern.replaceAll(".", "\\.").replace("?", ".").replace("*", ".*")}$`).test(name));
-    const sensitive = all || body.to || isNamed ? [] : SENSITIVE;
-    const exclude = [...sensitive, ...(sensitive.length > 0 && body.exclude_text === undefined ? HARMLESS : []), ...given]; // An exception would override the caller's file.
-    const symlinks = body.symlinks === undefined || body.symlinks === "safe" ? "keep" : body.symlinks;
-    const { unmatched = [], ...file } = await this.api.call("shareFile", { body: { ...body, symlinks, ...(exclude.length > 0 ? { exclude } : {}) } }, Infinity);
-    const omitted = sensitive.filter((pattern) => !unmatched.includes(pattern) && !given.includes(pattern)), unused = given.filter((pattern) => unmatched.includes(pattern));
-    if (omitted.length > 0 && body.since)
-      throw new Denied(`the running node cannot tell whether the old version had ${omitted.join(", ")}. Restart the node, or pass \`all\` or \`exclude\``, "REFUSED");
-    const report = { omitted: omitted.length, skipped: (file.skipped ?? 0) + omitted.length, warning: `omitted the paths that may hold credentials: ${omitted.join(", ")}` };
-    return { ...file, ...(unused.length > 0 ? { unmatched: unused } : {}), ...(omitted.length > 0 ? report : {}) };
   }
 
   override async fetch(link: string, options: FetchOptions = {}): Promise<Transfer> {

@@ -1,7 +1,7 @@
 // The keys and topics of one space.
 import { type Api, problemOf, type RequestOf, type ResponseOf } from "./api.js";
-import { type Bytes, concat, type Data, fromBase64, text, toBase64, toBytes } from "./bytes.js";
-import { fromProblem, Incomplete, INCOMPLETE, Invalid, ONLY_OWN } from "./errors.js";
+import { type Bytes, concat, type Data, fromBase64, text, toBytes } from "./bytes.js";
+import { fromProblem, Incomplete, INCOMPLETE, ONLY_OWN } from "./errors.js";
 import { Lock, type LockOptions } from "./lock.js";
 import type { Schemas } from "./schema.js";
 import { Stream } from "./stream.js";
@@ -139,22 +139,14 @@ export class Space {
   /** Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions. */
   async batch(operations: Iterable<Put | Delete>, options: Replication = {}): Promise<number[]> {
     const all = Array.from(operations, (operation) => ({ operation, value: operation.delete ? undefined : toBytes(operation.value) }));
-    const describe = (fieldsOf: (value: Uint8Array) => object) => ({
-      operations: all.map(({ operation, value }) => ({
-        key: operation.key,
-        if_version: operation.ifVersion,
-        ...(value ? { ttl: roundUp((operation as Put).ttl), ...fieldsOf(value) } : { delete: true }),
-      })),
-    });
-    const send = async (body: RequestOf<"writeBatch">["body"]) =>
-      (await this.#api.call("writeBatch", { path: { space: this.id }, query: replicationQuery(options), body })).versions;
-    try { // The values follow a line of JSON as raw bytes.
-      const line = toBytes(`${JSON.stringify(describe((value) => ({ size: value.length })))}\n`);
-      return await send(concat([line, ...all.flatMap(({ value }) => value ? [value] : [])]));
-    } catch (error) { // A node of 0.8.0 accepts only JSON.
-      if (!(error instanceof Invalid) || error.message !== "Content-Type must be application/json") throw error;
-      return send(describe((value) => ({ value_base64: toBase64(value) })));
-    }
+    const described = all.map(({ operation, value }) => ({
+      key: operation.key,
+      if_version: operation.ifVersion,
+      ...(value ? { ttl: roundUp((operation as Put).ttl), size: value.length } : { delete: true }),
+    }));
+    // The values follow a line of JSON as raw bytes.
+    const body = concat([toBytes(`${JSON.stringify({ operations: described })}\n`), ...all.flatMap(({ value }) => value ? [value] : [])]);
+    return (await this.#api.call("writeBatch", { path: { space: this.id }, query: replicationQuery(options), body })).versions;
   }
 
   /** Waits for a lock that no other program holds on any member. The space needs voters. */

@@ -1,10 +1,8 @@
 """Reads and writes many keys. The values travel as raw bytes after one line of JSON, because base64 would cost more than the node's work."""
 from __future__ import annotations
 
-import base64
 from typing import Any, Mapping
 
-from . import errors
 from ._http import Request, Transport, decode_json
 
 READ_MAX = 1000  # The number of keys that one request can read.
@@ -28,14 +26,4 @@ async def write_batch(http: Transport, space: str, operations: list[dict[str, An
     """Returns the new versions. `values` has an item for each operation that has a "size"."""
     request = Request("POST", "/v1/kv/{space}", space, query=query, body={"operations": operations})
     request.raw_values = values or None
-    try:
-        return list((await http.call(request))["versions"])
-    except errors.Invalid as error:
-        if str(error) != "Content-Type must be application/json":
-            raise
-    # A node of 0.8.0 accepts only JSON. A shared node can outlast the upgrade of this package.
-    for operation, value in zip([each for each in operations if "size" in each], values):
-        del operation["size"]
-        operation["value_base64"] = base64.b64encode(value).decode()
-    request.raw_values = None
     return list((await http.call(request))["versions"])

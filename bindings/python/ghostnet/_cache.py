@@ -195,10 +195,7 @@ class PickleStore:
 
     def _fetch_many(self, names: list[str]) -> list[tuple[str, bytes, int]]:
         """Returns the name, the value and the version of each key that exists."""
-        try:
-            return run_blocking(read_keys(self._http, self._space.id, names))
-        except errors.NotFound:  # A node of 0.8.0 lacks the route.
-            return [(name, *found) for name in names if (found := self._fetch(name))[1]]
+        return run_blocking(read_keys(self._http, self._space.id, names))
 
     def _was_cleared(self, version: int) -> bool:
         """A machine that was cut off can deliver a value from before the last `clear`."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
-import fnmatch
 import os
 import ssl
 import urllib.parse
@@ -79,19 +78,6 @@ def _share_query(path: Path, exclude_from: Path | None) -> dict[str, str]:
     if exclude_from is not None and os.path.realpath(os.path.dirname(exclude_from)) == os.path.realpath(path):
         query["exclude_own"] = "1-"
     return query
-
-
-# The sensitive names, which a node of 0.8.0 omits only if it gets them as patterns.
-_SENSITIVE = (".git", ".git-credentials", ".ssh", ".aws", ".gnupg", ".netrc", ".pypirc", ".pgpass", ".kube", ".env", ".env?*",
-              "id_rsa*", "id_dsa*", "id_ecdsa*", "id_ed25519*", "ssh_host_*_key")
-_HARMLESS = ("!.env*.example", "!.env*.sample", "!.env*.template", "!.env*.dist", "!id_*.pub")
-
-
-def _sensitive_patterns(path: Path, body: dict[str, Any]) -> list[str]:
-    name = os.path.basename(os.path.abspath(path))
-    if body["all"] or "to" in body or any(fnmatch.fnmatchcase(name, pattern) for pattern in _SENSITIVE):
-        return []
-    return [*_SENSITIVE, *(() if "exclude_text" in body else _HARMLESS)]  # An exception would override the caller's file.
 
 
 def _target_fields(path: Path | None, delete: bool, reuse: Path | None) -> dict[str, Any]:
@@ -928,15 +914,16 @@ class Client:
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
-        body: dict[str, Any] = {**_path_fields(path), "all": all, **({} if to is None else {"to": _peer_list(to)}),
+        # "all" is sent even if it is false, so that a node that would share the sensitive entries rejects the request.
+        body: dict[str, Any] = {"all": all, **_path_fields(path), **({} if to is None else {"to": _peer_list(to)}),
                                 **({} if symlinks in (None, "safe") else {"symlinks": symlinks}), **({"since": since} if since else {}),
                                 **_exclude_fields(path, exclude, exclude_from)}
         try:
             result = await self._share_path(body, progress, _share_query(path, exclude_from))
         except errors.Invalid as error:
-            if "unknown field" not in str(error):
-                raise
-            result = await self._share_on_old_node(path, body, progress)
+            if 'unknown field "all"' in str(error):
+                raise errors.Invalid("the running node is older than 0.9.0, and would share credentials. Restart the node", error.code) from None
+            raise
         file = decode(File, result)
         for pattern in file.unmatched or []:
             warnings.warn(f"the pattern {pattern!r} in `exclude` matched nothing in {os.fspath(path)!r}", stacklevel=2)
@@ -947,29 +934,12 @@ class Client:
         return file
 
     async def _share_path(self, body: dict[str, Any], progress: Callable[[ShareProgress], object] | None,
-                          query: dict[str, str] | None = None) -> dict[str, Any]:
-        with contextlib.closing(await self._http.stream(Request("POST", "/v1/files", query=query or {}, body=body))) as connection:
+                          query: dict[str, str]) -> dict[str, Any]:
+        with contextlib.closing(await self._http.stream(Request("POST", "/v1/files", query=query, body=body))) as connection:
             while "result" not in (line := await connection.read_object(None)):
                 if progress:
                     progress(decode(ShareProgress, line["progress"]))
         return dict(line["result"])
-
-    async def _share_on_old_node(self, path: Path, body: dict[str, Any],
-                                 progress: Callable[[ShareProgress], object] | None) -> dict[str, Any]:
-        """Sends the sensitive names as exclusions. Such a node reports only the patterns that have not matched."""
-        added, given = _sensitive_patterns(path, body), body.get("exclude", [])
-        known = {name: value for name, value in body.items() if name not in ("all", "exclude_base")}
-        result = await self._share_path({"symlinks": "keep", **known, **({"exclude": added + given} if added else {})}, progress)
-        unmatched = result.get("unmatched", [])
-        omitted = [pattern for pattern in added if pattern in _SENSITIVE and pattern not in (*unmatched, *given)]
-        if omitted and "since" in body:
-            raise errors.Denied(f"the running node cannot tell whether the old version had {', '.join(omitted)}. "
-                                 "Restart the node, or pass `all` or `exclude`", "REFUSED")
-        result["unmatched"] = [pattern for pattern in given if pattern in unmatched] or None
-        if omitted:
-            result.update(omitted=len(omitted), skipped=result["skipped"] + len(omitted),
-                          warning=f"omitted the paths that may hold credentials: {', '.join(omitted)}")
-        return result
 
     async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None,
                      since: str | None = None) -> File:

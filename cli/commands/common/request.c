@@ -240,8 +240,6 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     /* An outdated node can lack the route of a section of `status`, which is then omitted. */
     if (err == GN_E_NOT_FOUND && (cli->allow_not_found || is_outdated))
         return GN_EXIT_NOT_FOUND;
-    if (err == GN_E_INVALID && cli->allow_unknown_field && strstr(response->detail, "unknown field"))
-        return GN_CLI_UNKNOWN_FIELD;
     if (cli->outlives_node && (err == GN_E_CLOSED || gn_rpc_client_no_node(cli->client)))
         return GN_CLI_NODE_STOPPED;
     if (err && !cli->stream_complete)

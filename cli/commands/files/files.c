@@ -144,13 +144,8 @@ static int share_in_place(struct gn_cli *cli, json_t **file, const char *path, e
     struct gn_rpc_target target;
     gn_rpc_target_init(&target, "/v1/files");
     gn_cli_share_query(&target, exclude);
-    cli->allow_unknown_field = true;
-    const int code = gn_cli_transfer_post(cli, target.text, json_incref(body), file);
-    cli->allow_unknown_field = false;
-    if (code == GN_CLI_UNKNOWN_FIELD)
-        return gn_cli_share_on_old_node(cli, file, body, path, symlinks, exclude);
+    const int code = gn_cli_transfer_post(cli, target.text, body, file);
     gn_cli_exclude_response(exclude, *file);
-    json_decref(body);
     return code;
 }
 

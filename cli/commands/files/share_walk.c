@@ -4,13 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/os_umask.h"
 #include "base/path.h"
 #include "cli/commands/files/transfer.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
-#include "overlay/folder/scan/ignore.h"
 
 #define LIST_TIMEOUT GN_SECONDS(120)
 
@@ -121,71 +119,4 @@ void gn_cli_share_query(struct gn_rpc_target *target, const struct gn_cli_exclud
     gn_rpc_target_query(target, "umask", gn_slice_str(umask));
     if (exclude->own[0])
         gn_rpc_target_query(target, "exclude_own", gn_slice_str(exclude->own));
-}
-
-/* ---- a node of 0.8.0 ---- */
-
-struct old_patterns {
-    struct gn_buffer text; /* The user's patterns, followed by one line for each further entry. */
-    size_t given_len;
-};
-
-/* Appends a pattern for exactly this entry, unless the node would exclude the entry anyway. */
-static enum gn_err add_exact_pattern(void *data, const char *path, bool is_dir)
-{
-    struct old_patterns *p = data;
-    char line[2U * GN_BLOB_PATH_MAX + 3U] = "/";
-    size_t len = 1;
-    if (p->given_len > 0 && gn_folder_ignore_match(gn_slice_of(p->text.data, p->given_len), gn_slice_str(path), is_dir))
-        return GN_OK;
-    for (const uint8_t *at = (const uint8_t *)path; *at; at++) {
-        /* A wildcard stands for each byte that JSON cannot carry, or that makes the node reject the line. */
-        const bool is_plain = *at > ' ' && *at < 0x7fU && !strchr("[{\\", *at);
-        if (*at == '*')
-            line[len++] = '\\';
-        line[len++] = is_plain ? (char)*at : '?';
-    }
-    line[len++] = '\n';
-    return gn_buffer_append(&p->text, gn_alloc_default(), line, len) ? GN_OK : GN_E_NO_MEMORY;
-}
-
-static bool has_links(const struct gn_walk *w)
-{
-    for (size_t i = 0; i < w->len; i++) {
-        if (w->files[i].target)
-            return true;
-    }
-    return false;
-}
-
-int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, const char *path,
-                             enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude)
-{
-    static const char *const newer_fields[] = {"all", "exclude", "exclude_text", "exclude_base"};
-    struct old_patterns patterns = {.given_len = exclude->text.len};
-    struct gn_walk w = {.symlinks = symlinks,
-                        .checks_access = true,
-                        .exclude = exclude->set,
-                        .on_omitted = add_exact_pattern,
-                        .data = &patterns};
-    int code = gn_buffer_append(&patterns.text, gn_alloc_default(), exclude->text.data, exclude->text.len)
-                   ? gn_cli_share_walk(cli, &w, path)
-                   : gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
-    for (size_t i = 0; i < GN_ARRAY_LEN(newer_fields); i++)
-        (void)json_object_del(body, newer_fields[i]);
-    if (!code && patterns.text.len > 0 &&
-        json_object_set_new(body, "exclude_text", json_stringn((const char *)patterns.text.data, patterns.text.len)))
-        code = gn_cli_fail(GN_EXIT_FAILED, "invalid pattern: expected UTF-8 text");
-    if (symlinks == GN_API_SYMLINKS_SAFE && has_links(&w))
-        (void)json_object_set_new(body, "symlinks", json_string("keep"));
-    if (!code)
-        code = gn_cli_transfer_post(cli, "/v1/files", json_incref(body), file);
-    w.skipped =
-        (size_t)gn_cli_number(*file, "skipped"); /* The node has skipped the same entries, and has named them. */
-    if (!code)
-        gn_cli_share_walk_describe(*file, &w);
-    gn_os_walk_free(&w);
-    gn_buffer_fini(&patterns.text, gn_alloc_default());
-    json_decref(body);
-    return code;
 }

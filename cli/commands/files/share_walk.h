@@ -5,16 +5,11 @@
 #include "cli/commands/files/exclude.h"
 #include "node/files/share/os_walk.h"
 
-/* Lists the absolute `path` with the user's permissions. The caller has zeroed `w`, and has set `symlinks`, `exclude`
- * and any callback. Returns an exit code. Call gn_os_walk_free after any result. */
+/* Lists the absolute `path` with the user's permissions. The caller has zeroed `w`, and has set `symlinks` and
+ * `exclude`. Returns an exit code. Call gn_os_walk_free after any result. */
 int gn_cli_share_walk(struct gn_cli *cli, struct gn_walk *w, const char *path);
 /* Adds the walk's counts, warning and unmatched patterns to the node's description of the share. */
 void gn_cli_share_walk_describe(json_t *file, const struct gn_walk *w);
-/* Shares `path` through a node of 0.8.0, which knows neither the sensitive names nor the newer meanings of patterns.
- * Takes the request's `body`, and sets *file as gn_cli_transfer_post does. Returns an exit code. */
-int gn_cli_share_on_old_node(struct gn_cli *cli, json_t **file, json_t *body, const char *path,
-                             enum gn_api_symlinks symlinks, const struct gn_cli_exclude *exclude);
-
 /* Adds the command's umask and the query parameter of the patterns to the `target` of a share. */
 void gn_cli_share_query(struct gn_rpc_target *target, const struct gn_cli_exclude *exclude);
 

@@ -459,7 +459,7 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
     if (is_sensitive && is_omitted && follows && !gn_files_sensitive_has(name))
         count_omitted_link(w, full);
     if (err || is_omitted)
-        return err || !w->on_omitted ? err : w->on_omitted(w->data, relative, is_dir);
+        return err;
     if (!why)
         return add_entry(w, t, kept, full, &st);
     skip_walk_entry(w, relative, why);

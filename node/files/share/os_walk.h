@@ -48,9 +48,6 @@ struct gn_walk {
     bool omits_sensitive;             /* The sensitive entries that `older` lacks are omitted. */
     const struct gn_manifest *older;  /* The version that the folder replaces, or NULL. */
     bool is_older_unknown; /* Such a version exists but is not available, so a sensitive entry fails the walk. */
-    /* Is called with each excluded or omitted entry, and may be NULL. An error ends the walk. */
-    enum gn_err (*on_omitted)(void *data, const char *path, bool is_dir);
-    void *data;
 
     bool folder;                      /* The root is a folder instead of a single file. */
     bool is_synced;                   /* The root is inside a synced folder, or contains one. */
