@@ -317,8 +317,8 @@ static enum gn_link_code queue_request(struct gn_transfer_stream *base, const ui
     struct gn_folder_wire_request r;
     if (gn_folder_wire_request_read(&r, &s->session, bytes))
         return GN_LINK_BAD_REQUEST;
-    if (gn_transfer_stream_accept_offer(base, r.root))
-        return GN_LINK_DONE;
+    if (!base->has_offer)
+        return gn_transfer_stream_accept_offer(base, r.root);
     if (r.op == GN_FOLDER_WIRE_MISMATCH) {
         char path[GN_FOLDER_COPY_PATH_MAX + 1U];
         for (unsigned nth = 0; locate_copy(s, path, &r, nth); nth++)
@@ -344,7 +344,6 @@ static const struct gn_transfer_protocol protocol = {.stream_size = sizeof(struc
                                                      .bufs_max = BLOCKS_MAX,
                                                      .read_bufs = 1,
                                                      .copy_max = COPY_MAX,
-                                                     .collect = gn_collect_feed,
                                                      .parse = queue_request,
                                                      .serve = serve_next,
                                                      .release = release_stream,

@@ -299,21 +299,19 @@ static enum gn_err copy_to_quic(struct gn_transfer_stream *s, struct gn_slice by
     return err;
 }
 
-bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32])
+enum gn_link_code gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32])
 {
-    if (s->has_requested || memcmp(name, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) != 0)
-        return false;
-    s->is_framed = true;
+    GN_CHECK(!s->has_offer);
+    if (memcmp(name, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) != 0)
+        return GN_LINK_BAD_REQUEST;
+    s->has_offer = true;
     s->allows_compression = !s->server->no_compression && (name[GN_FRAMES_OFFER_FLAGS_AT] & GN_FRAMES_OFFER_ZSTD);
-    if (copy_to_quic(s, gn_slice_str(GN_FRAMES_ACCEPT)))
-        gn_link_abort(s->link, GN_LINK_INTERNAL);
-    return true;
+    return copy_to_quic(s, gn_slice_str(GN_FRAMES_ACCEPT)) ? GN_LINK_INTERNAL : GN_LINK_DONE;
 }
 
 enum gn_err gn_transfer_stream_write(struct gn_transfer_stream *s, struct gn_slice bytes)
 {
-    if (!s->is_framed)
-        return copy_to_quic(s, bytes);
+    GN_CHECK(s->has_offer);
     /* The frame needs a single write, because the header alone could fill the send buffer. */
     uint8_t *frame = gn_alloc_resize(s->server->alloc, NULL, GN_FRAMES_HEADER + bytes.len);
     if (!frame)
@@ -361,7 +359,7 @@ static void on_compressed(struct gn_transfer_stream *s)
 /* Turns newly filled buffers into frames. Returns false if the stream must wait for their compression. */
 static bool frame_bufs(struct gn_transfer_stream *s)
 {
-    if (!s->is_framed || s->bufs_len == 0 || s->bufs[0]->len == 0 || s->bufs[0]->framed_len > 0)
+    if (s->bufs_len == 0 || s->bufs[0]->len == 0 || s->bufs[0]->framed_len > 0)
         return true;
     const bool may_compress =
         s->allows_compression && !gn_transfer_backoff_is_local(gn_link_addr(s->link), s->server->budget);
@@ -489,9 +487,8 @@ static void on_requests(void *user, struct gn_slice data, bool fin)
     const struct gn_transfer_protocol *protocol = s->server->protocol;
     enum gn_link_code code = GN_LINK_DONE;
     gn_link_consume(s->link, data.len);
-    while (code == GN_LINK_DONE && data.len > 0 && protocol->collect(&s->in, &data)) {
+    while (code == GN_LINK_DONE && data.len > 0 && gn_collect_feed(&s->in, &data)) {
         code = protocol->parse(s, s->in_bytes);
-        s->has_requested = true;
         gn_collect_begin(&s->in, s->in_bytes, protocol->encoded_size);
     }
     if (count_unread(s) == 0 && s->unacked == 0)

@@ -24,15 +24,13 @@ struct gn_transfer_stream;
 
 struct gn_transfer_protocol {
     size_t stream_size;    /* Size of the protocol's stream, which starts with a struct gn_transfer_stream. */
-    size_t encoded_size;   /* Maximum size of an encoded request. */
+    size_t encoded_size;   /* Size of an encoded request. */
     size_t request_size;   /* Size of a request in the queue. */
     unsigned requests_max; /* Capacity of the queue. */
     unsigned streams_max;  /* Beyond this number, a new stream replaces an older stream. */
     unsigned bufs_max;     /* Maximum number of buffers of all streams. */
     unsigned read_bufs;    /* Number of buffers that one job fills. */
     size_t copy_max;       /* A buffer with at most this many bytes is copied to QUIC if the budget allows that. */
-    /* Collects the bytes of one request, like gn_collect_feed. */
-    bool (*collect)(struct gn_collect *in, struct gn_slice *data);
     /* Decodes a request, and usually appends it to the queue. Any result but GN_LINK_DONE resets the stream. */
     enum gn_link_code (*parse)(struct gn_transfer_stream *s, const uint8_t *bytes);
     /* Takes the next step towards a reply. The stream is open, has a request, and has no job and no unsent buffer.
@@ -94,9 +92,9 @@ struct gn_transfer_stream {
     /* Time at which the peer last read fast enough. Unlike for active_at, reads count only once they add up to PACE
      * bytes for each buffer that is waiting to be sent. */
     gn_time_us paced_at;
-    uint64_t read;      /* Bytes that the peer has read since paced_at. */
-    bool has_requested; /* A request has been parsed, so an offer is no longer possible. */
-    bool is_framed, allows_compression;
+    uint64_t read;  /* Bytes that the peer has read since paced_at. */
+    bool has_offer; /* The offer of frames, which must be the first request, has been accepted. */
+    bool allows_compression;
     bool has_shrunk; /* The most recent buffers were compressed. */
     struct gn_transfer_backoff backoff;
     /* The start of the running compression job, and the bytes that were unacknowledged at that time. */
@@ -117,8 +115,9 @@ void gn_transfer_server_close(struct gn_transfer_server *server);
 
 /* Returns false if the stream was reset or has closed. Its job and its lent buffers may still be outstanding. */
 bool gn_transfer_stream_is_open(const struct gn_transfer_stream *s);
-/* Returns true if a request for the content `name` is an offer of frames, which this function then answers. */
-bool gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32]);
+/* Answers a stream's first request, which is for the content `name`. Returns the result for the protocol's `parse`,
+ * which is GN_LINK_BAD_REQUEST unless that request is the offer of frames. */
+enum gn_link_code gn_transfer_stream_accept_offer(struct gn_transfer_stream *s, const uint8_t name[32]);
 /* Returns false while too many copied bytes are unacknowledged. A protocol must then start no request that it may
  * answer without a buffer. The server calls `serve` again later. */
 bool gn_transfer_stream_may_copy(const struct gn_transfer_stream *s);

@@ -227,12 +227,3 @@ enum gn_err gn_file_wire_proof_read(size_t *uncles, size_t *leaves, const uint8_
     *leaves = gn_load_u16(in + 1);
     return *uncles <= GN_FILE_WIRE_UNCLES_MAX && *leaves > 0 && *leaves <= GN_FILE_WIRE_GROUP ? GN_OK : GN_E_MALFORMED;
 }
-
-/* ---- incremental reading ---- */
-
-bool gn_file_wire_collect_request(struct gn_collect *p, struct gn_slice *data)
-{
-    if (p->got == 0 && data->len > 0)
-        p->want = data->data[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_BLIND : GN_FILE_WIRE_REQUEST;
-    return gn_collect_feed(p, data);
-}

@@ -8,6 +8,8 @@
  *   blind    version 2 u8 | op u8 | flags u8 | 0 u8 | discovery key 32 | first u32 | count u32 | proof 16   60 bytes
  *   reply    version 1 u8 | op u8 | status u8 | flags u8 | length of the body u32                            8 bytes
  *
+ * A provider serves only blind requests, which extend the layout of version 1.
+ *
  * The body of a reply depends on its operation and status. Other replies have no body.
  *
  *   INFO OK    length u64 | root 32 | availability bitmap, which is omitted with the flag ALL
@@ -15,9 +17,9 @@
  *   SUMS OK    a rolling checksum u64 for each requested leaf. The request must be blind.
  *   ELSEWHERE  the contact of another downloader, as ID@HOST:PORT
  *
- * The bitmap has one bit for each group of 256 leaves, or for each block with the flag BY_BLOCK. It starts with the
- * highest bit of the first byte. A range never crosses a group boundary. Its proof consists of the group's uncle
- * hashes, lowest first, and the hashes of all leaves in the group.
+ * The bitmap has one bit for each group of 256 leaves, or for each block with the flag BY_MEMBER_BLOCK. It starts
+ * with the highest bit of the first byte. A range never crosses a group boundary. Its proof consists of the group's
+ * uncle hashes, lowest first, and the hashes of all leaves in the group.
  *
  * A RANGE request far beyond the end of a manifest asks for the folder's progress map, which has two bits for each
  * entry. A provider that is not downloading the folder replies BAD_RANGE.
@@ -50,8 +52,6 @@
 #define GN_FILE_WIRE_BITS_MAX (512U * 1024U) /* Size of the availability bitmap of a 16 TiB file. */
 #define GN_FILE_WIRE_PROOF_MAX (GN_FILE_WIRE_PROOF + 32U * (GN_FILE_WIRE_UNCLES_MAX + GN_FILE_WIRE_GROUP))
 #define GN_FILE_WIRE_PROMISE GN_MINUTES(10)
-/* Maximum number of unanswered requests on one stream. A further request resets the stream. */
-#define GN_FILE_WIRE_PENDING_MAX 64U
 /* Maximum number of unanswered blind requests (requests that hide the content id) on one stream. */
 #define GN_FILE_WIRE_BLIND_PENDING_MAX 1024U
 /* Minimum number of Merkle tree leaves in a block, the unit in which downloaders exchange a file. */
@@ -81,7 +81,7 @@ enum gn_file_wire_reply_flag {
     GN_FILE_WIRE_HAS_PROOF = 2U,
     GN_FILE_WIRE_PROMISED = 4U,
     GN_FILE_WIRE_BY_BLOCK = 8U,
-    /* Replaces BY_BLOCK on a stream that has frames, or has requested a progress map. */
+    /* Replaces BY_BLOCK, which only earlier releases send. */
     GN_FILE_WIRE_BY_MEMBER_BLOCK = 16U,
 };
 
@@ -168,8 +168,5 @@ void gn_file_wire_map_set(uint8_t *map, uint32_t entry, enum gn_file_wire_progre
 void gn_file_wire_proof_write(uint8_t out[GN_FILE_WIRE_PROOF], size_t uncles, size_t leaves);
 /* Decodes the fixed part of a proof. Returns GN_E_MALFORMED if it has no leaves, or too many leaves or uncles. */
 GN_MUST_CHECK enum gn_err gn_file_wire_proof_read(size_t *uncles, size_t *leaves, const uint8_t in[GN_FILE_WIRE_PROOF]);
-
-/* Like gn_collect_feed, for a request of either version. The buffer must hold GN_FILE_WIRE_BLIND bytes. */
-bool gn_file_wire_collect_request(struct gn_collect *p, struct gn_slice *data);
 
 #endif

@@ -27,8 +27,8 @@ static void check_blind_request(struct gn_slice in)
     struct gn_file_wire_request r;
     struct gn_collect p;
     gn_collect_begin(&p, bytes, sizeof bytes);
-    while (gn_file_wire_collect_request(&p, &in)) {
-        if (p.got == GN_FILE_WIRE_BLIND && gn_file_wire_blind_read(&r, bytes) == GN_OK) {
+    while (gn_collect_feed(&p, &in)) {
+        if (gn_file_wire_blind_read(&r, bytes) == GN_OK) {
             gn_file_wire_request_write(again, &r);
             GN_CHECK(bytes[0] == GN_FILE_WIRE_BLIND_VERSION && memcmp(bytes + 1, again + 1, sizeof again - 1U) == 0);
         }

@@ -183,7 +183,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     struct stream *s = user;
     size_t len = data.len;
     (void)fin;
-    while (gn_file_wire_collect_request(&s->part, &data)) {
+    while (gn_collect_feed(&s->part, &data)) {
         struct gn_file_wire_request r;
         GN_CHECK(gn_file_wire_blind_read(&r, s->in) == GN_OK);
         if (memcmp(r.content.b, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT) == 0)
@@ -281,4 +281,11 @@ void villain_stop(struct villain *v)
     }
     gn_blob_close(v->blob);
     gn_blob_dir_close(v->dir);
+}
+
+void villain_send_offer(struct gn_link_stream *stream)
+{
+    uint8_t bytes[GN_FILE_WIRE_BLIND] = {GN_FILE_WIRE_BLIND_VERSION, GN_FILE_WIRE_OP_INFO};
+    memcpy(bytes + 4, GN_FRAMES_OFFER, GN_FRAMES_OFFER_FLAGS_AT);
+    GN_CHECK(gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), false) == GN_OK);
 }

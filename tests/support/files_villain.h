@@ -56,4 +56,7 @@ bool villain_has_unsent(const struct villain *v);
 void villain_trickle(struct villain *v);
 void villain_stop(struct villain *v);
 
+/* Writes a client's offer of frames, without compression, which must be the first request of a stream. */
+void villain_send_offer(struct gn_link_stream *stream);
+
 #endif

@@ -12,6 +12,7 @@
 
 /* Maximum number of providers that are asked whether they have a file that this node wants to evict. */
 #define PROVIDERS_MAX 8U
+#define PROMISES_PENDING_MAX 64U     /* Maximum number of requests for a promise that await their reply. */
 #define REPLY_TIMEOUT GN_SECONDS(10) /* A provider that completes no reply for this long is skipped. */
 #define TICK_SLICE GN_MS(10)         /* Maximum time per tick that is spent on choosing files to evict. */
 
@@ -180,7 +181,7 @@ static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction
 
 static void request_promises(struct gn_files_eviction *k)
 {
-    while (k->requested < k->contents_len && k->requested - k->confirmed < GN_FILE_WIRE_PENDING_MAX) {
+    while (k->requested < k->contents_len && k->requested - k->confirmed < PROMISES_PENDING_MAX) {
         const struct gn_id *content = &k->contents[k->requested];
         if (k->dry ? gn_files_channel_query(k->channel, (uint32_t)k->requested, content)
                    : gn_files_channel_query_promise(k->channel, (uint32_t)k->requested, content))

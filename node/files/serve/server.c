@@ -181,10 +181,7 @@ static void send_info(struct stream *s)
 {
     bool all = s->open != NULL;
     const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
-    const bool is_coarse = !s->in_folder && !s->base.is_framed; /* The peer may reject BY_MEMBER_BLOCK. */
-    const uint32_t unit = !by_block   ? GN_MERKLE_GROUP_LEAVES
-                          : is_coarse ? gn_file_wire_coarse_block_leaves(s->length)
-                                      : gn_file_wire_block_leaves(s->length);
+    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_MERKLE_GROUP_LEAVES;
     size_t bits_len = all ? 0 : gn_file_wire_bits_len(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(server_of(s)->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
@@ -195,7 +192,7 @@ static void send_info(struct stream *s)
     struct gn_file_wire_reply r = {
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
     if (by_block)
-        r.flags = is_coarse ? GN_FILE_WIRE_BY_BLOCK : GN_FILE_WIRE_BY_MEMBER_BLOCK;
+        r.flags = GN_FILE_WIRE_BY_MEMBER_BLOCK;
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_eviction_promise(server_of(s)->eviction, &s->now.content, &s->base.peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
@@ -694,37 +691,28 @@ static bool serve_stream(struct gn_transfer_stream *base)
 
 /* ---- the stream ---- */
 
-/* Decodes a request. A request may name the content only by a hash, with a proof that the peer
- * knows the content id. If that proof is valid, the request gets the real id. Otherwise it gets an id that no
- * content has, so a wrong proof gets the same reply as unknown content. */
-static enum gn_err read_request(const struct stream *s, struct gn_file_wire_request *out, const uint8_t *bytes)
+/* A request names its content by the discovery key, with a proof that the peer knows the content id. Returns that id
+ * if the proof is valid. Otherwise returns an id that no content has, so that a wrong proof gets the same reply as
+ * unknown content. */
+static struct gn_id proved_content(const struct stream *s, const struct gn_id *key, const uint8_t *proof)
 {
     const struct gn_files_server *server = server_of(s);
-    if (bytes[0] != GN_FILE_WIRE_BLIND_VERSION)
-        return gn_file_wire_request_read(out, bytes);
-    const enum gn_err err = gn_file_wire_blind_read(out, bytes);
-    if (err)
-        return err;
-    const struct gn_files_item *item = gn_files_item_by_key(server->catalog, &out->content);
-    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->parts, &out->content);
-    const bool proved =
-        id && gn_discovery_verify(bytes + GN_FILE_WIRE_REQUEST, id, &s->base.peer, gn_host_id(server->env->host));
-    out->content = proved ? *id : (struct gn_id){{0}};
-    return GN_OK;
+    const struct gn_files_item *item = gn_files_item_by_key(server->catalog, key);
+    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->parts, key);
+    const bool proved = id && gn_discovery_verify(proof, id, &s->base.peer, gn_host_id(server->env->host));
+    return proved ? *id : (struct gn_id){{0}};
 }
 
 static enum gn_link_code queue_request(struct gn_transfer_stream *base, const uint8_t *bytes)
 {
     struct gn_file_wire_request r;
-    const bool blind = bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
-    if (blind && bytes[1] == GN_FILE_WIRE_OP_INFO && gn_transfer_stream_accept_offer(base, bytes + 4))
-        return GN_LINK_DONE;
-    /* A full queue of blind requests is reported as BUSY. After BAD_REQUEST, a downloader of 0.8.0 would send requests
-     * of version 1, which reveal the content id. */
-    if (base->queue.len >= (blind ? GN_FILE_WIRE_BLIND_PENDING_MAX : GN_FILE_WIRE_PENDING_MAX))
-        return blind ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST;
-    if (read_request(stream_of(base), &r, bytes))
+    if (gn_file_wire_blind_read(&r, bytes))
         return GN_LINK_BAD_REQUEST;
+    if (!base->has_offer)
+        return gn_transfer_stream_accept_offer(base, r.content.b);
+    if (base->queue.len >= GN_FILE_WIRE_BLIND_PENDING_MAX)
+        return GN_LINK_BUSY;
+    r.content = proved_content(stream_of(base), &r.content, bytes + GN_FILE_WIRE_REQUEST);
     gn_transfer_queue_push(&base->queue, &r);
     return GN_LINK_DONE;
 }
@@ -736,7 +724,6 @@ static const struct gn_transfer_protocol protocol = {.stream_size = sizeof(struc
                                                      .streams_max = STREAMS_MAX,
                                                      .bufs_max = GN_FILES_SERVER_BUFS,
                                                      .read_bufs = READ_BUFS,
-                                                     .collect = gn_file_wire_collect_request,
                                                      .parse = queue_request,
                                                      .serve = serve_stream,
                                                      .release = release_stream};

@@ -11,7 +11,9 @@
 #include "base/os_file.h"
 #include "node/files/state.h"
 #include "node/host/journal.h"
+#include "node/transfer/frames.h"
 #include "overlay/files/wire.h"
+#include "tests/support/files_villain.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -140,9 +142,11 @@ static bool has_blind_request(void *capture)
     return c->len >= c->skip + GN_FILE_WIRE_BLIND;
 }
 
+#define FIRST_REPLY_AT (GN_FRAMES_ACCEPT_LEN + GN_FRAMES_HEADER)
+
 static bool has_reply(void *capture)
 {
-    return ((const struct capture *)capture)->len >= GN_FILE_WIRE_REPLY;
+    return ((const struct capture *)capture)->len >= FIRST_REPLY_AT + GN_FILE_WIRE_REPLY;
 }
 
 static struct gn_id share_folder(void)
@@ -207,10 +211,11 @@ static uint8_t status_for(const uint8_t *request, size_t len)
     replies.len = 0;
     struct gn_links *links = gn_host_links(w.nodes[CURIOUS].host);
     assert_int_equal(gn_links_open(links, &replies.stream, &owner, GN_LINK_FILE, &capture_ops, &replies), GN_OK);
+    villain_send_offer(replies.stream);
     assert_int_equal(gn_link_write(replies.stream, gn_slice_of(request, len), false), GN_OK);
     assert_true(world_run_until(&w, has_reply, &replies));
     gn_link_drop(replies.stream, GN_LINK_DONE);
-    assert_int_equal(gn_file_wire_reply_read(&reply, replies.bytes), GN_OK);
+    assert_int_equal(gn_file_wire_reply_read(&reply, replies.bytes + FIRST_REPLY_AT), GN_OK);
     return reply.status;
 }
 
@@ -227,8 +232,9 @@ static void neither_the_discovery_key_nor_another_nodes_proof_is_served(void **s
     gn_file_wire_blind_write(bytes, &request, &friend, &owner);
     assert_int_equal(status_for(bytes, sizeof bytes), GN_FILE_WIRE_NOT_FOUND);
     memcpy(request.content.b, bytes + 4, sizeof request.content.b);
-    gn_file_wire_request_write(bytes, &request);
-    assert_int_equal(status_for(bytes, GN_FILE_WIRE_REQUEST), GN_FILE_WIRE_NOT_FOUND);
+    gn_file_wire_blind_write(bytes, &request, &curious, &owner);
+    memcpy(bytes + 4, request.content.b, sizeof request.content.b); /* The proof is keyed with the discovery key. */
+    assert_int_equal(status_for(bytes, sizeof bytes), GN_FILE_WIRE_NOT_FOUND);
 }
 
 static void public_content_is_announced_under_its_id(void **state)

@@ -5,11 +5,13 @@
 #include "node/files/state.h"
 #include "node/transfer/server.h"
 #include "overlay/files/wire.h"
+#include "tests/support/files_villain.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/quic/state.h"
 
 #define LENGTH ((UINT64_C(24) << 20U) + 777U)
+#define REFUSAL (GN_FRAMES_HEADER + GN_FILE_WIRE_REPLY) /* Size of a reply without a body, in its frame. */
 
 static struct world w;
 static struct world_answer a;
@@ -65,7 +67,7 @@ static void client_closed(void *user, enum gn_err err)
 static const struct gn_link_stream_ops client_ops = {
     .data = client_data, .writable = client_up, .closed = client_closed};
 
-static void open_client(struct client *c)
+static void open_without_offer(struct client *c)
 {
     struct gn_addr listen[2];
     (void)gn_host_listen(w.nodes[0].host, listen);
@@ -76,31 +78,58 @@ static void open_client(struct client *c)
     assert_true(gn_link_stands(c->stream) || world_run(&w, &c->up));
 }
 
+static void open_client(struct client *c)
+{
+    open_without_offer(c);
+    villain_send_offer(c->stream);
+}
+
+/* Fills `len` bytes with copies of a request from node `from` to node 0. */
+static void write_requests(uint8_t *bytes, size_t len, unsigned from, const struct gn_file_wire_request *r)
+{
+    for (size_t i = 0; i < len; i += GN_FILE_WIRE_BLIND)
+        gn_file_wire_blind_write(bytes + i, r, gn_host_id(w.nodes[from].host), gn_host_id(w.nodes[0].host));
+}
+
+static void assert_refused(struct client *c, const uint8_t *bytes, size_t len)
+{
+    assert_int_equal(gn_link_write(c->stream, gn_slice_of(bytes, len), false), GN_OK);
+    assert_true(world_run(&w, &c->closed));
+    assert_int_equal(c->err, GN_E_REFUSED);
+}
+
 static void a_malformed_request_ends_the_stream(void **state)
 {
-    static const uint8_t bytes[GN_FILE_WIRE_REQUEST] = {7};
+    static const uint8_t bytes[GN_FILE_WIRE_BLIND] = {7};
     struct client c;
     (void)state;
     open_client(&c);
-    assert_int_equal(gn_link_write(c.stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
-    assert_true(world_run(&w, &c.closed));
-    assert_int_equal(c.err, GN_E_REFUSED);
+    assert_refused(&c, bytes, sizeof bytes);
+    assert_true(c.got <= GN_FRAMES_ACCEPT_LEN);
+}
+
+static void a_request_before_the_offer_ends_the_stream(void **)
+{
+    uint8_t bytes[GN_FILE_WIRE_BLIND];
+    struct client c;
+    assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
+    const struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_INFO, .content = a.root};
+    write_requests(bytes, sizeof bytes, 2, &r);
+    open_without_offer(&c);
+    assert_refused(&c, bytes, sizeof bytes);
     assert_int_equal(c.got, 0);
 }
 
 static void too_many_unanswered_requests_end_the_stream(void **state)
 {
-    uint8_t bytes[GN_FILE_WIRE_REQUEST * (GN_FILE_WIRE_PENDING_MAX + 40U)];
+    static uint8_t bytes[GN_FILE_WIRE_BLIND * (GN_FILE_WIRE_BLIND_PENDING_MAX + 40U)];
     struct client c;
     (void)state;
     assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
-    struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_RANGE, .content = a.root, .count = 256};
-    for (size_t i = 0; i < sizeof bytes; i += GN_FILE_WIRE_REQUEST)
-        gn_file_wire_request_write(bytes + i, &r);
+    const struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_RANGE, .content = a.root, .count = 256};
+    write_requests(bytes, sizeof bytes, 2, &r);
     open_client(&c);
-    assert_int_equal(gn_link_write(c.stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
-    assert_true(world_run(&w, &c.closed));
-    assert_int_equal(c.err, GN_E_REFUSED);
+    assert_refused(&c, bytes, sizeof bytes);
 }
 
 struct reply_wait {
@@ -116,21 +145,21 @@ static bool has_replied(void *data)
 
 static void unknown_content_and_ranges_behind_the_end_are_refused_politely(void **state)
 {
-    uint8_t bytes[2U * GN_FILE_WIRE_REQUEST];
+    uint8_t bytes[2U * GN_FILE_WIRE_BLIND];
     struct client c;
     (void)state;
     assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
     struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_RANGE, .content = a.root, .first = 256U * 9000U, .count = 1};
-    gn_file_wire_request_write(bytes, &r);
+    write_requests(bytes, GN_FILE_WIRE_BLIND, 2, &r);
     r = (struct gn_file_wire_request){.op = GN_FILE_WIRE_OP_INFO};
-    gn_file_wire_request_write(bytes + GN_FILE_WIRE_REQUEST, &r);
+    write_requests(bytes + GN_FILE_WIRE_BLIND, GN_FILE_WIRE_BLIND, 2, &r);
     open_client(&c);
     assert_int_equal(gn_link_write(c.stream, gn_slice_of(bytes, sizeof bytes), true), GN_OK);
-    struct reply_wait wait = {.c = &c, .want = (size_t)2 * GN_FILE_WIRE_REPLY};
+    struct reply_wait wait = {.c = &c, .want = GN_FRAMES_ACCEPT_LEN + 2U * REFUSAL};
     assert_true(world_run_until(&w, has_replied, &wait));
     assert_true(world_run(&w, &c.closed));
     assert_int_equal(c.err, GN_OK); /* both directions ended in order */
-    assert_int_equal(c.got, 2U * GN_FILE_WIRE_REPLY);
+    assert_int_equal(c.got, wait.want);
 }
 
 static void client_keeps(void *user, struct gn_slice data, bool fin)
@@ -144,16 +173,16 @@ static void open_deaf(struct client *c, unsigned from, const struct gn_id *root)
 {
     static const struct gn_link_stream_ops deaf = {
         .data = client_keeps, .writable = client_up, .closed = client_closed};
-    uint8_t bytes[GN_FILE_WIRE_REQUEST * 32U];
+    uint8_t bytes[GN_FILE_WIRE_BLIND * 32U];
     struct gn_file_wire_request r = {.op = GN_FILE_WIRE_OP_RANGE, .content = *root, .count = 256};
-    for (size_t i = 0; i < sizeof bytes; i += GN_FILE_WIRE_REQUEST)
-        gn_file_wire_request_write(bytes + i, &r);
+    write_requests(bytes, sizeof bytes, from, &r);
     struct gn_addr listen[2];
     (void)gn_host_listen(w.nodes[0].host, listen);
     struct gn_contact peer = {.id = *gn_host_id(w.nodes[0].host), .addr = listen[0]};
     memset(c, 0, sizeof *c);
     assert_int_equal(gn_links_open(gn_host_links(w.nodes[from].host), &c->stream, &peer, GN_LINK_FILE, &deaf, c),
                      GN_OK);
+    villain_send_offer(c->stream);
     assert_int_equal(gn_link_write(c->stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
 }
 
@@ -214,8 +243,9 @@ static void clients_that_read_nothing_do_not_stop_the_others(void **state)
 static bool has_answered_all(void *data)
 {
     const struct client *clients = data;
+    const size_t reply = GN_FILE_WIRE_REPLY + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM;
     for (unsigned i = 0; i < DEAF; i++) {
-        if (clients[i].got != GN_FILE_WIRE_REPLY + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_SUM)
+        if (clients[i].got != GN_FRAMES_ACCEPT_LEN + GN_FRAMES_HEADER + reply)
             return false;
     }
     return true;
@@ -279,9 +309,7 @@ static bool has_delivered(void *data)
 static void request_unknown(struct client *c)
 {
     static uint8_t bytes[BATCH * GN_FILE_WIRE_BLIND];
-    for (size_t i = 0; i < sizeof bytes; i += GN_FILE_WIRE_BLIND)
-        gn_file_wire_blind_write(bytes + i, &(struct gn_file_wire_request){.op = GN_FILE_WIRE_OP_INFO},
-                                 gn_host_id(w.nodes[2].host), gn_host_id(w.nodes[0].host));
+    write_requests(bytes, sizeof bytes, 2, &(struct gn_file_wire_request){.op = GN_FILE_WIRE_OP_INFO});
     assert_int_equal(gn_link_write(c->stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
     assert_true(world_run_until(&w, has_delivered, c));
 }
@@ -303,12 +331,13 @@ static void a_client_that_reads_its_refusals_late_gets_all_of_them(void **state)
     struct client c;
     (void)state;
     open_unread(&c);
-    for (unsigned i = 0; i < 18U; i++) /* The replies to the last batch exceed the budget. */
+    for (unsigned i = 0; i < 9U; i++) /* The replies to the last batch exceed the budget. */
         request_unknown(&c);
     assert_false(c.closed);
     gn_link_hand_over(c.stream, &client_ops, &c);
     gn_link_consume(c.stream, c.got);
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&c, (size_t)18 * BATCH * GN_FILE_WIRE_REPLY}));
+    struct reply_wait wait = {.c = &c, .want = GN_FRAMES_ACCEPT_LEN + 9U * BATCH * REFUSAL};
+    assert_true(world_run_until(&w, has_replied, &wait));
     gn_link_drop(c.stream, GN_LINK_DONE);
 }
 
@@ -364,13 +393,13 @@ static void a_peer_with_many_streams_replaces_only_its_own(void **state)
     small.streams_max = 6;
     transfer_server()->protocol = &small;
     open_deaf(&waiting, 3, &a.root);
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&waiting, 1}));
+    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&waiting, GN_FRAMES_ACCEPT_LEN + 1U}));
     world_run_for(&w, 300);
     for (size_t i = 0; i < GN_ARRAY_LEN(many); i++)
         open_client(&many[i]);
     assert_true(world_run(&w, &many[2].closed) || waiting.closed);
     open_deaf(&late, 1, &a.root);
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&late, 1}));
+    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){&late, GN_FRAMES_ACCEPT_LEN + 1U}));
     transfer_server()->protocol = usual;
     assert_false(waiting.closed || late.closed || many[7].closed);
     close_all(many, GN_ARRAY_LEN(many));
@@ -451,6 +480,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
         T(a_malformed_request_ends_the_stream),
+        T(a_request_before_the_offer_ends_the_stream),
         T(too_many_unanswered_requests_end_the_stream),
         T(unknown_content_and_ranges_behind_the_end_are_refused_politely),
         T(a_client_that_reads_nothing_holds_no_more_than_its_share),

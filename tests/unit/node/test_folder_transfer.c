@@ -646,7 +646,7 @@ static void ignore_end(void *user, enum gn_err err)
 }
 
 /* Node 2 requests the start of file 0 from the author many times, and reads nothing. */
-static void open_unread_stream(uint8_t op, uint16_t count, bool offers_frames)
+static void open_unread_stream(uint8_t op, uint16_t count, bool allows_compression)
 {
     static const struct gn_link_stream_ops ops = {.closed = ignore_end};
     static const uint8_t key[32] = {1}, nonce[GN_FOLDER_WIRE_NONCE];
@@ -657,12 +657,11 @@ static void open_unread_stream(uint8_t op, uint16_t count, bool offers_frames)
     struct gn_contact members[NODES];
     struct gn_link_stream *stream = NULL;
     struct gn_folder_wire_request offer = {.op = GN_FOLDER_WIRE_DATA, .root = GN_FRAMES_OFFER, .count = 1, .length = 1};
-    offer.root[GN_FRAMES_OFFER_FLAGS_AT] = GN_FRAMES_OFFER_ZSTD;
+    offer.root[GN_FRAMES_OFFER_FLAGS_AT] = allows_compression ? GN_FRAMES_OFFER_ZSTD : 0U;
     memcpy(r.root, t.files[0].root.b, sizeof r.root);
     gn_folder_wire_greet(bytes, &session, &parties, nonce);
     for (size_t at = GN_FOLDER_WIRE_GREETING; at < sizeof bytes; at += GN_FOLDER_WIRE_REQUEST)
-        gn_folder_wire_request_write(bytes + at, &session,
-                                     offers_frames && at == GN_FOLDER_WIRE_GREETING ? &offer : &r);
+        gn_folder_wire_request_write(bytes + at, &session, at == GN_FOLDER_WIRE_GREETING ? &offer : &r);
     (void)list_members(NULL, members, NODES);
     assert_int_equal(gn_links_open(t.members[2].env.links, &stream, &members[1], GN_LINK_FOLDER, &ops, &t), GN_OK);
     assert_int_equal(gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
