@@ -2,7 +2,7 @@
 # tests/bench/sim.sh - the simulator: events a second, times real time, bytes a node. ./dev bench sim [--json] [NODES...] [whole]
 # apt: python3
 # all: 3 x 1000 100000
-# release: 3b2186c2
+# release: 45f50abf
 #
 # The speed with 1,000 nodes is also given as a ratio to that release, and the benchmark fails if the ratio is below 0.8.
 # GN_OLD_PROGRAM can name another program, which must have been built with the same options.

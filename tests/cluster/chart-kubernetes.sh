@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# chart-kubernetes.sh - upgrades a release of the 0.8.0 chart, adds the optional values, and then updates through `helm template`.
-# release: 3b2186c2
+# chart-kubernetes.sh - upgrades a release of the 0.9.0 chart, adds the optional values, and then updates through `helm template`.
+# release: 45f50abf
 # shellcheck source=libhelm.sh
 . /run/source/tests/cluster/libhelm.sh
 
 count=3
 prepare_fleet $count
 import_image /run/release/ghostnet ghostnet:released
-git -C /run/source archive --prefix released/ "3b2186c2:$chart" | tar -x
+git -C /run/source archive --prefix released/ "45f50abf:$chart" | tar -x
 /run/release/ghostnet secrets -q keys
 logged kubectl create secret generic ghostnet --from-file=keys
 logged helm install ghostnet ./released --wait --set image=ghostnet:released

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.8.0, whose space was joined by hand.
-# release: 3b2186c2
+# upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.9.0, whose space was joined by hand.
+# release: 45f50abf
 # shellcheck source=libhelm.sh
 . /run/source/tests/cluster/libhelm.sh
 
@@ -23,7 +23,7 @@ prepare_fleet $count
 import_image /run/release/ghostnet ghostnet:released
 ghostnet secrets -q keys network
 kubectl create secret generic ghostnet --from-file=keys >>/var/log/deploy.log
-git -C /run/source show 3b2186c2:$manifest | apply ghostnet:released
+git -C /run/source show 45f50abf:$manifest | apply ghostnet:released
 on $owner kv space new -q --name fleet >>/var/log/deploy.log
 for node in pod/ghostnet-{1,2}; do
     on $owner kv space invite -q fleet --write | on "$node" kv space join -q - >>/var/log/deploy.log

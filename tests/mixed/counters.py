@@ -20,7 +20,7 @@ NEW = os.path.abspath(libswarm.PROGRAM)
 EXPIRY_MS = 4102444800001
 
 
-def both_releases_count_exactly_while_the_voters_become_the_deciders() -> str | None:
+def both_releases_count_exactly_while_the_voters_become_the_deciders() -> None:
     def count_and_look() -> bool:
         numbers.extend(sum(together(lambda client: [client.call("INCR n") for _ in range(10)], clients), []))
         return all(deciders_of(node, space) == {old.id for old in olds} for node in nodes)
@@ -30,8 +30,6 @@ def both_releases_count_exactly_while_the_voters_become_the_deciders() -> str | 
         libswarm.PROGRAM = OLD
         olds = swarm.start(2)
         libswarm.PROGRAM = NEW
-        if "/v1/spaces/{space}/voters" not in olds[0].json("GET", "/openapi.json")["paths"]:
-            return "SKIPPED: the old program takes no turns"
         wait_for_deciders(news, space)
         for old in olds:
             join(news[0], space, old)
@@ -46,7 +44,6 @@ def both_releases_count_exactly_while_the_voters_become_the_deciders() -> str | 
         check(clients[0].pipeline(["SET", "session", 1, "PXAT", EXPIRY_MS - 5000], ["PEXPIREAT", "session", EXPIRY_MS], "WAIT 3 0") == [OK, 1, 3], "the session")
         check([client.call("PEXPIRETIME session") for client in clients] == [EXPIRY_MS] * 2 + [EXPIRY_MS + 999] * 2, "the expiry")
         check(not any(losers(node, space) for node in nodes), "a write has lost")
-    return None
 
 
 if __name__ == "__main__":
