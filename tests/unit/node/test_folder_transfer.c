@@ -652,7 +652,7 @@ static void open_unread_stream(uint8_t op, uint16_t count, bool allows_compressi
     static const uint8_t key[32] = {1}, nonce[GN_FOLDER_WIRE_NONCE];
     const struct gn_folder_wire_parties parties = {key, &t.members[2].env.self, &t.members[1].env.self};
     struct gn_folder_wire_request r = {.op = op, .count = count, .length = t.files[0].length};
-    uint8_t bytes[GN_FOLDER_WIRE_GREETING + 64U * GN_FOLDER_WIRE_REQUEST];
+    uint8_t bytes[GN_FOLDER_WIRE_GREETING + (1U + 64U) * GN_FOLDER_WIRE_REQUEST]; /* The first request is the offer. */
     struct gn_folder_wire_session session;
     struct gn_contact members[NODES];
     struct gn_link_stream *stream = NULL;
