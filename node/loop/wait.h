@@ -47,7 +47,7 @@ struct gn_waits {
     struct gn_list list;   /* Public for reading: the waits, linked through their field `node`, oldest first. */
     size_t len;            /* Public for reading. */
     struct gn_alarm alarm; /* One alarm serves all waits, because a group keeps its alarms in a sorted list. */
-    bool is_closed;
+    bool is_closed;        /* Public for reading. */
     struct gn_list_node *next_visit; /* The wait that a running gn_waits_check or gn_waits_close visits next. */
 };
 
