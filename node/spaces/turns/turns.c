@@ -25,6 +25,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/loop/wait.h"
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/turns/lending.h"
 #include "node/spaces/turns/outbox.h"
@@ -48,6 +49,7 @@
 #define CLAIM_PATIENCE_MS 1000U /* After this time, a claim may fail without the lenders' replies. */
 #define CLAIM_MARGIN_MS 1000U   /* A claim fails without the turn only if the key stays live for this long. */
 #define IN_FLIGHT_MS 1000U      /* An entry that is this much later than a skip was not merely on its way. */
+#define STOPPING "the node is stopping or has left the space. Nothing was written"
 
 enum turn_phase {
     ASKING,
@@ -81,10 +83,10 @@ struct turn {
 };
 
 struct turn_wait {
-    struct gn_list_node node;
+    struct gn_wait wait;
+    struct gn_list_node node; /* Links the request into the `waits` of its turn. */
     struct gn_turns *turns;
-    struct gn_api_call *call;
-    gn_time_us deadline;
+    gn_time_us deadline;   /* The probes check this time, because a silent lender extends it. */
     uint64_t began_ms;     /* The wall-clock time of the request. */
     uint64_t began_change; /* The store's last change at that time. */
     uint32_t joined_round; /* A reply to this round may be older than the request. */
@@ -99,7 +101,7 @@ struct gn_turns {
     struct gn_deciders *deciders;
     struct gn_lending *lending;
     struct gn_list turns;
-    size_t waits_len;
+    struct gn_waits waits; /* The requests of all turns. gn_turns_stop closes this set. */
     uint64_t last_request;
     struct gn_alarm work, probe;
     gn_time_us probe_due_at;
@@ -109,7 +111,6 @@ struct gn_turns {
     struct gn_turn_use last_use;
     struct gn_api_turns report;
     gn_time_us unprotected_at;
-    bool is_stopped;
 };
 
 static const struct gn_turn_lenders nobody;
@@ -182,36 +183,22 @@ static void note_progress(const struct gn_turns *t, const struct turn *turn)
 
 /* ---- Step 1: a request waits for a turn ---- */
 
-static void finish_wait(struct turn_wait *w, enum gn_err err, const char *detail)
+static void release_wait(struct gn_wait *wait)
 {
-    struct gn_api_call *call = w->call;
-    gn_list_remove(&w->node);
-    w->turns->waits_len--;
-    gn_alloc_free(w->turns->env->alloc, w);
-    call->cancel = NULL;
-    if (err)
-        gn_api_fail(call, err, detail);
-    else
-        gn_api_done(call, NULL);
+    gn_list_remove(&GN_CONTAINER_OF(wait, struct turn_wait, wait)->node);
 }
 
-static void on_wait_cancel(struct gn_api_call *call)
+/* The alarm returns a turn that has lost its last request. */
+static void interrupt_wait(struct gn_wait *wait, enum gn_err reason)
 {
-    struct turn_wait *w = call->work;
-    gn_alarm_soon(&w->turns->work);
-    finish_wait(w, GN_E_CANCELLED, NULL);
+    gn_alarm_soon(&GN_CONTAINER_OF(wait, struct turn_wait, wait)->turns->work);
+    gn_api_fail(gn_wait_end(wait), reason, reason == GN_E_CLOSED ? STOPPING : NULL);
 }
 
 static struct turn_wait *first_wait(const struct turn *turn)
 {
     struct gn_list_node *n = gn_list_first(&turn->waits);
     return n ? GN_CONTAINER_OF(n, struct turn_wait, node) : NULL;
-}
-
-static void finish_waits(struct turn *turn, enum gn_err err, const char *detail)
-{
-    for (struct turn_wait *w; (w = first_wait(turn));)
-        finish_wait(w, err, detail);
 }
 
 /* Returns a turn that is being asked for and covers `places`. A new turn takes the places. */
@@ -235,51 +222,41 @@ static struct turn *need_turn(struct gn_turns *t, struct gn_turn_places *places)
     return turn;
 }
 
-static enum gn_err add_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req,
-                            struct gn_turn_places *places)
+static enum gn_err join_turn(struct gn_turns *t, struct turn_wait *w, struct gn_turn_places *places)
 {
-    const bool is_plain = req->use == GN_API_TURN_PLAIN;
-    const uint64_t wanted_s = req->timeout_s ? req->timeout_s : GN_TURNS_TIMEOUT_S;
-    const uint64_t timeout_s = gn_time_min(wanted_s, is_plain ? PLAIN_TIMEOUT_S : UINT32_MAX);
     struct turn *turn = need_turn(t, places);
-    struct turn_wait *w = turn ? gn_alloc_zeroed(t->env->alloc, 1, sizeof *w) : NULL;
-    if (!w)
+    if (!turn)
         return GN_E_NO_MEMORY;
-    *w = (struct turn_wait){.turns = t,
-                            .call = call,
-                            .deadline = gn_os_clock_now() + GN_SECONDS(timeout_s),
-                            .began_ms = gn_os_clock_wall_ms(),
-                            .began_change = gn_spaces_store_last_change(t->store),
-                            .joined_round = turn->requester.round,
-                            .is_claim = req->use == GN_API_TURN_CLAIM,
-                            .is_plain = is_plain};
     GN_CHECK(turn->phase == ASKING); /* Invariant 1. */
+    w->joined_round = turn->requester.round;
     gn_list_push_back(&turn->waits, &w->node);
-    t->waits_len++;
-    call->work = w;
-    call->cancel = on_wait_cancel;
     return GN_OK;
 }
 
-#define STOPPING "the node is stopping or has left the space. Nothing was written"
-
 void gn_turns_wait(struct gn_turns *t, struct gn_api_call *call, const struct gn_api_kv_turn *req)
 {
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct turn_wait), .release = release_wait, .interrupt = interrupt_wait};
+    struct turn_wait *w = gn_wait_new(&t->waits, call, &kind, GN_TIME_NEVER);
+    if (!w)
+        return;
+    w->turns = t;
+    w->is_claim = req->use == GN_API_TURN_CLAIM;
+    w->is_plain = req->use == GN_API_TURN_PLAIN;
+    w->began_ms = gn_os_clock_wall_ms();
+    w->began_change = gn_spaces_store_last_change(t->store);
+    const uint64_t wanted_s = req->timeout_s ? req->timeout_s : GN_TURNS_TIMEOUT_S;
+    const uint64_t timeout_s = gn_time_min(wanted_s, w->is_plain ? PLAIN_TIMEOUT_S : UINT32_MAX);
+    w->deadline = gn_os_clock_now() + GN_SECONDS(timeout_s);
+
     struct gn_turn_places places;
-    if (t->is_stopped) {
-        gn_api_fail(call, GN_E_CLOSED, STOPPING);
-        return;
-    }
-    if (t->waits_len == GN_TURNS_WAITS_MAX) {
-        gn_api_fail(call, GN_E_FULL, "too many conditional requests are waiting for other members. Try again");
-        return;
-    }
     enum gn_err err = gn_turn_places_init(&places, t->config.replica, req->keys, req->len);
     if (!err)
-        err = places.len > 0 ? add_wait(t, call, req, &places) : GN_E_INVALID;
+        err = places.len > 0 ? join_turn(t, w, &places) : GN_E_INVALID;
     gn_turn_places_fini(&places, t->config.replica);
     if (err)
-        gn_api_fail(call, err, err == GN_E_LIMIT ? "a conditional request can use at most 20000 keys" : NULL);
+        gn_api_fail(gn_wait_end(&w->wait), err,
+                    err == GN_E_LIMIT ? "a conditional request can use at most 20000 keys" : NULL);
 }
 
 /* ---- Step 2: a round asks the lenders ---- */
@@ -470,7 +447,7 @@ static void refute_claim(struct turn *turn, struct turn_wait *w)
 {
     GN_CHECK(w->is_claim);
     enter_phase(turn, REFUTING);
-    finish_wait(w, GN_OK, NULL);
+    gn_api_done(gn_wait_end(&w->wait), NULL);
     if (turn->phase == REFUTING) /* The caller has not tried its claim again. */
         enter_phase(turn, ASKING);
 }
@@ -543,7 +520,8 @@ static void hold_turn(struct gn_turns *t, struct turn *turn, const struct gn_tur
     turn->granted_at = gn_os_clock_now();
     turn->known_change = gn_spaces_store_last_change(t->store);
     check_protection(t, turn, lenders);
-    finish_waits(turn, GN_OK, NULL);
+    for (struct turn_wait *w; (w = first_wait(turn));)
+        gn_api_done(gn_wait_end(&w->wait), NULL);
 }
 
 /* A batch that fails takes the recent entries with it. A store that is nearly full finds that out at once. If no entry
@@ -559,13 +537,15 @@ static bool has_kept_entries(struct gn_turns *t, struct turn *turn)
 
 static void fail_turn(struct turn *turn)
 {
+    const char *why =
+        turn->error == GN_E_NO_SPACE
+            ? "cannot store the key's latest entry: the disk is full, or the limit 'spaces-max' is reached. "
+              "Nothing was written"
+            : "cannot store the key's latest entry, which another member has sent. Nothing was written. See "
+              "'ghostnet doctor'";
     enter_phase(turn, FAILED); /* A callback that tries again gets a new turn. */
-    finish_waits(turn, turn->error,
-                 turn->error == GN_E_NO_SPACE
-                     ? "cannot store the key's latest entry: the disk is full, or the limit 'spaces-max' is reached. "
-                       "Nothing was written"
-                     : "cannot store the key's latest entry, which another member has sent. Nothing was written. See "
-                       "'ghostnet doctor'");
+    for (struct turn_wait *w; (w = first_wait(turn));)
+        gn_api_fail(gn_wait_end(&w->wait), turn->error, why);
 }
 
 static enum gn_requester_step decide_step(struct gn_turns *t, struct turn *turn, const struct gn_turn_lenders *lenders)
@@ -889,7 +869,8 @@ static void on_probe_alarm(void *owner)
         struct turn *turn = GN_CONTAINER_OF(n, struct turn, node);
         const struct gn_requester *a = &turn->requester;
         for (struct turn_wait *w; (w = find_overdue_wait(t, turn, now));)
-            finish_wait(w, GN_E_TIMEOUT, "timed out while waiting for the other members' turns. Nothing was written");
+            gn_api_fail(gn_wait_end(&w->wait), GN_E_TIMEOUT,
+                        "timed out while waiting for the other members' turns. Nothing was written");
         const bool is_slow = a->round > 1 || (a->round == 1 && now - a->asked_at >= GN_SKIPS_PROBE_INTERVAL);
         has_slow_turn |= is_slow || turn->suspects_outage;
         if (is_slow) {
@@ -927,7 +908,7 @@ void gn_turns_describe(struct gn_turns *t, struct gn_api_replica *out)
 
 void gn_turns_tick(struct gn_turns *t)
 {
-    if (!t->is_stopped && can_ask(t))
+    if (!t->waits.is_closed && can_ask(t))
         gn_deciders_tick(t->deciders);
 }
 
@@ -942,6 +923,13 @@ struct gn_turns *gn_turns_new(const struct gn_turns_config *config)
                            .env = env,
                            .store = gn_replica_store(config->replica),
                            .last_request = gn_rng_below(env->rng, UINT64_MAX / 2U)};
+    const struct gn_waits_config waits = {.group = env->group,
+                                          .alloc = env->alloc,
+                                          .max = GN_TURNS_WAITS_MAX,
+                                          .too_many =
+                                              "too many conditional requests are waiting for other members. Try again",
+                                          .closed = STOPPING};
+    gn_waits_init(&t->waits, &waits);
     gn_list_init(&t->turns);
     gn_alarm_init(&t->work, env->group, on_work_alarm, t);
     gn_alarm_init(&t->probe, env->group, on_probe_alarm, t);
@@ -968,16 +956,14 @@ struct gn_turns *gn_turns_new(const struct gn_turns_config *config)
 
 void gn_turns_withdraw(struct gn_turns *t)
 {
-    if (!t->is_stopped && can_ask(t))
+    if (!t->waits.is_closed && can_ask(t))
         gn_deciders_withdraw(t->deciders);
 }
 
 void gn_turns_stop(struct gn_turns *t)
 {
-    t->is_stopped = true;
     gn_lending_stop(t->lending);
-    GN_LIST_FOR (n, &t->turns)
-        finish_waits(GN_CONTAINER_OF(n, struct turn, node), GN_E_CLOSED, STOPPING);
+    gn_waits_close(&t->waits);
     gn_alarm_soon(&t->work);
 }
 
