@@ -140,7 +140,7 @@ static void on_files_tick(void *data)
     more |= gn_files_catalog_tick(f->catalog);
     gn_files_quota_tick(f->quota, now);
     more |= gn_files_eviction_tick(f->eviction);
-    more |= gn_files_copies_tick(f->copies, now);
+    more |= gn_files_copies_tick(f->copies);
     send_listings_before(f, gn_time_sub(now, LISTING_TIMEOUT));
     more |= gn_files_open_tick(&f->opens);
     more |= gn_files_reader_tick(f->reader);

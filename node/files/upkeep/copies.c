@@ -6,6 +6,7 @@
 #include "base/os_clock.h"
 #include "node/files/fetch/channel.h"
 #include "node/files/lookup.h"
+#include "node/loop/wait.h"
 
 #define SURVEYS_MAX 8U
 #define LIST_MAX 64U /* Each of the two lists has its own limit, so that many parts hide no whole copy. */
@@ -24,15 +25,20 @@ struct provider {
 struct survey {
     struct gn_list_node node;
     struct gn_files_copies *all;
-    struct gn_api_call *call; /* NULL once the call has finished. The survey then waits for its last events. */
+    bool is_stopped; /* True once the call has finished. The survey then waits for its last events. */
     gn_api_copies_fn respond;
     void *respond_data;
     struct gn_id content, part_key;
-    gn_time_us deadline;
     struct gn_files_lookup lookup;
     unsigned channels;                             /* Number of channels that can still report an event. */
     struct provider providers[2U * LIST_MAX + 1U]; /* The last place is reserved for this node. */
     size_t len, parts_len;
+};
+
+/* The call of a survey, which ends before the survey is freed. */
+struct request {
+    struct gn_wait wait;
+    struct survey *survey; /* NULL if there was no memory. */
 };
 
 struct gn_files_copies {
@@ -41,6 +47,7 @@ struct gn_files_copies {
     struct gn_files_parts *parts;
     struct gn_files_channels *channels;
     struct gn_list surveys;
+    struct gn_waits requests;
 };
 
 /* ---- querying one provider ---- */
@@ -163,26 +170,26 @@ static enum copy_state state_of_own_copy(const struct survey *s)
     return is_downloading || (is_served && gn_files_item_is_listed(item)) ? COPY_PART : COPY_ABSENT;
 }
 
-/* Ends all queries and lookups, and returns the call that the caller must finish. */
-static struct gn_api_call *stop_survey(struct survey *s)
+/* Ends all queries and lookups. */
+static void stop_survey(struct gn_wait *wait)
 {
-    struct gn_api_call *call = s->call;
-    s->call = NULL;
-    call->work = NULL;
-    call->cancel = NULL;
+    struct survey *s = GN_CONTAINER_OF(wait, struct request, wait)->survey;
+    if (!s)
+        return;
+    s->is_stopped = true;
     gn_files_lookup_cancel(&s->lookup);
     for (struct provider *p = s->providers; p < s->providers + s->len; p++)
         end_query(p, p->state);
-    return call;
 }
 
-static void finish_survey(struct survey *s)
+static void finish_survey(struct request *q)
 {
     static const char *const names[] = {
         [COPY_WHOLE] = "whole", [COPY_PART] = "part", [COPY_UNREACHABLE] = "unreachable"};
+    struct survey *s = q->survey;
     struct gn_api_copy items[GN_ARRAY_LEN(s->providers)];
     size_t len = 0;
-    struct gn_api_call *call = stop_survey(s);
+    struct gn_api_call *call = gn_wait_end(&q->wait);
     s->providers[s->len++] =
         (struct provider){.contact.id = *gn_host_id(s->all->env->host), .state = state_of_own_copy(s)};
     for (size_t state = 0; state < GN_ARRAY_LEN(names); state++) {
@@ -191,11 +198,6 @@ static void finish_survey(struct survey *s)
                 items[len++] = (struct gn_api_copy){.id = p->contact.id, .state = names[state]};
     }
     s->respond(s->respond_data, call, items, len);
-}
-
-static void on_survey_cancel(struct gn_api_call *call)
-{
-    gn_api_fail(stop_survey(call->work), GN_E_CANCELLED, NULL);
 }
 
 /* Starts the queries that are due. Returns true while the survey waits for a lookup or a provider. */
@@ -212,37 +214,32 @@ static bool advance_survey(struct survey *s, gn_time_us now)
     return waits;
 }
 
+static void check_survey(struct gn_wait *wait)
+{
+    struct request *q = GN_CONTAINER_OF(wait, struct request, wait);
+    if (gn_wait_is_overdue(wait) || !advance_survey(q->survey, gn_os_clock_now()))
+        finish_survey(q);
+}
+
 static void free_idle_surveys(struct gn_files_copies *all)
 {
     GN_LIST_FOR_SAFE (n, after, &all->surveys) {
         struct survey *s = GN_CONTAINER_OF(n, struct survey, node);
-        if (s->call || s->channels > 0 || s->lookup.pending > 0)
+        if (!s->is_stopped || s->channels > 0 || s->lookup.pending > 0)
             continue;
         gn_list_remove(n);
         gn_alloc_free(all->env->alloc, s);
     }
 }
 
-bool gn_files_copies_tick(struct gn_files_copies *all, gn_time_us now)
+bool gn_files_copies_tick(struct gn_files_copies *all)
 {
-    GN_LIST_FOR (n, &all->surveys) {
-        struct survey *s = GN_CONTAINER_OF(n, struct survey, node);
-        if (s->call && (now >= s->deadline || !advance_survey(s, now)))
-            finish_survey(s);
-    }
+    gn_waits_check(&all->requests);
     free_idle_surveys(all);
     return !gn_list_is_empty(&all->surveys);
 }
 
 /* ---- starting a survey ---- */
-
-static bool has_room_for_survey(const struct gn_files_copies *all)
-{
-    size_t running = 0;
-    GN_LIST_FOR (n, &all->surveys)
-        running += GN_CONTAINER_OF(n, struct survey, node)->call != NULL;
-    return running < SURVEYS_MAX;
-}
 
 static void start_survey(struct survey *s, const struct gn_file_link *link)
 {
@@ -261,27 +258,28 @@ static void start_survey(struct survey *s, const struct gn_file_link *link)
 void gn_files_copies_find(struct gn_files_copies *all, struct gn_api_call *call,
                           const struct gn_api_copies_request *req, gn_api_copies_fn respond, void *data)
 {
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct request), .check = check_survey, .release = stop_survey};
+    const uint64_t timeout_s = req->timeout_s ? req->timeout_s : GN_API_COPIES_TIMEOUT_S;
     struct gn_file_link link;
-    struct survey *s = NULL;
+    struct request *q = NULL;
     if (gn_file_link_parse(&link, req->link, strlen(req->link)))
         gn_api_fail(call, GN_E_INVALID, "invalid link: expected 'ghost:' followed by a 52-character id");
-    else if (req->timeout_s > GN_API_COPIES_TIMEOUT_MAX_S)
+    else if (timeout_s > GN_API_COPIES_TIMEOUT_MAX_S)
         gn_api_fail(call, GN_E_INVALID, "invalid timeout: expected at most 600 seconds");
-    else if (gn_files_catalog_is_closing(all->catalog))
-        gn_api_fail(call, GN_E_CLOSED, NULL);
-    else if (!has_room_for_survey(all))
-        gn_api_fail(call, GN_E_FULL, "too many searches for copies: at most 8 can run at the same time");
-    else if (!(s = gn_alloc_zeroed(all->env->alloc, 1, sizeof *s)))
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-    if (!s)
+    else
+        q = gn_wait_new(&all->requests, call, &kind, GN_SECONDS(timeout_s));
+    if (!q)
         return;
+    struct survey *s = gn_alloc_zeroed(all->env->alloc, 1, sizeof *s);
+    if (!s) {
+        gn_api_fail(gn_wait_end(&q->wait), GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    q->survey = s;
     s->all = all;
-    s->call = call;
     s->respond = respond;
     s->respond_data = data;
-    s->deadline = gn_time_add(gn_os_clock_now(), GN_SECONDS(req->timeout_s ? req->timeout_s : GN_API_COPIES_TIMEOUT_S));
-    call->work = s;
-    call->cancel = on_survey_cancel;
     gn_list_push_back(&all->surveys, &s->node);
     start_survey(s, &link);
 }
@@ -296,17 +294,19 @@ enum gn_err gn_files_copies_new(struct gn_files_copies **out, const struct gn_fi
     if (!all)
         return GN_E_NO_MEMORY;
     *all = (struct gn_files_copies){.env = env, .catalog = catalog, .parts = parts};
+    const struct gn_waits_config requests = {.group = env->group,
+                                             .alloc = env->alloc,
+                                             .max = SURVEYS_MAX,
+                                             .too_many =
+                                                 "too many searches for copies: at most 8 can run at the same time"};
+    gn_waits_init(&all->requests, &requests);
     gn_list_init(&all->surveys);
     return gn_files_channels_new(&all->channels, env, parts);
 }
 
 void gn_files_copies_close(struct gn_files_copies *all)
 {
-    GN_LIST_FOR (n, &all->surveys) {
-        struct survey *s = GN_CONTAINER_OF(n, struct survey, node);
-        if (s->call)
-            gn_api_fail(stop_survey(s), GN_E_CLOSED, NULL);
-    }
+    gn_waits_close(&all->requests);
 }
 
 void gn_files_copies_free(struct gn_files_copies *all)

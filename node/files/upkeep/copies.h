@@ -13,10 +13,11 @@ struct gn_files_copies;
 
 GN_MUST_CHECK enum gn_err gn_files_copies_new(struct gn_files_copies **out, const struct gn_files_env *env,
                                               struct gn_files_catalog *catalog, struct gn_files_parts *parts);
-void gn_files_copies_close(struct gn_files_copies *all); /* Fails all calls with GN_E_CLOSED. */
+/* Fails the waiting calls and all later ones with GN_E_CLOSED. */
+void gn_files_copies_close(struct gn_files_copies *all);
 void gn_files_copies_free(struct gn_files_copies *all);
 /* Repeats failed queries, and finishes the calls. Returns true while a survey remains. */
-bool gn_files_copies_tick(struct gn_files_copies *all, gn_time_us now);
+bool gn_files_copies_tick(struct gn_files_copies *all);
 
 /* Calls `respond` when every provider has responded or the time is over, unless `call` has failed. */
 void gn_files_copies_find(struct gn_files_copies *all, struct gn_api_call *call,
