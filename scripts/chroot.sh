@@ -6,9 +6,9 @@ set -euo pipefail
 # shellcheck source=trees.sh
 . scripts/trees.sh
 
-# Runs in the chroot. The two targets generate headers. No other check compiles the code for a system's ngtcp2 1.x.
+# Runs in the chroot. The two targets generate headers.
 check_syntax() {
-    CI=true GN_QUIC_SOURCES='' build dev ghostnet_commit gn_fingerprint
+    CI=true build dev ghostnet_commit gn_fingerprint
     say "checking all C files with $(gcc --version | sed -n 1p)"
     python3 scripts/check_syntax.py build/dev "$jobs"
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""compile_check.py ZIG_FOLDER PACKAGE... [--only PATH...] - checks that all files compile with musl.
+"""compile_check.py ZIG_FOLDER QUIC_SOURCES PACKAGE... [--only PATH...] - checks that all files compile with musl.
 
-The headers of musl come from the zig installation in ZIG_FOLDER, and the headers of the libraries come from the listed
-Debian packages. Nothing is linked or run. Use `./dev cross musl`.
+The headers of musl come from the zig installation in ZIG_FOLDER, and the headers of the libraries come from the folder
+QUIC_SOURCES and from the listed Debian packages. Nothing is linked or run. Use `./dev cross musl`.
 """
 import argparse
 import concurrent.futures
@@ -44,6 +44,7 @@ def errors_of(options: list[str], path: pathlib.Path) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("zig", type=pathlib.Path)
+    parser.add_argument("quic_sources", type=pathlib.Path)
     parser.add_argument("packages", nargs="+")
     parser.add_argument("--only", nargs="+", type=pathlib.Path)
     args = parser.parse_args()
@@ -53,7 +54,7 @@ def main() -> int:
         link_library_headers(pathlib.Path(libraries), args.packages)
         pathlib.Path(libraries, "fingerprint.h").write_text('#define GN_FINGERPRINT "0"\n')  # CMake generates this file.
         pathlib.Path(libraries, "commit.h").write_text('#define GN_COMMIT "0"\n')
-        system_folders = [f"{output_of(CLANG, '-print-resource-dir')}/include", libraries,
+        system_folders = [f"{output_of(CLANG, '-print-resource-dir')}/include", libraries, str(args.quic_sources / "include"),
                           *(str(args.zig / "lib/zig/libc/include" / name) for name in HEADER_FOLDERS)]
         options = ["-target", TARGET, "-std=c23", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
                    "-Werror", "-fno-caret-diagnostics", '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1", "-DGN_SLOW_CHECKS",

@@ -15,8 +15,9 @@ compile_check() {
         micromamba create -y -p "$root/build/tools/zig" --override-channels -c conda-forge zig=0.15 >"$(log_of zig)" 2>&1 ||
             die "cannot install zig: see build/log/zig.log"
     fi
+    prepare_quic_sources dev
     # shellcheck disable=SC2046 # each package is one word
-    GN_JOBS=$jobs python3 scripts/compile_check.py build/tools/zig $(packages_for build | grep -o '[^ ]*-dev')
+    GN_JOBS=$jobs python3 scripts/compile_check.py build/tools/zig "$quic_sources" $(packages_for build | grep -o '[^ ]*-dev')
 }
 
 case ${1:-} in

@@ -278,7 +278,6 @@ static const char *add_checks(struct gn_node *node, struct gn_machine_report *r,
     gn_doctor_check_voters(node, r, is_sample);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
-    gn_machine_check_quic(r);
     gn_api_check_nat(node, r);
     gn_api_check_mtu(node->host, r);
     return reachability;

@@ -20,7 +20,6 @@
 #include "base/units.h"
 #include "node/config/secret_files.h"
 #include "node/system/os_datadir.h"
-#include "transport/quic/compat.h"
 #include "transport/seal/seal.h"
 
 #define DESCRIPTORS_FEW 256U
@@ -52,15 +51,6 @@ void gn_machine_check_descriptors(struct gn_machine_report *r)
     gn_machine_say(r, "descriptors", few ? "warn" : "ok",
                    few ? "raise the limit with 'ulimit -n 4096', or with LimitNOFILE= in the systemd unit" : NULL,
                    "limit of %llu file descriptors", (unsigned long long)limit.rlim_cur);
-}
-
-void gn_machine_check_quic(struct gn_machine_report *r)
-{
-    if (!GN_COMPAT_BUILT_IN)
-        gn_machine_say(r, "quic", "warn",
-                       "install a release, or build with './dev build release' or CMake's option GN_QUIC_SOURCES",
-                       "this build uses the system's ngtcp2 %s, through which a peer can crash the node",
-                       ngtcp2_version(0)->version_str);
 }
 
 /* Calls statvfs on the data folder, or on its nearest existing ancestor if the folder has not been created yet. */

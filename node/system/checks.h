@@ -44,8 +44,6 @@ struct gn_seal_time;
 void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_time *time);
 /* Checks the largest buffer sizes that the kernel allows for a UDP socket. */
 void gn_machine_check_buffers(struct gn_machine_report *r);
-/* Warns if the program uses the system's ngtcp2, which lacks our patch. */
-void gn_machine_check_quic(struct gn_machine_report *r);
 /* Checks that the data folder is writable and that no other user can read its secrets. */
 void gn_machine_check_folder(struct gn_machine_report *r, const char *data_dir);
 /* Checks that the configured UDP addresses can be bound. The check fails while a node is using those addresses. */

@@ -12,7 +12,7 @@ fail() { echo "$*"; exit 1; }
 quietly() { "$@" >"$tmp/log" 2>&1 || fail "$* failed: $(tail -n 30 "$tmp/log")"; }
 
 # With the options of the main build, a compiler cache already has almost every file.
-same='CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_SLOW_CHECKS|GN_WERROR'
+same='CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_QUIC_SOURCES|GN_SLOW_CHECKS|GN_WERROR'
 mapfile -t options < <(sed -nE "s/^($same):/-D&/p" "$build/CMakeCache.txt")
 quietly cmake --fresh -G "Unix Makefiles" -S "$source" -B "$tree" "${options[@]}" -DCMAKE_INSTALL_PREFIX="$tmp/usr" \
     -DCMAKE_INSTALL_INCLUDEDIR="$tmp/headers" -DCMAKE_INSTALL_LIBDIR="$tmp/libraries" -DCMAKE_INSTALL_DOCDIR="$tmp/manual" \
@@ -26,14 +26,9 @@ quietly cmake --build "$tree" -j "${GN_JOBS:-2}"
 quietly cmake --install "$tree"
 quietly ls "$tmp/manual/NOTICE" "$tmp/usr/lib/helpers/ghostnet/ghostnet-world"
 quietly "$tmp/usr/bin/ghostnet" sim run lookup --fidelity whole --nodes 3 --duration 5m
-[[ $("$tmp/usr/bin/ghostnet" version) = *"ngtcp2 $(pkg-config --modversion libngtcp2) (system)"* ]] || fail "version does not name the system's ngtcp2"
-status=0
-"$tmp/usr/bin/ghostnet" run --log-level error --data-dir "$tmp/node" --listen 127.0.0.1:0 --no-mdns --no-portmap >"$tmp/ready" &
-until [ -s "$tmp/ready" ]; do kill -0 $!; sleep 0.05; done
-"$tmp/usr/bin/ghostnet" doctor --data-dir "$tmp/node" >"$tmp/doctor" || status=$?
-kill $!
-wait $!
-[[ $status = 0 && $(<"$tmp/doctor") = *"warn  quic "* ]] || fail "doctor exits with $status, and prints: $(cat "$tmp/doctor")"
+if grep -q '^GN_QUIC_SOURCES:PATH=.' "$tree/CMakeCache.txt"; then
+    [[ $("$tmp/usr/bin/ghostnet" version) = *"(built in)"* ]] || fail "version does not name the built-in ngtcp2"
+fi
 
 cat >"$tmp/main.go" <<'GO'
 package main

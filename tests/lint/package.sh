@@ -87,7 +87,9 @@ git diff --cached --quiet HEAD 2>/dev/null ||
 url=file://$GIT_DIR commit=$(git rev-parse HEAD)
 unset GIT_DIR GIT_WORK_TREE
 fetch=(-DURL="$url" -DCOMMIT="$commit" -DLIBRARY=ghostnet_static)
-quietly cmake -G Ninja -S "$user" -B "$tmp/fetched" "${fetch[@]}" -DCMAKE_C_COMPILER=clang-22
+# The main build's sources of ngtcp2 and nghttp3 replace a download, because a test has no network.
+quic_sources=$(sed -n 's/^GN_QUIC_SOURCES:PATH=//p' "$build/CMakeCache.txt")
+quietly cmake -G Ninja -S "$user" -B "$tmp/fetched" "${fetch[@]}" -DCMAKE_C_COMPILER=clang-22 -DGN_QUIC_SOURCES="$quic_sources"
 for folder in base cmake include node overlay rpc storage transport; do
     quietly diff -r "$source/$folder" "$tmp/fetched/_deps/ghostnet-src/$folder"
 done

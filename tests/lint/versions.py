@@ -6,7 +6,7 @@ import re
 
 from _lint import finish, text
 
-cmake = text("cmake/GnThird.cmake") + text("cmake/GnQuic.cmake")
+cmake = text("cmake/GnThird.cmake")
 in_dev = set(re.findall(r"\S+>=\S+", re.search(r"^minimum_versions='(.*?)'", text("dev"), re.M | re.S)[1]))
 in_cmake = set(re.findall(r"[\w-]+>=[\d.]+", cmake.replace("msgpack>=", "msgpack-c>=")))
 calls = re.findall(r"^ *gn_third\(\w+ ([^)]+)\)", cmake, re.M)

@@ -17,11 +17,6 @@ static const char marker[] = "These bytes are overwritten with zeros, and forged
 static const char early_marker[] = "These bytes are overwritten with zeros too, and early frames follow.";
 #define CRYPTO_HEADER 4U
 
-#if NGTCP2_VERSION_NUM < 0x010000
-#define NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE NGTCP2_CRYPTO_LEVEL_HANDSHAKE
-#define NGTCP2_ENCRYPTION_LEVEL_1RTT NGTCP2_CRYPTO_LEVEL_APPLICATION
-#endif
-
 /* The linker redirects the calls of the built-in library. In a shared library, the program's definition takes
  * precedence. */
 #if GN_COMPAT_BUILT_IN

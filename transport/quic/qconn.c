@@ -230,7 +230,7 @@ void gn_qend_reported(struct gn_quic_link *link)
 /* Converts the peer's CONNECTION_CLOSE or stateless reset into the error fields of `end`. */
 static void read_peer_error(struct gn_quic_link *link, struct gn_qend *end)
 {
-    const ngtcp2_ccerr cc = gn_compat_peer_error(link->conn);
+    const ngtcp2_ccerr cc = *ngtcp2_conn_get_ccerr(link->conn);
     const bool tls = cc.error_code >= NGTCP2_CRYPTO_ERROR && cc.error_code <= (NGTCP2_CRYPTO_ERROR | 0xffU);
 
     if (link->reset_received) {
@@ -423,7 +423,7 @@ static int on_remove_id(ngtcp2_conn *conn, const ngtcp2_cid *cid, void *user)
     return 0;
 }
 
-static int on_peer_id(ngtcp2_conn *conn, GN_COMPAT_CID_STATUS type, uint64_t number, const ngtcp2_cid *cid,
+static int on_peer_id(ngtcp2_conn *conn, ngtcp2_connection_id_status_type type, uint64_t number, const ngtcp2_cid *cid,
                       const uint8_t *token, void *user)
 {
     (void)conn;
@@ -477,38 +477,6 @@ void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
     }
 }
 
-/* Keeps the addresses of an inbound connection right if ngtcp2 returns to its fallback path.
- *
- * If the first PATH_CHALLENGE was sent in a small packet, ngtcp2 0.12 reports success, and then validates the path a
- * second time. If the client moves during the second validation, the fallback is still the path before the reported
- * one. ngtcp2 returns to that path when the client does or when a validation fails, and reports no success for it. */
-static void follow_fallback(struct gn_quic_link *link, const ngtcp2_path *path, ngtcp2_path_validation_result result)
-{
-    struct gn_qaddr_path reported, fallback;
-
-    if (result == NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
-        if (!link->may_fall_back) {
-            link->fallback_local = link->local;
-            link->fallback_remote = link->remote;
-        }
-        link->may_fall_back = false;
-        return;
-    }
-    gn_qaddr_path_set(&reported, &link->local, &link->remote);
-    if (result == NGTCP2_PATH_VALIDATION_RESULT_ABORTED && ngtcp2_path_eq(path, &reported.path)) {
-        link->may_fall_back = true;
-    }
-    if (!link->may_fall_back) {
-        return;
-    }
-    gn_qaddr_path_set(&fallback, &link->fallback_local, &link->fallback_remote);
-    if (result == NGTCP2_PATH_VALIDATION_RESULT_FAILURE ||
-        ngtcp2_path_eq(&fallback.path, ngtcp2_conn_get_path(link->conn))) {
-        link->may_fall_back = false;
-        adopt_path(link, &fallback.path);
-    }
-}
-
 /* ngtcp2 has no function that sends a reliable PING. Instead, the peer is allowed one more stream, which causes a
  * MAX_STREAMS frame. */
 static void send_reliable_frame(struct gn_quic_link *link)
@@ -527,17 +495,12 @@ void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now)
     send_reliable_frame(link);
 }
 
-static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
+static int on_path_validation(ngtcp2_conn *, uint32_t, const ngtcp2_path *path, const ngtcp2_path *,
+                              ngtcp2_path_validation_result result, void *user)
 {
     struct gn_quic_link *link = user;
 
-    (void)conn;
-    (void)flags;
     link->is_validating = false;
-    link->path.is_lost = false; /* If the path is still lost, the next write reports that again. */
-    if (GN_COMPAT_REPORTS_PATH_EARLY && link->inbound) {
-        follow_fallback(link, path, result);
-    }
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
         /* After an immediate migration, ngtcp2 stays on the new path even if the validation times out. */
         link->path_unvalidated = !link->inbound;
@@ -872,7 +835,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     settings->handshake_timeout = c->handshake_timeout * NGTCP2_MICROSECONDS;
     settings->rand_ctx.native_handle = link->q;
     if (c->count_lost) {
-        gn_compat_set_qlog(settings, qcallback_qlog);
+        settings->qlog_write = qcallback_qlog;
     }
     ngtcp2_transport_params_default(params);
     params->initial_max_data = gn_min(c->conn_window_first, c->conn_window);
@@ -933,7 +896,6 @@ static enum gn_err start_conn(struct gn_quic_link *link)
     if (err != GN_OK) {
         return err;
     }
-    gn_compat_no_grease(link->conn);
     ngtcp2_conn_set_tls_native_handle(link->conn, link->session);
     if (link->q->config.keep_alive != 0) {
         ngtcp2_conn_set_keep_alive_timeout(link->conn, link->q->config.keep_alive * NGTCP2_MICROSECONDS);
@@ -1060,11 +1022,14 @@ enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out, const 
     own_id(q, &scid);
     qcallback_fill(&callbacks, true);
     fill_settings(link, &settings, &params, now);
-    gn_compat_set_original_dcid(&params, first->original);
+    params.original_dcid = *first->original;
+    params.original_dcid_present = 1;
     if (first->retried) {
         params.retry_scid = hd->dcid;
         params.retry_scid_present = 1;
-        gn_compat_set_retry_token(&settings, hd);
+        settings.token = hd->token;
+        settings.tokenlen = hd->tokenlen;
+        settings.token_type = NGTCP2_TOKEN_TYPE_RETRY;
     }
     params.stateless_reset_token_present = 1;
     (void)ngtcp2_crypto_generate_stateless_reset_token(params.stateless_reset_token, q->cid_keys.reset,

@@ -91,7 +91,7 @@ static void read_stream_frame(struct gn_reader *r, struct gn_qframe *out, uint64
 static void read_new_id_frame(struct gn_reader *r, struct gn_qframe *out)
 {
     out->type = GN_QFRAME_NEW_ID;
-    out->number = read_varint(r);
+    (void)read_varint(r); /* Sequence Number */
     out->retire_prior_to = read_varint(r);
     skip_bytes(r, gn_reader_u8(r) + RESET_TOKEN_BYTES);
 }

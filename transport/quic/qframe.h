@@ -12,9 +12,9 @@ enum gn_qframe_type { GN_QFRAME_STREAM, GN_QFRAME_NEW_ID, GN_QFRAME_INVALID };
 
 struct gn_qframe {
     enum gn_qframe_type type;
-    size_t at;                        /* The position of the frame's first byte in the payload. */
-    uint64_t stream, begin, end;      /* For GN_QFRAME_STREAM, the stream's id and the offsets of the data. */
-    uint64_t number, retire_prior_to; /* For GN_QFRAME_NEW_ID, the two sequence numbers. */
+    size_t at;                   /* The position of the frame's first byte in the payload. */
+    uint64_t stream, begin, end; /* For GN_QFRAME_STREAM, the stream's id and the offsets of the data. */
+    uint64_t retire_prior_to;    /* For GN_QFRAME_NEW_ID, the lowest sequence number that stays valid. */
 };
 
 /* Advances `r` past the next frame of these types. Returns false at the end of the payload. A malformed or unknown

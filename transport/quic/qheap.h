@@ -1,7 +1,7 @@
 /* transport/quic/qheap.h - tracks ngtcp2's allocations for one connection, so that all are freed when it closes.
  *
- * ngtcp2 before 1.6 (Debian 12 has 0.12) leaks STREAM frames of four or more pieces that shrink during
- * retransmission. Without this module, the memory use of a busy server would keep growing.
+ * The endpoint counts these bytes towards its limit on memory, and a leak in ngtcp2 lasts only as long as its
+ * connection.
  *
  * The struct must not move. Call gn_qheap_fini after ngtcp2_conn_del.
  */

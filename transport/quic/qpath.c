@@ -62,8 +62,8 @@ void gn_qpath_connected(struct gn_quic_link *link)
 }
 
 /* Before version 1.12, a server must not set no_pmtud. If a client returns to its earlier path during a path
- * validation, ngtcp2 starts its MTU discovery regardless, and aborts the process if that setting is on. Letting the
- * discovery run is not safe either, because 0.12 also aborts if it is still running at that point.
+ * validation, ngtcp2 starts its MTU discovery regardless, and aborts the process if that setting is on. The discovery
+ * must not run either, because qmtu.c chooses the size of the packets.
  *
  * A server's discovery starts only while a packet is read, and it ends immediately if the peer accepts no more than
  * 1,200 bytes. The peer's limit is therefore lowered during each read. ngtcp2's only other use of the limit is to size
@@ -256,7 +256,7 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
         /* On loopback, the round trip measures only how long both event loops were busy. Pacing by it would keep the
          * sender idle after each long callback. */
         if (len > 0 && link->q->config.cc != GN_QUIC_CC_AUTO) {
-            gn_compat_pace(link->conn, gn_quic_ts(link->q->now));
+            ngtcp2_conn_update_pkt_tx_time(link->conn, gn_quic_ts(link->q->now));
         }
         return;
     }

@@ -1,14 +1,10 @@
 #include "transport/quic/qscreen.h"
 
-#include <string.h>
-
 #include "transport/quic/qframe.h"
 #include "transport/quic/qstream.h"
 
 #define LONG_HEADER 0x80U
-#define FRAME_PING 0x01U
-/* Every version of ngtcp2 rejects this frame type. Version 0.12 reads the unknown types with the bit 0x08 as STREAM. */
-#define FRAME_UNKNOWN 0x37U
+#define FRAME_UNKNOWN 0x37U    /* ngtcp2 rejects this frame type. */
 #define FULL_PAYLOAD_MIN 1100U /* A shorter payload shows that the peer had no further data to send. */
 /* A packet may open gaps in a stream up to this number. */
 #define GAPS_USUAL (GN_COMPAT_GAPS_MAX * 85U / 100U)
@@ -75,12 +71,6 @@ static bool record_frames(struct gn_quic_link *link, uint8_t *payload, size_t le
         }
         if (f.type == GN_QFRAME_INVALID) {
             payload[f.at] = FRAME_UNKNOWN; /* ngtcp2 must not read further than this screen can. */
-        } else if (GN_COMPAT_RETIRES_TWICE && f.type == GN_QFRAME_NEW_ID && f.number < link->screen.retired_before) {
-            /* Replace the frame with a PING and padding, so that the packet is still acknowledged. */
-            memset(payload + f.at, 0, r.at - f.at);
-            payload[f.at] = FRAME_PING;
-        } else if (f.retire_prior_to > link->screen.retired_before) {
-            link->screen.retired_before = f.retire_prior_to;
         }
     }
     return true;

@@ -130,10 +130,6 @@ static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bo
     ngtcp2_path_storage_zero(&p->ps);
     const ngtcp2_ssize n = write_streams(link, p, allowed, ts);
 
-    if (link->inbound && gn_compat_lost_path(n)) {
-        link->path.is_lost = true;
-        return 0;
-    }
     if (link->path.uses_bbr) {
         p->pi.ecn = 0; /* The BBR controller cannot see ECN marks, so packets must not be ECN-capable (RFC 8311). */
     }

@@ -1,9 +1,5 @@
 #include "transport/quic/qtimer.h"
 
-/* While the path is lost, ngtcp2's timer stays expired. It then runs at this interval, so the idle timeout still works.
- */
-#define LOST_PATH_TICK GN_MS(250)
-
 void gn_qtimer_set(struct gn_quic_link *link, gn_time_us deadline)
 {
     if (link->timed && link->deadline == deadline) {
@@ -34,9 +30,7 @@ void gn_qtimer_rearm(struct gn_quic_link *link)
         expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
     gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
 
-    if (link->path.is_lost) {
-        deadline = gn_time_add(link->q->now, LOST_PATH_TICK);
-    } else if (link->paced_until > 0) {
+    if (link->paced_until > 0) {
         deadline = gn_time_min(deadline, link->paced_until);
     }
     if (deadline == GN_TIME_NEVER) {

@@ -114,9 +114,7 @@ struct gn_quic_config {
      * certificates or the certificates that a client trusts. The protocols and the ticket key in the credentials are
      * ignored. `seed` may then be any secret, net_id is ignored, and gn_quic_id is zero. */
     struct gn_tls_cred *foreign;
-    /* Number of unidirectional streams that the peer may open. The default is 0, or 16 if `foreign` is set. With
-     * ngtcp2 0.12 this is a total for the life of the connection, because that version never closes the peer's
-     * unidirectional streams. */
+    /* Number of unidirectional streams that the peer may open. The default is 0, or 16 if `foreign` is set. */
     uint32_t oneway_max;
 };
 
@@ -288,9 +286,8 @@ void gn_quic_counters(const struct gn_quic *q, struct gn_quic_counters *out);
 
 /* ---- Streams (RFC 9000 section 2) ----
  *
- * Nodes use only bidirectional streams, because ngtcp2 0.12 keeps the peer's finished unidirectional streams until
- * the connection closes. The following functions return GN_E_CLOSED if the connection is closed, and GN_E_NOT_FOUND
- * if the stream does not exist.
+ * Nodes use only bidirectional streams. The following functions return GN_E_CLOSED if the connection is closed, and
+ * GN_E_NOT_FOUND if the stream does not exist.
  */
 
 /* Opens a bidirectional stream and stores its id in `out`. Nothing is sent before the first write. Returns GN_E_FULL

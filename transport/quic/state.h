@@ -114,8 +114,7 @@ struct gn_quic_path {
     struct gn_qmtu mtu;
     uint64_t peer_payload_max; /* The client's max_udp_payload_size, once an inbound connection is established. */
     bool has_sent_connected;   /* True if a packet has been sent since the handshake completed. */
-    bool is_lost;  /* True while ngtcp2 cannot write because it has given up the path (see gn_compat_lost_path). */
-    bool uses_bbr; /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
+    bool uses_bbr;             /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
     struct gn_qbbr bbr;
     struct gn_qlimit limit;
     struct gn_qack ack;
@@ -126,7 +125,6 @@ struct gn_quic_path {
 /* The state of the inspection of received packets; see qscreen.h. */
 struct gn_quic_screen {
     uint64_t largest_number; /* The largest packet number that was admitted. */
-    uint64_t retired_before; /* The peer has retired its connection ids with lower sequence numbers. */
 };
 
 /* The state of one QUIC connection. */
@@ -155,9 +153,6 @@ struct gn_quic_link {
     /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
      * is using. */
     bool path_unvalidated;
-    /* For an inbound connection, the path that was in use before the latest series of migrations. */
-    struct gn_addr fallback_local, fallback_remote;
-    bool may_fall_back; /* True if ngtcp2 is known to keep that path as its fallback; see follow_fallback. */
     struct gn_quic_path path;
     struct gn_quic_screen screen;
     bool inbound, connected, resumed, half_open;

@@ -108,7 +108,6 @@ static int examine_machine(struct gn_cli *cli)
         gn_machine_check_buffers(r);
         gn_machine_check_disk(r, cli->data_dir);
         gn_machine_check_clock(r, NULL);
-        gn_machine_check_quic(r);
         json_t *nat = report_json(r);
         (void)print_report(cli, nat);
         json_decref(nat);

@@ -83,7 +83,7 @@ static void very_late_stream_data_is_dropped(void **state)
 
 static void retired_connection_ids_cannot_abort_ngtcp2(void **state)
 {
-    uint8_t retire[21] = {0x18, 5, 5, 1}, repeated[21] = {0x18, 3, 0, 1};
+    uint8_t retire[21] = {0x18, 5, 5, 1};
 
     (void)state;
     client->path.has_sent_connected = false;
@@ -91,8 +91,6 @@ static void retired_connection_ids_cannot_abort_ngtcp2(void **state)
     client->path.has_sent_connected = true;
     assert_true(admit(next_number++, retire, sizeof retire));
     assert_int_equal(retire[0], 0x18);
-    assert_true(admit(next_number++, repeated, sizeof repeated));
-    assert_int_equal(repeated[0], GN_COMPAT_RETIRES_TWICE ? 0x01 : 0x18);
 }
 
 int main(void)

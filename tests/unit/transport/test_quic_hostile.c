@@ -137,7 +137,7 @@ static void a_forged_frame_of_a_known_type_is_accepted(void **state)
     }
 }
 
-/* ngtcp2 0.12 reads the unknown type 0x2a as a STREAM frame, and aborts if a retired id is repeated. */
+/* The unknown type 0x2a resembles a STREAM frame. The frames behind it repeat a retired id. */
 static void an_unknown_frame_hides_no_frames_from_the_screen(void **state)
 {
     (void)state;

@@ -217,7 +217,7 @@ static void random_loss_does_not_slow_a_transfer(void **state)
 static void heavy_random_loss_does_not_slow_a_fast_transfer(void **state)
 {
     (void)state;
-    if (!GN_COMPAT_BUILT_IN && NGTCP2_VERSION_NUM >= 0x010000) {
+    if (!GN_COMPAT_BUILT_IN) {
         skip(); /* See gn_compat_lift_window. */
     }
     struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 12500, GN_MS(150));

@@ -1,6 +1,6 @@
 /* tests/unit/transport/test_quic_patched.c - the known faults of ngtcp2 and nghttp3 cost at most the connection.
  *
- * Most cases need transport/quic/patches, and the last three crash ngtcp2 0.12. A system's library skips all cases. */
+ * With ngtcp2 1.11 and nghttp3 1.8, most cases need transport/quic/patches. */
 #include <nghttp3/nghttp3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,8 +30,6 @@ static void issue_ids(unsigned count, bool retires_earlier_ids)
 
 static struct quic_walk begin(unsigned role, bool is_h3)
 {
-    if (!GN_COMPAT_BUILT_IN)
-        skip();
     return quic_walk_begin(role | (is_h3 ? QUIC_WALK_HTTP3 : 0U), 1);
 }
 
@@ -62,8 +60,6 @@ static void a_long_header_with_a_length_near_4_gib_is_malformed(void **state)
     ngtcp2_pkt_hd hd;
 
     (void)state;
-    if (!GN_COMPAT_BUILT_IN)
-        skip();
     gn_store_u32(packet + HEADER_BYTES - 4, sizeof packet - HEADER_BYTES);
     assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), HEADER_BYTES);
     assert_int_equal(hd.len, sizeof packet - HEADER_BYTES);
@@ -111,8 +107,6 @@ static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_drop
     const struct quic_side *client = &p.quic.side[0], *server = &p.quic.side[1];
 
     (void)state;
-    if (!GN_COMPAT_BUILT_IN)
-        skip();
     for (unsigned is_stopped = 0; is_stopped < 2; is_stopped++) {
         h3_pair_begin(&p, 1);
         p.raw = true;
@@ -141,8 +135,6 @@ static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_drop
 
 static void start_raw_client(struct h3_pair *p, const struct gn_alloc *server_alloc)
 {
-    if (!GN_COMPAT_BUILT_IN)
-        skip();
     h3_pair_begin(p, 1);
     p->raw = true;
     p->config.http.alloc = server_alloc;

@@ -39,7 +39,7 @@ static bool closed1(struct quic_pair *p)
 }
 
 /* 200 handshakes, dial and redial with ticket: no packet may lack the fixed bit (RFC 9443 section 3), or our own
- * demultiplexer drops it. ngtcp2 0.12 clears it in half of all connections when it is let to. */
+ * demultiplexer drops it. */
 static void two_hundred_handshakes_never_clear_the_fixed_bit(void **state)
 {
     struct quic_pair *p = begin(31);

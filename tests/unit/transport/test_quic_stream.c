@@ -446,7 +446,7 @@ static void calls_on_what_is_gone_are_refused(void **state)
     quic_pair_fini(p);
 }
 
-/* ngtcp2 0.12 loses the memory of such frames; quic_pair_fini finds it. */
+/* quic_pair_fini fails if the memory of such frames has leaked. */
 static void many_small_pieces_that_were_lost_are_merged_and_their_memory_comes_back(void **state)
 {
     struct quic_pair *p = connected(66);

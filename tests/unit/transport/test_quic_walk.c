@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_walk.h"
-#include "transport/quic/compat.h"
 
 #define BYTES(text) \
     { \
@@ -107,8 +106,6 @@ static void walk_seeds(void (*walk)(const struct quic_walk *w))
 {
     const unsigned long first = number_from("GN_SEED", 0), end = first + number_from("GN_SEEDS", WALKS_DEFAULT);
 
-    if (!GN_COMPAT_BUILT_IN)
-        skip();
     (void)signal(SIGABRT, report_crash);
     (void)signal(SIGSEGV, report_crash);
     for (unsigned long seed = first; seed < end; seed++) {
