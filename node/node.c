@@ -854,8 +854,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     gn_waits_init(&n->waits, &(struct gn_waits_config){
                                  .group = &n->group,
                                  .max = WAITS_MAX,
-                                 .too_many = "65536 requests are already waiting in this node, which is the limit",
-                                 .closed = "the node is stopping"});
+                                 .too_many = "65536 requests are already waiting in this node, which is the limit"});
     const enum gn_err err = open_services(n, why, config);
     if (err)
         gn_node_free(n);

@@ -18,14 +18,12 @@
 
 /* A call that waits for its poll. */
 struct health_call {
-    struct gn_node_activity activity;
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call;
-    struct gn_alarm timer;
     struct gn_id space;
     struct gn_report_poll *poll;
     bool includes_self;
-    gn_time_us until, voters_until;
+    gn_time_us voters_until;
 };
 
 static bool find_parts(const struct gn_node *n, struct gn_spaces_parts *out, const struct gn_id *space)
@@ -65,7 +63,7 @@ static void describe_member_health(struct gn_api_member_health *out, const struc
     decode_report(out, result->report, result->report_len);
 }
 
-static void finish_with_health(const struct health_call *c)
+static void finish_with_health(const struct health_call *c, struct gn_api_call *call)
 {
     uint8_t own_report[GN_KV_REPORT_MAX];
     struct gn_api_members list;
@@ -74,7 +72,7 @@ static void finish_with_health(const struct health_call *c)
     size_t len = 0;
     if (!items) {
         free(list.items);
-        gn_api_fail(c->call, GN_E_NO_MEMORY, NULL);
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
     if (c->includes_self)
@@ -85,45 +83,31 @@ static void finish_with_health(const struct health_call *c)
             describe_member_health(&items[len++], &list.items[i], result);
     }
     gn_verdict_rank_members(items, len);
-    gn_api_done(c->call, &(struct gn_api_fleet_health){.items = items, .len = len});
+    gn_api_done(call, &(struct gn_api_fleet_health){.items = items, .len = len});
     free(items);
     free(list.items);
 }
 
 /* ---- Waiting for the poll ---- */
 
-static void free_health_call(struct health_call *c)
+static void release_health_call(struct gn_wait *w)
 {
-    gn_alarm_stop(&c->timer);
-    gn_list_remove(&c->activity.node);
-    gn_report_poll_free(c->poll);
-    free(c);
+    const struct health_call *c = GN_CONTAINER_OF(w, struct health_call, wait);
+    if (c->poll)
+        gn_report_poll_free(c->poll);
 }
 
-static void fail_health_call(struct health_call *c, enum gn_err err, const char *why)
+static void interrupt_health_call(struct gn_wait *w, enum gn_err reason)
 {
-    struct gn_api_call *call = c->call;
-    call->cancel = NULL;
-    free_health_call(c);
-    gn_api_fail(call, err, why);
+    gn_api_fail(gn_wait_end(w), reason, reason == GN_E_CLOSED ? "the node is stopping" : NULL);
 }
 
-static void cancel_health_call(struct gn_api_call *call)
+static void advance_health_call(struct gn_wait *w)
 {
-    fail_health_call(call->work, GN_E_CANCELLED, NULL);
-}
-
-static void close_health_call(struct gn_node_activity *activity)
-{
-    fail_health_call(GN_CONTAINER_OF(activity, struct health_call, activity), GN_E_CLOSED, "the node is stopping");
-}
-
-static void advance_health_call(void *data)
-{
-    struct health_call *c = data;
+    struct health_call *c = GN_CONTAINER_OF(w, struct health_call, wait);
     struct gn_spaces_parts parts;
     if (!find_parts(c->node, &parts, &c->space)) {
-        fail_health_call(c, GN_E_NOT_FOUND, NOT_A_MEMBER);
+        gn_api_fail(gn_wait_end(w), GN_E_NOT_FOUND, NOT_A_MEMBER);
         return;
     }
     /* Only the voters' replies show whether this node can get a lock. One query of them is enough. */
@@ -132,12 +116,19 @@ static void advance_health_call(void *data)
     if (!awaits_voters)
         c->voters_until = 0;
     const bool is_complete = gn_report_poll_advance(c->poll, parts.members) && !awaits_voters;
-    if (is_complete || gn_os_clock_now() >= c->until) {
-        c->call->cancel = NULL;
-        finish_with_health(c);
-        free_health_call(c);
+    if (is_complete || gn_wait_is_overdue(w)) {
+        const struct health_call ended = *c;
+        c->poll = NULL; /* The result points into the poll, which must therefore outlive the wait. */
+        finish_with_health(&ended, gn_wait_end(w));
+        gn_report_poll_free(ended.poll);
     }
 }
+
+static const struct gn_wait_kind health_kind = {.size = sizeof(struct health_call),
+                                                .interval = ADVANCE_INTERVAL,
+                                                .check = advance_health_call,
+                                                .release = release_health_call,
+                                                .interrupt = interrupt_health_call};
 
 /* ---- Choosing the members ---- */
 
@@ -200,28 +191,17 @@ static void space_health(void *node, struct gn_api_call *call, const struct gn_a
         return;
     }
     const uint64_t timeout_s = req->timeout_s ? gn_time_min(req->timeout_s, UINT32_MAX) : GN_API_HEALTH_TIMEOUT_S;
-    struct health_call *c = malloc(sizeof *c);
-    enum gn_err err = GN_E_NO_MEMORY;
-    if (c && gn_api_list_members(n, &list, &req->space)) {
-        *c = (struct health_call){.activity.close = close_health_call,
-                                  .node = n,
-                                  .call = call,
-                                  .space = req->space,
-                                  .until = gn_os_clock_now() + GN_SECONDS(timeout_s),
-                                  .voters_until = gn_os_clock_now() + GN_LOCK_SURVEY_PATIENCE + ADVANCE_INTERVAL};
-        err = start_poll(c, why, &list, req->members);
-    }
-    free(list.items);
-    if (err) {
-        free(c);
-        gn_api_fail(call, err, why);
+    struct health_call *c = gn_wait_new(&n->waits, call, &health_kind, GN_SECONDS(timeout_s));
+    if (!c)
         return;
-    }
-    gn_list_push_back(&n->activities, &c->activity.node);
-    gn_alarm_init(&c->timer, &n->group, advance_health_call, c);
-    gn_alarm_repeat(&c->timer, 0, ADVANCE_INTERVAL);
-    call->work = c;
-    call->cancel = cancel_health_call;
+    c->node = n;
+    c->space = req->space;
+    c->voters_until = gn_os_clock_now() + GN_LOCK_SURVEY_PATIENCE + ADVANCE_INTERVAL;
+    const enum gn_err err =
+        gn_api_list_members(n, &list, &req->space) ? start_poll(c, why, &list, req->members) : GN_E_NO_MEMORY;
+    free(list.items);
+    if (err)
+        gn_api_fail(gn_wait_end(&c->wait), err, why);
 }
 
 /* ---- Followers ---- */
