@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/os_clock.h"
 #include "node/api/replicas.h"
 #include "node/spaces/locks/locks.h"
 #include "node/spaces/members/members.h"
@@ -16,12 +15,9 @@
 /* ---- Waiting for the voters ---- */
 
 struct voters_wait {
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call;
     void (*resume)(void *node, struct gn_api_call *call);
-    struct gn_group group;
-    struct gn_alarm timer;
-    gn_time_us until;
 };
 
 bool gn_doctor_has_pending_voters(struct gn_node *n)
@@ -33,40 +29,29 @@ bool gn_doctor_has_pending_voters(struct gn_node *n)
     return list.pending > 0;
 }
 
-static struct gn_api_call *end_voters_wait(struct voters_wait *w)
+static void poll_voters(struct gn_wait *wait)
 {
-    w->call->cancel = NULL;
-    gn_group_close(&w->group, NULL, NULL);
-    return w->call;
-}
-
-static void cancel_voters_wait(struct gn_api_call *call)
-{
-    gn_api_fail(end_voters_wait(call->work), GN_E_CANCELLED, NULL);
-}
-
-static void poll_voters(void *data)
-{
-    struct voters_wait *w = data;
-    if (gn_os_clock_now() >= w->until || !gn_doctor_has_pending_voters(w->node))
-        w->resume(w->node, end_voters_wait(w));
+    const struct voters_wait *w = GN_CONTAINER_OF(wait, struct voters_wait, wait);
+    if (gn_wait_is_overdue(wait) || !gn_doctor_has_pending_voters(w->node)) {
+        const struct voters_wait ended = *w;
+        ended.resume(ended.node, gn_wait_end(wait));
+    }
 }
 
 void gn_doctor_await_voters(struct gn_node *n, struct gn_api_call *call,
                             void (*resume)(void *node, struct gn_api_call *call))
 {
-    struct voters_wait *w = gn_doctor_has_pending_voters(n) ? malloc(sizeof *w) : NULL;
-    if (!w) {
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct voters_wait), .interval = REPLY_POLL, .check = poll_voters};
+    if (!gn_doctor_has_pending_voters(n)) {
         resume(n, call);
         return;
     }
-    *w = (struct voters_wait){
-        .node = n, .call = call, .resume = resume, .until = gn_os_clock_now() + GN_LOCK_SURVEY_PATIENCE};
-    gn_group_init(&w->group, &n->loop, NULL, free, w);
-    gn_alarm_init(&w->timer, &w->group, poll_voters, w);
-    gn_alarm_repeat(&w->timer, REPLY_POLL, REPLY_POLL);
-    call->work = w;
-    call->cancel = cancel_voters_wait;
+    struct voters_wait *w = gn_wait_new(&n->waits, call, &kind, GN_LOCK_SURVEY_PATIENCE);
+    if (!w)
+        return;
+    w->node = n;
+    w->resume = resume;
 }
 
 /* ---- The findings ---- */
