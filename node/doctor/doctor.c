@@ -15,7 +15,7 @@
 #include "node/doctor/reach_test.h"
 #include "node/doctor/subjects.h"
 #include "node/host/advice.h"
-#include "node/loop/loop.h"
+#include "node/loop/wait.h"
 #include "node/mainline/mainline.h"
 #include "node/observe/health.h"
 #include "node/spaces/spaces.h"
@@ -338,37 +338,41 @@ void gn_api_nat(void *node, struct gn_api_call *call)
 
 /* A call that waits for the tests. Concurrent calls share one Mainline test. */
 struct test_wait {
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call;
-    struct gn_group group;
-    struct gn_alarm timer;
     struct gn_reach_test reach;
     bool tests_mainline;
 };
 
-static void cancel_test_wait(struct gn_api_call *call)
+static void release_test_wait(struct gn_wait *wait)
 {
-    struct test_wait *w = call->work;
-    call->cancel = NULL;
-    gn_reach_test_fini(&w->reach);
-    gn_group_close(&w->group, NULL, NULL);
-    gn_api_fail(call, GN_E_CANCELLED, "the node has stopped or changed its Mainline settings during the test");
+    gn_reach_test_fini(&GN_CONTAINER_OF(wait, struct test_wait, wait)->reach);
 }
 
-static void poll_test(void *data)
+static void abandon_tests(struct gn_wait *wait, enum gn_err)
 {
-    struct test_wait *w = data;
+    gn_api_fail(gn_wait_end(wait), GN_E_CANCELLED,
+                "the node has stopped or changed its Mainline settings during the test");
+}
+
+static void poll_test(struct gn_wait *wait)
+{
+    struct test_wait *w = GN_CONTAINER_OF(wait, struct test_wait, wait);
     struct gn_node_mainline_status status;
     gn_node_mainline_status(w->node->mainline, &status);
     if (w->tests_mainline && !status.test) {
-        cancel_test_wait(w->call);
+        abandon_tests(wait, GN_E_CANCELLED);
     } else if (gn_reach_test_poll(&w->reach, gn_os_clock_now()) && !(w->tests_mainline && status.test->client)) {
-        w->call->cancel = NULL;
-        gn_reach_test_fini(&w->reach);
-        run_checks(w->node, w->call, &w->reach, w->tests_mainline ? status.test : NULL);
-        gn_group_close(&w->group, NULL, NULL);
+        const struct test_wait ended = *w;
+        run_checks(ended.node, gn_wait_end(wait), &ended.reach, ended.tests_mainline ? status.test : NULL);
     }
 }
+
+static const struct gn_wait_kind test_kind = {.size = sizeof(struct test_wait),
+                                              .interval = TEST_POLL,
+                                              .check = poll_test,
+                                              .release = release_test_wait,
+                                              .interrupt = abandon_tests};
 
 static void start_tests(void *node, struct gn_api_call *call)
 {
@@ -378,23 +382,18 @@ static void start_tests(void *node, struct gn_api_call *call)
         run_checks(n, call, NULL, NULL);
         return;
     }
-    struct test_wait *w = malloc(sizeof *w);
-    enum gn_err err = !w ? GN_E_NO_MEMORY : n->mainline ? gn_node_mainline_test(n->mainline) : GN_OK;
+    struct test_wait *w = gn_wait_new(&n->waits, call, &test_kind, GN_TIME_NEVER);
+    if (!w)
+        return;
+    w->node = n;
+    w->tests_mainline = n->mainline != NULL;
+    enum gn_err err = n->mainline ? gn_node_mainline_test(n->mainline) : GN_OK;
     if (!err) {
-        *w = (struct test_wait){.node = n, .call = call, .tests_mainline = n->mainline != NULL};
         gn_traversal_status(n->reach, &status);
         err = gn_reach_test_init(&w->reach, n->host, &status);
     }
-    if (err) {
-        free(w);
-        gn_api_fail(call, err, NULL);
-        return;
-    }
-    gn_group_init(&w->group, &n->loop, NULL, free, w);
-    gn_alarm_init(&w->timer, &w->group, poll_test, w);
-    gn_alarm_repeat(&w->timer, 0, TEST_POLL);
-    call->work = w;
-    call->cancel = cancel_test_wait;
+    if (err)
+        gn_api_fail(gn_wait_end(&w->wait), err, NULL);
 }
 
 static void nat_test(void *node, struct gn_api_call *call)

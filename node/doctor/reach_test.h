@@ -31,7 +31,7 @@ GN_MUST_CHECK enum gn_err gn_reach_test_init(struct gn_reach_test *t, struct gn_
                                              const struct gn_traversal_status *status);
 /* Sends the queries that are due. Returns true when the test has ended, which takes at most three seconds. */
 bool gn_reach_test_poll(struct gn_reach_test *t, gn_time_us now);
-void gn_reach_test_fini(struct gn_reach_test *t);
+void gn_reach_test_fini(struct gn_reach_test *t); /* Also accepts a test that is zeroed or has failed to start. */
 /* Returns true if peers have agreed to dial back, and no dial-back has arrived. `t` may be NULL. */
 bool gn_reach_test_is_blocked(const struct gn_reach_test *t);
 /* Returns true if the node had relays, and none of them has responded. `t` may be NULL. */
