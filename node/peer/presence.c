@@ -11,10 +11,8 @@
 #define PRESENT_MAX 65536U
 
 struct presence {
+    struct gn_wait wait;
     struct gn_peer_op *op;
-    struct gn_node_activity activity;
-    struct gn_group group;
-    struct gn_alarm alarm;
     uint64_t poll;
     struct gn_map present; /* Maps the id of each reported node to the number of the last poll that listed it. */
 };
@@ -38,14 +36,13 @@ static void mark_present(struct presence *p, const struct gn_contact *peer)
         (void)gn_map_remove(&p->present, &peer->id);
 }
 
-static void poll_presence(void *data)
+static void poll_presence(struct gn_wait *w)
 {
-    struct presence *p = data;
+    struct presence *p = GN_CONTAINER_OF(w, struct presence, wait);
     const void *key = NULL;
     void *last_poll = NULL;
     size_t len = 0;
     struct gn_api_peer *peers = gn_api_list_peers(p->op->peer->node, &len);
-    gn_alarm_after(&p->alarm, PRESENCE_POLL);
     if (len > 0 && !peers)
         return;
     p->poll++;
@@ -60,48 +57,24 @@ static void poll_presence(void *data)
     }
 }
 
-static void free_presence(void *data)
+static void release_presence(struct gn_wait *w)
 {
-    struct presence *p = data;
-    gn_map_fini(&p->present);
-    free(p);
-}
-
-static void end_presence(struct presence *p, enum gn_err err)
-{
-    struct gn_api_call *call = &p->op->call;
-    gn_list_remove(&p->activity.node);
-    gn_group_close(&p->group, NULL, NULL);
-    call->cancel = NULL;
-    gn_api_fail(call, err, NULL);
-}
-
-static void on_presence_cancel(struct gn_api_call *call)
-{
-    end_presence(call->work, GN_E_CANCELLED);
-}
-
-static void on_presence_close(struct gn_node_activity *activity)
-{
-    end_presence(GN_CONTAINER_OF(activity, struct presence, activity), GN_E_CLOSED);
+    gn_map_fini(&GN_CONTAINER_OF(w, struct presence, wait)->present);
 }
 
 static void begin_watch_peers(struct gn_peer_op *op)
 {
+    static const struct gn_wait_kind kind = {.size = sizeof(struct presence),
+                                             .interval = PRESENCE_POLL,
+                                             .check = poll_presence,
+                                             .release = release_presence};
     struct gn_node *n = op->peer->node;
-    struct presence *p = n->closing ? NULL : calloc(1, sizeof *p);
-    if (!p) {
-        gn_api_fail(&op->call, n->closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
+    struct presence *p = gn_wait_new(&n->waits, &op->call, &kind, GN_TIME_NEVER);
+    if (!p)
         return;
-    }
-    *p = (struct presence){.op = op, .activity.close = on_presence_close};
-    gn_list_push_back(&n->activities, &p->activity.node);
+    p->op = op;
     gn_map_init(&p->present, n->alloc, GN_ID_BYTES, sizeof p->poll, PRESENT_MAX);
-    gn_group_init(&p->group, &n->loop, NULL, free_presence, p);
-    gn_alarm_init(&p->alarm, &p->group, poll_presence, p);
-    op->call.work = p;
-    op->call.cancel = on_presence_cancel;
-    poll_presence(p);
+    poll_presence(&p->wait);
     gn_peer_op_establish(op);
 }
 
