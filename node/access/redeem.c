@@ -12,24 +12,21 @@
 #include "transport/link/link_request.h"
 
 struct redemption {
-    struct gn_node_activity activity;
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call;
     struct gn_api_join join;
     struct gn_id issuer, space;
     char invitation[GN_INVITATION_TEXT_MAX];
     struct gn_link_request *request;
-    const char *texts[]; /* The copies of join.texts, followed by their bytes. */
+    const char **texts; /* The copies of join.texts, followed by their bytes. */
 };
 
-/* Detaches the redemption from the node and from its call, so that the call can be finished or passed on. */
-static void detach_redemption(struct redemption *r)
+static void release_redemption(struct gn_wait *w)
 {
-    gn_list_remove(&r->activity.node);
+    struct redemption *r = GN_CONTAINER_OF(w, struct redemption, wait);
     gn_link_request_cancel(r->request);
-    r->call->cancel = NULL;
-    r->call->work = NULL;
     sodium_memzero(r->invitation, sizeof r->invitation);
+    free(r->texts);
 }
 
 static void fail_redemption(struct redemption *r, enum gn_err err, const char *reason)
@@ -38,9 +35,7 @@ static void fail_redemption(struct redemption *r, enum gn_err err, const char *r
     (void)gn_names_label(r->node->names, issuer, &r->issuer, "");
     (void)snprintf(why, sizeof why, "cannot %s of node %s: %s",
                    r->join.is_offer ? "accept the offer" : "use the invitation", issuer, reason);
-    detach_redemption(r);
-    gn_api_fail(r->call, err, why);
-    free(r);
+    gn_api_fail(gn_wait_end(&r->wait), err, why);
 }
 
 /* An offer of the invitation can never be accepted either. If its deletion fails, the offer merely stays listed. */
@@ -55,12 +50,15 @@ static void join_with(struct redemption *r, struct gn_kv_ticket *ticket)
     char printed[GN_KV_TICKET_MAX + 1U], text[sizeof printed + 16U];
     gn_kv_ticket_print(printed, ticket);
     (void)snprintf(text, sizeof text, "%.12s%s", r->join.scheme, printed + strlen(GN_INVITATION_SPACE_SCHEME));
-    detach_redemption(r);
-    r->join.run(r->node, r->call, text, r->texts, r->join.len);
+    struct gn_node *n = r->node;
+    const struct gn_api_join join = r->join;
+    const char **texts = r->texts;
+    r->texts = NULL; /* The join uses the texts after the wait has ended. */
+    join.run(n, gn_wait_end(&r->wait), text, texts, join.len);
     gn_kv_ticket_wipe(ticket);
     sodium_memzero(printed, sizeof printed);
     sodium_memzero(text, sizeof text);
-    free(r);
+    free(texts);
 }
 
 static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
@@ -97,37 +95,45 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
         join_with(r, &ticket);
 }
 
-static void on_redemption_cancel(struct gn_api_call *call)
+static void interrupt_redemption(struct gn_wait *w, enum gn_err reason)
 {
-    fail_redemption(call->work, GN_E_CANCELLED, "the request was cancelled");
+    fail_redemption(GN_CONTAINER_OF(w, struct redemption, wait), reason,
+                    reason == GN_E_CLOSED ? "this node is stopping" : "the request was cancelled");
 }
 
-static void on_node_closing(struct gn_node_activity *activity)
+/* Returns NULL if there is no memory. */
+static const char **copy_join_texts(const struct gn_api_join *join)
 {
-    fail_redemption(GN_CONTAINER_OF(activity, struct redemption, activity), GN_E_CLOSED, "this node is stopping");
-}
-
-static struct redemption *new_redemption(struct gn_node *n, struct gn_api_call *call, const struct gn_api_join *join)
-{
-    size_t size = sizeof(struct redemption) + join->len * sizeof(const char *);
+    size_t size = (join->len + 1U) * sizeof(const char *); /* A request for no bytes could return NULL. */
     for (size_t i = 0; i < join->len; i++)
         size += strlen(join->texts[i]) + 1U;
-    struct redemption *r = calloc(1, size);
-    if (!r)
+    const char **texts = calloc(1, size);
+    if (!texts)
         return NULL;
-    char *next = (char *)&r->texts[join->len];
+    char *next = (char *)&texts[join->len];
     for (size_t i = 0; i < join->len; i++) {
         const size_t len = strlen(join->texts[i]) + 1U;
-        r->texts[i] = memcpy(next, join->texts[i], len);
+        texts[i] = memcpy(next, join->texts[i], len);
         next += len;
     }
-    r->activity.close = on_node_closing;
+    return texts;
+}
+
+/* Fails the call and returns NULL after an error. */
+static struct redemption *new_redemption(struct gn_node *n, struct gn_api_call *call, const struct gn_api_join *join)
+{
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct redemption), .release = release_redemption, .interrupt = interrupt_redemption};
+    struct redemption *r = gn_wait_new(&n->waits, call, &kind, GN_TIME_NEVER);
+    if (!r)
+        return NULL;
     r->node = n;
-    r->call = call;
     r->join = *join;
-    gn_list_push_back(&n->activities, &r->activity.node);
-    call->work = r;
-    call->cancel = on_redemption_cancel;
+    r->texts = copy_join_texts(join);
+    if (!r->texts) {
+        gn_api_fail(gn_wait_end(&r->wait), GN_E_NO_MEMORY, NULL);
+        return NULL;
+    }
     return r;
 }
 
@@ -182,9 +188,8 @@ bool gn_api_redeem(struct gn_node *n, struct gn_api_call *call, const char *text
         gn_api_fail(call, GN_E_CLOSED, "the node is stopping");
     else if (!has_room_for(n->spaces, &space))
         gn_api_fail(call, GN_E_LIMIT, "this node is already in 64 spaces, which is the limit. Leave a space first");
-    else if ((!join->check || join->check(n, call, &space, join->texts, join->len)) &&
-             !(r = new_redemption(n, call, join)))
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    else if (!join->check || join->check(n, call, &space, join->texts, join->len))
+        r = new_redemption(n, call, join);
     if (r) {
         r->issuer = issuer.peer;
         r->space = space;
