@@ -175,6 +175,13 @@ void gn_host_commands_cancel(struct gn_host_commands *c, gn_op_id op)
     }
 }
 
+void gn_host_commands_detach(struct gn_host_commands *c, gn_op_id op)
+{
+    struct gn_host_op *caller = gn_map_get(&c->ops, &op);
+    if (caller)
+        caller->fn = NULL;
+}
+
 void gn_host_commands_cancel_all(struct gn_host_commands *c)
 {
     const void *key = NULL;

@@ -36,6 +36,8 @@ GN_MUST_CHECK enum gn_err gn_host_commands_add(struct gn_host_commands *c, gn_op
                                                void (*fn)(void *data, const struct gn_op_event *event), void *data);
 /* If the command is still queued, makes the next gn_host_commands_run end it with GN_E_CANCELLED. */
 void gn_host_commands_cancel(struct gn_host_commands *c, gn_op_id op);
+/* Passes no further event to the callback of the operation. */
+void gn_host_commands_detach(struct gn_host_commands *c, gn_op_id op);
 /* Ends all operations with GN_E_CANCELLED, so that no caller waits forever. */
 void gn_host_commands_cancel_all(struct gn_host_commands *c);
 

@@ -202,6 +202,12 @@ void gn_host_cancel(struct gn_host *h, gn_op_id op)
     host_run_soon(h);
 }
 
+void gn_host_abandon(struct gn_host *h, gn_op_id op)
+{
+    gn_host_commands_detach(h->commands, op);
+    gn_host_cancel(h, op);
+}
+
 /* ---- DHT queries and replies on QUIC streams ---- */
 
 static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const struct gn_contact *peer,

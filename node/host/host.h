@@ -116,6 +116,8 @@ GN_MUST_CHECK enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const
                                           gn_host_op_fn fn, void *data);
 /* Cancels a running operation. Its callback later receives GN_OPEV_DONE with GN_E_CANCELLED. */
 void gn_host_cancel(struct gn_host *h, gn_op_id op);
+/* Cancels a running operation, and never calls its callback again, so the caller may free the callback's data. */
+void gn_host_abandon(struct gn_host *h, gn_op_id op);
 
 /* Sets the host's observer, or removes it if `watcher` is NULL. `watcher` must stay valid until it is replaced. */
 void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher);

@@ -132,6 +132,23 @@ static void a_cancelled_operation_says_so_once(void **state)
     assert_true(running.err == GN_E_CANCELLED && running.dones == 1);
 }
 
+static void an_abandoned_operation_ends_without_a_callback(void **)
+{
+    struct heard queued = {}, running = {};
+    gn_op_id op = 0;
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = contact(1)};
+    c.contact.id.b[0] ^= 1U; /* No node responds to this id. */
+    assert_int_equal(gn_host_command(w.nodes[0].host, &op, &c, on_event, &queued), GN_OK);
+    gn_host_abandon(w.nodes[0].host, op);
+    assert_int_equal(gn_host_command(w.nodes[0].host, &op, &c, on_event, &running), GN_OK);
+    world_run_for(&w, 5);
+    assert_int_equal(gn_overlay_ops_len(gn_host_overlay(w.nodes[0].host)), 1);
+    gn_host_abandon(w.nodes[0].host, op);
+    world_run_for(&w, 5);
+    assert_int_equal(gn_overlay_ops_len(gn_host_overlay(w.nodes[0].host)), 0);
+    assert_int_equal(queued.calls + running.calls, 0);
+}
+
 static void operations_are_bounded_and_the_close_ends_them_all(void **state)
 {
     static struct heard ops[OPS_MAX];
@@ -530,6 +547,7 @@ int main(void)
         TEST(a_read_reports_an_unsynced_record_and_a_barrier_waits_for_its_commit),
         TEST(an_operation_ends_once_and_never_within_the_call),
         TEST(a_cancelled_operation_says_so_once),
+        TEST(an_abandoned_operation_ends_without_a_callback),
         TEST(operations_are_bounded_and_the_close_ends_them_all),
         TEST(commands_beyond_the_limit_wait_and_can_be_cancelled),
         TEST(a_value_too_long_for_a_datagram_goes_by_stream),
