@@ -1,6 +1,6 @@
 /* node/api/crawl.c - runs the operations of a crawl (node/observe/crawl.h) at a limited rate. */
 #include "node/observe/crawl.h"
-#include "node/loop/loop.h"
+#include "node/loop/wait.h"
 
 #include <stdlib.h>
 
@@ -22,65 +22,43 @@ struct crawl_slot {
     bool busy;
 };
 
-/* A run is freed when it has been stopped and all of its operations have finished. */
 struct crawl_run {
-    struct gn_node_activity activity;
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call; /* NULL after the call has finished. */
     struct gn_crawl *crawl;
-    struct gn_group group;
-    struct gn_alarm timer;
-    gn_time_us began, deadline, progress_at;
+    gn_time_us began, progress_at;
     unsigned lookups_running;
     struct crawl_slot slots[CRAWL_SLOTS];
 };
 
-static void free_run(void *data)
+static void release_run(struct gn_wait *w)
 {
-    struct crawl_run *run = data;
+    struct crawl_run *run = GN_CONTAINER_OF(w, struct crawl_run, wait);
 
-    gn_crawl_free(run->crawl);
-    free(run);
-}
-
-/* Stops the run, and returns its call for the caller to finish. */
-static struct gn_api_call *stop_run(struct crawl_run *run)
-{
-    struct gn_api_call *call = run->call;
-
-    run->call = NULL;
-    call->cancel = NULL;
-    gn_list_remove(&run->activity.node);
-    gn_group_close(&run->group, NULL, NULL);
     for (size_t i = 0; i < CRAWL_SLOTS; i++)
         if (run->slots[i].busy)
-            gn_host_cancel(run->node->host, run->slots[i].op);
-    return call;
+            gn_host_abandon(run->node->host, run->slots[i].op);
+    gn_crawl_free(run->crawl);
 }
 
-static void on_crawl_cancel(struct gn_api_call *call)
+static void interrupt_run(struct gn_wait *w, enum gn_err reason)
 {
-    gn_api_fail(stop_run(call->work), GN_E_CANCELLED, NULL);
-}
-
-static void on_crawl_node_close(struct gn_node_activity *activity)
-{
-    gn_api_fail(stop_run(GN_CONTAINER_OF(activity, struct crawl_run, activity)), GN_E_CLOSED,
-                "the node stopped during the crawl");
+    gn_api_fail(gn_wait_end(w), reason, reason == GN_E_CLOSED ? "the node stopped during the crawl" : NULL);
 }
 
 static void finish_run(struct crawl_run *run, gn_time_us now)
 {
     struct gn_api_crawled result;
+    const struct gn_alloc *alloc = run->node->alloc;
     const enum gn_err err = gn_crawl_result(run->crawl, &result);
-    struct gn_api_call *call = stop_run(run);
 
     result.took_us = now - run->began;
+    struct gn_api_call *call = gn_wait_end(&run->wait);
     if (err)
         gn_api_fail(call, err, "not enough memory for the crawl. Lower its node limit, or raise the memory limit");
     else
         gn_api_done(call, &result);
-    gn_alloc_free(run->node->alloc, result.nodes);
+    gn_alloc_free(alloc, result.nodes);
 }
 
 static void on_crawl_event(void *data, const struct gn_op_event *event)
@@ -93,7 +71,6 @@ static void on_crawl_event(void *data, const struct gn_op_event *event)
         return;
     slot->busy = false;
     run->lookups_running -= slot->task.command.type == GN_CMD_FIND;
-    gn_group_release(&run->group);
 }
 
 /* Starts the operations of one tick. */
@@ -112,7 +89,6 @@ static enum gn_err start_tasks(struct crawl_run *run)
             return err;
         slot->run = run;
         slot->busy = true;
-        gn_group_hold(&run->group);
         started++;
         if (slot->task.command.type == GN_CMD_FIND) {
             run->lookups_running++;
@@ -122,31 +98,36 @@ static enum gn_err start_tasks(struct crawl_run *run)
     return GN_OK;
 }
 
-static void on_crawl_tick(void *data)
+static void on_crawl_tick(struct gn_wait *w)
 {
-    struct crawl_run *run = data;
+    struct crawl_run *run = GN_CONTAINER_OF(w, struct crawl_run, wait);
     const gn_time_us now = gn_os_clock_now();
 
-    if (gn_crawl_is_finished(run->crawl) || now >= run->deadline) {
+    if (gn_crawl_is_finished(run->crawl) || now >= w->deadline) {
         finish_run(run, now);
         return;
     }
     const enum gn_err err = start_tasks(run);
     if (err) {
-        gn_api_fail(stop_run(run), err, NULL);
+        gn_api_fail(gn_wait_end(w), err, NULL);
     } else if (now >= run->progress_at) {
         const struct gn_api_crawl_progress progress = gn_crawl_progress(run->crawl);
         run->progress_at = now + PROGRESS_INTERVAL;
-        gn_api_part(run->call, &progress);
+        gn_api_part(w->call, &progress);
     }
 }
 
+static const struct gn_wait_kind crawl_kind = {.size = sizeof(struct crawl_run),
+                                               .interval = GN_MS(CRAWL_TICK_MS),
+                                               .check = on_crawl_tick,
+                                               .release = release_run,
+                                               .interrupt = interrupt_run};
+
 static bool is_crawling(const struct gn_node *n)
 {
-    GN_LIST_FOR (at, &n->activities) {
-        if (GN_CONTAINER_OF(at, struct gn_node_activity, node)->close == on_crawl_node_close)
+    GN_LIST_EACH (struct gn_wait, w, node, &n->waits.list)
+        if (w->kind == &crawl_kind)
             return true;
-    }
     return false;
 }
 
@@ -172,25 +153,16 @@ static enum gn_err create_crawl(struct gn_node *n, struct gn_crawl **out, uint32
 
 static void start_run(struct gn_node *n, struct gn_api_call *call, const struct gn_api_crawl *req)
 {
-    struct crawl_run *run = calloc(1, sizeof *run);
-    const enum gn_err err = run ? create_crawl(n, &run->crawl, (uint32_t)req->max_nodes) : GN_E_NO_MEMORY;
+    const gn_time_us began = gn_os_clock_now(); /* A crawl that times out must not report less than its timeout. */
+    struct crawl_run *run = gn_wait_new(&n->waits, call, &crawl_kind, GN_SECONDS(req->timeout_s));
 
-    if (err) {
-        free(run);
-        gn_api_fail(call, err, NULL);
+    if (!run)
         return;
-    }
-    run->activity.close = on_crawl_node_close;
     run->node = n;
-    run->call = call;
-    run->began = gn_os_clock_now();
-    run->deadline = run->began + GN_SECONDS(req->timeout_s);
-    gn_group_init(&run->group, &n->loop, NULL, free_run, run);
-    gn_alarm_init(&run->timer, &run->group, on_crawl_tick, run);
-    gn_alarm_repeat(&run->timer, 0, GN_MS(CRAWL_TICK_MS));
-    gn_list_push_back(&n->activities, &run->activity.node);
-    call->work = run;
-    call->cancel = on_crawl_cancel;
+    run->began = began;
+    const enum gn_err err = create_crawl(n, &run->crawl, (uint32_t)req->max_nodes);
+    if (err)
+        gn_api_fail(gn_wait_end(&run->wait), err, NULL);
 }
 
 static void dht_crawl(void *node, struct gn_api_call *call, const struct gn_api_crawl *req)
