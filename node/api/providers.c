@@ -51,11 +51,11 @@ static void on_announcement_event(struct gn_api_periodic *p, const struct gn_op_
     a->is_stored_here = false;
     a->has_reported = true;
     if (is_news)
-        gn_api_part(p->call, &provided);
+        gn_api_part(p->wait.call, &provided);
 }
 
 static const struct gn_api_periodic_type announcement_type = {
-    .size = sizeof(struct announcement),
+    .kind = {.size = sizeof(struct announcement), .release = gn_api_periodic_release},
     .max = 256,
     .too_many = "this node already provides 256 names, which is the limit",
     .on_event = on_announcement_event,

@@ -62,27 +62,33 @@ static void on_poll_event(struct gn_api_periodic *p, const struct gn_op_event *e
         return;
     /* The id may be mistyped, or belong to a space that was never joined. Such a watch would stay silent forever. */
     if (!k->has_polled && k->newest.len == 0 && !is_listed_peer(p->node, &k->last.writer)) {
-        gn_api_periodic_fail(p, GN_E_NOT_FOUND,
-                             "this node is not a member of that space, and found neither a peer with that id nor the "
-                             "key. Join the space, or connect to the node");
+        gn_api_fail(gn_wait_end(&p->wait), GN_E_NOT_FOUND,
+                    "this node is not a member of that space, and found neither a peer with that id nor the "
+                    "key. Join the space, or connect to the node");
         return;
     }
     k->has_polled = true;
     const struct gn_api_kv_change state = polled_state(k);
     const bool has_changed = state.deleted != k->last.deleted || (!state.deleted && state.version != k->last.version);
-    if (has_changed && !gn_renewal_filter_omits(&k->renewals, &state)) {
+    const bool is_reported = has_changed && !gn_renewal_filter_omits(&k->renewals, &state);
+    if (is_reported)
         gn_renewal_filter_record(&k->renewals, &state);
-        gn_api_part(p->call, &(struct gn_api_kv_event){.base = state});
-    }
     k->last = state;
     k->last.value = gn_slice_of(NULL, 0);
-    gn_buffer_clear(&k->newest, NULL);
     gn_alarm_after(&p->next, GN_SECONDS(GN_API_KV_POLL_S));
+
+    /* The report is sent last, because it can disconnect a slow client, which cancels the call and frees `k`. */
+    struct gn_buffer record = k->newest;
+    k->newest = (struct gn_buffer){};
+    if (is_reported)
+        gn_api_part(p->wait.call, &(struct gn_api_kv_event){.base = state});
+    gn_buffer_fini(&record, NULL);
 }
 
-static void release_polled_key(struct gn_api_periodic *p)
+static void release_polled_key(struct gn_wait *w)
 {
-    struct polled_key *k = (struct polled_key *)p;
+    struct polled_key *k = GN_CONTAINER_OF(w, struct polled_key, periodic.wait);
+    gn_api_periodic_release(w);
     gn_renewal_filter_fini(&k->renewals);
     gn_buffer_fini(&k->newest, NULL);
 }
@@ -90,11 +96,10 @@ static void release_polled_key(struct gn_api_periodic *p)
 static void poll_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_watch_request *req)
 {
     static const struct gn_api_periodic_type type = {
-        .size = sizeof(struct polled_key),
+        .kind = {.size = sizeof(struct polled_key), .release = release_polled_key},
         .max = 256,
         .too_many = "this node already watches 256 keys of other nodes, which is the limit",
         .on_event = on_poll_event,
-        .fini = release_polled_key,
     };
     const struct gn_slice key = req->prefix;
     uint8_t salt[GN_RECORD_SALT_MAX];
