@@ -8,7 +8,7 @@
 #include "node/api/api.h"
 #include "node/doctor/nat.h"
 #include "node/host/advice.h"
-#include "node/loop/loop.h"
+#include "node/loop/wait.h"
 #include "node/mainline/mainline.h"
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
@@ -28,17 +28,21 @@
  * reported too. */
 #define TRACE_LOOKBACK GN_SECONDS(15)
 
+/* The resolution of an address cannot be cancelled, and so can outlive its attempt. */
+struct resolution {
+    struct attempt *attempt; /* NULL after the attempt has ended. */
+};
+
 struct attempt {
+    struct gn_wait wait;
     struct gn_node *node;
-    struct gn_api_call *call; /* The API call, or NULL after it has finished. */
-    struct gn_group group;    /* The DHT lookup and the name resolution each hold the group. */
-    struct gn_alarm timer;
+    struct resolution *resolution; /* The running resolution, or NULL. */
     struct gn_id peer;
     struct gn_addr addrs[GN_FILE_LINK_PEERS_MAX]; /* Addresses of the peer from the request or the routing table. */
     size_t addrs_len;
     struct gn_link_stream *stream; /* A stream that makes the connection open and keeps it alive. */
     gn_op_id lookup;               /* The running lookup, or 0. */
-    gn_time_us started, deadline;
+    gn_time_us started;
     gn_time_us from; /* Entries of the NAT traversal trace from before this time are ignored. */
     uint64_t next;   /* Position of the next step to read in the traversal trace. */
     const char *direct_error, *relay_error;
@@ -50,24 +54,15 @@ struct attempt {
     bool is_reusing;    /* `stream` was opened on an existing connection, whose peer may have stopped since. */
 };
 
-/* Stops all work of the attempt, and returns the call, which the caller must finish. */
-static struct gn_api_call *end_attempt(struct attempt *c)
+static void release_attempt(struct gn_wait *w)
 {
-    struct gn_api_call *call = c->call;
-    c->call = NULL;
-    call->work = NULL;
-    call->cancel = NULL;
+    struct attempt *c = GN_CONTAINER_OF(w, struct attempt, wait);
+    if (c->resolution)
+        c->resolution->attempt = NULL;
     if (c->stream)
         gn_link_drop(c->stream, GN_LINK_DONE);
     if (c->lookup)
-        gn_host_cancel(c->node->host, c->lookup);
-    gn_group_close(&c->group, NULL, NULL);
-    return call;
-}
-
-static void on_cancel(struct gn_api_call *call)
-{
-    gn_api_fail(end_attempt(call->work), GN_E_CANCELLED, NULL);
+        gn_host_abandon(c->node->host, c->lookup);
 }
 
 /* ---- Reporting ---- */
@@ -84,7 +79,7 @@ static void report_reach_step(struct attempt *c, const struct gn_traversal_step 
         .address = s->via.addr,
         .relay = by_relay ? s->via.id : (struct gn_id){{0}},
     };
-    gn_api_part(c->call, &step);
+    gn_api_part(c->wait.call, &step);
 }
 
 /* Records the address at which a relay sees the peer. Two such addresses reveal how the peer's router maps ports. */
@@ -140,7 +135,7 @@ static void report_connected(struct attempt *c, const struct gn_link_info *link)
         reached.why = explain_relayed_path(c);
         reached.advice = gn_api_reach_advice(c->node);
     }
-    gn_api_done(end_attempt(c), &reached);
+    gn_api_done(gn_wait_end(&c->wait), &reached);
 }
 
 static void report_unreachable(struct attempt *c, enum gn_err err)
@@ -172,7 +167,7 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond at any address, and no relay for it was found. Check that the peer "
                        "is running on the same network, or try again in a minute if a relay has restarted");
-    gn_api_fail(end_attempt(c), err, detail);
+    gn_api_fail(gn_wait_end(&c->wait), err, detail);
 }
 
 /* ---- The connection ---- */
@@ -210,23 +205,25 @@ static bool find_connection(const struct attempt *c, struct gn_link_info *out)
  * random ports. */
 static bool is_settled(const struct attempt *c, const struct gn_link_info *link, gn_time_us now)
 {
-    const gn_time_us wait = c->searches && c->call->part ? PORT_SEARCH_WAIT : HOLE_PUNCH_WAIT;
-    return !gn_addr_is_relayed(&link->peer.addr) || c->direct_error || (c->searches && !c->call->part) ||
-           now >= c->deadline || now - c->started > wait;
+    const gn_time_us wait = c->searches && c->wait.call->part ? PORT_SEARCH_WAIT : HOLE_PUNCH_WAIT;
+    return !gn_addr_is_relayed(&link->peer.addr) || c->direct_error || (c->searches && !c->wait.call->part) ||
+           now >= c->wait.deadline || now - c->started > wait;
 }
 
 static void start_attempt(struct attempt *c);
 
-static void on_timer(void *data)
+static void check_attempt(struct gn_wait *w)
 {
-    struct attempt *c = data;
+    struct attempt *c = GN_CONTAINER_OF(w, struct attempt, wait);
+    if (c->resolution)
+        return;
     const gn_time_us now = gn_os_clock_now();
     struct gn_link_info link;
     const bool established = find_connection(c, &link) && link.heard_at >= c->started;
     read_trace(c);
     if (established && is_settled(c, &link, now))
         report_connected(c, &link);
-    else if (!established && now >= c->deadline)
+    else if (!established && now >= c->wait.deadline)
         report_unreachable(c, GN_E_TIMEOUT);
     else if (!established && !c->stream && c->is_reusing)
         start_attempt(c);
@@ -242,24 +239,21 @@ static void on_found(void *data, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     c->lookup = 0;
-    for (size_t i = 0; c->call && i < ev->closest_len; i++) {
+    for (size_t i = 0; i < ev->closest_len; i++) {
         if (!gn_id_eq(&ev->closest[i].id, &c->peer))
             continue;
         if (c->stream)
             gn_traversal_hint(c->node->reach, &ev->closest[i]);
         else if (open_stream(c, &ev->closest[i].addr))
-            c->stream = NULL; /* on_timer reports the failure. */
+            c->stream = NULL; /* check_attempt reports the failure. */
     }
-    gn_group_release(&c->group);
 }
 
 /* Looks up the peer's id in the DHT, which finds the peer if it is a DHT server. */
 static void look_up_peer(struct attempt *c)
 {
     const struct gn_command command = {.type = GN_CMD_FIND, .target = c->peer};
-    if (gn_host_command(c->node->host, &c->lookup, &command, on_found, c) == GN_OK)
-        gn_group_hold(&c->group);
-    else
+    if (gn_host_command(c->node->host, &c->lookup, &command, on_found, c))
         c->lookup = 0;
 }
 
@@ -269,7 +263,8 @@ static void start_attempt(struct attempt *c)
     const struct gn_addr nowhere = {.family = GN_ADDR_NONE};
     struct gn_contact known;
     if (gn_id_eq(&c->peer, gn_host_id(c->node->host))) {
-        gn_api_fail(end_attempt(c), GN_E_INVALID, "cannot connect to this id, because it is the id of this node");
+        gn_api_fail(gn_wait_end(&c->wait), GN_E_INVALID,
+                    "cannot connect to this id, because it is the id of this node");
         return;
     }
     const bool established = find_connection(c, &link);
@@ -281,28 +276,31 @@ static void start_attempt(struct attempt *c)
     for (size_t i = 1; !err && !established && i < c->addrs_len; i++)
         gn_traversal_hint(c->node->reach, &(struct gn_contact){.id = c->peer, .addr = c->addrs[i]});
     if (err) {
-        gn_api_fail(end_attempt(c), err,
+        gn_api_fail(gn_wait_end(&c->wait), err,
                     err == GN_E_FULL ? "this node has too many open connections. Try again later" : NULL);
         return;
     }
     if (!established && c->addrs_len == 0)
         look_up_peer(c);
-    gn_alarm_repeat(&c->timer, 0, GN_MS(POLL_MS));
 }
 
-static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
+static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us)
 {
-    struct attempt *c = data;
-    (void)rtt;
-    if (c->call && !err) {
+    struct resolution *resolution = data;
+    struct attempt *c = resolution->attempt;
+    free(resolution);
+    if (!c)
+        return;
+    c->resolution = NULL;
+    if (!err) {
         c->peer = peer->id;
         c->addrs[c->addrs_len++] = peer->addr;
     }
-    if (c->call && err && gn_id_is_zero(&c->peer))
-        gn_api_fail(end_attempt(c), err, "no response from this address. Use ID@HOST:PORT to try relays as well");
-    else if (c->call)
+    if (err && gn_id_is_zero(&c->peer))
+        gn_api_fail(gn_wait_end(&c->wait), err,
+                    "no response from this address. Use ID@HOST:PORT to try relays as well");
+    else
         start_attempt(c);
-    gn_group_release(&c->group);
 }
 
 /* Resolves and queries an address that has a host name or lacks an id. */
@@ -311,9 +309,15 @@ static enum gn_err resolve_peer_address(struct attempt *c, const char *text)
     const char *at = strchr(text, '@');
     if (at && gn_id_parse(&c->peer, text, (size_t)(at - text)))
         return GN_E_INVALID;
-    const enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, text, RESOLVE_TIMEOUT, on_joined, c);
-    if (!err)
-        gn_group_hold(&c->group);
+    c->resolution = malloc(sizeof *c->resolution);
+    if (!c->resolution)
+        return GN_E_NO_MEMORY;
+    c->resolution->attempt = c;
+    const enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, text, RESOLVE_TIMEOUT, on_joined, c->resolution);
+    if (err) {
+        free(c->resolution);
+        c->resolution = NULL;
+    }
     return err;
 }
 
@@ -347,30 +351,28 @@ static enum gn_err read_peer(struct attempt *c, const char *text, bool *later)
 
 static void reach_peer(void *node, struct gn_api_call *call, const struct gn_api_reach_request *req)
 {
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct attempt), .interval = GN_MS(POLL_MS), .check = check_attempt, .release = release_attempt};
     struct gn_node *n = node;
     bool later = false;
     if (req->timeout_s > TIMEOUT_S_MAX) {
         gn_api_fail(call, GN_E_INVALID, "invalid timeout: expected at most 60 seconds");
         return;
     }
-    struct attempt *c = calloc(1, sizeof *c);
-    if (!c) {
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    struct attempt *c = gn_wait_new(&n->waits, call, &kind, GN_SECONDS(req->timeout_s ? req->timeout_s : TIMEOUT_S));
+    if (!c)
         return;
-    }
-    *c = (struct attempt){.node = n, .call = call, .started = gn_os_clock_now()};
-    c->deadline = gn_time_add(c->started, GN_SECONDS(req->timeout_s ? req->timeout_s : TIMEOUT_S));
-    gn_group_init(&c->group, &n->loop, NULL, free, c);
-    gn_alarm_init(&c->timer, &c->group, on_timer, c);
-    call->work = c;
-    call->cancel = on_cancel;
+    c->node = n;
+    c->started = gn_os_clock_now();
     char expanded[GN_NAMES_ADDRESS_MAX];
     const enum gn_err err = read_peer(c, gn_names_expand_peer(n->names, expanded, req->peer), &later);
-    if (err == GN_E_NOT_FOUND)
-        gn_api_fail(end_attempt(c), GN_E_INVALID,
+    if (err == GN_E_NO_MEMORY)
+        gn_api_fail(gn_wait_end(&c->wait), err, NULL);
+    else if (err == GN_E_NOT_FOUND)
+        gn_api_fail(gn_wait_end(&c->wait), GN_E_INVALID,
                     "the link contains no peer address. Use 'ghostnet fetch' to search for providers of the file");
     else if (err)
-        gn_api_fail(end_attempt(c), GN_E_INVALID,
+        gn_api_fail(gn_wait_end(&c->wait), GN_E_INVALID,
                     "invalid peer: expected an id, ID@HOST:PORT, HOST:PORT, a link or a local name");
     else if (!later)
         start_attempt(c);
