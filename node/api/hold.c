@@ -22,10 +22,16 @@
 #define RENEWALS_PER_TTL 3U
 #define REPLACED "the key is no longer held, because another write has replaced or deleted it"
 
+/* A hold is not part of its wait, because it has a group of its own, which frees it later. A shared group would have to
+ * sort the renewals of thousands of keys in one list. */
+struct hold_wait {
+    struct gn_wait wait;
+    struct hold *hold;
+};
+
 struct hold {
-    struct gn_node_activity activity;
+    struct gn_wait *wait; /* After its interruption, the key is no longer renewed, and is being deleted. */
     struct gn_node *node;
-    struct gn_api_call *call;
     struct gn_api_call write; /* The pending put or delete, if `writing` is true. */
     struct gn_api_kv_write_request req;
     struct gn_group group;
@@ -34,9 +40,6 @@ struct hold {
     uint64_t version; /* The version of the key that this call wrote most recently, or 0 before the first write. */
     gn_wall_s expires;
     bool writing;
-    /* The reason why renewal has stopped and the key is being deleted, or GN_OK while the key is still being
-     * renewed. */
-    enum gn_err stop;
     bool keeps_key;  /* The hold has stopped together with the node, and its key lingers. */
     uint8_t bytes[]; /* The key, followed by the value. */
 };
@@ -45,11 +48,9 @@ typedef void (*finish_fn)(struct gn_api_call *call, enum gn_err err, const char 
 
 static void end_hold(struct hold *h, enum gn_err err, const char *detail)
 {
-    gn_list_remove(&h->activity.node);
     h->node->holds_len--;
-    h->call->cancel = NULL;
     gn_group_close(&h->group, NULL, NULL);
-    gn_api_fail(h->call, err, detail);
+    gn_api_fail(gn_wait_end(h->wait), err, detail);
 }
 
 static void start_write(struct hold *h, bool del, finish_fn finish)
@@ -68,7 +69,7 @@ static void on_released(struct gn_api_call *write, enum gn_err err, const char *
     (void)err;
     (void)detail;
     (void)result;
-    end_hold(h, h->stop, NULL);
+    end_hold(h, h->wait->interruption, NULL);
 }
 
 static void release_key(struct hold *h)
@@ -79,14 +80,12 @@ static void release_key(struct hold *h)
     if (h->version && h->node->spaces && !h->keeps_key)
         start_write(h, true, on_released);
     else
-        end_hold(h, h->stop, NULL);
+        end_hold(h, h->wait->interruption, NULL);
 }
 
-static void stop_hold(struct hold *h, enum gn_err reason)
+static void stop_hold(struct gn_wait *w, enum gn_err)
 {
-    if (h->stop)
-        return;
-    h->stop = reason;
+    struct hold *h = GN_CONTAINER_OF(w, struct hold_wait, wait)->hold;
     /* A draining node cancels the calls of its clients, so the reason does not show which side has stopped. */
     h->keeps_key = h->req.lingers && (h->node->draining || h->node->closing);
     if (!h->writing) {
@@ -98,16 +97,6 @@ static void stop_hold(struct hold *h, enum gn_err reason)
         if (h->write.cancel)
             h->write.cancel(&h->write);
     }
-}
-
-static void on_hold_cancel(struct gn_api_call *call)
-{
-    stop_hold(call->work, GN_E_CANCELLED);
-}
-
-static void on_node_close(struct gn_node_activity *activity)
-{
-    stop_hold(GN_CONTAINER_OF(activity, struct hold, activity), GN_E_CLOSED);
 }
 
 static void schedule_renewal(struct hold *h)
@@ -136,7 +125,7 @@ static void report_held(const struct hold *h, const struct gn_api_kv_value *stor
 {
     struct gn_api_kv_value held = *stored;
     held.lingers = h->req.lingers;
-    gn_api_part(h->call, &held);
+    gn_api_part(h->wait->call, &held);
 }
 
 static void on_stored(struct gn_api_call *write, enum gn_err err, const char *detail, const void *result)
@@ -151,7 +140,7 @@ static void on_stored(struct gn_api_call *write, enum gn_err err, const char *de
         h->req.version = h->version = stored->version;
         h->expires = stored->expires;
     }
-    if (h->stop) {
+    if (h->wait->interruption) {
         release_key(h);
     } else if (err && first) {
         end_hold(h, err, detail);
@@ -200,6 +189,7 @@ static enum gn_err check_resumption(struct gn_node *n, const struct gn_api_kv_wr
 
 static void start_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write_request *req)
 {
+    static const struct gn_wait_kind kind = {.size = sizeof(struct hold_wait), .interrupt = stop_hold};
     struct gn_node *n = node;
     if (n->closing || n->holds_len == HOLDS_MAX) {
         gn_api_fail(call, n->closing ? GN_E_CLOSED : GN_E_LIMIT,
@@ -211,14 +201,17 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
         gn_api_fail(call, err, err == GN_E_CONFLICT ? REPLACED : NULL);
         return;
     }
+    struct hold_wait *w = gn_wait_new(&n->waits, call, &kind, GN_TIME_NEVER);
+    if (!w)
+        return;
     struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
     if (!h) {
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        gn_api_fail(gn_wait_end(&w->wait), GN_E_NO_MEMORY, NULL);
         return;
     }
-    h->activity.close = on_node_close;
+    w->hold = h;
+    h->wait = &w->wait;
     h->node = n;
-    h->call = call;
     h->req = *req;
     h->req.ttl_s = req->ttl_s ? req->ttl_s : GN_API_KV_HOLD_TTL_S;
     h->req.lingers &= can_linger(n, &req->space);
@@ -230,10 +223,7 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
         memcpy(h->bytes + req->key.len, req->value.data, req->value.len);
     gn_group_init(&h->group, &n->loop, NULL, free, h);
     gn_alarm_init(&h->timer, &h->group, on_renewal_due, h);
-    gn_list_push_back(&n->activities, &h->activity.node);
     n->holds_len++;
-    call->work = h;
-    call->cancel = on_hold_cancel;
     store_key(h);
 }
 
