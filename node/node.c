@@ -843,7 +843,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     n->hooks = config->hooks;
     n->is_temporary = config->is_temporary;
     n->dir.lock_fd = -1;
-    gn_list_init(&n->activities);
+    gn_list_init(&n->deliveries);
     gn_workers_init(&n->workers);
     n->started = gn_os_clock_now();
     n->output = config->log;
@@ -1109,11 +1109,8 @@ void gn_node_close(struct gn_node *n)
         return;
     n->closing = true;
     n->closing_since = gn_os_clock_now();
-    GN_LIST_FOR_SAFE (at, after, &n->activities) {
-        struct gn_node_activity *activity = GN_CONTAINER_OF(at, struct gn_node_activity, node);
-        activity->close(activity);
-    }
     gn_waits_close(&n->waits);
+    gn_delivery_stop(n);
     stop_joining(n);
     gn_offers_stop(&n->offers);
     gn_issuer_free(n->issuer);

@@ -32,13 +32,6 @@
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
 
-/* An API call that runs until it is cancelled, and that gn_node_close must therefore end. The `close` callback may
- * remove only its own list entry. */
-struct gn_node_activity {
-    struct gn_list_node node;
-    void (*close)(struct gn_node_activity *activity);
-};
-
 struct gn_node {
     uv_loop_t loop;
     struct gn_workers workers; /* The job queues that all services share. */
@@ -73,6 +66,7 @@ struct gn_node {
     struct gn_folders *folders; /* NULL once the node is closing. */
     struct gn_issuer *issuer;   /* Issues invitations. NULL once the node is closing. */
     struct gn_offers offers;
+    struct gn_list deliveries; /* The offers that this node is sending. See node/access/delivery.h. */
     struct gn_names *names;
     struct gn_topics *topics;
     struct gn_node_streams *streams; /* NULL once the node is closing. */
@@ -88,10 +82,9 @@ struct gn_node {
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */
     struct gn_rotation_member *rotation;        /* NULL without a network key, and once the shutdown has started. */
     struct gn_rotation_sender *rotation_sender; /* The key rotation that this node's user has requested, or NULL. */
-    struct gn_list activities;
-    struct gn_waits waits; /* The calls that wait for the node as a whole. */
-    size_t holds_len;      /* Number of keys that kv_hold calls are currently renewing. */
-    size_t delayed_bytes;  /* Memory of the requests that wait for the first sync of a space. */
+    struct gn_waits waits;                      /* The calls that wait for the node as a whole. */
+    size_t holds_len;                           /* Number of keys that kv_hold calls are currently renewing. */
+    size_t delayed_bytes;                       /* Memory of the requests that wait for the first sync of a space. */
     struct gn_declared {
         struct gn_id id;
         bool was_complete;

@@ -19,8 +19,9 @@
 #define DELIVERY_PAUSE_MIN GN_SECONDS(5)
 #define DELIVERY_PAUSE_MAX GN_MINUTES(2)
 
+/* A delivery is not a wait, because it continues after its call, and has no call after a restart. */
 struct delivery {
-    struct gn_node_activity activity;
+    struct gn_list_node entry; /* In the node's list `deliveries`. */
     struct gn_group group;
     struct gn_alarm tick;
     struct gn_node *node;
@@ -51,7 +52,7 @@ static void fail_offer_call(struct delivery *d, enum gn_err err, const char *rea
 
 static void end_delivery(struct delivery *d)
 {
-    gn_list_remove(&d->activity.node);
+    gn_list_remove(&d->entry);
     gn_link_request_cancel(d->request);
     gn_group_close(&d->group, NULL, NULL);
 }
@@ -166,13 +167,6 @@ static void on_delivery_cancel(struct gn_api_call *call)
     withdraw_offer(call->work, GN_E_CANCELLED, "the request was cancelled");
 }
 
-static void on_delivery_close(struct gn_node_activity *activity)
-{
-    struct delivery *d = GN_CONTAINER_OF(activity, struct delivery, activity);
-    fail_offer_call(d, GN_E_CLOSED, "this node is stopping", true);
-    end_delivery(d);
-}
-
 void gn_delivery_start(struct gn_node *n, struct gn_api_call *call, const struct gn_invitation *invitation)
 {
     struct delivery *d = malloc(sizeof *d);
@@ -181,13 +175,12 @@ void gn_delivery_start(struct gn_node *n, struct gn_api_call *call, const struct
             gn_api_fail(call, GN_E_NO_MEMORY, "there is no memory to send the offer, so it waits for a restart");
         return;
     }
-    *d = (struct delivery){.activity.close = on_delivery_close,
-                           .node = n,
+    *d = (struct delivery){.node = n,
                            .call = call,
                            .device = invitation->ticket.devices[0],
                            .offer = {.folder = invitation->space, .write = invitation->right == GN_API_SPACE_WRITE}};
     memcpy(d->offer.id, invitation->ticket.name, sizeof d->offer.id - 1U);
-    gn_list_push_back(&n->activities, &d->activity.node);
+    gn_list_push_back(&n->deliveries, &d->entry);
     gn_group_init(&d->group, &n->loop, NULL, free, d);
     gn_alarm_init(&d->tick, &d->group, on_delivery_tick, d);
     gn_alarm_repeat(&d->tick, 0, DELIVERY_TICK);
@@ -203,4 +196,13 @@ void gn_delivery_resume(struct gn_node *n)
     for (const struct gn_invitation *invitation; n->issuer && (invitation = gn_issuer_next(n->issuer, &cursor));)
         if (gn_invitation_is_waiting(invitation))
             gn_delivery_start(n, NULL, invitation);
+}
+
+void gn_delivery_stop(struct gn_node *n)
+{
+    while (!gn_list_is_empty(&n->deliveries)) {
+        struct delivery *d = GN_CONTAINER_OF(gn_list_first(&n->deliveries), struct delivery, entry);
+        fail_offer_call(d, GN_E_CLOSED, "this node is stopping", true);
+        end_delivery(d);
+    }
 }

@@ -13,5 +13,7 @@
 void gn_delivery_start(struct gn_node *n, struct gn_api_call *call, const struct gn_invitation *invitation);
 /* Starts the deliveries that were unfinished when the node stopped. */
 void gn_delivery_resume(struct gn_node *n);
+/* Ends all deliveries. Their offers wait for the next start. */
+void gn_delivery_stop(struct gn_node *n);
 
 #endif
