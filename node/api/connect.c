@@ -52,6 +52,7 @@ struct attempt {
     bool record, relay; /* Whether the peer's address record was found, and whether a relay reaches the peer. */
     bool searches;      /* Hole punching is trying many ports. */
     bool is_reusing;    /* `stream` was opened on an existing connection, whose peer may have stopped since. */
+    bool is_reporting;  /* A step that cannot be sent disconnects the client, which cancels the call in mid-report. */
 };
 
 static void release_attempt(struct gn_wait *w)
@@ -63,6 +64,12 @@ static void release_attempt(struct gn_wait *w)
         gn_link_drop(c->stream, GN_LINK_DONE);
     if (c->lookup)
         gn_host_abandon(c->node->host, c->lookup);
+}
+
+static void interrupt_attempt(struct gn_wait *w, enum gn_err reason)
+{
+    if (!GN_CONTAINER_OF(w, struct attempt, wait)->is_reporting) /* Otherwise check_attempt ends the wait. */
+        gn_api_fail(gn_wait_end(w), reason, NULL);
 }
 
 /* ---- Reporting ---- */
@@ -220,8 +227,12 @@ static void check_attempt(struct gn_wait *w)
     const gn_time_us now = gn_os_clock_now();
     struct gn_link_info link;
     const bool established = find_connection(c, &link) && link.heard_at >= c->started;
+    c->is_reporting = true;
     read_trace(c);
-    if (established && is_settled(c, &link, now))
+    c->is_reporting = false;
+    if (w->interruption)
+        interrupt_attempt(w, w->interruption);
+    else if (established && is_settled(c, &link, now))
         report_connected(c, &link);
     else if (!established && now >= c->wait.deadline)
         report_unreachable(c, GN_E_TIMEOUT);
@@ -351,8 +362,11 @@ static enum gn_err read_peer(struct attempt *c, const char *text, bool *later)
 
 static void reach_peer(void *node, struct gn_api_call *call, const struct gn_api_reach_request *req)
 {
-    static const struct gn_wait_kind kind = {
-        .size = sizeof(struct attempt), .interval = GN_MS(POLL_MS), .check = check_attempt, .release = release_attempt};
+    static const struct gn_wait_kind kind = {.size = sizeof(struct attempt),
+                                             .interval = GN_MS(POLL_MS),
+                                             .check = check_attempt,
+                                             .release = release_attempt,
+                                             .interrupt = interrupt_attempt};
     struct gn_node *n = node;
     bool later = false;
     if (req->timeout_s > TIMEOUT_S_MAX) {
