@@ -201,7 +201,7 @@ enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 static void begin_batch(struct gn_peer_op *op)
 {
-    struct gn_api_kv_batch_request request = {.len = op->args.writes_len, .wait = op->args.number};
+    struct gn_api_kv_batch_request request = {.len = op->args.writes_len, .wait = op->args.number, .is_whole = true};
     if (request.len > GN_API_KV_BATCH_MAX) {
         gn_api_fail(&op->call, GN_E_LIMIT, "too many writes: the limit is 4096");
         return;

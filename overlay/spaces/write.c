@@ -6,6 +6,7 @@
 
 #include "overlay/spaces/conflict.h"
 #include "overlay/spaces/history.h"
+#include "overlay/spaces/whole.h"
 
 uint64_t gn_kv_write_current(const struct gn_kv_entry *stored, gn_wall_s wall)
 {
@@ -62,6 +63,9 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
     }
     if (change->del && stored && gn_kv_history_is_expiring(stored))
         gn_kv_history_mark_expiring(e);
+    /* A renewal shows the value of a batch, so no member may store it without the rest of that batch. */
+    const bool repeats_batch = stored && change->is_renewal && gn_kv_whole_mark(stored) != GN_KV_UNMARKED;
+    gn_kv_whole_set_mark(e, repeats_batch ? GN_KV_MARK_RENEWAL : GN_KV_UNMARKED);
     gn_kv_conflict_inherit(e, stored);
 }
 

@@ -22,6 +22,7 @@ struct gn_api_kv_expiry {
     /* The operation changes only the expiry, and must lose against a concurrent write or deletion on another member. */
     bool is_renewal;
     bool is_derived; /* The caller has derived the write from a read, and has the key's turn. */
+    bool is_whole;   /* The request's `is_whole` applies to this operation. */
 };
 struct gn_api_kv_batch_request {
     struct gn_id space;
@@ -29,6 +30,7 @@ struct gn_api_kv_batch_request {
     size_t len;
     /* Number of replicas that must store the batch before the call returns, and the time limit for that in seconds. */
     uint64_t wait, timeout_s;
+    bool is_whole; /* Every member shows the writes together. Otherwise only this node stores them together. */
     /* The caller has checked the space and `len`, and the batch does not wait for the first sync of the replica. Only
      * such a batch may set the following fields. It fails with GN_E_STALE instead of waiting for the turn that a plain
      * write needs, and reports progress without a value once it cannot fail in that way. */

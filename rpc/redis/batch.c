@@ -44,6 +44,12 @@ void gn_redis_batch_fini(struct gn_redis_batch *b)
     gn_buffer_fini(&b->value, NULL);
 }
 
+void gn_redis_batch_begin_command(struct gn_redis_batch *b)
+{
+    b->is_whole = false;
+    b->first_whole = 0;
+}
+
 static const char *error_code_of(enum gn_err err)
 {
     if (err == GN_E_UNREACHABLE)
@@ -209,6 +215,16 @@ uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)
 
 /* ---- Writing ---- */
 
+/* Marks the writes of the running transaction, as soon as it has written two keys. */
+static void join_transaction(struct gn_redis_batch *b, struct gn_redis_write *w)
+{
+    const uint16_t link = (uint16_t)(w - b->writes + 1);
+    if (b->first_whole == 0)
+        b->first_whole = link;
+    if (link != b->first_whole)
+        w->expiry.is_whole = b->writes[b->first_whole - 1U].expiry.is_whole = true;
+}
+
 /* Adds the operation, or replaces the earlier write of its key. Returns NULL after a failure. */
 static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct gn_api_kv_operation *op,
                                           uint64_t expires_ms)
@@ -216,6 +232,7 @@ static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct
     const uint8_t bucket = bucket_of(op->key);
     struct gn_redis_write *w = find_write(b, op->key, bucket);
     const size_t bytes = b->bytes + op->value.len - (w ? w->op.value.len : 0);
+    const bool replaces_whole = w && w->expiry.is_whole; /* The write then stands in for a part of a transaction. */
     if (bytes > GN_REDIS_BATCH_BYTES || (!w && b->len == GN_API_KV_DIRECT_BATCH_MAX)) {
         gn_redis_batch_fail(b, GN_E_LIMIT, "one command or transaction can write at most 10000 keys and 16 MiB");
         return NULL;
@@ -231,7 +248,12 @@ static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct
         return NULL;
     }
     *w = (struct gn_redis_write){
-        .op = *op, .expiry = {.at_ms = expires_ms, .is_derived = b->is_conditional}, .next = w->next, .bucket = bucket};
+        .op = *op,
+        .expiry = {.at_ms = expires_ms, .is_derived = b->is_conditional, .is_whole = replaces_whole},
+        .next = w->next,
+        .bucket = bucket};
+    if (b->is_whole)
+        join_transaction(b, w);
     b->bytes = bytes;
     return w;
 }

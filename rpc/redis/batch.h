@@ -28,6 +28,8 @@ struct gn_redis_batch {
     bool has_read;         /* The writes or the replies depend on the state of the replica. */
     bool awaits_disk;      /* That state may not be on disk yet. */
     bool is_conditional;   /* The running command is conditional, and this node has the turn of its keys. */
+    bool is_whole;         /* The running command is a transaction, whose writes every member shows together. */
+    uint16_t first_whole;  /* The link to the first write of that command, or 0. */
     bool has_turn;         /* A command has used a turn. */
     bool is_deferred;      /* The batch has failed only because it needs a turn, and can be repeated with that turn. */
     bool is_resumed;       /* The wait for that turn has ended, and the batch must be stored before the turn returns. */
@@ -43,6 +45,8 @@ struct gn_redis_batch {
 /* Discards the writes and the error. */
 void gn_redis_batch_clear(struct gn_redis_batch *b);
 void gn_redis_batch_fini(struct gn_redis_batch *b);
+/* Call this before each command that is not part of a transaction. The command may then set `is_whole`. */
+void gn_redis_batch_begin_command(struct gn_redis_batch *b);
 /* Records a failure, unless one is recorded already. `detail` may be NULL. */
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail);
 /* Records the failure of the call that gn_redis_batch_submit has started. */

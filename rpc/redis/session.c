@@ -199,6 +199,7 @@ static void run_queued_commands(struct gn_redis_context *c, struct transaction *
     struct gn_resp_request *request = &c->backend->request;
     struct gn_slice rest = gn_buffer_slice(&t->requests); /* The queue stays until the group ends. */
     gn_resp_array(&c->reply, t->len);
+    c->batch.is_whole = true;
     while (rest.len > 0 && !c->batch.error[0] && !c->reply.overflow) {
         const enum gn_err err = gn_resp_parse(request, rest, SIZE_MAX);
         GN_CHECK(err == GN_OK);
@@ -384,6 +385,7 @@ static void run_request(struct gn_redis_session *s, const struct gn_redis_comman
     if (s->context.batch.error[0] || !admit_command(s, command)) {
         record_refusal(s);
     } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
+        gn_redis_batch_begin_command(&s->context.batch);
         dispatch_request(&s->context, command);
     } else if (t->lacks_watch) { /* After EXECABORT, phpredis would wait for the replies of queued commands. */
         gn_resp_error(&s->context.reply, "NOPERM cannot queue '%s', because WATCH was refused", command->name);

@@ -280,6 +280,7 @@ static void set_pairs(struct gn_redis_context *c)
     }
     for (size_t i = 1; i < c->len && applies && is_conditional; i += 2U)
         applies = !skim_key(c, i).exists;
+    c->batch.is_whole = true;
     for (size_t i = 1; i < c->len && applies; i += 2U)
         gn_redis_batch_put(&c->batch, c->args[i], c->args[i + 1U], 0);
     if (is_conditional)

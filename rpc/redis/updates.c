@@ -113,6 +113,7 @@ static void run_rename(struct gn_redis_context *c)
         return;
     }
     if (moves) {
+        c->batch.is_whole = true;
         gn_redis_batch_put_copy(&c->batch, to, value.bytes, value.expires_ms);
         gn_redis_batch_delete(&c->batch, from);
     }

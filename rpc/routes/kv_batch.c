@@ -26,6 +26,7 @@ struct batch {
     struct gn_api_kv_batch_request base;
     const struct operation *operations;
     struct gn_slice raw;
+    bool is_independent;
 };
 
 static GN_JSON_TABLE(operation_json, struct operation, NULL, GN_FIELD(key), GN_FIELD(value, GN_OPTIONAL),
@@ -35,7 +36,8 @@ static GN_JSON_TABLE(operation_json, struct operation, NULL, GN_FIELD(key), GN_F
 
 static GN_JSON_TABLE(batch_json, struct batch, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH, .zero_word = "own"),
                      GN_FIELD_AS("wait", base.wait, GN_AS_QUERY), GN_FIELD_AS("timeout", base.timeout_s, GN_AS_QUERY),
-                     GN_FIELD_AS("delete_missing", base.deletes_absent_keys, GN_AS_QUERY), GN_FIELD(raw, GN_AS_BYTES),
+                     GN_FIELD_AS("delete_missing", base.deletes_absent_keys, GN_AS_QUERY),
+                     GN_FIELD_AS("independent", is_independent, GN_AS_QUERY), GN_FIELD(raw, GN_AS_BYTES),
                      GN_FIELD_LIST("operations", operations, base.len, operation_json, .max = GN_API_KV_BATCH_MAX));
 
 static GN_JSON_TABLE(batch_result_json, struct gn_api_kv_batch_result, NULL, GN_FIELD_VALUES("versions", versions, len),
@@ -87,6 +89,7 @@ static void begin_batch(struct gn_rpc_task *t, void *request)
     for (uint8_t *buffer = (uint8_t *)(items + req->base.len); i < req->base.len && !problem; i++)
         problem = convert_operation(&items[i], &buffer, &raw, &req->operations[i]);
     req->base.items = items;
+    req->base.is_whole = !req->is_independent;
     if (problem) {
         (void)snprintf(detail, sizeof detail, "operations[%zu]: %s", i - 1U, problem);
         gn_rpc_task_fail(t, GN_E_INVALID, detail);

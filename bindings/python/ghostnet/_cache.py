@@ -224,7 +224,8 @@ class PickleStore:
 
     def _erase(self, names: list[str]) -> None:
         """Also deletes a value that has not arrived yet, and therefore never waits for a sync."""
-        run_blocking(write_batch(self._http, self._space.id, [{"key": name, "delete": True} for name in names], [], {"delete_missing": 1}))
+        run_blocking(write_batch(self._http, self._space.id, [{"key": name, "delete": True} for name in names], [],
+                                 {"delete_missing": 1, "independent": 1}))
 
     def _delete(self, name: str, if_version: int | None = None) -> bool:
         try:
@@ -311,7 +312,7 @@ class PickleStore:
             elif batch:
                 ttl = whole_seconds(node_ttl(max(expiry - time.time(), 0))) or 0  # 0 means that the keys never expire.
                 operations = [{"key": name, "size": len(stored), "ttl": ttl} for name, stored in batch]
-                run_blocking(write_batch(self._http, self._space.id, operations, [stored for _, stored in batch], {}))
+                run_blocking(write_batch(self._http, self._space.id, operations, [stored for _, stored in batch], {"independent": 1}))
         except errors.Error as error:
             if not does_not_fit(error):
                 raise

@@ -381,6 +381,8 @@ static int send_batch(struct import *im, const json_t *operations, const char *t
     struct gn_rpc_target target = im->space;
     json_t *answer = NULL;
     struct gn_rpc_request request = {.method = "POST", .target = target.text, .body = gn_slice_str(text)};
+    if (json_array_size(operations) < im->len) /* The keys of one request have nothing in common. */
+        gn_rpc_target_query(&target, "independent", gn_slice_str("1"));
     int code = gn_cli_add_wait(im->cli, &target, &request);
     if (!code)
         code = gn_cli_request(im->cli, &request, BATCH_TIMEOUT, NULL, &answer);

@@ -134,11 +134,20 @@ static enum gn_err open_next_group(struct gn_space_groups *g, bool is_signed)
     return err;
 }
 
+static bool has_room(const struct gn_space_groups *g, size_t count, size_t bytes)
+{
+    return g->record.proof.size + count <= GN_KV_GROUP_MAX && g->bytes + bytes <= GN_KV_GROUP_BYTES;
+}
+
+enum gn_err gn_space_groups_make_room(struct gn_space_groups *g, size_t count, size_t bytes)
+{
+    return has_room(g, count, bytes) ? GN_OK : gn_space_groups_close(g);
+}
+
 enum gn_err gn_space_groups_add(struct gn_space_groups *g, unsigned *index, const struct gn_sodium_identity *signer,
                                 const struct gn_id *hash, size_t len)
 {
-    if (g->open == 0 || g->is_signed || !gn_id_eq(&g->signer.id, &signer->id) ||
-        g->record.proof.size == GN_KV_GROUP_MAX || g->bytes + len > GN_KV_GROUP_BYTES) {
+    if (g->open == 0 || g->is_signed || !gn_id_eq(&g->signer.id, &signer->id) || !has_room(g, 1, len)) {
         const enum gn_err err = open_next_group(g, false);
         if (err)
             return err;

@@ -56,6 +56,8 @@ void gn_space_groups_forget(struct gn_space_groups *g);
 /* Signs the open group if necessary, and writes all records. Call this before a commit, or to read that group. */
 GN_MUST_CHECK enum gn_err gn_space_groups_close(struct gn_space_groups *g);
 
+/* Closes the open group unless `count` more local entries, with `bytes` in all, fit into it. */
+enum gn_err gn_space_groups_make_room(struct gn_space_groups *g, size_t count, size_t bytes);
 /* Adds a local entry of `len` bytes to the open group, or to a new group if the entry does not fit. Sets `*index` to
  * the entry's position. The caller must then store the entry with the reference from gn_space_groups_keep. */
 GN_MUST_CHECK enum gn_err gn_space_groups_add(struct gn_space_groups *g, unsigned *index,

@@ -11,6 +11,7 @@
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
+#include "overlay/spaces/whole.h"
 
 #define SIGNERS_MAX 4U /* Maximum number of worker threads for one batch. */
 /* Minimum number of entries per signing thread. A smaller batch is signed on the event loop's thread. */
@@ -24,6 +25,7 @@ struct item {
     struct gn_kv_change change;
     struct gn_slice name; /* The plaintext key. */
     bool writes;          /* False if the operation needs no entry. */
+    bool is_whole;        /* True if every member must show the write together with the other such writes. */
     struct gn_kv_entry entry;
     uint8_t *encoded;  /* Buffer for an entry of format 1 that is signed in advance. */
     struct gn_id hash; /* The hash of that entry. */
@@ -49,6 +51,9 @@ struct gn_batch {
     bool has_condition;
     bool checks_marks; /* True if the batch may still turn out to need the turn of a marked entry. */
     uint64_t dated_ms;
+    bool is_whole;        /* See struct gn_api_kv_batch_request. */
+    enum gn_kv_mark mark; /* The mark of the items with `is_whole`, if at least two of them are written. */
+    uint64_t version;     /* The version of the marked entries. */
     bool deletes_absent_keys;
     bool depends_on_pending;
     bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
@@ -125,6 +130,8 @@ static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica,
     item->change.expires_ms = expiry.at_ms;
     item->change.is_renewal = expiry.is_renewal;
     item->change.is_conditional |= expiry.is_derived;
+    /* A renewal keeps its low version, and format 1 has no room for a mark. */
+    item->is_whole = (b->is_whole || expiry.is_whole) && !expiry.is_renewal && b->is_grouped;
     e->flags = op->del ? GN_KV_TOMBSTONE : 0;
     if (!b->is_grouped)
         gn_replica_stamp(replica, e, &item->change, NULL);
@@ -251,6 +258,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .seal = ticket->seal,
                            .writer = *gn_replica_identity(replica),
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
+                           .is_whole = req->is_whole,
                            .deletes_absent_keys = req->deletes_absent_keys,
                            .depends_on_pending = req->depends_on_pending,
                            .is_grouped = is_grouped,
@@ -380,6 +388,32 @@ bool gn_batch_has_pending_condition(const struct gn_batch *b, struct gn_replica 
     return false;
 }
 
+/* Chooses one version for the writes that belong together, so that of two concurrent batches, one wins every key that
+ * they share. Also chooses their mark, and starts a new group unless they fit into the open one. Rolls the batch back
+ * on an error. */
+static enum gn_err prepare_whole_writes(struct gn_batch *b, const struct gn_replica_slot *slots, size_t writes_len,
+                                        struct gn_replica *replica)
+{
+    size_t whole_len = 0, bytes_max = 0;
+    uint64_t replaced = 0;
+    for (size_t i = 0; i < b->len; i++) {
+        const struct item *item = &b->items[i];
+        if (!item->writes)
+            continue;
+        bytes_max += GN_KV_GROUPED_FIXED + sizeof item->entry.seen + item->entry.key.len + item->entry.value.len;
+        whole_len += item->is_whole;
+        if (item->is_whole && slots[i].found && slots[i].entry.version > replaced)
+            replaced = slots[i].entry.version;
+    }
+    if (whole_len < 2U)
+        return GN_OK;
+    const bool fits_one_group = writes_len <= GN_KV_GROUP_MAX && bytes_max <= GN_KV_GROUP_BYTES;
+    b->version = gn_author_batch_version(replica, replaced, b->dated_ms);
+    b->mark = fits_one_group ? GN_KV_MARK_ONE_GROUP : GN_KV_MARK_SPREAD;
+    return gn_spaces_store_fail_on(gn_replica_store(replica),
+                                   gn_space_groups_make_room(gn_replica_groups(replica), writes_len, bytes_max));
+}
+
 /* Writes the entry of one operation to the reserved batch. Rolls the batch back on an error. */
 static enum gn_err store_operation(const struct gn_batch *b, struct item *item, struct gn_replica_slot *slot,
                                    struct gn_replica *replica)
@@ -391,6 +425,10 @@ static enum gn_err store_operation(const struct gn_batch *b, struct item *item, 
         return gn_replica_put(replica, slot, e, &item->hash, 0);
     item->change.dated_ms = b->dated_ms;
     gn_replica_stamp(replica, e, &item->change, stored_entry_of(slot));
+    if (item->is_whole && b->mark != GN_KV_UNMARKED) {
+        e->version = b->version;
+        gn_kv_whole_set_mark(e, b->mark);
+    }
     return gn_replica_put_own(replica, slot, e);
 }
 
@@ -448,6 +486,8 @@ enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *writt
     enum gn_err err = slots ? check_operations(b, slots, &writes_len, why, replica) : GN_E_NO_MEMORY;
     if (!err && writes_len > 0)
         err = gn_replica_reserve(replica, writes_len, flags | (writes_len > 1U ? GN_REPLICA_ATOMIC : 0U));
+    if (!err && writes_len > 1U)
+        err = prepare_whole_writes(b, slots, writes_len, replica);
     for (size_t i = 0; i < b->len && !err; i++) {
         struct item *item = &b->items[i];
         err = item->writes ? store_operation(b, item, &slots[i], replica) : GN_OK;

@@ -1,0 +1,51 @@
+"""Every member shows a batch whole, and one of two concurrent batches wins all the keys that they share."""
+from kv_batches import batch
+from libredis import OK, Client, serve, token_of
+from libswarm import Swarm, check, main
+from spaces import content, join, wait_equal
+
+
+def redis_client(node, space):
+    return Client(node.redis, space, token_of(node))
+
+
+def puts(keys, value):
+    return [{"key": key, "value": value} for key in keys]
+
+
+def only_the_writes_of_a_transaction_share_a_version():
+    with Swarm() as swarm:
+        node = serve(swarm)
+        space = node.space
+        client = redis_client(node, space)
+
+        def count_versions(*keys):
+            versions = content(node, space)
+            return len({versions[key] for key in keys})
+        check(len(set(batch(node, space, puts("abc", "1"))[1]["versions"])) == 1 and count_versions(*"abc") == 1, "a batch has several versions")
+        check(len(set(batch(node, space, puts("abc", "2"), "?independent=1")[1]["versions"])) == 3, "independent writes share a version")
+        client.pipeline("SET d 1", "MSET e 1 f 1", "SET g 1", "MSET h 1", "SET f 2")
+        check(count_versions(*"ef") == 1 and count_versions(*"degh") == 4, f"a pipeline with MSET: {content(node, space)}")
+        client.pipeline("SET k 1 EX 100")
+        before = content(node, space)["k"]
+        client.pipeline("MULTI", "SET i 1", "INCR j", "EXPIRE k 200", "EXEC")
+        check(count_versions(*"ij") == 1 and content(node, space)["k"] == before + 1, f"MULTI with a renewal: {content(node, space)}")
+
+
+def one_of_two_concurrent_batches_wins_all_keys():
+    with Swarm() as swarm:
+        a, b = serve(swarm), swarm.start(1, ["--redis", "127.0.0.1:0"])[0]
+        space, fields = a.space, ["host", "port", "user", "password"]
+        join(a, space, b)
+        clients = redis_client(a, space), redis_client(b, space)
+        for record in range(100):
+            for client, name, order in zip(clients, "ab", (fields, fields[::-1])):
+                client.socket.sendall(("MSET " + " ".join(f"{record}/{field} {name}" for field in order) + "\r\n").encode())
+            check([client.read() for client in clients] == [OK, OK], "MSET has failed")
+        wait_equal([a, b], space)
+        mixed = [record for record in range(100) if len(set(clients[0].call(["MGET", *(f"{record}/{field}" for field in fields)]))) > 1]
+        check(not mixed, f"{len(mixed)} of 100 records have fields of both writes")
+
+
+if __name__ == "__main__":
+    main(only_the_writes_of_a_transaction_share_a_version, one_of_two_concurrent_batches_wins_all_keys)
