@@ -47,17 +47,23 @@ static void command_free(struct gn_host_commands *c, struct gn_host_command_entr
 
 void gn_host_commands_notify(struct gn_host_commands *c, const struct gn_op_event *event)
 {
-    struct gn_host_op *op = gn_map_get(&c->ops, &event->op);
+    const struct gn_host_op *op = gn_map_get(&c->ops, &event->op);
     if (!op)
         return;
-    struct gn_host_op copy = *op;
+    c->config.on_event(c->config.owner, op->type, event);
+
+    /* Publishing the event can disconnect a slow client, whose call then abandons this operation and frees the data of
+     * its callback. The callback is therefore read only now. */
+    op = gn_map_get(&c->ops, &event->op);
+    if (!op)
+        return;
+    const struct gn_host_op copy = *op;
     if (event->type == GN_OPEV_DONE) {
         (void)gn_map_remove(&c->ops, &event->op);
         GN_CHECK(!copy.is_upkeep || c->upkeep_len > 0);
         c->upkeep_len -= copy.is_upkeep;
         c->retry_at = 0; /* The overlay may now have capacity for a queued command. */
     }
-    c->config.on_event(c->config.owner, copy.type, event);
     if (copy.fn && (copy.hops || event->type != GN_OPEV_HOP))
         copy.fn(copy.data, event);
 }

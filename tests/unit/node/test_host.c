@@ -149,6 +149,35 @@ static void an_abandoned_operation_ends_without_a_callback(void **)
     assert_int_equal(queued.calls + running.calls, 0);
 }
 
+static bool want_no_hops(void *, const struct gn_command *)
+{
+    return false;
+}
+
+static void abandon_operation(void *, enum gn_command_type, const struct gn_op_event *event)
+{
+    gn_host_abandon(w.nodes[0].host, event->op);
+}
+
+static void ignore_record(void *, const struct gn_store_entry *)
+{
+}
+
+static void an_operation_that_its_watcher_abandons_gets_no_callback(void **)
+{
+    static const struct gn_host_watcher watcher = {
+        .on_command = want_no_hops, .on_event = abandon_operation, .on_stored = ignore_record};
+    struct heard abandoned = {};
+    gn_op_id op = 0;
+    const struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = contact(1)};
+    assert_int_equal(gn_host_command(w.nodes[0].host, &op, &c, on_event, &abandoned), GN_OK);
+    gn_host_cancel(w.nodes[0].host, op);
+    gn_host_watch(w.nodes[0].host, &watcher);
+    world_run_for(&w, 5);
+    gn_host_watch(w.nodes[0].host, NULL);
+    assert_int_equal(abandoned.calls, 0);
+}
+
 static void operations_are_bounded_and_the_close_ends_them_all(void **state)
 {
     static struct heard ops[OPS_MAX];
@@ -548,6 +577,7 @@ int main(void)
         TEST(an_operation_ends_once_and_never_within_the_call),
         TEST(a_cancelled_operation_says_so_once),
         TEST(an_abandoned_operation_ends_without_a_callback),
+        TEST(an_operation_that_its_watcher_abandons_gets_no_callback),
         TEST(operations_are_bounded_and_the_close_ends_them_all),
         TEST(commands_beyond_the_limit_wait_and_can_be_cancelled),
         TEST(a_value_too_long_for_a_datagram_goes_by_stream),
