@@ -50,7 +50,7 @@
 #define UPKEEP_MS 30000U
 #define OTHER_PORTS_MAX 32U
 #define LOGIN_FILE_MAX 4096U
-#define WAITS_MAX 65536U /* Exceeds the sum of the limits that single operations have, such as that on held keys. */
+#define WAITS_MAX 65536U /* Exceeds the limits that single operations have, such as that on held keys. */
 
 /* ---- Creating the services from the settings ---- */
 
@@ -851,10 +851,12 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     gn_node_set_log_level(n, config->log.level);
     gn_group_init(&n->group, &n->loop, &n->workers, NULL, NULL);
     gn_alarm_init(&n->upkeep, &n->group, on_upkeep, n);
-    gn_waits_init(&n->waits, &(struct gn_waits_config){
-                                 .group = &n->group,
-                                 .max = WAITS_MAX,
-                                 .too_many = "65536 requests are already waiting in this node, which is the limit"});
+    const struct gn_waits_config waits = {.group = &n->group,
+                                          .max = WAITS_MAX,
+                                          .too_many =
+                                              "65536 requests are already waiting in this node, which is the limit"};
+    gn_waits_init(&n->waits, &waits);
+    gn_waits_init(&n->holds, &waits);
     const enum gn_err err = open_services(n, why, config);
     if (err)
         gn_node_free(n);
@@ -1110,6 +1112,7 @@ void gn_node_close(struct gn_node *n)
     n->closing = true;
     n->closing_since = gn_os_clock_now();
     gn_waits_close(&n->waits);
+    gn_waits_close(&n->holds);
     gn_delivery_stop(n);
     stop_joining(n);
     gn_offers_stop(&n->offers);

@@ -83,7 +83,7 @@ struct gn_node {
     struct gn_rotation_member *rotation;        /* NULL without a network key, and once the shutdown has started. */
     struct gn_rotation_sender *rotation_sender; /* The key rotation that this node's user has requested, or NULL. */
     struct gn_waits waits;                      /* The calls that wait for the node as a whole. */
-    size_t holds_len;                           /* Number of keys that kv_hold calls are currently renewing. */
+    struct gn_waits holds;                      /* The calls of kv_hold. Every poll of `waits` visits its whole set. */
     size_t delayed_bytes;                       /* Memory of the requests that wait for the first sync of a space. */
     struct gn_declared {
         struct gn_id id;

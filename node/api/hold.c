@@ -48,7 +48,6 @@ typedef void (*finish_fn)(struct gn_api_call *call, enum gn_err err, const char 
 
 static void end_hold(struct hold *h, enum gn_err err, const char *detail)
 {
-    h->node->holds_len--;
     gn_group_close(&h->group, NULL, NULL);
     gn_api_fail(gn_wait_end(h->wait), err, detail);
 }
@@ -191,7 +190,7 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
 {
     static const struct gn_wait_kind kind = {.size = sizeof(struct hold_wait), .interrupt = stop_hold};
     struct gn_node *n = node;
-    if (n->closing || n->holds_len == HOLDS_MAX) {
+    if (n->closing || n->holds.len == HOLDS_MAX) {
         gn_api_fail(call, n->closing ? GN_E_CLOSED : GN_E_LIMIT,
                     n->closing ? NULL : "this node already holds 16384 keys, which is the limit");
         return;
@@ -201,7 +200,7 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
         gn_api_fail(call, err, err == GN_E_CONFLICT ? REPLACED : NULL);
         return;
     }
-    struct hold_wait *w = gn_wait_new(&n->waits, call, &kind, GN_TIME_NEVER);
+    struct hold_wait *w = gn_wait_new(&n->holds, call, &kind, GN_TIME_NEVER);
     if (!w)
         return;
     struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
@@ -223,7 +222,6 @@ static void start_hold(void *node, struct gn_api_call *call, const struct gn_api
         memcpy(h->bytes + req->key.len, req->value.data, req->value.len);
     gn_group_init(&h->group, &n->loop, NULL, free, h);
     gn_alarm_init(&h->timer, &h->group, on_renewal_due, h);
-    n->holds_len++;
     store_key(h);
 }
 
