@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/h3_pair.h"
+#include "transport/quic/compat.h"
 
 #define SETTINGS "u 00 0400;"
 #define HEAD ":method=GET|:scheme=https|:authority=localhost|:path=/hello"
@@ -279,6 +280,9 @@ static bool is_right(struct h3_pair *p, const struct row *row, char *got, size_t
     case ANSWER:
         return closed == 0 && refused == 0 && status_of(p) == row->code;
     case REFUSE:
+        /* With a system's nghttp3, the stream error may be treated as a connection error (RFC 9114 section 8). */
+        if (!GN_COMPAT_BUILT_IN && row->code == MESSAGE && closed == MESSAGE)
+            return true;
         return closed == 0 && (refused == row->code || status_of(p) == 400);
     case CLOSE:
         return closed == row->code;

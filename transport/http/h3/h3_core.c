@@ -6,6 +6,10 @@
 #define TABLE_MAX 4096U  /* Size of the QPACK dynamic table that the peer's encoder may use. */
 #define BLOCKED_MAX 16U  /* Maximum streams that may be blocked on QPACK table updates. */
 #define PIECE_MAX 65536U /* Maximum body bytes per write, so that streams share the connection fairly. */
+/* A malformed message should fail only its own stream (RFC 9114 section 4.1.2), but nghttp3 does not promise that a
+ * connection is usable after any error. The tests and the fuzzers show that only for the built-in version, so any other
+ * version closes the connection, which section 8 allows. */
+#define SURVIVES_MALFORMED_MESSAGE (NGHTTP3_VERSION_NUM == 0x010800)
 
 /* ---- Memory allocation ---- */
 
@@ -159,8 +163,7 @@ static void feed_nghttp3(struct gn_h3_core *c, int64_t stream, struct gn_slice d
     nghttp3_ssize n = nghttp3_conn_read_stream(c->conn, stream, data.data, data.len, fin);
     if (n >= 0)
         c->quic.consume(c->quic.ctx, stream, (uint64_t)n);
-    /* A malformed message fails only its own stream (RFC 9114 section 4.1.2). */
-    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING && stream % 4 == 0)
+    else if (SURVIVES_MALFORMED_MESSAGE && n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING && stream % 4 == 0)
         gn_h3_core_abandon(c, stream, NGHTTP3_H3_MESSAGE_ERROR);
     else
         gn_h3_core_fail(c, (int)n);
