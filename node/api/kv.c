@@ -341,6 +341,9 @@ void gn_api_kv_list_keys(void *node, struct gn_api_call *call, const struct gn_a
     if (gn_api_is_replicated(n, &req->space)) {
         if (!gn_api_delay_list(n, call, req, list_replica))
             list_replica(n, call, req);
+    } else if (is_own(n, &req->space) && req->lists_changes) {
+        gn_api_fail(call, GN_E_UNSUPPORTED,
+                    "this node's own keys have no cursors. Only a replicated space can list its changes");
     } else if (is_own(n, &req->space)) {
         list_own(n, call, req);
     } else {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "base/utf8.h"
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
@@ -55,13 +56,14 @@ static void on_key_peeked(struct gn_api_call *peek, enum gn_err err, const char 
 /* Fills the result. Returns true if a part of it is not on disk yet. */
 static bool peek_keys(struct reading *r)
 {
+    const gn_wall_s now = gn_os_clock_wall();
     bool is_pending = false;
     r->result = (struct gn_api_kv_many){.items = r->items};
     gn_buffer_clear(&r->values, NULL);
     for (; r->result.read < r->keys_len && r->values.len < GN_API_KV_MANY_BYTES && !r->err; r->result.read++)
-        is_pending |=
-            gn_spaces_peek(r->node->spaces, &(struct gn_api_call){.finish = on_key_peeked, .asker = r},
-                           &(struct gn_api_kv_get_request){.space = r->space, .key = r->keys[r->result.read]});
+        is_pending |= gn_spaces_peek(
+            r->node->spaces, &(struct gn_api_call){.finish = on_key_peeked, .asker = r},
+            &(struct gn_api_kv_get_request){.space = r->space, .key = r->keys[r->result.read], .at = now});
     return is_pending;
 }
 

@@ -11,9 +11,8 @@
 #include "node/spaces/space_status.h"
 
 /* The local clock has a vote too, so that one slow member causes no errors on the others. */
-static bool has_expired_only_here(const struct gn_space *sp, const struct gn_kv_entry *e)
+static bool has_expired_only_here(const struct gn_space *sp, const struct gn_kv_entry *e, gn_wall_s wall)
 {
-    const gn_wall_s wall = gn_os_clock_wall();
     if ((e->flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(e, wall))
         return false;
     const int64_t ago_ms = (int64_t)gn_time_max(wall - e->expires, GN_MEMBERS_CLOCK_SLACK_S) * 1000;
@@ -37,16 +36,17 @@ void gn_space_read_key(const struct gn_space *sp, struct gn_api_call *call, cons
     char why[GN_API_DETAIL_MAX];
     struct gn_kv_entry e;
     enum gn_err err = (req->omits_long_value ? gn_replica_skim_key : gn_replica_get)(sp->replica, &e, req->key);
+    const gn_wall_s wall = req->at ? req->at : gn_os_clock_wall();
     const bool is_removed = gn_rekeying_is_removed(sp->rekeying);
     if (err == GN_E_NOT_FOUND)
         gn_api_fail(call, err, explain_missing_key(sp, why));
     else if (err && err != GN_E_AUTH)
         gn_spaces_store_fail_call(sp->services.store, call, err);
-    else if (has_expired_only_here(sp, &e))
+    else if (has_expired_only_here(sp, &e, wall))
         gn_api_fail(call, GN_E_REFUSED,
                     "the key has expired only by this node's clock, which is ahead of the other members' clocks. "
                     "Correct the clock");
-    else if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
+    else if (!gn_kv_entry_is_live(&e, wall))
         gn_api_fail(call, GN_E_NOT_FOUND, "the key was deleted, or has expired");
     else if (err)
         gn_api_fail(call, GN_E_CORRUPT, "cannot decrypt the value: its writer did not use this space's encryption key");

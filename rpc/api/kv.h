@@ -48,6 +48,8 @@ struct gn_api_kv_get_request {
     bool latest;
     /* Allows a replica to report only the length of a long value, with a NULL pointer. Only a peek may set this. */
     bool omits_long_value;
+    /* The time for the expiry of a replica's key, so that the reads of one request agree. 0 selects the clock. */
+    gn_wall_s at;
 };
 enum gn_api_kv_if {
     GN_API_KV_ALWAYS,
@@ -91,6 +93,10 @@ struct gn_api_kv_list_request {
     struct gn_slice prefix;
     struct gn_slice after; /* List only keys that sort after this key. Empty starts at the first key. */
     size_t limit;          /* Maximum number of entries, from 1 to 1000. */
+    /* Lists the keys that have changed since the cursor `changed_after`, including deleted ones, in the order of their
+     * changes. `after` must be empty. Only a replica has cursors. */
+    bool lists_changes;
+    uint64_t changed_after;
 };
 struct gn_api_kv_entry {
     struct gn_slice key;
@@ -99,12 +105,16 @@ struct gn_api_kv_entry {
     gn_wall_s expires;
     uint64_t expires_ms; /* The exact expiry of a replica's key. `expires` is rounded up. */
 };
-struct gn_api_kv_entries { /* The entries are sorted bytewise by key. */
+struct gn_api_kv_entries { /* The entries are sorted bytewise by key, unless they are changes. */
     const struct gn_api_kv_entry *items;
     size_t len;
     bool more;                   /* More keys follow the last listed entry. */
     const struct gn_id *writers; /* The writer of each entry, or NULL if the writers are unknown. */
     const uint64_t *authors;     /* The author of each entry, or NULL if the authors are unknown. */
+    const bool *deleted;         /* For each change, true if its key has ended. NULL unless the entries are changes. */
+    /* The current time if the page completes a snapshot of a replica, and otherwise 0. That is the page that reaches
+     * the last change, or a whole listing that was read in one step. */
+    gn_wall_s snapshot_at;
 };
 
 #endif

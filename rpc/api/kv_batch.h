@@ -55,12 +55,14 @@ struct gn_api_kv_pair {
     uint64_t version;
     gn_wall_s expires;
 };
-struct gn_api_kv_page { /* One page of a key listing with values, sorted bytewise by key. */
+struct gn_api_kv_page { /* One page of a key listing with values, in the order of gn_api_kv_entries. */
     const struct gn_api_kv_pair *items;
     size_t len;
     bool more;                   /* True if more keys follow after this page. */
     const struct gn_id *writers; /* The writer of each entry, or NULL if the writers are unknown. */
     const uint64_t *authors;     /* The author of each entry, or NULL if the authors are unknown. */
+    const bool *deleted;         /* These two fields are the same as in struct gn_api_kv_entries. */
+    gn_wall_s snapshot_at;
 };
 
 #endif

@@ -33,6 +33,7 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
     b->has_read = b->awaits_disk = b->has_turn = b->is_deferred = b->is_resumed = b->has_lapsed = false;
+    b->read_ms = 0;
     b->turn_error = GN_OK;
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
@@ -135,6 +136,8 @@ void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes)
 static bool begin_read(struct gn_redis_batch *b, struct gn_slice key)
 {
     b->has_read = true;
+    if (b->read_ms == 0)
+        b->read_ms = gn_os_clock_wall_ms();
     return gn_redis_batch_require_replica(b) && key.len > 0 && key.len <= GN_API_KV_KEY_MAX;
 }
 
@@ -156,7 +159,7 @@ static void on_value_read(struct gn_api_call *call, enum gn_err err, const char 
     struct gn_buffer *copy = &l->batch->value;
     l->is_finished = true;
     copy->len = 0;
-    if (!err && v->expires_ms != 0 && v->expires_ms <= gn_os_clock_wall_ms())
+    if (!err && v->expires_ms != 0 && v->expires_ms <= l->batch->read_ms)
         err = GN_E_NOT_FOUND;
     const bool is_omitted = !err && is_omitted_value(v->value);
     if (!err && !is_omitted && !gn_buffer_append(copy, NULL, v->value.data, v->value.len))
@@ -178,7 +181,8 @@ static struct gn_redis_value look_up_key(struct gn_redis_batch *b, struct gn_sli
     if (!gn_slice_eq(key, b->last_key) || (needs_bytes && is_omitted_value(b->last_read.bytes))) {
         b->awaits_disk |= b->backend->api->config.peek->get(
             b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
-            &(struct gn_api_kv_get_request){.space = *b->space, .key = key, .omits_long_value = !needs_bytes});
+            &(struct gn_api_kv_get_request){
+                .space = *b->space, .key = key, .omits_long_value = !needs_bytes, .at = b->read_ms / 1000U});
         GN_CHECK(l.is_finished);
         b->last_key = key;
         b->last_read = l.value;

@@ -25,6 +25,7 @@ struct gn_redis_batch {
     size_t len, cap, bytes;
     uint16_t buckets[256]; /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
     size_t work;           /* The bytes of values that were read or built. A limit bounds the time of one batch. */
+    uint64_t read_ms;      /* The time of the first read, or 0. No key expires between the reads of one batch. */
     bool has_read;         /* The writes or the replies depend on the state of the replica. */
     bool awaits_disk;      /* That state may not be on disk yet. */
     bool is_conditional;   /* The running command is conditional, and this node has the turn of its keys. */
@@ -36,7 +37,7 @@ struct gn_redis_batch {
     enum gn_err turn_error; /* The reason why the wait for that turn has failed, or GN_OK. */
     bool has_lapsed;        /* The batch has failed, but its writes may still take effect. */
     struct gn_buffer value; /* The last value that was read from the replica. */
-    /* The last read is reused, so a key cannot expire between SET NX EX and INCR, and return without an expiry. */
+    /* The last read is reused, because SET NX EX and INCR often follow each other for one key. */
     struct gn_slice last_key;
     struct gn_redis_value last_read;
     char error[GN_API_DETAIL_MAX + 16U]; /* An error reply, or "". */

@@ -64,7 +64,7 @@ static GN_JSON_TABLE(list_json, struct gn_rpc_kv_list_request, NULL,
                      GN_FIELD_AS("space", base.space, GN_AS_PATH, .zero_word = "own"), GN_RPC_KV_LIST_FIELDS);
 
 static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN_FIELD(version), GN_FIELD(size),
-                     GN_FIELD(expires), GN_RPC_WRITER_FIELDS);
+                     GN_FIELD(expires), GN_RPC_DELETED_FIELD, GN_RPC_WRITER_FIELDS);
 
 struct listing {
     struct gn_slice space;
@@ -74,7 +74,7 @@ struct listing {
 
 static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD(space),
                      GN_FIELD_LIST("entries", entries.items, entries.len, entry_json),
-                     GN_FIELD_AS("more", entries.more), GN_RPC_REPLICA_FIELDS(state));
+                     GN_FIELD_AS("more", entries.more), GN_RPC_SNAPSHOT_FIELD, GN_RPC_REPLICA_FIELDS(state));
 
 /* The response headers of a value, with storage for their text. */
 struct value_headers {

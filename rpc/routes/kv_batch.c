@@ -137,7 +137,7 @@ static GN_JSON_TABLE(page_request_json, struct gn_rpc_kv_list_request, NULL,
 
 static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(version),
-                     GN_FIELD(expires), GN_RPC_WRITER_FIELDS);
+                     GN_FIELD(expires), GN_RPC_DELETED_FIELD, GN_RPC_WRITER_FIELDS);
 
 struct listing {
     struct gn_api_kv_page page;
@@ -145,7 +145,7 @@ struct listing {
 };
 
 static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD_LIST("entries", page.items, page.len, pair_json),
-                     GN_FIELD_AS("more", page.more), GN_RPC_REPLICA_FIELDS(state));
+                     GN_FIELD_AS("more", page.more), GN_RPC_SNAPSHOT_FIELD, GN_RPC_REPLICA_FIELDS(state));
 
 static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space, GN_AS_PATH, .zero_word = "own"),
                      GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), GN_FIELD(wait, GN_AS_QUERY),

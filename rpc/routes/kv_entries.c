@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "rpc/json/printer.h"
 #include "transport/http/uri.h"
+#include <ghostnet/http_server.h>
 
 /* ---- Writers ---- */
 
@@ -169,11 +170,16 @@ static void print_machine(struct gn_json_printer *p, struct writer_lookup *w, ui
 }
 
 /* Ends the array of entries, adds the remaining fields, responds, and frees the text. */
-static void send_listing(struct gn_rpc_task *t, struct gn_json_printer *p, bool more)
+static void send_listing(struct gn_rpc_task *t, struct gn_json_printer *p, bool more, gn_wall_s snapshot_at)
 {
+    const struct gn_api_replica_state state = gn_rpc_replica_state(t);
     print_raw(p, "]");
+    if (snapshot_at != 0)
+        gn_json_printer_u64(p, ",\"snapshot_at\":", snapshot_at);
+    else if (state.is_member) /* The field's absence shows that a client cannot request the changes. */
+        print_raw(p, ",\"snapshot_at\":null");
     const size_t brace = p->text.len;
-    gn_json_printer_value(p, gn_json_write(listing_end_json, &(struct listing_end){more, gn_rpc_replica_state(t)}));
+    gn_json_printer_value(p, gn_json_write(listing_end_json, &(struct listing_end){more, state}));
     print_raw(p, "\n");
     if (p->has_failed) {
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
@@ -197,13 +203,15 @@ static void send_keys(struct gn_rpc_task *t, const struct gn_api_kv_entries *key
         gn_json_printer_u64(&p, ",\"version\":", e->version);
         gn_json_printer_u64(&p, ",\"size\":", e->size);
         gn_json_printer_u64(&p, ",\"expires\":", e->expires);
+        if (keys->deleted && keys->deleted[i])
+            print_raw(&p, ",\"deleted\":true");
         if (origin >= GN_RPC_ORIGIN_WRITER)
             print_writer(&p, &w, keys->writers ? &keys->writers[i] : NULL, e->version);
         if (origin == GN_RPC_ORIGIN_MACHINE)
             print_machine(&p, &w, keys->authors ? keys->authors[i] : 0);
         print_raw(&p, "}");
     }
-    send_listing(t, &p, keys->more);
+    send_listing(t, &p, keys->more, keys->snapshot_at);
 }
 
 static void send_values(struct gn_rpc_task *t, const struct gn_api_kv_page *page, enum gn_rpc_origin origin)
@@ -218,13 +226,28 @@ static void send_values(struct gn_rpc_task *t, const struct gn_api_kv_page *page
         gn_json_printer_base64(&p, ",\"value_base64\":", e->value);
         gn_json_printer_u64(&p, ",\"version\":", e->version);
         gn_json_printer_u64(&p, ",\"expires\":", e->expires);
+        if (page->deleted && page->deleted[i])
+            print_raw(&p, ",\"deleted\":true");
         if (origin >= GN_RPC_ORIGIN_WRITER)
             print_writer(&p, &w, page->writers ? &page->writers[i] : NULL, e->version);
         if (origin == GN_RPC_ORIGIN_MACHINE)
             print_machine(&p, &w, page->authors ? page->authors[i] : 0);
         print_raw(&p, "}");
     }
-    send_listing(t, &p, page->more);
+    send_listing(t, &p, page->more, page->snapshot_at);
+}
+
+/* Sets req->lists_changes from the query, because 0 is a cursor too. Fails the task and returns false if the request
+ * has two positions. */
+static bool read_position(struct gn_rpc_task *t, struct gn_api_kv_list_request *req)
+{
+    uint8_t text[64];
+    size_t len = 0;
+    req->lists_changes = gn_router_query(text, &len, sizeof text, t->x->request.query, "changed_after") == GN_OK;
+    if (!req->lists_changes || req->after.len == 0)
+        return true;
+    gn_rpc_task_fail(t, GN_E_INVALID, "the query parameters \"after\" and \"changed_after\" cannot be combined");
+    return false;
 }
 
 static void on_keys(struct gn_rpc_task *t, const void *result)
@@ -244,7 +267,9 @@ static void on_keys_without_writers(struct gn_rpc_task *t, const void *result)
 
 void gn_rpc_kv_entries_list_keys(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_rpc_kv_list_request *req = request;
+    struct gn_rpc_kv_list_request *req = request;
+    if (!read_position(t, &req->base))
+        return;
     GN_RPC_CALL(t, kv_list, &req->base,
                 req->hosts     ? on_keys_with_machines
                 : req->writers ? on_keys
@@ -269,7 +294,9 @@ static void on_values_without_writers(struct gn_rpc_task *t, const void *result)
 
 void gn_rpc_kv_entries_list_values(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_rpc_kv_list_request *req = request;
+    struct gn_rpc_kv_list_request *req = request;
+    if (!read_position(t, &req->base))
+        return;
     GN_RPC_CALL(t, kv_page, &req->base,
                 req->hosts     ? on_values_with_machines
                 : req->writers ? on_values

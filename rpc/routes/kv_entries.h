@@ -18,9 +18,15 @@ struct gn_rpc_kv_list_request {
         GN_FIELD_AS("after", base.after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), \
         GN_FIELD_AS("limit", base.limit, GN_AS_QUERY, .default_number = GN_RPC_KV_LIST_MAX, \
                     .check = gn_rpc_kv_entries_check_limit), \
-        GN_FIELD(writers, GN_AS_QUERY), GN_FIELD(hosts, GN_AS_QUERY)
+        GN_FIELD_AS("changed_after", base.changed_after, GN_AS_QUERY), GN_FIELD(writers, GN_AS_QUERY), \
+        GN_FIELD(hosts, GN_AS_QUERY)
 #define GN_RPC_KV_LIST_MAX 1000U
 const char *gn_rpc_kv_entries_check_limit(const void *member);
+
+/* These two macros document the field that an entry has in a page of changes, and the field that a replica's page has.
+ */
+#define GN_RPC_DELETED_FIELD GN_FIELD_COMPUTED("deleted", GN_TYPE_BOOL, GN_OPTIONAL)
+#define GN_RPC_SNAPSHOT_FIELD GN_FIELD_COMPUTED("snapshot_at", GN_TYPE_UINT, GN_NULLABLE, GN_OPTIONAL)
 
 /* Documents the fields that name the machine of a write. */
 #define GN_RPC_MACHINE_FIELDS \

@@ -1,4 +1,5 @@
 /* cli/commands/kv/kv.c - the commands `kv put`, `kv get`, `kv del`, `kv list` and `kv watch`. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #include "cli/commands/kv/kv_conflicts.h"
 #include "cli/commands/kv/kv_exec.h"
 #include "cli/commands/kv/kv_hold.h"
+#include "cli/commands/kv/kv_listing.h"
 #include "cli/commands/kv/kv_target.h"
 #include "cli/commands/kv/kv_watch.h"
 #include "cli/commands/kv/own_keys.h"
@@ -467,50 +469,50 @@ static void warn_about_replica(const json_t *page)
         gn_cli_warn("this replica is incomplete, because %s. Keys may be missing", gn_cli_why_behind(page));
 }
 
-static int list_keys(struct gn_cli *cli, struct gn_listing *list, bool *lacks_keys)
+struct key_list {
+    struct gn_cli *cli;
+    struct gn_listing *table; /* NULL unless the keys are shown on a terminal. */
+    bool has_keys, lacks_keys;
+};
+
+static void note_listed_page(void *data, const json_t *page, bool is_first)
 {
+    struct key_list *l = data;
+    if (is_first)
+        warn_about_replica(page);
+    l->lacks_keys |= gn_cli_lacks_keys(page);
+}
+
+static int print_listed_key(void *data, json_t *entry, json_int_t cursor)
+{
+    struct key_list *l = data;
+    l->has_keys = true;
+    if (l->cli->json)
+        (void)json_object_set_new(entry, "cursor", json_integer(cursor));
+    print_key(l->cli, l->table, entry);
+    l->cli->write_error = ferror(stdout) ? errno : 0;
+    return l->cli->write_error ? GN_EXIT_FAILED : GN_EXIT_DONE;
+}
+
+static int list_keys(struct key_list *l)
+{
+    struct gn_cli *cli = l->cli;
     struct gn_rpc_target target;
-    char after[KEY_SHOWN] = "";
-    json_int_t cursor = 0; /* A watch that resumes here reports every change since the first page. */
-    json_t *answer = NULL, *entry = NULL;
-    size_t i = 0;
-    for (bool more = true; more;) {
-        char last[KEY_SHOWN] = "";
-        int code = kv_target(cli, &target, NULL);
-        if (code)
-            return code;
-        if (cli->args_len)
-            gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
-        if (cli->json || gn_cli_value(cli, "long"))
-            request_origin(&target);
-        if (*after)
-            gn_rpc_target_query(&target, "after", gn_slice_str(after));
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
-                              GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
-        if (code)
-            return code;
-        const bool is_empty = !*after && json_array_size(json_object_get(answer, "entries")) == 0;
-        cursor = *after ? cursor : json_integer_value(json_object_get(answer, "cursor"));
-        json_array_foreach(json_object_get(answer, "entries"), i, entry)
-        {
-            (void)json_object_set_new(entry, "cursor", json_integer(cursor));
-            print_key(cli, list, entry);
-            (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
-        }
-        more = json_is_true(json_object_get(answer, "more"));
-        if (!*after)
-            warn_about_replica(answer);
-        *lacks_keys |= gn_cli_lacks_keys(answer);
-        json_decref(answer);
-        if (is_empty)
-            return gn_cli_point_to_own_keys(cli, cli->args_len ? cli->args[0] : "");
-        if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
-            return gn_cli_fail(
-                GN_EXIT_FAILED,
-                "kv list: the list is incomplete because it cannot continue after a key that is not valid UTF-8");
-        memcpy(after, last, sizeof after);
-    }
-    return GN_EXIT_DONE;
+    const char *prefix = cli->args_len ? cli->args[0] : "";
+    int code = kv_target(cli, &target, NULL);
+    if (code)
+        return code;
+    if (cli->json || gn_cli_value(cli, "long"))
+        request_origin(&target);
+    code = gn_kv_listing_read(&(struct gn_kv_listing){.cli = cli,
+                                                      .target = &target,
+                                                      .prefix = prefix,
+                                                      .on_page = note_listed_page,
+                                                      .on_entry = print_listed_key,
+                                                      .data = l});
+    if (cli->write_error)
+        return gn_cli_report_write_error(cli);
+    return code || l->has_keys ? code : gn_cli_point_to_own_keys(cli, prefix);
 }
 
 static int cmd_kv_list(struct gn_cli *cli)
@@ -532,13 +534,13 @@ static int cmd_kv_list(struct gn_cli *cli)
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing list;
     gn_listing_init(&list, gn_cli_value(cli, "long") ? long_columns : columns);
-    bool lacks_keys = false;
+    struct key_list keys = {.cli = cli, .table = width ? &list : NULL};
     int code = gn_cli_kv_split_prefix(cli);
     if (!code)
-        code = list_keys(cli, width ? &list : NULL, &lacks_keys);
+        code = list_keys(&keys);
     gn_listing_print(&list, stdout, width);
     gn_listing_fini(&list);
-    if (!code && lacks_keys)
+    if (!code && keys.lacks_keys)
         return gn_cli_fail(GN_EXIT_FAILED, "kv list: the list has only the keys that this replica has. Wait for the "
                                            "others with 'ghostnet kv space wait', or list them on another member");
     return code;
@@ -820,7 +822,7 @@ const struct gn_cli_command gn_cli_cmd_kv_export = {
     .args = "[PREFIX]",
     .summary = "print keys and values for 'kv import'",
     .help = "Prints the keys that start with PREFIX and their values, in sorted order. Only JSON Lines can hold\n"
-            "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.\n\n"
+            "binary values and expiry times. The output shows a replicated space at one moment.\n\n"
             "If 'ghostnet kv restore' cannot undo a deletion, pipe the output of --backup into 'ghostnet kv\n"
             "import --space SPACE'. That keeps newer values, unless you add --overwrite to the import.",
     .options = kv_export_options,

@@ -15,8 +15,6 @@ int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn t
 /* Prints every key that starts with `prefix`, together with its value, in the format that --format selects. */
 int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of);
 
-/* Replaces `*page` with the next page of the listing at the API path `listing`. A NULL page selects the first one. */
-int gn_cli_kv_next_page(struct gn_cli *cli, json_t **page, const struct gn_rpc_target *listing, const char *prefix);
 /* Gives the JSON line of `kv export` for an entry of a page with values, or NULL if there is no memory. */
 json_t *gn_cli_kv_export_line(const json_t *entry);
 

@@ -9,6 +9,7 @@
 #include "cli/commands/common/names.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/kv_listing.h"
 #include "cli/commands/kv/own_keys.h"
 #include "cli/commands/kv/replicas.h"
 #include "cli/commands/node/backup.h"
@@ -21,7 +22,7 @@ struct export
     struct gn_rpc_target space;
     /* The API path that lists the keys. For a replicated space, the response also includes the values. */
     struct gn_rpc_target listing;
-    bool as_pairs;
+    bool is_own, as_pairs;
     size_t printed;
     bool is_incomplete, is_offline, is_damaged; /* The state of the replica when the first page was read. */
     char behind[80];
@@ -117,16 +118,26 @@ static int export_own_key(struct export *ex, const json_t *entry)
     return print_entry(ex, entry, response.body);
 }
 
-int gn_cli_kv_next_page(struct gn_cli *cli, json_t **page, const struct gn_rpc_target *listing, const char *prefix)
+static int export_entry(void *data, json_t *entry, json_int_t)
 {
-    struct gn_rpc_target target = *listing;
-    const json_t *entries = json_object_get(*page, "entries");
-    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
-    gn_rpc_target_query(&target, "after",
-                        gn_slice_str(gn_cli_text(json_array_get(entries, json_array_size(entries) - 1U), "key")));
-    json_decref(*page);
-    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, GN_CLI_LOOKUP_TIMEOUT,
-                          NULL, page);
+    struct export *ex = data;
+    const int code = (ex->is_own ? export_own_key : export_listed_value)(ex, entry);
+    ex->cli->write_error = ferror(stdout) ? errno : 0;
+    return !code && ex->cli->write_error ? GN_EXIT_FAILED : code;
+}
+
+static void note_replica_state(void *data, const json_t *page, bool is_first)
+{
+    struct export *ex = data;
+    const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
+    ex->is_damaged |= is_damaged;
+    if (*gn_cli_why_behind(page))
+        (void)snprintf(ex->behind, sizeof ex->behind, "%s", gn_cli_why_behind(page));
+    if (is_first || is_damaged) {
+        gn_cli_rekey_warn_removed(page);
+        ex->is_incomplete = json_is_true(json_object_get(page, "incomplete"));
+        ex->is_offline = json_is_true(json_object_get(page, "offline"));
+    }
 }
 
 static int report_export(const struct export *ex)
@@ -218,7 +229,6 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
 {
     const char *format = gn_cli_value(cli, "format");
     struct export ex = {.cli = cli, .as_pairs = format && strcmp(format, "env") == 0};
-    json_t *page = NULL;
     if (format && !ex.as_pairs && strcmp(format, "jsonl") != 0)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --format '%.40s': expected jsonl or env", format);
     if (gn_cli_value(cli, "backup"))
@@ -229,31 +239,18 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     if (code)
         return code;
     const char *space = strrchr(ex.space.text, '/') + 1;
-    const bool is_own = strcmp(space, "own") == 0;
-    gn_rpc_target_init(&ex.listing, is_own ? "/v1/kv/" : "/v1/spaces/");
+    ex.is_own = strcmp(space, "own") == 0;
+    gn_rpc_target_init(&ex.listing, ex.is_own ? "/v1/kv/" : "/v1/spaces/");
     gn_rpc_target_raw(&ex.listing, space);
-    gn_rpc_target_raw(&ex.listing, is_own ? "" : "/entries");
-    for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
-        const bool is_first = !page;
-        code = gn_cli_kv_next_page(cli, &page, &ex.listing, prefix);
-        const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
-        ex.is_damaged |= is_damaged;
-        if (*gn_cli_why_behind(page))
-            (void)snprintf(ex.behind, sizeof ex.behind, "%s", gn_cli_why_behind(page));
-        if (is_first || is_damaged) {
-            gn_cli_rekey_warn_removed(page);
-            ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
-            ex.is_offline = json_is_true(json_object_get(page, "offline"));
-        }
-        const json_t *entries = json_object_get(page, "entries");
-        for (size_t i = 0; i < json_array_size(entries) && !code; i++)
-            code = (is_own ? export_own_key : export_listed_value)(&ex, json_array_get(entries, i));
-        if (!code && gn_cli_end_line(cli)) {
-            json_decref(page);
-            return gn_cli_report_write_error(cli);
-        }
-    }
-    json_decref(page);
+    gn_rpc_target_raw(&ex.listing, ex.is_own ? "" : "/entries");
+    code = gn_kv_listing_read(&(struct gn_kv_listing){.cli = cli,
+                                                      .target = &ex.listing,
+                                                      .prefix = prefix,
+                                                      .on_page = note_replica_state,
+                                                      .on_entry = export_entry,
+                                                      .data = &ex});
+    if (cli->write_error || (!code && gn_cli_end_line(cli)))
+        return gn_cli_report_write_error(cli);
     if (!code && ex.printed == 0)
         code = gn_cli_point_to_own_keys(cli, prefix);
     return code ? code : report_export(&ex);

@@ -6,6 +6,7 @@
 
 #include "base/os_clock.h"
 #include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/kv_listing.h"
 #include "rpc/json/json.h"
 
 struct gn_kv_view {
@@ -64,27 +65,27 @@ static int fail_without_memory(void)
     return gn_cli_fail(GN_EXIT_FAILED, "kv watch: out of memory");
 }
 
+struct collection {
+    json_t *entries;
+    size_t bytes;
+};
+
+static int collect_entry(void *data, json_t *entry, json_int_t)
+{
+    struct collection *c = data;
+    c->bytes += strlen(gn_cli_text(entry, "key")) + strlen(gn_cli_text(entry, "value_base64")) / 4U * 3U;
+    if (c->bytes > GN_KV_VIEW_BYTES_MAX)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "kv watch: the keys and values exceed 32 MiB, which is the limit of --exec");
+    return json_array_append(c->entries, entry) == 0 ? GN_EXIT_DONE : fail_without_memory();
+}
+
 /* Appends the replica's entries to `live`. */
 static int read_entries(const struct gn_kv_view *v, json_t *live)
 {
-    json_auto_t *page = NULL;
-    size_t bytes = 0;
-    do {
-        const int code = gn_cli_kv_next_page(v->cli, &page, &v->listing, v->prefix);
-        if (code)
-            return code;
-        json_t *entries = json_object_get(page, "entries");
-        for (size_t i = 0; i < json_array_size(entries); i++) {
-            const size_t value_len = strlen(gn_cli_text(json_array_get(entries, i), "value_base64")) / 4U * 3U;
-            bytes += strlen(key_at(entries, i)) + value_len;
-        }
-        if (bytes > GN_KV_VIEW_BYTES_MAX)
-            return gn_cli_fail(GN_EXIT_REFUSED,
-                               "kv watch: the keys and values exceed 32 MiB, which is the limit of --exec");
-        if (json_array_extend(live, entries) != 0)
-            return fail_without_memory();
-    } while (json_is_true(json_object_get(page, "more")));
-    return GN_EXIT_DONE;
+    struct collection c = {.entries = live};
+    return gn_kv_listing_read(&(struct gn_kv_listing){
+        .cli = v->cli, .target = &v->listing, .prefix = v->prefix, .on_entry = collect_entry, .data = &c});
 }
 
 static bool is_from(const json_t *entry, const char *node)

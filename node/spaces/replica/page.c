@@ -1,4 +1,4 @@
-/* node/spaces/replica/page.c - collects one page of keys and values. */
+/* node/spaces/replica/page.c - collects one page of keys and values, or of their changes. */
 #include "node/spaces/replica/page.h"
 
 #include <string.h>
@@ -33,6 +33,7 @@ struct listing {
     gn_wall_s wall;
     size_t len, limit, values_len, passed;
     bool has_values, more;
+    bool has_paused;  /* True if the keys were read in several turns, and thus not at one moment. */
     bool is_counting; /* True after a listing without a prefix has passed the last key. */
     struct gn_name_count names;
     enum gn_err err;
@@ -40,6 +41,7 @@ struct listing {
     void *items;
     uint64_t *authors;
     struct gn_id *writers;
+    bool *deleted; /* NULL unless the page lists changes. */
 };
 
 static void copy_name(struct name_copy *out, struct gn_slice name)
@@ -69,6 +71,25 @@ static bool has_expired(const struct gn_space_entry *row, gn_wall_s wall)
     return row->ends <= wall + GN_KV_MARK_S;
 }
 
+/* Returns false, and sets l->more, if the page is full. */
+static bool add_item(struct listing *l, struct gn_slice name, const struct gn_kv_entry *e)
+{
+    l->values_len += l->has_values ? e->value.len : 0;
+    l->more = l->len == l->limit || l->values_len > VALUES_MAX;
+    if (l->more)
+        return false;
+    const struct gn_slice key = copy_to_listing(l, name);
+    l->writers[l->len] = e->writer;
+    l->authors[l->len] = gn_kv_conflict_author_of(e);
+    if (l->has_values)
+        ((struct gn_api_kv_pair *)l->items)[l->len++] = (struct gn_api_kv_pair){
+            .key = key, .value = copy_to_listing(l, e->value), .version = e->version, .expires = e->expires};
+    else
+        ((struct gn_api_kv_entry *)l->items)[l->len++] =
+            (struct gn_api_kv_entry){key, e->version, e->value.len, e->expires, gn_kv_entry_expiry_ms(e)};
+    return true;
+}
+
 /* Adds a key to the page, unless it is deleted, expired or not valid text. Returns false to end the turn. */
 static bool list_entry(void *data, const struct gn_space_entry *row)
 {
@@ -82,40 +103,31 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
         l->err = err;
     if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
         return pass_row(l, row) && !l->err;
-    l->values_len += l->has_values ? e.value.len : 0;
-    l->more = l->len == l->limit || l->values_len > VALUES_MAX;
-    if (l->more)
+    if (!add_item(l, row->key, &e))
         return false;
-    const struct gn_slice key = copy_to_listing(l, row->key);
-    l->writers[l->len] = e.writer;
-    l->authors[l->len] = gn_kv_conflict_author_of(&e);
-    if (l->has_values)
-        ((struct gn_api_kv_pair *)l->items)[l->len++] = (struct gn_api_kv_pair){
-            .key = key, .value = copy_to_listing(l, e.value), .version = e.version, .expires = e.expires};
-    else
-        ((struct gn_api_kv_entry *)l->items)[l->len++] =
-            (struct gn_api_kv_entry){key, e.version, e.value.len, e.expires, gn_kv_entry_expiry_ms(&e)};
     return !l->has_values || e.value.len <= GN_KV_ENTRY_VALUE_MAX || pass_row(l, row);
+}
+
+static bool completes_snapshot(const struct listing *l)
+{
+    return !l->more && !l->has_paused && l->start.len == 0;
 }
 
 static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err err, const char *why)
 {
     const uint64_t outer = p->cursor;
+    const gn_wall_s snapshot_at = completes_snapshot(l) ? l->wall : 0;
     p->cursor = l->cursor;
     gn_list_remove(&l->waiter.node);
     gn_lmdb_names_cancel(&l->names);
     if (err)
         gn_api_fail(l->call, err, *why ? why : NULL);
     else if (l->has_values)
-        gn_api_done(
-            l->call,
-            &(struct gn_api_kv_page){
-                .items = l->items, .len = l->len, .more = l->more, .writers = l->writers, .authors = l->authors});
+        gn_api_done(l->call, &(struct gn_api_kv_page){l->items, l->len, l->more, l->writers, l->authors, l->deleted,
+                                                      snapshot_at});
     else
-        gn_api_done(
-            l->call,
-            &(struct gn_api_kv_entries){
-                .items = l->items, .len = l->len, .more = l->more, .writers = l->writers, .authors = l->authors});
+        gn_api_done(l->call, &(struct gn_api_kv_entries){l->items, l->len, l->more, l->writers, l->authors, l->deleted,
+                                                         snapshot_at});
     p->cursor = outer;
     gn_alloc_free(p->alloc, l);
 }
@@ -131,8 +143,10 @@ static enum gn_err advance_listing(struct listing *l)
             list_entry, l);
         if (err || l->err)
             return err ? err : l->err;
-        if (l->passed >= TURN_BYTES)
+        if (l->passed >= TURN_BYTES) {
+            l->has_paused = true;
             return GN_E_AGAIN;
+        }
         l->is_counting = !l->more && l->prefix.len == 0;
     }
     return l->is_counting ? gn_replica_count_names(l->replica, &l->names, TURN_NAMES) : GN_OK;
@@ -163,7 +177,7 @@ static void restart_listing(struct listing *l)
     l->after = l->start;
     l->cursor = UINT64_MAX;
     l->newest = l->len = l->values_len = l->copies.len = 0;
-    l->more = l->is_counting = false;
+    l->more = l->has_paused = l->is_counting = false;
 }
 
 static void continue_listing(struct gn_pages *p, struct listing *l)
@@ -198,10 +212,77 @@ static void on_listing_turn(void *owner)
         continue_listing(p, GN_CONTAINER_OF(n, struct listing, node));
 }
 
+/* ---- Changes ---- */
+
+/* Adds the key as deleted if a listing would omit it. Returns false if the page is full, or after an error. */
+static bool add_change(struct listing *l, const struct gn_space_entry *row)
+{
+    struct gn_kv_entry e;
+    const enum gn_err err = gn_replica_read(l->replica, &e, row);
+    if (err && err != GN_E_AUTH) {
+        l->err = err;
+        return false;
+    }
+    const bool is_deleted = err || !gn_kv_entry_is_live(&e, l->wall);
+    if (is_deleted) {
+        e.value = gn_slice_str("");
+        e.expires = 0;
+    }
+    if (!add_item(l, row->key, &e))
+        return false;
+    l->deleted[l->len - 1U] = is_deleted;
+    return true;
+}
+
+static bool visit_change(void *data, const struct gn_space_entry *row)
+{
+    struct listing *l = data;
+    const bool has_prefix = row->key.len >= l->prefix.len && memcmp(row->key.data, l->prefix.bytes, l->prefix.len) == 0;
+    const bool is_listed = row->key.len > 0 && has_prefix && gn_utf8_is_text(row->key.data, row->key.len);
+    if (is_listed && !add_change(l, row))
+        return false;
+    l->cursor = row->change;
+    l->passed += row->bytes.len + GN_REPLICA_ROW_COST;
+    l->more = l->passed >= GN_REPLICA_STEP_BYTES;
+    return !l->more;
+}
+
+/* Reads the changes in one step, and only from the disk's state, which never has a part of a commit. An overwritten key
+ * moves to the end of the log, so a reader that reaches that end has seen the last change of every key. */
+static enum gn_err read_changes(struct listing *l, uint64_t after)
+{
+    struct gn_spaces_store *store = gn_replica_store(l->replica);
+    if (gn_spaces_store_settle(store) && !gn_lmdb_space_can_read_events(gn_spaces_store_db(store)))
+        (void)gn_spaces_store_commit(store); /* After a failure, the earlier state is readable again. */
+    l->wall = gn_os_clock_wall();
+    l->cursor = after;
+    enum gn_err err = gn_replica_check_cursor(l->replica, after);
+    if (!err)
+        err = gn_replica_events(l->replica, after, visit_change, l);
+    if (!l->more)
+        l->cursor = gn_spaces_store_cursor(store);
+    return err ? err : l->err;
+}
+
+static void list_changes(struct gn_pages *p, struct listing *l, uint64_t after)
+{
+    const enum gn_err err = read_changes(l, after);
+    const char *why = gn_spaces_store_error(gn_replica_store(l->replica));
+    if (err == GN_E_STALE)
+        why = "the cursor is unknown to this node, which may have been restored from a backup. List the keys again";
+    else if (err == GN_E_EXPIRED)
+        why = "the cursor is too old: keys were deleted since then, and this node no longer knows which. List the keys "
+              "again";
+    finish_listing(p, l, err, why);
+}
+
+/* ---- Starting and cancelling ---- */
+
 void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
                   const struct gn_api_kv_list_request *req, bool has_values)
 {
     uint64_t mark = 0;
+    GN_CHECK(!req->lists_changes || req->after.len == 0);
     /* A program that uses the library can pass any limit. */
     const size_t limit = req->limit <= GN_API_KV_BATCH_MAX
                              ? req->limit
@@ -209,7 +290,8 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
     const size_t items = limit * (has_values ? sizeof(struct gn_api_kv_pair) : sizeof(struct gn_api_kv_entry));
     const size_t bytes = limit * GN_KV_ENTRY_KEY_MAX + (has_values ? VALUES_MAX : 0);
     const size_t origins = limit * (sizeof(uint64_t) + sizeof(struct gn_id));
-    struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + origins + bytes);
+    const size_t flags = req->lists_changes ? limit * sizeof(bool) : 0;
+    struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + origins + flags + bytes);
     if (!l) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
@@ -223,11 +305,15 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
                           .items = l + 1};
     l->authors = (void *)((uint8_t *)l->items + items);
     l->writers = (void *)(l->authors + limit);
-    gn_writer_init(&l->copies, (uint8_t *)(l->writers + limit), bytes);
+    l->deleted = req->lists_changes ? (void *)(l->writers + limit) : NULL;
+    gn_writer_init(&l->copies, (uint8_t *)(l->writers + limit) + flags, bytes);
     copy_name(&l->prefix, req->prefix);
     copy_name(&l->after, req->after);
     l->start = l->after;
-    continue_listing(p, l);
+    if (req->lists_changes)
+        list_changes(p, l, req->changed_after);
+    else
+        continue_listing(p, l);
 }
 
 static void cancel_listings(struct gn_pages *p, struct gn_list *list, const struct gn_replica *replica)

@@ -12,13 +12,15 @@ struct gn_pages {
     struct gn_list waiting;
     struct gn_list held; /* The complete pages that wait until their entries are on disk. */
     struct gn_alarm turn;
-    /* While a listing reports its result, the watch cursor from the start of that listing. Otherwise UINT64_MAX. */
+    /* While a listing reports its result, the watch cursor from the start of that listing, or from the end of a page
+     * of changes. Otherwise UINT64_MAX. */
     uint64_t cursor;
 };
 
 void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env);
 /* Finishes `call`, now or later, with a struct gn_api_kv_entries of at most req->limit keys. With `has_values`, the
- * result is a struct gn_api_kv_page with at most 1 MiB of values. */
+ * result is a struct gn_api_kv_page with at most 1 MiB of values. A page of changes can be empty although more
+ * follow, and fails with the errors of gn_replica_check_cursor. */
 void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
                   const struct gn_api_kv_list_request *req, bool has_values);
 /* Fails the waiting listings of `replica`, or all listings if that is NULL. */
