@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base32.h"
 #include "base/utf8.h"
 #include "rpc/api/space_topics.h"
 #include "rpc/routes/common.h"
@@ -57,15 +58,55 @@ GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id
 
 #define SHORT_TEXT_MAX 1024U /* Longer text costs less as raw bytes than as a JSON string. */
 
+#define ID_START "{\"id\":"
+#define ID_OWN_BYTES 5U /* These bytes are exactly the first eight characters of an id. */
+#define ID_OWN_CHARS 8U
+
+static bool is_of_frame(const struct gn_rpc_frame_fields *f, const struct gn_api_message *m)
+{
+    return memcmp(f->id.b + ID_OWN_BYTES, m->id.b + ID_OWN_BYTES, GN_ID_BYTES - ID_OWN_BYTES) == 0 &&
+           gn_id_eq(&f->publisher, &m->publisher) && f->session == m->session && f->at == m->at;
+}
+
+static void print_frame_fields(struct gn_rpc_frame_fields *f, const struct gn_api_message *m)
+{
+    f->id = m->id;
+    f->publisher = m->publisher;
+    f->session = m->session;
+    f->at = m->at;
+    gn_json_printer_clear(&f->text);
+    gn_json_printer_id(&f->text, ID_START, &m->id);
+    gn_json_printer_id(&f->text, ",\"publisher\":", &m->publisher);
+    gn_json_printer_u64(&f->text, ",\"session\":", m->session);
+    gn_json_printer_raw(&f->text, gn_slice_str(",\"number\":"));
+    f->number_at = f->text.text.len;
+    gn_json_printer_u64(&f->text, ",\"at\":", m->at);
+}
+
+/* Prints the fields up to the date. Most of them are encoded only once for all messages of a frame. */
+static void print_message_start(struct gn_json_printer *p, struct gn_rpc_frame_fields *f,
+                                const struct gn_api_message *m)
+{
+    char id_start[ID_OWN_CHARS + 1U];
+    if (f->text.text.len == 0 || f->text.has_failed || !is_of_frame(f, m))
+        print_frame_fields(f, m);
+    p->has_failed |= f->text.has_failed;
+    if (p->has_failed)
+        return;
+    uint8_t *text = f->text.text.data + f->text.text.at;
+    gn_base32_encode(id_start, sizeof id_start, m->id.b, ID_OWN_BYTES);
+    memcpy(text + strlen(ID_START "\""), id_start, ID_OWN_CHARS);
+    gn_json_printer_raw(p, gn_slice_of(text, f->number_at));
+    gn_json_printer_u64(p, "", m->number);
+    gn_json_printer_raw(p, gn_slice_of(text + f->number_at, f->text.text.len - f->number_at));
+}
+
 /* Prints the fields of gn_rpc_message_json. The payload is "text" if it is UTF-8 without NUL, and "hex" otherwise.
  * With `is_raw`, the payload follows the line instead. */
-static void print_message(struct gn_json_printer *p, const struct gn_api_message *m, bool has_topic, bool is_raw)
+static void print_message(struct gn_rpc_server *s, const struct gn_api_message *m, bool has_topic, bool is_raw)
 {
-    gn_json_printer_id(p, "{\"id\":", &m->id);
-    gn_json_printer_id(p, ",\"publisher\":", &m->publisher);
-    gn_json_printer_u64(p, ",\"session\":", m->session);
-    gn_json_printer_u64(p, ",\"number\":", m->number);
-    gn_json_printer_u64(p, ",\"at\":", m->at);
+    struct gn_json_printer *p = &s->event_cache.data;
+    print_message_start(p, &s->frame_fields, m);
     gn_json_printer_u64(p, ",\"missed\":", m->missed);
     gn_json_printer_raw(p, gn_slice_str(m->late ? ",\"late\":true" : ",\"late\":false"));
     if (is_raw)
@@ -106,7 +147,7 @@ static void send_message(struct gn_rpc_task *t, const struct gn_api_message *m, 
     const uint64_t details[] = {m->number, m->missed, m->late, is_in_space(t), is_raw};
     const struct gn_slice key[] = {gn_slice_of(m->id.b, GN_ID_BYTES), gn_slice_of(details, sizeof details)};
     if (!gn_rpc_event_cache_select(cache, key, GN_ARRAY_LEN(key)))
-        print_message(&cache->data, m, is_in_space(t), is_raw);
+        print_message(t->server, m, is_in_space(t), is_raw);
     (is_raw ? gn_rpc_feed_send_cached_raw : gn_rpc_feed_send_cached)(t, "message", at_ms);
 }
 

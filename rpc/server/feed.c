@@ -62,6 +62,21 @@ static void free_backlog(struct gn_rpc_task *t)
 
 /* ---- Sending ---- */
 
+static void print_event_fields(struct gn_json_printer *line, struct gn_rpc_event_fields *f,
+                               const struct event_head *head)
+{
+    if (f->type != head->type || f->at_ms != head->at_ms || f->text.has_failed) {
+        f->type = head->type;
+        f->at_ms = head->at_ms;
+        gn_json_printer_clear(&f->text);
+        gn_json_printer_text(&f->text, ",\"type\":", gn_slice_str(head->type));
+        gn_json_printer_u64(&f->text, ",\"at_ms\":", head->at_ms);
+        gn_json_printer_raw(&f->text, gn_slice_str(",\"data\":"));
+    }
+    gn_json_printer_raw(line, gn_buffer_slice(&f->text.text));
+    line->has_failed |= f->text.has_failed;
+}
+
 /* Writes a piece of a message's data. */
 static enum gn_err write_piece(struct gn_rpc_task *t, const struct event_head *head, struct gn_slice data,
                                bool is_first, bool is_last)
@@ -73,9 +88,7 @@ static enum gn_err write_piece(struct gn_rpc_task *t, const struct event_head *h
     (void)gn_buffer_room(&line.text, NULL, data.len + 80U); /* One allocation usually holds the whole line. */
     if (is_first) {
         gn_json_printer_u64(&line, "{\"seq\":", t->feed.seq);
-        gn_json_printer_text(&line, ",\"type\":", gn_slice_str(head->type));
-        gn_json_printer_u64(&line, ",\"at_ms\":", head->at_ms);
-        gn_json_printer_raw(&line, gn_slice_str(",\"data\":"));
+        print_event_fields(&line, &t->server->event_fields, head);
     }
     gn_json_printer_raw(&line, data);
     if (is_last && !head->is_raw)

@@ -427,6 +427,8 @@ void gn_rpc_server_free(struct gn_rpc_server *s)
     gn_uv_http_server_free(s->http);
     gn_tls_cred_free(s->cred);
     gn_rpc_event_cache_fini(&s->event_cache);
+    gn_buffer_fini(&s->frame_fields.text.text, NULL);
+    gn_buffer_fini(&s->event_fields.text.text, NULL);
     gn_buffer_fini(&s->event_line, NULL);
     free_memory(s);
 }

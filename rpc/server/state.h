@@ -22,6 +22,8 @@ struct gn_rpc_server {
     bool watches_expiry;                  /* The timer of rpc/server/uv_expiry.h is running. */
     size_t lasting[2], lasting_max; /* Lasting responses over TCP ([0]) and the Unix socket ([1]), and their limit. */
     struct gn_rpc_event_cache event_cache;
+    struct gn_rpc_frame_fields frame_fields;
+    struct gn_rpc_event_fields event_fields;
     struct gn_buffer event_line; /* An empty buffer that the feeds reuse for each event. */
     struct gn_rpc_budget budget;
     struct gn_auth_secret secret;
