@@ -59,6 +59,7 @@ struct gn_topic_listing {
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len;
     enum gn_topic_search_result result;
+    bool was_rechecked;
 };
 
 /* A DHT operation for a topic. The node may leave the topic before the operation ends. */
@@ -500,6 +501,19 @@ void gn_topic_listing_search(struct gn_topic_listing *l)
     struct gn_gossip_input in = {
         .type = GN_GOSSIP_IN_MEMBERS, .topic = l->target, .members = &neighbour.contact, .members_len = 1};
     (void)d->config.step(d->config.owner, &in);
+}
+
+bool gn_topic_listing_needs_recheck(const struct gn_topic_listing *l)
+{
+    return l->result == GN_TOPIC_SEARCH_DESERTED && !l->was_rechecked;
+}
+
+void gn_topic_listing_recheck(struct gn_topic_listing *l)
+{
+    GN_CHECK(gn_topic_listing_needs_recheck(l));
+    l->was_rechecked = true;
+    if (start_search(l->discovery, l))
+        l->result = GN_TOPIC_SEARCH_PENDING;
 }
 
 /* ---- Renewing the announcement ---- */

@@ -65,7 +65,7 @@ void gn_topic_listing_search(struct gn_topic_listing *l);
 void gn_topic_listing_note_contact(struct gn_topic_listing *l, const struct gn_id *peer, bool responded);
 
 enum gn_topic_search_result {
-    GN_TOPIC_SEARCH_PENDING,  /* The first search has not ended. */
+    GN_TOPIC_SEARCH_PENDING,  /* The first search, or the recheck of its result, has not ended. */
     GN_TOPIC_SEARCH_FAILED,   /* The search failed before it found a member. */
     GN_TOPIC_SEARCH_DESERTED, /* The search succeeded, and found no other member. */
     GN_TOPIC_SEARCH_FOUND,    /* The search found at least one member. */
@@ -73,6 +73,10 @@ enum gn_topic_search_result {
 
 /* Returns the result of the latest search that has ended. */
 enum gn_topic_search_result gn_topic_listing_result(const struct gn_topic_listing *l);
+/* Returns true if the search has found no member, and gn_topic_listing_recheck has not been called. */
+bool gn_topic_listing_needs_recheck(const struct gn_topic_listing *l);
+/* Searches once more, because the first search misses a member that was announcing itself at the same time. */
+void gn_topic_listing_recheck(struct gn_topic_listing *l);
 /* Returns true if the first search is running, or a member that it found has neither responded nor failed yet. */
 bool gn_topic_listing_is_joining(const struct gn_topic_listing *l);
 /* Returns the reason why the topic has no neighbours. */

@@ -13,6 +13,8 @@
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
 /* The interval at which a waiting message checks whether its topic can be joined, or the joining has ended. */
 #define POST_POLL GN_MS(250)
+/* A subscriber that starts together with a post is listed in the DHT after this time. */
+#define RECHECK_AFTER GN_MS(200)
 #define POSTS_MAX 1024U
 
 enum post_phase {
@@ -55,16 +57,20 @@ static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbour
     fn(user, err, neighbours);
 }
 
-/* The time to wait for neighbours is measured from when the topic was joined. If the node joined long ago, waiting
- * longer does not help. Nor does a post wait after a search has found nobody. A subscriber that was starting at that
- * moment requests the message later, and gn_topics_flush leaves time for that. */
-static gn_time_us neighbour_deadline(const struct gn_topics_post *p)
+/* Returns the time at which `wait` has passed since the topic was joined. A slow network lengthens the wait. */
+static gn_time_us time_after_join(const struct gn_topics_post *p, gn_time_us wait)
 {
     GN_CHECK(p->phase != POST_QUEUED);
-    if (gn_topic_listing_result(p->hold.listing) == GN_TOPIC_SEARCH_DESERTED)
-        return p->hold.joined_at;
-    const gn_time_us wait = gn_overlay_stretch(gn_host_overlay(p->posts->config.host), GN_TOPIC_NEIGHBOUR_WAIT);
-    return gn_time_min(gn_time_add(p->hold.joined_at, wait), p->until);
+    const gn_time_us stretched = gn_overlay_stretch(gn_host_overlay(p->posts->config.host), wait);
+    return gn_time_min(gn_time_add(p->hold.joined_at, stretched), p->until);
+}
+
+/* If the node joined long ago, waiting longer does not help. Nor does a post wait after a search has found nobody. A
+ * subscriber that starts later requests the message, and gn_topics_flush leaves time for that. */
+static gn_time_us neighbour_deadline(const struct gn_topics_post *p)
+{
+    const bool is_deserted = gn_topic_listing_result(p->hold.listing) == GN_TOPIC_SEARCH_DESERTED;
+    return time_after_join(p, is_deserted ? 0 : GN_TOPIC_NEIGHBOUR_WAIT);
 }
 
 /* Ends a published post and returns true, unless a new neighbour may still lead the message to a subscriber. */
@@ -72,7 +78,11 @@ static bool report_if_known(struct gn_topics_post *p)
 {
     const gn_time_us now = gn_os_clock_now();
     const struct gn_gossip_reach reach = gn_gossip_reach(p->posts->config.gossip, &p->target, GN_GOSSIP_INTEREST_ALL);
-    if (reach.neighbours == 0 && now < (reach.is_pending ? p->until : neighbour_deadline(p))) {
+    const bool awaits_recheck = reach.neighbours == 0 && gn_topic_listing_needs_recheck(p->hold.listing) &&
+                                now < time_after_join(p, GN_TOPIC_NEIGHBOUR_WAIT);
+    if (awaits_recheck && now >= time_after_join(p, RECHECK_AFTER))
+        gn_topic_listing_recheck(p->hold.listing);
+    if (awaits_recheck || (reach.neighbours == 0 && now < (reach.is_pending ? p->until : neighbour_deadline(p)))) {
         p->due = gn_time_add(now, PUBLISH_RETRY);
         return false;
     }

@@ -17,7 +17,7 @@ struct gn_topic_posts;
 /* A post's hold on its topic. The topic stays joined, and the pointers stay valid, until `unsubscribe` is called. */
 struct gn_topic_hold {
     struct gn_topics_subscription *subscription;
-    const struct gn_topic_listing *listing;
+    struct gn_topic_listing *listing;
     gn_time_us joined_at; /* When the node joined the topic. */
 };
 

@@ -1,4 +1,5 @@
 """An accepted message is delivered or counted as missed, also in a burst and after every subscriber has moved."""
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -6,8 +7,10 @@ import pathlib
 import signal
 import subprocess
 import threading
+import time
 
 from libswarm import PROGRAM, SANITIZED, Swarm, check, extended, main, wait_for
+from providers import WAIT, ghostnet
 
 
 @contextlib.contextmanager
@@ -118,8 +121,22 @@ def a_publisher_that_stops_reaches_a_subscriber_that_its_search_has_missed():
             wait_for("the message", lambda: topic(subscriber)["delivered"] == 1)
 
 
+def a_first_message_counts_a_subscriber_that_starts_at_the_same_moment():
+    with Swarm() as swarm, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        _, subscriber, publisher = swarm.start(3)
+        wait_for("the peers", lambda: publisher.json("GET", "/v1/node")["peers"] == 2)
+        for name in "abc":
+            count = pool.submit(ghostnet.Client(publisher.dir).publish, name, "first")
+            time.sleep(0.05)  # The publisher's first search ends before the subscriber is listed.
+            with ghostnet.Client(subscriber.dir).subscribe(name) as messages:
+                check(messages.next(WAIT).data == b"first", "the message is missing")
+                if count.result() == 1:
+                    return
+        check(False, "no message has counted the subscriber that received it")
+
+
 if __name__ == "__main__":
     slow = () if SANITIZED else (subscribers_find_each_other_after_all_of_them_have_moved,)
     main(*slow, lines_arrive_unchanged_and_in_order_up_to_the_first_failure, a_subscriber_is_warned_after_its_node_was_suspended,
          a_slow_reader_finds_its_losses_in_missed, publish_prints_the_complete_name_of_a_topic_without_members,
-         a_publisher_that_stops_reaches_a_subscriber_that_its_search_has_missed)
+         a_publisher_that_stops_reaches_a_subscriber_that_its_search_has_missed, a_first_message_counts_a_subscriber_that_starts_at_the_same_moment)
