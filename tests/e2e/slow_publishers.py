@@ -70,6 +70,23 @@ def a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member()
         swarm.drain()
 
 
+def a_rekey_loses_no_message_of_a_member_that_is_behind() -> None:
+    with Swarm() as swarm:
+        a, b = serve(swarm), swarm.start(1)[0]
+        owner, lines = ghostnet.Client(a.dir).space("app"), [f"{number:8000}".encode() for number in range(200)]
+        with join(b, a).subscribe("n*") as messages:
+            wait_for("the subscriber", lambda: owner.publish("other", "") == 1, 60)
+            limit(a, "up=500kB")
+            for line in lines[:180]:
+                owner.publish("news", line)
+            check(a.cli("kv", "space", "rekey", "app", "--old-tickets", "--yes").returncode == 0, "the rekey has failed")
+            for line in lines[180:]:
+                owner.publish("news", line)
+            for number, line in enumerate(lines):
+                message = messages.next(WAIT)
+                check((message.data, message.missed) == (line, 0), f"expected message {number}, got {message.data.strip()!r}")
+
+
 @extended
 def the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber() -> None:
     def log_of(node: Any) -> str:
@@ -242,7 +259,8 @@ def an_incomplete_long_message_displaces_cached_messages() -> None:
 
 if __name__ == "__main__":
     os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
-    main(a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
+    main(a_rekey_loses_no_message_of_a_member_that_is_behind,
+         a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
          an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,
          the_log_and_doctor_name_a_slow_neighbour_and_the_loss_of_its_redis_subscriber, a_stop_during_an_outage_counts_the_undelivered_messages,

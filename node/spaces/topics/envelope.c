@@ -15,6 +15,7 @@
 #define HEAD_MAX (PERMIT_BYTES + 8U + 9U) /* The permit, the number, and the fields of a part or a pack. */
 #define PERMIT_LABEL "ghostnet/1 topic permit"
 #define PERMIT_TEXT (sizeof PERMIT_LABEL - 1U + 2U * sizeof(struct gn_id))
+static_assert(GN_ENVELOPE_OVERHEAD == NONCE + TAG);
 
 void gn_envelope_key(struct gn_id *out, const struct gn_id *space, const uint8_t read_key[32], struct gn_slice seal_key)
 {

@@ -9,6 +9,8 @@
 #include "overlay/gossip/gossip.h"
 #include "rpc/api/space_topics.h"
 
+#define GN_ENVELOPE_OVERHEAD 40U /* The bytes that encryption adds to a plaintext. */
+
 struct gn_envelope_permit {
     struct gn_id writer;
     uint8_t sig[64];

@@ -1,32 +1,35 @@
-/* node/spaces/topics/space_topics.c - queues this node's messages, and admits the messages of other writers. */
+/* node/spaces/topics/space_topics.c - queues this node's messages, and keeps the gossip topics of a space. */
 #include "node/spaces/topics/space_topics.h"
 
 #include <sodium.h>
 #include <string.h>
 
 #include "base/hash.h"
-#include "base/map.h"
 #include "base/os_clock.h"
 #include "base/unfilled.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/topics/assembly.h"
+#include "node/spaces/topics/envelope.h"
+#include "node/spaces/topics/reception.h"
 #include "node/spaces/topics/subscribers.h"
 
 #define WAITING_MAX 1024U
 #define WAITING_BYTES_MAX ((size_t)16 << 20)
-#define PUBLISHERS_MAX 4096U      /* A full cache of publishers is emptied. */
 #define JOIN_WAIT GN_SECONDS(4)   /* For this long after joining the gossip topic, a message waits for a subscriber. */
 #define SEND_WAIT GN_SECONDS(18)  /* This is less than the timeout of `ghostnet publish`. */
 #define PROMPT_WAIT GN_MS(1900)   /* A prompt message is sent within 2 s, even if the timer is late. */
 #define LINK_PAUSE GN_SECONDS(30) /* The pause after link_members has suggested a member. */
 #define NEIGHBOURS_MIN 3U
+#define RETIRED_FOR_MAX GN_MINUTES(10)
+#define GOSSIP_TOPICS_MAX 4U /* A further rekey ends the oldest topic early. */
 
-/* A node whose permit has been verified. */
-struct publisher {
-    struct gn_id writer;
-    uint64_t next;    /* The number of its next message, or 0 if that is unknown. */
-    uint32_t session; /* Its session in the current gossip topic, or 0 if that is unknown. */
-    struct gn_assembly assembly;
+/* The gossip topic of one key. After a rekey, the topic is retired, and stays joined until it has drained. */
+struct gossip_topic {
+    struct gn_list_node node;
+    struct gn_space_topics *topics;
+    struct gn_topics_subscription *subscription;
+    struct gn_id target;
+    struct gn_reception_source source;
+    gn_time_us active_at, retired_at;
 };
 
 /* A waiting message is not encrypted yet, so that it uses the key of any rekey in the meantime. */
@@ -52,13 +55,16 @@ struct gn_space_topics {
     struct gn_members *members;
     struct gn_id target;
     struct topic_key key;
-    struct gn_topics_subscription *gossip; /* NULL unless the gossip topic is joined. */
+    struct gn_topics_subscription *gossip; /* NULL unless the current gossip topic is joined. */
+    struct gn_list gossip_topics;          /* The retired topics, oldest first, and then the current topic. */
+    size_t gossip_topics_len;
+    uint64_t generation;
     gn_time_us joined_at, link_at;
     uint64_t outages; /* The outages of the gossip topic that have been reported. */
 
     struct gn_subscribers subscribers;
     struct gn_alarm subscribers_changed;
-    struct gn_map publishers; /* Maps a node id to struct publisher. */
+    struct gn_reception *reception;
 
     struct gn_envelope_permit permit;
     uint64_t published;
@@ -88,12 +94,6 @@ static const struct gn_id *current_topic_key(struct gn_space_topics *t)
         gn_envelope_key(&k->derived, &ticket->space, traffic, gn_slice_of(k->seal, ticket->seal ? sizeof k->seal : 0));
     }
     return &k->derived;
-}
-
-/* A message has no trustworthy date, so its writer's grant must have no end. */
-static enum gn_err check_writer(const struct gn_space_topics *t, const struct gn_id *writer)
-{
-    return gn_kv_writers_check(gn_replica_writers(t->replica), writer, GN_KV_VERSION_MAX);
 }
 
 /* Returns the reason why this node can neither publish nor subscribe, or NULL. */
@@ -130,135 +130,49 @@ static void link_members(struct gn_space_topics *t)
 }
 
 /* Anybody who knows the target can join the gossip topic, but only members may slow the publishers. */
-static void trust_members(struct gn_space_topics *t)
+static void trust_members(const struct gossip_topic *g)
 {
+    const struct gn_space_topics *t = g->topics;
     struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
     const struct gn_gossip *gossip = gn_topics_gossip(t->env->topics);
-    const size_t len = gn_gossip_neighbours(gossip, &t->target, neighbours, GN_ARRAY_LEN(neighbours));
+    const size_t len = gn_gossip_neighbours(gossip, &g->target, neighbours, GN_ARRAY_LEN(neighbours));
     for (size_t i = 0; i < len && i < GN_ARRAY_LEN(neighbours); i++) {
         const struct gn_id *peer = &neighbours[i].contact.id;
         const struct gn_member *m = gn_members_find(t->members, peer);
-        gn_topics_trust(t->gossip, peer, m && !m->candidate && !gn_replica_refuses(t->replica, peer));
+        gn_topics_trust(g->subscription, peer, m && !m->candidate && !gn_replica_refuses(t->replica, peer));
     }
 }
 
-static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool up)
+static void on_gossip_neighbour(void *data, const struct gn_contact *, bool)
 {
-    struct gn_space_topics *t = data;
+    const struct gossip_topic *g = data;
+    struct gn_space_topics *t = g->topics;
+    trust_members(g);
+    if (g->source.is_retired)
+        return;
     const uint64_t outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), &t->target);
     const bool is_outage = outages > t->outages;
     const struct gn_api_topic_event report = {.at_ms = gn_os_clock_wall_ms(),
                                               .neighbours = is_outage ? 0 : count_neighbours(t),
                                               .trouble = is_outage ? GN_API_TOPIC_OUTAGE : NULL};
-    (void)peer;
-    (void)up;
     t->outages = outages;
     t->link_at = 0;
-    trust_members(t);
     gn_subscribers_notify(&t->subscribers, &report);
 }
 
 /* ---- Receiving ---- */
 
-static void expire_assemblies(struct gn_space_topics *t, gn_time_us now)
-{
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&t->publishers, &cursor, NULL, &value);)
-        if (((struct publisher *)value)->assembly.expires <= now)
-            gn_assembly_clear(&((struct publisher *)value)->assembly, t->env);
-}
-
-static void forget_publishers(struct gn_space_topics *t)
-{
-    expire_assemblies(t, GN_TIME_NEVER);
-    gn_map_fini(&t->publishers);
-}
-
-/* Returns NULL unless a current writer has permitted `node` to publish. */
-static struct publisher *admit_publisher(struct gn_space_topics *t, const struct gn_id *node,
-                                         const struct gn_envelope_permit *permit)
-{
-    const enum gn_err err = gn_replica_refuses(t->replica, node) ? GN_E_PERMISSION : check_writer(t, &permit->writer);
-    if (err == GN_E_NOT_FOUND) /* A sync delivers the grant of a new writer. */
-        gn_members_want(t->members, node, false);
-    if (err)
-        return NULL;
-    struct publisher *known = gn_map_get(&t->publishers, node);
-    if (known && gn_id_eq(&known->writer, &permit->writer))
-        return known;
-    if (!gn_envelope_verify(permit, space_id_of(t), node, gn_replica_crypto(t->replica)))
-        return NULL;
-    const struct publisher verified = {.writer = permit->writer, .next = known ? known->next : 0};
-    if (known)
-        gn_assembly_clear(&known->assembly, t->env);
-    if (gn_map_len(&t->publishers) == PUBLISHERS_MAX)
-        forget_publishers(t);
-    return gn_map_set(&t->publishers, node, &verified) ? NULL : gn_map_get(&t->publishers, node);
-}
-
-/* A publisher that has restarted counts from 1 again. Its session also changes when the gossip numbers wrap around, but
- * `number` is then above the gossip number. */
-static void update_expected_number(struct publisher *p, const struct gn_gossip_message *m, uint64_t number)
-{
-    if (p->session != 0 && m->session != p->session && number <= m->number)
-        p->next = 1;
-    if (p->next == 0 || number < p->next)
-        p->next = number;
-    p->session = m->session;
-}
-
-/* After a rekey, each publisher has a new session and continues its numbers. */
-static void forget_publisher_sessions(struct gn_space_topics *t)
-{
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&t->publishers, &cursor, NULL, &value);)
-        ((struct publisher *)value)->session = 0;
-}
-
-/* Delivers a message, or all messages of a pack. */
-static void deliver_envelope(struct gn_space_topics *t, struct publisher *p, const struct gn_gossip_message *m,
-                             struct gn_envelope *e)
-{
-    const uint64_t at_ms = gn_topics_delivery_ms(t->env->topics);
-    struct gn_api_message message = {.id = m->id,
-                                     .publisher = m->publisher,
-                                     .session = m->session,
-                                     .at = m->at,
-                                     .missed = m->late ? 0 : e->number - p->next,
-                                     .late = m->late};
-    if (!m->late)
-        p->next = e->number + e->following + 1U;
-    do {
-        message.topic = e->topic;
-        message.number = e->number;
-        message.data = e->total > 0 ? gn_slice_of(p->assembly.bytes, e->total) : e->data;
-        gn_topics_note_delivered(t->env->topics, message.missed, message.late);
-        gn_subscribers_deliver(&t->subscribers, &message, at_ms);
-        message.missed = 0;
-        message.id.b[1]++; /* The payloads of a batch differ in the first byte. */
-    } while (gn_envelope_next(e));
-}
-
 static void on_gossip_message(void *data, const struct gn_gossip_message *m)
 {
-    struct gn_space_topics *t = data;
-    uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
-    struct gn_envelope e;
-    if (t->subscribers.len == 0 || m->data.len == 0)
-        return;
-    /* Gossiped writes have another key. A pack must not hold more messages than gossip has counted. */
-    const bool is_envelope = gn_envelope_open(&e, plain, m->data, current_topic_key(t)) &&
-                             e.following <= gn_topics_delivery_empty_after(t->env->topics);
-    struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
-    if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
-        return;
-    if (!m->late)
-        update_expected_number(p, m, e.number);
-    if (e.total > 0 && !gn_assembly_add(&p->assembly, t->env, &e))
-        return;
-    deliver_envelope(t, p, m, &e);
-    if (!m->late)
-        gn_assembly_clear(&p->assembly, t->env);
+    struct gossip_topic *g = data;
+    struct gn_space_topics *t = g->topics;
+    if (g->source.is_retired)
+        g->active_at = gn_os_clock_now();
+    else
+        g->source.key = *current_topic_key(t); /* A later ticket can add the seal key. */
+    g->source.has_predecessor = &g->node != gn_list_first(&t->gossip_topics);
+    if (t->subscribers.len > 0)
+        gn_reception_add(t->reception, &g->source, m);
 }
 
 static void update_interest(struct gn_space_topics *t)
@@ -273,7 +187,7 @@ static void on_subscribers_changed(void *data)
     struct gn_space_topics *t = data;
     gn_subscribers_sweep(&t->subscribers);
     if (t->subscribers.len == 0) /* Otherwise the next subscriber would have missed all messages until then. */
-        forget_publishers(t);
+        gn_reception_reset(t->reception);
     update_interest(t);
     gn_space_topics_tick(t);
 }
@@ -297,7 +211,7 @@ static const char *why_not_publish(const struct gn_space_topics *t)
         return why_excluded(t);
     if (!ticket->can_write && !ticket->is_owner)
         return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";
-    if (check_writer(t, gn_replica_writer(t->replica)))
+    if (gn_reception_check_writer(t->replica, gn_replica_writer(t->replica)))
         return "this node's write permission was revoked by the owner of the space";
     return NULL;
 }
@@ -455,11 +369,10 @@ static bool stays_local(const struct waiting_message *m, struct gn_gossip_reach 
 static void deliver_locally(struct gn_space_topics *t, const struct gn_api_space_publish *req)
 {
     const struct gn_id *self = gn_host_id(t->env->host);
-    const struct publisher *p = gn_map_get(&t->publishers, self);
     struct gn_api_message message = {.topic = req->topic,
                                      .publisher = *self,
                                      .number = t->published,
-                                     .session = p ? p->session : 0,
+                                     .session = gn_reception_session(t->reception, self),
                                      .at = gn_host_wall(t->env->host),
                                      .data = req->data};
     gn_rng_bytes(t->env->rng, message.id.b, sizeof message.id.b);
@@ -555,53 +468,105 @@ void gn_space_topics_audience(struct gn_space_topics *t, struct gn_api_call *cal
                                                     .neighbours = reach_of_topic(t, req->topic).neighbours});
 }
 
-/* ---- Startup and shutdown ---- */
+/* ---- Joining and leaving gossip topics ---- */
+
+static void leave_gossip_topic(struct gossip_topic *g)
+{
+    struct gn_space_topics *t = g->topics;
+    if (t->gossip == g->subscription)
+        t->gossip = NULL;
+    gn_topics_set_interest(g->subscription, 0);
+    gn_topics_unsubscribe(g->subscription);
+    gn_list_remove(&g->node);
+    t->gossip_topics_len--;
+    sodium_memzero(&g->source, sizeof g->source);
+    gn_alloc_free(t->env->alloc, g);
+}
+
+static void leave_oldest_gossip_topic(struct gn_space_topics *t)
+{
+    leave_gossip_topic(GN_CONTAINER_OF(gn_list_first(&t->gossip_topics), struct gossip_topic, node));
+}
+
+/* The limit applies because a removed device can keep the topic busy. */
+static void leave_if_drained(struct gossip_topic *g, gn_time_us now)
+{
+    if (gn_gossip_is_sending(gn_topics_gossip(g->topics->env->topics), &g->target))
+        g->active_at = now;
+    if (now - g->active_at >= GN_RECEPTION_DRAINED_AFTER || now - g->retired_at >= RETIRED_FOR_MAX)
+        leave_gossip_topic(g);
+}
+
+static void retire_current_topic(struct gn_space_topics *t)
+{
+    if (!t->gossip)
+        return;
+    struct gossip_topic *g = GN_CONTAINER_OF(gn_list_last(&t->gossip_topics), struct gossip_topic, node);
+    g->source.is_retired = true;
+    g->active_at = g->retired_at = gn_os_clock_now();
+    t->gossip = NULL;
+    trust_members(g);
+}
+
+void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target)
+{
+    static const struct gn_topics_listener listener = {.message = on_gossip_message, .neighbour = on_gossip_neighbour};
+    retire_current_topic(t);
+    GN_LIST_FOR_SAFE (n, after, &t->gossip_topics) /* A suspended key can become the current key again. */
+        if (gn_id_eq(&GN_CONTAINER_OF(n, struct gossip_topic, node)->target, target))
+            leave_gossip_topic(GN_CONTAINER_OF(n, struct gossip_topic, node));
+    if (t->gossip_topics_len == GOSSIP_TOPICS_MAX)
+        leave_oldest_gossip_topic(t);
+    t->target = *target;
+    t->joined_at = t->link_at = gn_os_clock_now();
+    struct gossip_topic *g = t->env->topics ? gn_alloc_zeroed(t->env->alloc, 1, sizeof *g) : NULL;
+    if (!g || gn_topics_subscribe(t->env->topics, &t->gossip, target, gn_slice_str(""), &listener, g)) {
+        gn_alloc_free(t->env->alloc, g);
+        return; /* why_excluded reports the failure to each caller. */
+    }
+    *g = (struct gossip_topic){.topics = t,
+                               .subscription = t->gossip,
+                               .target = *target,
+                               .source = {.key = *current_topic_key(t), .generation = ++t->generation}};
+    gn_list_push_back(&t->gossip_topics, &g->node);
+    t->gossip_topics_len++;
+    t->outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), target);
+    update_interest(t);
+}
 
 void gn_space_topics_tick(struct gn_space_topics *t)
 {
-    expire_assemblies(t, gn_os_clock_now());
-    if (t->gossip) /* A new neighbour proves its membership only in its first sync. */
-        trust_members(t);
+    gn_reception_tick(t->reception);
+    GN_LIST_FOR_SAFE (n, after, &t->gossip_topics) {
+        struct gossip_topic *g = GN_CONTAINER_OF(n, struct gossip_topic, node);
+        trust_members(g); /* A new neighbour proves its membership only in its first sync. */
+        if (g->source.is_retired)
+            leave_if_drained(g, gn_os_clock_now());
+    }
     if (why_excluded(t))
         gn_subscribers_fail(&t->subscribers, GN_E_REFUSED, why_excluded(t));
     else if (t->subscribers.len > 0)
         link_members(t);
 }
 
-static void detach_gossip(struct gn_space_topics *t)
-{
-    if (!t->gossip)
-        return;
-    gn_topics_set_interest(t->gossip, 0);
-    gn_topics_unsubscribe(t->gossip);
-    t->gossip = NULL;
-}
-
-void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target)
-{
-    static const struct gn_topics_listener listener = {.message = on_gossip_message, .neighbour = on_gossip_neighbour};
-    detach_gossip(t);
-    forget_publisher_sessions(t);
-    t->target = *target;
-    t->joined_at = t->link_at = gn_os_clock_now();
-    if (!t->env->topics || gn_topics_subscribe(t->env->topics, &t->gossip, target, gn_slice_str(""), &listener, t))
-        return; /* why_excluded reports the failure to each caller. */
-    t->outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), target);
-    update_interest(t);
-}
+/* ---- Startup and shutdown ---- */
 
 struct gn_space_topics *gn_space_topics_new(const struct gn_spaces_env *env, struct gn_replica *replica,
                                             struct gn_members *members)
 {
     struct gn_space_topics *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
-    if (!t)
+    if (t)
+        t->reception = gn_reception_new(env, replica, members, &t->subscribers);
+    if (!t || !t->reception) {
+        gn_alloc_free(env->alloc, t);
         return NULL;
+    }
     t->env = env;
     t->replica = replica;
     t->members = members;
     gn_subscribers_init(&t->subscribers, env, &t->subscribers_changed);
     gn_list_init(&t->waiting);
-    gn_map_init(&t->publishers, env->alloc, GN_ID_BYTES, sizeof(struct publisher), PUBLISHERS_MAX);
+    gn_list_init(&t->gossip_topics);
     gn_alarm_init(&t->subscribers_changed, env->group, on_subscribers_changed, t);
     gn_alarm_init(&t->send, env->group, send_waiting_messages, t);
     return t;
@@ -611,8 +576,9 @@ void gn_space_topics_close(struct gn_space_topics *t, bool has_left)
 {
     const enum gn_err err = has_left ? GN_E_NOT_FOUND : GN_E_CLOSED;
     const char *detail = has_left ? "this node has left the space" : NULL;
-    detach_gossip(t);
-    forget_publishers(t);
+    while (t->gossip_topics_len > 0)
+        leave_oldest_gossip_topic(t);
+    gn_reception_reset(t->reception);
     gn_subscribers_fail(&t->subscribers, err, detail);
     for (struct gn_list_node *n; (n = gn_list_first(&t->waiting));)
         gn_api_fail(dequeue_message(GN_CONTAINER_OF(n, struct waiting_message, node)), err, detail);
@@ -623,6 +589,7 @@ void gn_space_topics_free(struct gn_space_topics *t)
     if (!t)
         return;
     gn_space_topics_close(t, false);
+    gn_reception_free(t->reception);
     gn_subscribers_sweep(&t->subscribers);
     gn_alarm_stop(&t->subscribers_changed);
     gn_alarm_stop(&t->send);

@@ -16,7 +16,8 @@ struct gn_space_topics;
 /* Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_space_topics *gn_space_topics_new(const struct gn_spaces_env *env, struct gn_replica *replica,
                                             struct gn_members *members);
-/* Moves to the gossip topic `target`. Call this at the start, and after each rekey. The subscriptions continue. */
+/* Moves to the gossip topic `target`. Call this at the start, and after each rekey. The subscriptions continue, and
+ * still receive the messages of the previous topic until that topic has been idle for 10 s, for at most ten minutes. */
 void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target);
 /* Fails all calls, and leaves the gossip topic. `has_left` is false if the node is only stopping. */
 void gn_space_topics_close(struct gn_space_topics *t, bool has_left);
