@@ -20,7 +20,7 @@ import episodes  # noqa: E402 - The import needs the path above.
 from clients import FAULTS, Client  # noqa: E402
 from episode import COUNTERS, LENGTHS, RESET_OF_KEY, Episode, verdict as verdict_on  # noqa: E402
 from ghostnet import aio  # noqa: E402
-from judge import Operation, violations  # noqa: E402
+from judge import VIEW_JUDGES, Operation, violations  # noqa: E402
 
 
 def the_judge_accepts_right_histories_and_names_each_fault():
@@ -100,6 +100,17 @@ def an_episode_allows_only_the_failures_and_waits_that_its_fault_explains():
             (["waits"], violated("cut", ("increment", 0, 0, 6.1, 1))), (["failures"], violated("cut", ("reset", 0, 2, 5, None))),
             (["waits"], violated("cut", ("increment", 0, 0, 5, 1), ("increment", 0, 5, 6.5, 2))))):
         check(found == expected, f"history {number}: expected {expected}, got {found}")
+
+
+def the_judge_accepts_only_whole_batches():
+    first, second = ("1 a b", 1), ("2 b c", 2)
+    right = [("record", {}), ("record", {"a": ("x", 1), "b": ("x", 2)}), ("transfer", {}), ("transfer", {"a": ("-5", 1), "b": ("1005", 1)}),
+             ("move", {"b": ("1000", 1)}), ("overlap", {"a": first, "b": second, "c": second}), ("overlap", {"b": second, "c": second})]
+    wrong = [("record", {"a": ("x", 1)}), ("record", {"a": ("x", 1), "b": ("y", 1)}), ("transfer", {"a": ("0", 1), "b": ("1005", 2)}),
+             ("move", {"a": ("1000", 1), "b": ("1000", 2)}), ("overlap", {"a": first}), ("overlap", {"a": first, "b": first, "c": second})]
+    for kind, view in right + wrong:
+        found = list(VIEW_JUDGES[kind][1](view, ["a", "b"]))
+        check(bool(found) == ((kind, view) in wrong), f"{kind} {view}: {found}")
 
 
 def check_history(history):
@@ -295,6 +306,7 @@ def real_counters_are_exact_through_any_single_fault():
 if __name__ == "__main__":
     main(the_judge_accepts_right_histories_and_names_each_fault, the_judge_orders_resets_and_deletions_among_increments,
          the_judge_accepts_random_histories_of_one_server, an_episode_allows_only_the_failures_and_waits_that_its_fault_explains,
+         the_judge_accepts_only_whole_batches,
          simulated_counters_are_exact_through_any_single_fault, real_counters_are_exact_through_any_single_fault,
          conditions_are_exact_before_a_cut_on_both_sides_and_after_it,
          a_lock_passes_to_the_majority_only_after_its_holder_has_stopped, a_restored_voter_helps_nobody_to_a_lock_that_it_has_granted,

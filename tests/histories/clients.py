@@ -1,12 +1,16 @@
-"""clients.py - programs that count, claim and lock through Python's asyncio client, and record what they see."""
+"""clients.py - programs that count, claim, lock and write batches through Python's asyncio client, and record what they see."""
 import asyncio
+import base64
 import contextlib
 import dataclasses
+import random
 from typing import Callable, Iterator
 
 import ghostnet
+from batches import Subject
 from ghostnet import aio
-from judge import Operation
+from ghostnet._http import Request
+from judge import TOTAL, Operation, View
 
 WORK_STEP_S = 0.1
 FAULTS = (ghostnet.Timeout, ghostnet.Unavailable)
@@ -91,3 +95,52 @@ class Client:
         with contextlib.suppress(ghostnet.Exists, ghostnet.Denied, ghostnet.LockLost, *FAULTS):
             async with await self.space.lock(name, once=True, timeout=timeout) as lock:
                 self.update(self.begin("job", name), lock.fence)
+
+
+async def read_view(space: aio.Space, subject: Subject) -> View:
+    page = await space._http.call(Request("GET", "/v1/spaces/{space}/entries", space.id, query={"prefix": f"{subject.name}/"}))
+    assert not page["more"]
+    return {entry["key"]: (base64.b64decode(entry["value_base64"]).decode(), entry["version"]) for entry in page["entries"]}
+
+
+@dataclasses.dataclass
+class BatchClient:
+    """Follows the discipline of each subject."""
+    name: str
+    space: aio.Space
+    draw: random.Random
+    count: int = 0
+
+    def choose_values(self, subject: Subject, view: View) -> dict[str, str | None]:
+        """None deletes a key."""
+        self.count += 1
+        batch, keys = f"{self.name}#{self.count}", subject.keys
+        if subject.kind == "record":
+            return dict.fromkeys(keys, batch)
+        if subject.kind == "overlap":
+            chosen = sorted(self.draw.sample(keys, self.draw.choice((1, 2, 2, 3))))
+            return dict.fromkeys(chosen, " ".join([batch, *chosen]))
+        if subject.kind == "move":
+            return {key: None if key in view else str(TOTAL) for key in (keys if view else keys[:1])}
+        balances = {key: int(view[key][0]) if key in view else 0 for key in keys} if view else dict.fromkeys(keys, 0) | {keys[0]: TOTAL}
+        (payer, payee), amount = self.draw.sample(keys, 2), self.draw.randrange(1, TOTAL)
+        return {key: str(balance + amount * ((key == payee) - (key == payer))) for key, balance in balances.items()}
+
+    async def write(self, subject: Subject) -> bool:
+        """Returns false if a condition has failed."""
+        needs_view = subject.is_conditional or subject.kind in ("transfer", "move")
+        if subject.is_conditional or self.draw.random() < 0.2:  # The turn of one key must bring the rest of its batch along.
+            with contextlib.suppress(ghostnet.NotFound):
+                await self.space.entry(self.draw.choice(subject.keys), latest=True)
+        view = await read_view(self.space, subject) if needs_view else {}
+        operations: list[ghostnet.Put | ghostnet.Delete] = []
+        for key, value in self.choose_values(subject, view).items():
+            version = view.get(key, ("", 0))[1] if subject.is_conditional else None
+            operations.append(ghostnet.Delete(key) if value is None else ghostnet.Put(key, value, if_version=version))
+            if subject.ballast:
+                operations.append(ghostnet.Put(f"ballast/{key}", self.draw.randbytes(subject.ballast)))
+        try:
+            await self.space.batch(operations, wait=self.draw.choice((None, None, None, 2)), timeout=2)  # A write that waits is pushed.
+        except ghostnet.Conflict:
+            return False
+        return True

@@ -1,7 +1,7 @@
-"""judge.py - decides whether one server could have produced a history. It knows only what the clients saw."""
+"""judge.py - decides whether one server could have produced a history, and whether a read shows whole batches. It knows only what the clients saw."""
 import bisect
 import itertools
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import Callable, Iterable, Iterator, Optional
 
@@ -132,3 +132,36 @@ def violations(history: Iterable[Operation]) -> list[str]:
         if not operation.is_refused and operation.kind != "write":
             subjects[JUDGES[operation.kind], operation.name, operation.group].append(operation)
     return [violation for (judge, _, _), operations in subjects.items() for violation in judge(operations)]
+
+
+# ---- Batches. Each rule judges a view, which has the value and the version of each key that one request has found. ----
+
+View = dict[str, tuple[str, int]]
+TOTAL = 1000
+
+
+def judge_record(view: View, keys: list[str]) -> Iterator[str]:
+    """Every batch has written one value to all of the keys."""
+    values = Counter(view[key][0] if key in view else None for key in keys)
+    if len(values) > 1:
+        yield f"the fields of the record with {keys[0]} differ: {dict(values)}"
+
+
+def judge_total(view: View, _: list[str]) -> Iterator[str]:
+    """Every batch has written all accounts, or has deleted the empty ones. No account exists before the first batch."""
+    total = sum(int(value) for value, _ in view.values())
+    if view and total != TOTAL:
+        yield f"the accounts have a total of {total} instead of {TOTAL}: {view}"
+
+
+def judge_overlap(view: View, _: list[str]) -> Iterator[str]:
+    """A value is the name of its batch, followed by that batch's keys. Each of those keys must show that batch or a later one."""
+    for key, (value, version) in view.items():
+        for other in value.split()[1:]:
+            if other not in view or view[other][0] != value and view[other][1] < version:
+                yield f"{key} shows the batch '{value}' with the version {version}, but {other} shows {view.get(other, 'nothing')}"
+
+
+# The rule for each kind of subject, and its judge.
+VIEW_JUDGES: dict[str, tuple[str, Callable[[View, list[str]], Iterator[str]]]] = {
+    "record": ("records", judge_record), "transfer": ("totals", judge_total), "move": ("totals", judge_total), "overlap": ("overlaps", judge_overlap)}
