@@ -3,9 +3,9 @@
  *   bench_kv_contender WORK PORT NAME START END [SPACE FIELDS]
  *
  * WORK is "count", which increments the key NAME with conditional writes, or "lock", which acquires and releases the
- * lock NAME. START and END are times of the monotonic clock, so that several clients work together. With SPACE and the
- * header FIELDS, the server at 127.0.0.1:PORT is ghostnet, and otherwise etcd. The output is the number of completed
- * operations. */
+ * lock NAME. With the NAME "A,B", each transaction increments both keys. START and END are times of the monotonic
+ * clock, so that several clients work together. With SPACE and the header FIELDS, the server at 127.0.0.1:PORT is
+ * ghostnet, and otherwise etcd. The output is the number of completed operations. */
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -20,7 +20,11 @@ struct message {
 
 struct contender {
     const char *name;
-    uint64_t version, number; /* The last state of the counter that this client has seen. */
+    struct counter {
+        const char *name;
+        uint64_t version, number; /* The last state that this client has seen. */
+    } counters[2];
+    size_t counters_len;
     int fd;
 
     /* ghostnet only */
@@ -81,12 +85,13 @@ static void count_in_ghostnet(struct contender *c)
 {
     char request[MESSAGE_MAX];
     struct message response;
+    struct counter *counter = c->counters;
     for (;;) {
         /* etcd, too, responds when two members have stored a write. */
         (void)snprintf(request, sizeof request,
                        "PUT /v1/kv/%s/%s?wait=2 HTTP/1.1\r\n%sIf-Match: \"%" PRIu64 "\"\r\n"
                        "Content-Type: application/octet-stream\r\nContent-Length: 10\r\n\r\n%010" PRIu64,
-                       c->space, c->name, c->fields, c->version, c->number + 1);
+                       c->space, c->name, c->fields, counter->version, counter->number + 1);
         const uint64_t status = exchange(c, request, &response);
         if (status == 200)
             break;
@@ -94,11 +99,43 @@ static void count_in_ghostnet(struct contender *c)
         (void)snprintf(request, sizeof request, "GET /v1/kv/%s/%s?latest=1 HTTP/1.1\r\n%s\r\n", c->space, c->name,
                        c->fields);
         require(exchange(c, request, &response) == 200, (const char *)response.bytes);
-        c->version = number_after(&response, "\r\netag: \"");
-        c->number = number_after(&response, "\r\n\r\n");
+        counter->version = number_after(&response, "\r\netag: \"");
+        counter->number = number_after(&response, "\r\n\r\n");
     }
-    c->version = number_after(&response, "\r\netag: \"");
-    c->number++;
+    counter->version = number_after(&response, "\r\netag: \"");
+    counter->number++;
+}
+
+static void count_pair_in_ghostnet(struct contender *c)
+{
+    char request[MESSAGE_MAX], body[MESSAGE_MAX / 4];
+    struct message response;
+    struct counter *pair = c->counters;
+    for (;;) {
+        const int size = snprintf(
+            body, sizeof body,
+            "{\"operations\":[{\"key\":\"%s\",\"value\":\"%010" PRIu64 "\",\"if_version\":%" PRIu64
+            "},{\"key\":\"%s\",\"value\":\"%010" PRIu64 "\",\"if_version\":%" PRIu64 "}]}",
+            pair[0].name, pair[0].number + 1, pair[0].version, pair[1].name, pair[1].number + 1, pair[1].version);
+        (void)snprintf(
+            request, sizeof request,
+            "POST /v1/kv/%s?wait=2 HTTP/1.1\r\n%sContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+            c->space, c->fields, size, body);
+        const uint64_t status = exchange(c, request, &response);
+        if (status == 200)
+            break;
+        require(status == 412, (const char *)response.bytes);
+        for (size_t i = 0; i < 2; i++) {
+            (void)snprintf(request, sizeof request, "GET /v1/kv/%s/%s?latest=1 HTTP/1.1\r\n%s\r\n", c->space,
+                           pair[i].name, c->fields);
+            require(exchange(c, request, &response) == 200, (const char *)response.bytes);
+            pair[i].version = number_after(&response, "\r\netag: \"");
+            pair[i].number = number_after(&response, "\r\n\r\n");
+        }
+    }
+    pair[0].version = pair[1].version = number_after(&response, "\"versions\":[");
+    pair[0].number++;
+    pair[1].number++;
 }
 
 static void lock_in_ghostnet(struct contender *c)
@@ -160,7 +197,8 @@ static uint64_t take_varint(const uint8_t **at)
     return value;
 }
 
-static struct value field_of(struct value message, unsigned field_number)
+/* Skips the first `skipped` fields with that number. */
+static struct value repeated_field_of(struct value message, unsigned field_number, size_t skipped)
 {
     require(message.bytes != NULL, "a part of the response is missing");
     for (const uint8_t *at = message.bytes; at < message.bytes + message.size_or_number;) {
@@ -170,10 +208,15 @@ static struct value field_of(struct value message, unsigned field_number)
             value.bytes = at;
             at += value.size_or_number;
         }
-        if (tag >> 3 == field_number)
+        if (tag >> 3 == field_number && skipped-- == 0)
             return value;
     }
     return (struct value){0};
+}
+
+static struct value field_of(struct value message, unsigned field_number)
+{
+    return repeated_field_of(message, field_number, 0);
 }
 
 /* ---- etcd ---- */
@@ -255,32 +298,39 @@ static void add_operation(struct message *transaction, unsigned branch, unsigned
     add_bytes(transaction, branch, operation.bytes, operation.size);
 }
 
-/* The transaction puts the next number if the key's version is unchanged, and otherwise reads the key. etcd's version
- * counts the writes of a key, so it equals the counter. */
+/* The transaction puts the next numbers if the keys' versions are unchanged, and otherwise reads the keys. etcd's
+ * version counts the writes of a key, so it equals the counter. */
 static void count_in_etcd(struct contender *c)
 {
     enum { COMPARE = 1, SUCCESS = 2, FAILURE = 3, RANGE = 1, PUT = 2 };
     enum { SUCCEEDED = 2, RESPONSES = 3, KEY_VALUES = 2, VERSION = 4 };
     for (;;) {
-        char number[32];
-        struct message comparison = {0};
-        struct message arguments = {0};
         struct message transaction = {0};
-        add_bytes(&comparison, 3, c->name, strlen(c->name));
-        add_number(&comparison, VERSION, c->version);
-        add_bytes(&transaction, COMPARE, comparison.bytes, comparison.size);
-        add_bytes(&arguments, 1, c->name, strlen(c->name));
-        add_operation(&transaction, FAILURE, RANGE, &arguments);
-        add_bytes(&arguments, 2, number, (size_t)snprintf(number, sizeof number, "%010" PRIu64, c->version + 1));
-        add_operation(&transaction, SUCCESS, PUT, &arguments);
+        for (const struct counter *counter = c->counters; counter < c->counters + c->counters_len; counter++) {
+            char number[32];
+            struct message comparison = {0};
+            struct message arguments = {0};
+            add_bytes(&comparison, 3, counter->name, strlen(counter->name));
+            add_number(&comparison, VERSION, counter->version);
+            add_bytes(&transaction, COMPARE, comparison.bytes, comparison.size);
+            add_bytes(&arguments, 1, counter->name, strlen(counter->name));
+            add_operation(&transaction, FAILURE, RANGE, &arguments);
+            add_bytes(&arguments, 2, number,
+                      (size_t)snprintf(number, sizeof number, "%010" PRIu64, counter->version + 1));
+            add_operation(&transaction, SUCCESS, PUT, &arguments);
+        }
 
         const struct value response = call(c, "/etcdserverpb.KV/Txn", &transaction);
         if (field_of(response, SUCCEEDED).size_or_number)
             break;
-        const struct value range = field_of(field_of(response, RESPONSES), RANGE);
-        c->version = field_of(field_of(range, KEY_VALUES), VERSION).size_or_number;
+        for (size_t i = 0; i < c->counters_len; i++) {
+            const struct value range = field_of(repeated_field_of(response, RESPONSES, i), RANGE);
+            const struct value entry = field_of(range, KEY_VALUES); /* Only the other counter may exist so far. */
+            c->counters[i].version = entry.bytes ? field_of(entry, VERSION).size_or_number : 0;
+        }
     }
-    c->version++;
+    for (size_t i = 0; i < c->counters_len; i++)
+        c->counters[i].version++;
 }
 
 static void lock_in_etcd(struct contender *c)
@@ -299,16 +349,17 @@ int main(int argc, char **argv)
 {
     static struct contender c;
     require(argc == 6 || argc == 8, "usage: bench_kv_contender WORK PORT NAME START END [SPACE FIELDS]");
-    const bool counts = strcmp(argv[1], "count") == 0;
+    const bool counts = strcmp(argv[1], "lock") != 0;
     const uint16_t port = (uint16_t)strtoul(argv[2], NULL, 10);
     void (*work)(struct contender *) = counts ? count_in_etcd : lock_in_etcd;
     c.name = argv[3];
+    for (char *names = argv[3]; names && c.counters_len < 2; c.counters_len++)
+        c.counters[c.counters_len] = (struct counter){.name = strsep(&names, ","), .version = argc == 8};
     c.fd = connect_to(port);
     if (argc == 8) {
-        work = counts ? count_in_ghostnet : lock_in_ghostnet;
+        work = !counts ? lock_in_ghostnet : c.counters_len == 1 ? count_in_ghostnet : count_pair_in_ghostnet;
         c.space = argv[6];
         c.fields = argv[7];
-        c.version = 1;
         c.lock_fd = connect_to(port);
     } else {
         open_session(&c);

@@ -11,7 +11,7 @@
     stall    reads, pings and a stream's echo during writes, with and without 0.5 s added to each sync
     large    the time to import 1,000,000 keys relative to their first tenth, disk use, a new member's first sync, and overwrites
     redis    one node and Redis with appendfsync always, both driven by redis-benchmark
-    turns    increments of one key by 24 clients, conditional writes without contention, and hand-overs of a lock among the members
+    turns    increments of one key by 24 clients, overlapping transactions, conditional writes without contention, and hand-overs of a lock
     far      the same with a 40 ms round trip between the members (requires root)
     idle     the traffic of 64 idle spaces (not run by default)
 
@@ -54,6 +54,7 @@ RATIO_GOALS = {"import": 1.1, "writes, 1 client": 1.0, "writes, 64 clients": 1.5
                "40 ms line: values of 4 kB": 1.0, "40 ms line: values of 60 kB": 1.0, "syncs of 10 ms: writes, 64 clients": 1.0,
                "slow line: writes, 4 clients": 0.9, "slow line: catching up": 0.9,
                "contended increments": 2.0, "hand-overs of a lock": 2.0, "conditional writes, 1 client": 1.0, "conditional writes, 24 clients": 1.0,
+               "overlapping transactions, 3 clients": 1.0, "overlapping transactions, 24 clients": 1.0,
                "40 ms line: contended increments": 1.0, "40 ms line: hand-overs of a lock": 1.0,
                "40 ms line: conditional writes, 1 client": 1.0, "40 ms line: conditional writes, 24 clients": 1.0}
 LOWER_LIMITS = {"first sync": 39750}
@@ -125,9 +126,13 @@ def measure_turns(report: Report, system: str, o: argparse.Namespace, round_trip
     """The 24 clients are spread evenly over the members. The single client uses etcd's leader."""
     label, hosts = f"{round_trip_ms} ms line: " if round_trip_ms else "", HOSTS * 8
     own_keys = [(host, f"own-{number}") for number, host in enumerate(hosts)]
+    accounts = [f"account-{number}" for number in range(len(HOSTS))]
+    pairs = [(host, f"{accounts[number]},{accounts[number - 1]}") for number, host in enumerate(HOSTS)]  # Any two pairs share a key.
     with start(system, round_trip_ms) as cluster:
-        cluster.prepare_contenders(["shared", "single", *(key for _, key in own_keys)])
+        cluster.prepare_contenders(["shared", "single", *accounts, *(key for _, key in own_keys)])
         report(f"{label}contended increments", cluster.contend("count", [(host, "shared") for host in hosts], o.seconds), "1/s")
+        report(f"{label}overlapping transactions, 3 clients", cluster.contend("count", pairs, o.seconds), "1/s")
+        report(f"{label}overlapping transactions, 24 clients", cluster.contend("count", pairs * 8, o.seconds), "1/s")
         report(f"{label}conditional writes, 1 client", cluster.contend("count", [(cluster.host, "single")], o.seconds), "1/s")
         report(f"{label}conditional writes, 24 clients", cluster.contend("count", own_keys, o.seconds), "1/s")
         report(f"{label}hand-overs of a lock", cluster.contend("lock", [(host, "lock") for host in HOSTS], o.seconds), "1/s")

@@ -110,8 +110,9 @@ class Cluster:
         rate = completed / (time.monotonic() - began)
         self.settle()
         if work == "count":
-            counted = sum(map(self.count_of, {name for _, name in clients}))
-            check(counted == completed, f"{completed} increments have counted to {counted}")
+            counted = sum(map(self.count_of, {key for _, name in clients for key in name.split(",")}))
+            increments = completed * len(clients[0][1].split(","))
+            check(counted == increments, f"{increments} increments have counted to {counted}")
         return rate
 
     def run(self, host: str, *command: object) -> str:
