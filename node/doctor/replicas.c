@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "node/api/replicas.h"
 #include "node/spaces/spaces.h"
+#include "rpc/api/whole.h"
 
 #define LAG_WARNING GN_MINUTES(5)
 #define UNPROTECTED_WARNING GN_MINUTES(10) /* An unprotected write is reported for this long. */
@@ -75,7 +76,8 @@ static bool check_replica(struct gn_machine_report *report, const struct gn_api_
     for (size_t i = 0; i < r->members_len; i++)
         if (has_problem(&r->members[i]) && affected++ == 0)
             first = &r->members[i];
-    if (r->state.behind && strcmp(r->state.behind, GN_API_SPACE_RECEIVING) == 0)
+    const char *behind = r->state.behind ? r->state.behind : "";
+    if (strcmp(behind, GN_API_SPACE_RECEIVING) == 0 || strcmp(behind, GN_API_SPACE_PARTS) == 0)
         gn_machine_say(report, "spaces", "warn", "wait with 'ghostnet kv space wait'",
                        "the space %s may return outdated values, because %s", space, r->state.behind);
     else if (r->state.behind)

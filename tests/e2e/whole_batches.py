@@ -1,8 +1,12 @@
 """Every member shows a batch whole, and one of two concurrent batches wins all the keys that they share."""
+import random
+
 from kv_batches import batch
+from kv_conflicts import losers, make_team
 from libredis import OK, Client, serve, token_of
 from libswarm import Swarm, check, main
 from spaces import content, join, wait_equal
+from turns import REDIS, together, wait_for_deciders
 
 
 def redis_client(node, space):
@@ -47,5 +51,35 @@ def one_of_two_concurrent_batches_wins_all_keys():
         check(not mixed, f"{len(mixed)} of 100 records have fields of both writes")
 
 
+def a_batch_that_exceeds_a_gossip_message_is_never_seen_in_parts():
+    with Swarm(REDIS) as swarm:
+        (writer, reader), space = make_team(swarm, ["read"])
+        keys, client = [f"route/{number}" for number in range(100)], redis_client(reader, space)
+        for letter in "abcdefgh":
+            check(batch(writer, space, puts(keys, letter * 2000))[0] == 200, "the batch has failed")
+            while (shown := {value and value[:1] for value in client.call(["MGET", *keys])}) != {letter.encode()}:
+                check(len(shown) == 1, f"the reader sees the batches {shown}")
+
+
+def overlapping_transactions_of_three_members_stay_exact():
+    accounts, rounds = list("abcd"), 15
+
+    def count(client):
+        draw = random.Random(clients.index(client))
+        for _ in range(rounds):
+            reply = client.pipeline("MULTI", *(f"INCR {key}" for key in draw.sample(accounts, 2)), "EXEC")[-1]
+            check(isinstance(reply, list), f"{reply}")
+
+    with Swarm(REDIS) as swarm:
+        nodes, space = make_team(swarm, ["write", "write"])
+        wait_for_deciders(nodes, space)
+        clients = [redis_client(node, space) for node in nodes * 3]  # The transactions of one member then overwrite each other in one commit.
+        together(count, clients)
+        wait_equal(nodes, space)
+        total = sum(map(int, clients[0].call(["MGET", *accounts])))
+        check(total == 2 * rounds * len(clients) and not any(losers(node, space) for node in nodes), f"the total is {total}")
+
+
 if __name__ == "__main__":
-    main(only_the_writes_of_a_transaction_share_a_version, one_of_two_concurrent_batches_wins_all_keys)
+    main(only_the_writes_of_a_transaction_share_a_version, one_of_two_concurrent_batches_wins_all_keys,
+         a_batch_that_exceeds_a_gossip_message_is_never_seen_in_parts, overlapping_transactions_of_three_members_stay_exact)

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/sync/intake.h"
 
 /* ---- life ---- */
 
@@ -272,4 +273,11 @@ void spaces_look(struct spaces_world *s, unsigned i, struct spaces_answer *a, co
     a->wanted = *space;
     gn_spaces_all(s->members[i].spaces, call);
     (void)wait_for(s, a);
+}
+
+enum gn_err spaces_take(struct gn_replica *r, struct gn_slice item)
+{
+    struct gn_intake in = {0};
+    const enum gn_err err = gn_kv_item_decode(&in.item, item);
+    return err ? err : gn_intake_store(r, &in);
 }

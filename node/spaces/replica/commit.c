@@ -27,6 +27,7 @@ struct pending_batch {
     size_t len, bytes;      /* The number of writes, and the total size of their entries. */
     bool is_atomic;         /* True if entries were reserved as atomic. */
     bool has_retraction;
+    bool is_pinned; /* True if `len` already counts the following writes. */
 };
 
 struct gn_spaces_store {
@@ -290,13 +291,15 @@ static bool fits_batch(const struct gn_spaces_store *s, size_t len, bool use_res
 
 void gn_commit_make_room(struct gn_spaces_store *s, size_t len, bool use_reserve)
 {
-    if (!fits_batch(s, len, use_reserve))
+    if (!s->open.is_pinned && !fits_batch(s, len, use_reserve))
         (void)gn_spaces_store_commit(s);
 }
 
 enum gn_err gn_commit_join(struct gn_spaces_store *s, bool use_reserve)
 {
     GN_CHECK(s->open.len <= GN_SPACE_ATOMIC_MAX);
+    if (s->open.is_pinned)
+        return GN_OK;
     gn_commit_make_room(s, 1, use_reserve);
     if (!gn_lmdb_space_in_batch(s->db)) {
         enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
@@ -316,11 +319,24 @@ enum gn_err gn_commit_reserve(struct gn_spaces_store *s, size_t len, bool use_re
     GN_CHECK(len > 0 && len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_ATOMIC_MAX));
     gn_commit_make_room(s, len, use_reserve);
     const enum gn_err err = gn_commit_join(s, use_reserve);
-    if (err)
+    if (err || s->open.is_pinned)
         return err;
     s->open.len += len - 1U;
     s->open.is_atomic |= is_atomic;
     return GN_OK;
+}
+
+enum gn_err gn_spaces_store_pin(struct gn_spaces_store *s, size_t len)
+{
+    GN_CHECK(!s->open.is_pinned);
+    const enum gn_err err = gn_commit_reserve(s, gn_min(len, (size_t)GN_SPACE_ATOMIC_MAX), false, true);
+    s->open.is_pinned = !err;
+    return err;
+}
+
+void gn_spaces_store_unpin(struct gn_spaces_store *s)
+{
+    s->open.is_pinned = false;
 }
 
 void gn_commit_add_bytes(struct gn_spaces_store *s, size_t bytes)

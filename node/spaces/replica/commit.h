@@ -58,6 +58,10 @@ bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s);
 bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len);
 /* Schedules a commit as if a caller were waiting. The `committed` callback follows even if no batch is open. */
 void gn_spaces_store_commit_soon(struct gn_spaces_store *s);
+/* Opens a batch with room for `len` atomic entries. Until gn_spaces_store_unpin, no limit ends that batch, so all
+ * writes reach the disk together or not at all. The caller must not return to the event loop in between. */
+enum gn_err gn_spaces_store_pin(struct gn_spaces_store *s, size_t len);
+void gn_spaces_store_unpin(struct gn_spaces_store *s);
 /* Returns true if a batch is open or being synced. Data that is read meanwhile may still be rolled back, and its change
  * numbers may then be reused. */
 bool gn_spaces_store_is_pending(const struct gn_spaces_store *s);

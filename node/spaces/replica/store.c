@@ -7,12 +7,14 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "node/names/names.h"
 #include "node/spaces/conflicts/renewals.h"
 #include "node/spaces/replica/default_note.h"
 #include "node/spaces/replica/sealing.h"
 #include "node/spaces/sync/source.h"
+#include "overlay/spaces/conflict.h"
 #include "overlay/spaces/epoch.h"
 #include "overlay/spaces/hidden.h"
 #include "overlay/spaces/validate.h"
@@ -72,6 +74,7 @@ struct gn_replica {
     gn_replica_replace_fn on_replace; /* May be NULL. */
     gn_replica_put_fn on_put;
     void *on_put_owner;
+    struct gn_replica_gaps gaps;
     uint64_t hidden_changes;
     bool news;
     bool has_deletions; /* See gn_replica_take_deletions. */
@@ -414,6 +417,23 @@ void gn_replica_on_replace(struct gn_replica *r, gn_replica_replace_fn on_replac
     r->on_replace = on_replace;
 }
 
+static void record_gaps(struct gn_replica *r, const struct gn_replica_slot *old, const struct gn_kv_entry *e,
+                        uint64_t change)
+{
+    const bool is_own = gn_kv_conflict_is_same_node(e->author, r->author);
+    if (old->found && gn_kv_conflict_is_same_node(old->entry.author, r->author)) {
+        r->gaps.replaced = gn_max(r->gaps.replaced, old->change);
+        r->gaps.displaced = gn_max(r->gaps.displaced, is_own ? 0 : old->change);
+    }
+    if (is_own && r->groups.is_signed) /* A node that was restored from a backup receives its own entries. */
+        r->gaps = (struct gn_replica_gaps){change, change};
+}
+
+struct gn_replica_gaps gn_replica_gaps(const struct gn_replica *r)
+{
+    return r->gaps;
+}
+
 enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e,
                            const struct gn_id *hash, unsigned index)
 {
@@ -440,6 +460,8 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
         err = gn_space_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
         err = gn_lmdb_space_put(r->db, r->number, &row);
+    if (!err)
+        record_gaps(r, slot, e, row.change);
     if (!err && r->on_put)
         r->on_put(r->on_put_owner, row.change, slot);
     if (!err && slot->found)
@@ -940,6 +962,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     r->author = gn_kv_conflict_author(&ticket->space, gn_host_id(set->env->host), &r->crypto);
     gn_conflict_store_set_node(&r->losers, r->author, set->env->log);
     gn_replica_renew_author(r);
+    r->gaps.replaced = r->gaps.displaced = gn_spaces_store_last_change(s); /* The earlier runs are unknown. */
     gn_list_push_back(&set->replicas, &r->node);
     set->replicas_len++;
     *out = r;

@@ -79,6 +79,29 @@ static enum gn_err read_replica_next(void *ctx, struct gn_slice *entry, uint64_t
     return GN_E_NOT_FOUND;
 }
 
+static bool copy_first_row(void *data, const struct gn_space_entry *row)
+{
+    *(struct gn_space_entry *)data = *row;
+    return false;
+}
+
+enum gn_err gn_spaces_source_next_change(const struct gn_kv_source *calls, struct gn_slice *entry, uint64_t *group,
+                                         uint64_t *change)
+{
+    struct gn_spaces_source *s = calls->ctx;
+    struct gn_space_entry row;
+    do {
+        row = (struct gn_space_entry){0};
+        const enum gn_err err = gn_lmdb_space_changes(s->db, s->number, *change, copy_first_row, &row);
+        if (err || row.change == 0)
+            return err ? err : GN_E_NOT_FOUND;
+        *change = row.change;
+    } while (!may_send_entry(s, row.bytes));
+    *entry = row.bytes;
+    *group = gn_space_groups_number_of(row.group);
+    return GN_OK;
+}
+
 static enum gn_err read_replica_group(void *ctx, struct gn_slice *item, uint64_t group)
 {
     const struct gn_spaces_source *s = ctx;

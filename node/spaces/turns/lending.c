@@ -3,7 +3,7 @@
 
 #include "base/os_clock.h"
 #include "node/spaces/sync/first_sync.h"
-#include "node/spaces/sync/intake.h"
+#include "node/spaces/turns/awaited.h"
 #include "node/spaces/turns/outbox.h"
 #include "overlay/turns/lender.h"
 
@@ -16,6 +16,7 @@ struct gn_lending {
     struct gn_lending_config config;
     const struct gn_spaces_env *env;
     struct gn_lender *lender;
+    struct gn_awaited *awaited; /* A RETURN takes effect only when the returned entries have arrived. */
     struct gn_alarm expiry;
     gn_time_us expiry_due_at;
     uint64_t seen; /* The highest stamp, in microseconds since 1970. */
@@ -155,10 +156,19 @@ static void receive_ask(struct gn_lending *l, const struct gn_id *requester, boo
     send_reply(l, requester, GN_TURN_DECLINE, is_writer ? ask : &bare);
 }
 
-static void store_returned_item(const struct gn_lending *l, const struct gn_id *requester, struct gn_slice item)
+static void store_returned_item(const struct gn_lending *l, const struct gn_id *requester,
+                                const struct gn_turn_message *m)
 {
-    if (gn_kv_refusal_of(gn_replica_take(l->config.replica, item, false)) != GN_KV_REFUSALS)
+    if (gn_kv_refusal_of(gn_awaited_take(l->awaited, requester, m->request, m->body)) != GN_KV_REFUSALS)
         gn_members_want(l->config.members, requester, false); /* The sync records that this replica is behind. */
+}
+
+static void on_returned_entries_arrived(void *owner, const struct gn_id *requester, uint64_t request, bool has_returned)
+{
+    struct gn_lending *l = owner;
+    if (has_returned)
+        gn_lender_return(l->lender, requester, request, gn_os_clock_now());
+    send_replies(l);
 }
 
 void gn_lending_receive(struct gn_lending *l, const struct gn_id *requester, bool is_writer,
@@ -166,10 +176,10 @@ void gn_lending_receive(struct gn_lending *l, const struct gn_id *requester, boo
 {
     if (m->type == GN_TURN_ASK)
         receive_ask(l, requester, is_writer, m);
-    else if (m->type == GN_TURN_RETURN)
+    else if (m->type == GN_TURN_RETURN && !gn_awaited_close(l->awaited, requester, m->request))
         gn_lender_return(l->lender, requester, m->request, gn_os_clock_now());
     else if (m->type == GN_TURN_ITEM && is_writer)
-        store_returned_item(l, requester, m->body);
+        store_returned_item(l, requester, m);
     send_replies(l);
 }
 
@@ -197,8 +207,12 @@ static bool is_place_live(void *data, const struct gn_turn_place *place)
 static gn_time_us requester_heard_at(void *data, const struct gn_id *requester)
 {
     const struct gn_lending *l = data;
-    return is_own_request(l, requester) ? gn_os_clock_now()
-                                        : gn_channel_status(l->config.channel, requester, true).heard_at;
+    if (is_own_request(l, requester))
+        return gn_os_clock_now();
+    /* A loan must outlast the sync that delivers its returned entries. */
+    const struct gn_member *m =
+        gn_awaited_has_peer(l->awaited, requester) ? gn_members_record(l->config.members, requester) : NULL;
+    return gn_time_max(m ? m->heard_at : 0, gn_channel_status(l->config.channel, requester, true).heard_at);
 }
 
 struct gn_lending *gn_lending_new(const struct gn_lending_config *config)
@@ -212,7 +226,8 @@ struct gn_lending *gn_lending_new(const struct gn_lending_config *config)
     gn_rng_bytes(env->rng, lender.hash_key, sizeof lender.hash_key);
     *l = (struct gn_lending){.config = *config, .env = env, .lender = gn_lender_new(&lender)};
     gn_alarm_init(&l->expiry, env->group, on_expiry_alarm, l);
-    if (l->lender)
+    l->awaited = gn_awaited_new(config->replica, config->members, on_returned_entries_arrived, l);
+    if (l->lender && l->awaited)
         return l;
     gn_lending_free(l);
     return NULL;
@@ -228,6 +243,7 @@ void gn_lending_free(struct gn_lending *l)
     if (!l)
         return;
     gn_alarm_stop(&l->expiry);
+    gn_awaited_free(l->awaited);
     gn_lender_free(l->lender);
     gn_alloc_free(l->env->alloc, l);
 }

@@ -26,7 +26,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/loop/wait.h"
-#include "node/spaces/sync/intake.h"
+#include "node/spaces/turns/awaited.h"
 #include "node/spaces/turns/lending.h"
 #include "node/spaces/turns/outbox.h"
 #include "node/spaces/turns/places.h"
@@ -100,6 +100,7 @@ struct gn_turns {
     struct gn_skips *skips;
     struct gn_deciders *deciders;
     struct gn_lending *lending;
+    struct gn_awaited *awaited; /* The lenders' entries that must arrive with the rest of their batches. */
     struct gn_list turns;
     struct gn_waits waits; /* The requests of all turns. gn_turns_stop closes this set. */
     uint64_t last_request;
@@ -328,6 +329,7 @@ static void send_ask(struct gn_turns *t, const struct gn_turn_outbox *out, struc
     turn->lost = gn_spaces_store_lost(t->store);
     turn->lapses = t->lapses;
     turn->pause_until = 0;
+    gn_awaited_forget(t->awaited, a->request); /* The lenders send the missing entries again. */
     if (a->round == 1) {
         turn->known_change = gn_spaces_store_last_change(t->store);
         turn->began_at = turn->checked_at = a->asked_at;
@@ -381,7 +383,7 @@ static void on_own_reply(void *owner, const struct gn_turn_message *reply)
 
 static void receive_item(struct gn_turns *t, const struct gn_id *lender, const struct gn_turn_message *m)
 {
-    const enum gn_err err = gn_replica_take(t->config.replica, m->body, false);
+    const enum gn_err err = gn_awaited_take(t->awaited, lender, m->request, m->body);
     const enum gn_kv_refusal refusal = gn_kv_refusal_of(err);
     struct turn *turn = find_turn(t, m->request);
     if (turn && !err)
@@ -398,6 +400,11 @@ static void receive_item(struct gn_turns *t, const struct gn_id *lender, const s
     else if (turn->pause_until == 0)
         turn->pause_until = gn_os_clock_now() + REFUSED_ENTRY_PAUSE;
     gn_alarm_soon(&t->work);
+}
+
+static void on_lent_entries_arrived(void *owner, const struct gn_id *, uint64_t, bool)
+{
+    gn_alarm_soon(&((struct gn_turns *)owner)->work);
 }
 
 static void on_channel_message(void *owner, const struct gn_channel_peer *peer, struct gn_slice bytes)
@@ -548,6 +555,14 @@ static void fail_turn(struct turn *turn)
         gn_api_fail(gn_wait_end(&w->wait), turn->error, why);
 }
 
+static bool awaits_entries(const struct gn_turns *t, const struct turn *turn, const struct gn_turn_lenders *lenders)
+{
+    for (size_t i = 0; i < lenders->len; i++)
+        if (gn_awaited_is_pending(t->awaited, &lenders->ids[i], turn->requester.request))
+            return true;
+    return false;
+}
+
 static enum gn_requester_step decide_step(struct gn_turns *t, struct turn *turn, const struct gn_turn_lenders *lenders)
 {
     const bool is_round_void = turn->pause_until != 0 || turn->lapses != t->lapses;
@@ -557,6 +572,8 @@ static enum gn_requester_step decide_step(struct gn_turns *t, struct turn *turn,
     const bool has_all_replies = step == GN_REQUESTER_HOLD || step == GN_REQUESTER_EXISTS;
     if (!has_all_replies)
         return step;
+    if (awaits_entries(t, turn, lenders))
+        return GN_REQUESTER_WAIT;
     note_progress(t, turn);
     return has_kept_entries(t, turn) ? step : GN_REQUESTER_ASK;
 }
@@ -672,6 +689,7 @@ static void free_turn(const struct gn_turns *t, struct turn *turn)
 {
     GN_CHECK(gn_list_is_empty(&turn->waits)); /* Invariant 3. */
     gn_list_remove(&turn->node);
+    gn_awaited_forget(t->awaited, turn->requester.request);
     gn_turn_places_fini(&turn->places, t->config.replica);
     gn_alloc_free(t->env->alloc, turn);
 }
@@ -945,7 +963,8 @@ struct gn_turns *gn_turns_new(const struct gn_turns_config *config)
                                                             .deciders = t->deciders,
                                                             .reply_to_self = on_own_reply,
                                                             .owner = t});
-    if (!t->skips || !t->deciders || !t->lending) {
+    t->awaited = gn_awaited_new(config->replica, config->members, on_lent_entries_arrived, t);
+    if (!t->skips || !t->deciders || !t->lending || !t->awaited) {
         gn_turns_free(t);
         return NULL;
     }
@@ -975,6 +994,7 @@ void gn_turns_free(struct gn_turns *t)
         free_turn(t, GN_CONTAINER_OF(n, struct turn, node));
     gn_alarm_stop(&t->work);
     gn_alarm_stop(&t->probe);
+    gn_awaited_free(t->awaited);
     gn_lending_free(t->lending);
     gn_deciders_free(t->deciders);
     gn_skips_free(t->skips);

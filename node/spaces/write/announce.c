@@ -13,7 +13,7 @@
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/cipher.h"
 #include "node/spaces/replica/watches.h"
-#include "node/spaces/sync/intake.h"
+#include "node/spaces/sync/delivery.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/spaces/write/push.h"
 #include "node/topics/topics.h"
@@ -55,7 +55,8 @@ struct gn_announce_space {
     /* The messages for the submitted batch, each after its length (u32). They are built before the next batch can
      * replace their entries, and are published after the sync. */
     struct gn_buffer messages;
-    bool needs_sync; /* True if those messages lack some writes. */
+    bool needs_sync;         /* True if those messages lack some writes. */
+    uint64_t left_to_pushes; /* See gn_announce_left_to_pushes. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
     uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
@@ -96,27 +97,61 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
                    GN_ARRAY_LEN(pieces));
 }
 
+struct received_message {
+    struct gn_delivery delivery;
+    bool needs_sync;
+};
+
+static enum gn_err store_gossiped_item(void *message, struct gn_intake *in)
+{
+    return gn_intake_store(((struct received_message *)message)->delivery.replica, in);
+}
+
+static void judge_gossiped_item(void *message, enum gn_err verdict)
+{
+    /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
+    ((struct received_message *)message)->needs_sync |= verdict == GN_E_NOT_FOUND;
+}
+
+static void receive_gossiped_item(struct received_message *m, struct gn_slice item)
+{
+    struct gn_intake in = {0};
+    if (gn_kv_item_decode(&in.item, item)) /* This includes the padding. */
+        return;
+    const enum gn_kv_action action = gn_delivery_decide(&m->delivery, &in, item);
+    if (action == GN_KV_STORE)
+        judge_gossiped_item(m, store_gossiped_item(m, &in));
+    else if (action == GN_KV_HOLD)
+        judge_gossiped_item(m, gn_delivery_hold(&m->delivery, &in, item));
+    else
+        m->needs_sync = true;
+}
+
 static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
 {
+    struct received_message m = {.delivery = {.replica = sp->replica,
+                                              .members = sp->members,
+                                              .route = GN_KV_BY_SHORTCUT,
+                                              .lost = gn_spaces_store_lost(sp->announce->store)},
+                                 .needs_sync = plain.len == 0};
     struct gn_reader r;
-    bool missing = plain.len == 0;
     gn_reader_init(&r, plain);
-    while (gn_reader_left(&r) > 0) {
+    while (gn_reader_left(&r) > 0 && !r.failed) {
         if (gn_spaces_store_is_congested(sp->announce->store, 1)) { /* Unlike gossip, a sync can wait for the disk. */
             gn_spaces_store_commit_soon(sp->announce->store);
-            missing = true;
+            m.needs_sync = true;
             break;
         }
         size_t len = (size_t)gn_reader_u8(&r) << 16U;
         len |= gn_reader_u16(&r);
-        const struct gn_slice entry = gn_reader_take(&r, len);
-        if (r.failed)
-            return;
-        /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
-        missing |= gn_replica_take(sp->replica, entry, false) == GN_E_NOT_FOUND;
+        const struct gn_slice item = gn_reader_take(&r, len);
+        if (!r.failed)
+            receive_gossiped_item(&m, item);
     }
+    gn_delivery_end(&m.delivery, m.needs_sync || r.failed,
+                    &(struct gn_delivery_sink){store_gossiped_item, judge_gossiped_item, &m});
     gn_members_note_activity(sp->members);
-    if (missing)
+    if (m.needs_sync)
         gn_members_want(sp->members, publisher, false);
 }
 
@@ -268,7 +303,7 @@ static enum gn_err queue_message(struct gn_announce_space *sp, const uint8_t *pl
     return GN_OK;
 }
 
-/* Builds the messages for the new local writes. Returns false if some writes do not fit. */
+/* Builds the messages for the new local writes. Returns false if some writes need a sync. */
 static bool queue_written(struct gn_announce_space *sp)
 {
     uint8_t plain[PLAIN_MAX];
@@ -277,12 +312,21 @@ static bool queue_written(struct gn_announce_space *sp)
                                .add = add_written,
                                .data = &c,
                                .change = sp->published,
+                               .after = sp->published,
                                .rows_left = SIZE_MAX,
                                .is_stopped = true};
     enum gn_err err = GN_OK;
     for (unsigned i = 0; i < PUBLISH_TURN && walk.is_stopped && !err; i++) {
         gn_writer_init(&c.out, plain, sizeof plain);
         err = gn_outgoing_walk(&walk, sp->replica, sp->announce->env->alloc);
+        /* Any message can be lost, so the parts of batches travel only in a message that has all new writes. */
+        const bool has_all_writes = i == 0 && !walk.is_stopped && !c.large;
+        if (walk.needs_sync)
+            return false;
+        if (walk.has_parts && !has_all_writes) {
+            sp->left_to_pushes = gn_spaces_store_last_change(sp->announce->store);
+            return !err;
+        }
         if (err || c.out.len == 0)
             continue;
         pad_message(&c.out);
@@ -320,6 +364,7 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
         gn_members_changed(sp->members, NULL);
     sp->needs_sync = false;
     sp->published = gn_time_min(sp->published, gn_spaces_store_last_durable(a->store));
+    sp->left_to_pushes = gn_time_min(sp->left_to_pushes, gn_spaces_store_last_durable(a->store));
     gn_buffer_fini(&sp->messages, a->env->alloc);
 }
 
@@ -426,6 +471,11 @@ void gn_announce_wrote(struct gn_announce_space *sp, uint64_t first_change)
         sp->published = first_change - 1U;
     sp->wrote = true;
     mark_announce_busy(sp);
+}
+
+uint64_t gn_announce_left_to_pushes(const struct gn_announce_space *sp)
+{
+    return sp->left_to_pushes;
 }
 
 void gn_announce_skip_gossip(struct gn_announce_space *sp)

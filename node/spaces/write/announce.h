@@ -51,6 +51,9 @@ const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp); /* Re
 void gn_announce_wrote(struct gn_announce_space *sp, uint64_t first_change);
 /* Excludes the writes of the open batch from gossip. The caller must deliver all of them to the members. */
 void gn_announce_skip_gossip(struct gn_announce_space *sp);
+/* Returns the last change of the latest commit whose batches were too large for gossip, or 0. The caller must deliver
+ * the writes up to that change to the members. */
+uint64_t gn_announce_left_to_pushes(const struct gn_announce_space *sp);
 /* Marks the space as public, as part of the store's open write batch. From then on, the owner's node also publishes
  * the entries in the DHT. */
 GN_MUST_CHECK enum gn_err gn_announce_make_public(struct gn_announce_space *sp);

@@ -270,7 +270,7 @@ static void on_write_committed(struct gn_spaces_waiter *waiter)
     GN_CHECK(s->writes_len > 0);
     s->writes_len--;
     w->space->last_written = waiter->err ? w->space->last_written : w->change;
-    if (w->skips_gossip || s->flushed) {
+    if (w->skips_gossip || s->flushed || w->change <= gn_announce_left_to_pushes(w->space->announce)) {
         w->space->bulk_change = gn_spaces_store_last_durable(s->store);
         request_delivery(w->space);
     }

@@ -7,7 +7,6 @@
 #include "node/spaces/conflicts/conflicts.h"
 #include "node/spaces/replica/unsent.h"
 #include "node/spaces/spaces.h"
-#include "node/spaces/sync/intake.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -80,11 +79,11 @@ static void a_late_loser_needs_a_valid_signature_and_is_kept_once(void **state)
     (void)state;
     assert_int_equal(gn_kv_entry_sign(&e, buffer, sizeof buffer, &space, gn_replica_crypto(replica())), GN_OK);
     buffer[e.bytes.len - 1U] ^= 1U;
-    assert_int_equal(gn_replica_take(replica(), e.bytes, false), GN_E_AUTH);
+    assert_int_equal(spaces_take(replica(), e.bytes), GN_E_AUTH);
     assert_int_equal(count_listed(), 0);
     buffer[e.bytes.len - 1U] ^= 1U;
     for (unsigned i = 0; i < 2; i++)
-        assert_int_equal(gn_replica_take(replica(), e.bytes, false), GN_E_STALE);
+        assert_int_equal(spaces_take(replica(), e.bytes), GN_E_STALE);
     assert_int_equal(count_listed(), 1);
     assert_int_equal(gn_spaces_store_last_change(gn_replica_store(replica())), change + 1U);
     assert_int_equal(spaces_get(&sw, 0, &a, &space, "key"), GN_OK);
@@ -93,7 +92,7 @@ static void a_late_loser_needs_a_valid_signature_and_is_kept_once(void **state)
     a = (struct spaces_answer){.call = {.finish = spaces_ignore}};
     gn_spaces_dismiss_conflicts(sw.members[0].spaces, &a.call,
                                 &(struct gn_api_kv_dismiss){.space = space, .key = e.key});
-    assert_int_equal(gn_replica_take(replica(), e.bytes, false), GN_E_STALE);
+    assert_int_equal(spaces_take(replica(), e.bytes), GN_E_STALE);
     assert_int_equal(count_listed(), 0);
 }
 
@@ -105,7 +104,7 @@ static void an_ordinary_space_keeps_no_large_value_as_winner_or_loser(void **sta
     e.value = gn_slice_of(value, sizeof value);
     for (e.version = winner_version - 2U; e.version <= winner_version + 2U; e.version += 4U) {
         assert_int_equal(gn_kv_entry_sign(&e, buffer, sizeof buffer, &space, gn_replica_crypto(replica())), GN_OK);
-        assert_int_equal(gn_replica_take(replica(), e.bytes, false), GN_E_MALFORMED);
+        assert_int_equal(spaces_take(replica(), e.bytes), GN_E_MALFORMED);
     }
     assert_int_equal(count_listed(), 0);
 }

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/sync/intake.h"
 #include "overlay/spaces/hidden.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
@@ -196,13 +195,13 @@ static void a_revoked_writer_cannot_reveal_the_rest_of_a_group(void **state)
     write_concurrently(1, NULL);
     join(GN_API_SPACE_WRITE);
     struct gn_id writer = *gn_replica_writer(replica(1));
-    assert_int_equal(gn_replica_take(replica(0), part_of_group(1, version, 1), false), GN_OK);
-    assert_int_equal(gn_replica_take(replica(1), part_of_group(1, version, 3), false), GN_OK);
+    assert_int_equal(spaces_take(replica(0), part_of_group(1, version, 1)), GN_OK);
+    assert_int_equal(spaces_take(replica(1), part_of_group(1, version, 3)), GN_OK);
     assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, false), GN_OK);
-    assert_int_equal(gn_replica_take(replica(0), part_of_group(1, version, 15), false), GN_E_PERMISSION);
+    assert_int_equal(spaces_take(replica(0), part_of_group(1, version, 15)), GN_E_PERMISSION);
     assert_true(world_run_until(&sw.w, has_grant_ended, &writer));
     for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(gn_replica_take(replica(i), part_of_group(1, version, 15), false), GN_E_PERMISSION);
+        assert_int_equal(spaces_take(replica(i), part_of_group(1, version, 15)), GN_E_PERMISSION);
         assert_int_equal(gn_replica_find(replica(i), &e, gn_slice_str("c")), GN_E_NOT_FOUND);
         assert_int_equal(gn_replica_find(replica(i), &e, gn_slice_str("b")), GN_OK);
         assert_false(gn_id_eq(&e.writer, &writer));
@@ -222,7 +221,7 @@ static void a_group_with_a_wrong_signature_stores_nothing(void **state)
     (void)state;
     memcpy(forged, group.data, group.len);
     forged[group.len - 1U] ^= 1U;
-    assert_int_equal(gn_replica_take(replica(0), gn_slice_of(forged, group.len), false), GN_E_AUTH);
+    assert_int_equal(spaces_take(replica(0), gn_slice_of(forged, group.len)), GN_E_AUTH);
     assert_int_equal(check_groups(0), 0);
 }
 
@@ -253,7 +252,7 @@ static void a_group_stays_provable_when_an_expired_entry_is_discarded(void **sta
     uint64_t mark = 0;
     (void)state;
     first_expires = gn_os_clock_wall() - GN_KV_MARK_S + 2U;
-    assert_int_equal(gn_replica_take(replica(0), part_of_group(0, 1, 15), false), GN_OK);
+    assert_int_equal(spaces_take(replica(0), part_of_group(0, 1, 15)), GN_OK);
     spaces_member_stop(&sw, 0);
     ping_peer();
     world_run_for(&sw.w, 2100);

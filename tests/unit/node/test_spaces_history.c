@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/sync/intake.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -254,7 +253,7 @@ static void check_backdating(unsigned member)
                             .version = gn_kv_version_at(gn_os_clock_wall_ms() - 3600000U),
                             .key = gn_slice_str("backdated")};
     assert_int_equal(gn_kv_entry_sign(&e, bytes, sizeof bytes, &h.space, &crypto), GN_OK);
-    assert_int_equal(gn_replica_take(spaces_parts(&sw, member, &h.space).replica, e.bytes, false), GN_E_PERMISSION);
+    assert_int_equal(spaces_take(spaces_parts(&sw, member, &h.space).replica, e.bytes), GN_E_PERMISSION);
 }
 
 /* ---- histories ---- */
