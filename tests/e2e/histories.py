@@ -16,7 +16,8 @@ from swarm_commands import swarm, swarm_folder
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "bindings/python"), str(ROOT / "tests/histories")]
-import episodes  # noqa: E402 - The import needs the path above.
+import batches  # noqa: E402 - The import needs the path above.
+import episodes  # noqa: E402
 from clients import FAULTS, Client  # noqa: E402
 from episode import COUNTERS, LENGTHS, RESET_OF_KEY, Episode, verdict as verdict_on  # noqa: E402
 from ghostnet import aio  # noqa: E402
@@ -303,10 +304,19 @@ def real_counters_are_exact_through_any_single_fault():
     return play((10, 16, 23, 24, 25, 28, 39), episodes.real_player(PROGRAM))
 
 
+@extended
+def simulated_batches_are_whole_through_loss_and_faults():
+    if SANITIZED:
+        return "SKIPPED: whole nodes are not built with sanitizers"
+    chosen = [batches.Episode.of(seed) for seed in range(1, 11)]
+    check(episodes.report(chosen, lambda episode: episodes.simulate(os.path.abspath(PROGRAM), episode)) == 0, "an episode has failed")
+    return ""
+
+
 if __name__ == "__main__":
     main(the_judge_accepts_right_histories_and_names_each_fault, the_judge_orders_resets_and_deletions_among_increments,
          the_judge_accepts_random_histories_of_one_server, an_episode_allows_only_the_failures_and_waits_that_its_fault_explains,
-         the_judge_accepts_only_whole_batches,
+         the_judge_accepts_only_whole_batches, simulated_batches_are_whole_through_loss_and_faults,
          simulated_counters_are_exact_through_any_single_fault, real_counters_are_exact_through_any_single_fault,
          conditions_are_exact_before_a_cut_on_both_sides_and_after_it,
          a_lock_passes_to_the_majority_only_after_its_holder_has_stopped, a_restored_voter_helps_nobody_to_a_lock_that_it_has_granted,

@@ -35,6 +35,9 @@ SMALL_SUBJECTS = (Subject("record", "record", 3), Subject("transfer", "accounts"
 # These batches exceed the entries of a group, the bytes of a gossip message, and the bytes of a push. The last one is rare, because it is costly.
 LARGE_SUBJECTS = (Subject("record", "many-fields", 70), Subject("record", "long-fields", 4, 6000), Subject("record", "huge-fields", 18, 60000))
 LARGE_WEIGHTS = (6, 8, 1)
+# One member keeps writing this subject on a slow line, so that its batches change while a returning member receives them.
+STREAMED = Subject("overlap", "streamed", 24, 16000)
+STREAM_TAIL_S = 3
 
 
 @dataclass(frozen=True)
@@ -61,7 +64,11 @@ class Episode:
         kinds = [list(LENGTHS)[seed % len(LENGTHS)], draw.choice(("outage", "crash"))]
         faults = [Fault(kind, member, round(draw.uniform(0.3, WORK_S / 2), 2), round(draw.uniform(*LENGTHS[kind]), 2))
                   for kind, member in zip(kinds, draw.sample(range(members), len(kinds)))]
+        if kinds[0] == "outage":  # Other members overwrite the batches that wait for this disk, whose rest can then reach the returning member first.
+            faults[1] = Fault("stall", faults[1].member, faults[0].at, round(faults[0].seconds + 0.01, 2))
         large, = draw.choices(LARGE_SUBJECTS, LARGE_WEIGHTS)
+        if seed % 3 == 0:
+            return Episode(seed, members, draw.choice((0, 2)), 4000, STREAMED, tuple(faults))
         return Episode(seed, members, draw.choice((0, 2, 5, 10)), draw.choice((0, 0, 2000)), large, tuple(faults))
 
     @property

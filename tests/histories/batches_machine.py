@@ -4,7 +4,7 @@ import contextlib
 import random
 import sys
 
-from batches import SMALL_SUBJECTS, WORK_S, Episode, Subject
+from batches import SMALL_SUBJECTS, STREAM_TAIL_S, STREAMED, WORK_S, Episode, Subject
 from clients import FAULTS, BatchClient, read_view
 from ghostnet import aio, sim
 from ghostnet._http import Request
@@ -15,6 +15,7 @@ SUBJECTS = {subject.name: subject for subject in EPISODE.subjects}
 CLIENTS = 2  # A second client writes while the first one's batch is being synced.
 TICK_S = 0.75
 LARGE_SHARE = 0.06
+STREAM_BACKLOG, STREAM_GAP_S = 15, 0.12
 AGREEMENT_MAX_S = 120
 
 
@@ -63,8 +64,22 @@ async def keep_writing(client: BatchClient, machine: sim.Machine, is_mover: bool
                 machine.counter("batches", await client.write(chosen))
 
 
+async def keep_streaming(client: BatchClient, machine: sim.Machine) -> None:
+    """The stream belongs to a member without a fault, and lasts until after the first victim's return."""
+    streamer = min(set(range(machine.count)) - {fault.member for fault in EPISODE.faults})
+    if EPISODE.large_subject != STREAMED or machine.number != streamer:
+        return
+    fault = EPISODE.faults[0]
+    await asyncio.sleep(machine.begin + fault.at - machine.now)
+    for number in range(STREAM_BACKLOG + round(STREAM_TAIL_S / STREAM_GAP_S)):
+        await asyncio.sleep(0 if number < STREAM_BACKLOG else max(STREAM_GAP_S, machine.begin + fault.at + fault.seconds - machine.now))
+        with contextlib.suppress(*FAULTS):
+            machine.counter("batches", await client.send(STREAMED, {}))
+
+
 async def cause_fault(machine: sim.Machine) -> None:
-    causes = {"outage": machine.isolate, "cut": machine.isolate, "crash": machine.crash, "restart": machine.shut_down, "pause": machine.pause}
+    causes = {"outage": machine.isolate, "cut": machine.isolate, "crash": machine.crash, "restart": machine.shut_down, "pause": machine.pause,
+              "stall": machine.stall_disk}
     for fault in EPISODE.faults:
         if fault.member == machine.number and machine.starts == 1:
             await asyncio.sleep(machine.begin + fault.at - machine.now)
@@ -86,12 +101,14 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
     space = await join_as_writer(node, machine) if machine.starts == 1 else node.space("app")
     writers = [keep_writing(BatchClient(f"{machine.number}.{machine.starts}.{number}", space, machine.random), machine, machine.number == number == 0)
                for number in range(CLIENTS)]
-    await asyncio.gather(keep_reading(space, machine), cause_fault(machine), *writers)
+    stream = keep_streaming(BatchClient(f"{machine.number}.stream", space, machine.random), machine)
+    await asyncio.gather(keep_reading(space, machine), cause_fault(machine), stream, *writers)
 
 
 async def finish(machines: list[sim.Machine]) -> None:
     """The readers keep running meanwhile. Equal replicas show that no member holds a batch back for ever."""
     judged, deadline = machines[0], machines[0].now + AGREEMENT_MAX_S
+    written = 0
     for subject in EPISODE.subjects:
         while True:
             views = [await read_view(machine.node.space("app"), subject) for machine in machines]
@@ -101,3 +118,5 @@ async def finish(machines: list[sim.Machine]) -> None:
             await asyncio.sleep(5)
         judged.check("agreement", is_agreed, f"the members still differ in {subject.name}")
         judge(judged, subject, views[0])
+        written += len(views[0])
+    judged.check("agreement", written > 0, "no batch has been stored, so the episode proves nothing")

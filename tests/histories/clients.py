@@ -133,6 +133,9 @@ class BatchClient:
             with contextlib.suppress(ghostnet.NotFound):
                 await self.space.entry(self.draw.choice(subject.keys), latest=True)
         view = await read_view(self.space, subject) if needs_view else {}
+        return await self.send(subject, view, wait=self.draw.choice((None, None, None, 2)))  # A write that waits is pushed.
+
+    async def send(self, subject: Subject, view: View, wait: int | None = None) -> bool:
         operations: list[ghostnet.Put | ghostnet.Delete] = []
         for key, value in self.choose_values(subject, view).items():
             version = view.get(key, ("", 0))[1] if subject.is_conditional else None
@@ -140,7 +143,7 @@ class BatchClient:
             if subject.ballast:
                 operations.append(ghostnet.Put(f"ballast/{key}", self.draw.randbytes(subject.ballast)))
         try:
-            await self.space.batch(operations, wait=self.draw.choice((None, None, None, 2)), timeout=2)  # A write that waits is pushed.
+            await self.space.batch(operations, wait=wait, timeout=2)
         except ghostnet.Conflict:
             return False
         return True
