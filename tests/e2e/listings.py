@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import socket
 import socketserver
 import subprocess
 import tempfile
@@ -28,20 +29,30 @@ def relay(node, before=lambda target: None, after=lambda target, status, page: (
         protocol_version = "HTTP/1.1"
 
         def do_GET(self):
-            is_listing = "after=" in self.path
-            if is_listing:
-                before(self.path)
+            if "after=" not in self.path:
+                self.pass_on()
+                return
+            before(self.path)
             status, headers, body = node.ask("GET", self.path)
-            if is_listing:
-                status, page = after(self.path, status, json.loads(body))
-                body = json.dumps(page, separators=(",", ":")).encode()
+            status, page = after(self.path, status, json.loads(body))
+            body = json.dumps(page, separators=(",", ":")).encode()
             self.send_response_only(status)
             for name, value in headers.items():
                 self.send_header(name, len(body) if name.lower() == "content-length" else value)
             self.end_headers()
             self.wfile.write(body)
 
+        def pass_on(self):
+            self.close_connection = True
+            with socket.socket(socket.AF_UNIX) as upstream, contextlib.suppress(ConnectionError):
+                upstream.connect(f"{node.dir}/api.sock")
+                lines = [self.requestline, *(f"{name}: {value}" for name, value in self.headers.items()), "Connection: close", "", ""]
+                upstream.sendall("\r\n".join(lines).encode())
+                while data := upstream.recv(65536):
+                    self.wfile.write(data)
+
     with tempfile.TemporaryDirectory() as folder, socketserver.ThreadingUnixStreamServer(f"{folder}/api.sock", Handler) as server:
+        server.daemon_threads = True  # A watch outlives its client.
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
             yield folder
@@ -165,6 +176,24 @@ def no_key_expires_in_the_middle_of_an_mget():
 
 
 @extended
+def the_command_of_a_watch_never_gets_parts_of_batches():
+    behind = ["a large sync has delivered only parts of its batches so far"]
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = ghostnet.Client(node.dir).create_space("app")
+        write(space, {"key": "new", "certificate": "old"})
+        with relay(node, after=lambda target, status, page: (status, page | {"behind": behind[0]})) as folder, \
+                subprocess.Popen([PROGRAM, "--data-dir", folder, "kv", "watch", "app", "--exec", "cat", "--timeout", "30s"],
+                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE) as watch:
+            complaint = watch.stderr.readline()
+            write(space, {"certificate": "new"})
+            behind[0] = None
+            first = watch.stdout.readline()
+            watch.terminate()
+        check(b"must wait" in complaint and json.loads(first) == {"key": "certificate", "value": "new"}, f"{complaint} {first}")
+
+
+@extended
 def a_large_export_uses_a_file_or_memory():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -185,4 +214,4 @@ def a_large_export_uses_a_file_or_memory():
 if __name__ == "__main__":
     main(a_page_of_changes_has_the_deletions_and_the_next_cursor, the_commands_merge_the_writes_between_their_pages,
          a_listing_restarts_gives_up_or_does_without_changes, keys_that_expire_together_leave_a_listing_together,
-         no_key_expires_in_the_middle_of_an_mget, a_large_export_uses_a_file_or_memory)
+         no_key_expires_in_the_middle_of_an_mget, the_command_of_a_watch_never_gets_parts_of_batches, a_large_export_uses_a_file_or_memory)

@@ -7,6 +7,7 @@
 #include "base/os_clock.h"
 #include "cli/commands/kv/kv_bulk.h"
 #include "cli/commands/kv/kv_listing.h"
+#include "rpc/api/whole.h"
 #include "rpc/json/json.h"
 
 struct gn_kv_view {
@@ -68,7 +69,13 @@ static int fail_without_memory(void)
 struct collection {
     json_t *entries;
     size_t bytes;
+    bool has_parts; /* True if the replica may have had parts of batches at the last page. */
 };
+
+static void note_parts(void *data, const json_t *page, bool)
+{
+    ((struct collection *)data)->has_parts = strcmp(gn_cli_text(page, "behind"), GN_API_SPACE_PARTS) == 0;
+}
 
 static int collect_entry(void *data, json_t *entry, json_int_t)
 {
@@ -84,8 +91,15 @@ static int collect_entry(void *data, json_t *entry, json_int_t)
 static int read_entries(const struct gn_kv_view *v, json_t *live)
 {
     struct collection c = {.entries = live};
-    return gn_kv_listing_read(&(struct gn_kv_listing){
-        .cli = v->cli, .target = &v->listing, .prefix = v->prefix, .on_entry = collect_entry, .data = &c});
+    const int code = gn_kv_listing_read(&(struct gn_kv_listing){.cli = v->cli,
+                                                                .target = &v->listing,
+                                                                .prefix = v->prefix,
+                                                                .on_page = note_parts,
+                                                                .on_entry = collect_entry,
+                                                                .data = &c});
+    if (!code && c.has_parts) /* The command could install a private key beside the wrong certificate. */
+        return gn_cli_fail(GN_EXIT_FAILED, "kv watch: the command must wait, because " GN_API_SPACE_PARTS ". Retrying");
+    return code;
 }
 
 static bool is_from(const json_t *entry, const char *node)
