@@ -4,10 +4,12 @@
 #   -DGN_HTTP2=OFF      builds without nghttp2
 #   -DGN_HTTP3=OFF      builds without nghttp3; nodes still use QUIC between each other
 #   -DGN_WEBSOCKET=OFF  also disables the dashboard, which needs WebSocket
+#   -DGN_SCRIPTS=OFF    builds without Lua, so that the Redis listener refuses scripts
 
 option(GN_HTTP2 "Build the HTTP/2 server and client" ${GN_NODE})
 option(GN_HTTP3 "Build the HTTP/3 server and client" ON)
 option(GN_WEBSOCKET "Build the WebSocket server and client" ON)
+option(GN_SCRIPTS "Build the Lua scripts of the Redis listener" ON)
 
 set(GN_LEFT_OUT ${GN_NODE_SOURCES}) # Regular expressions that match the source files to exclude.
 if(GN_HTTP2)
@@ -29,8 +31,13 @@ else()
     list(APPEND GN_LEFT_OUT "/ws/(uv_ws|uv_ws_client|ws|ws_deflate|ws_read)\\.c$") # The proxy still forwards WebSockets.
     set(GN_DASHBOARD OFF)
 endif()
-if(GN_TESTS AND NOT (GN_HTTP2 AND GN_HTTP3 AND GN_WEBSOCKET))
-    message(FATAL_ERROR "The tests and examples require HTTP/2, HTTP/3 and WebSocket. Add -DGN_TESTS=OFF to build without them.")
+if(GN_SCRIPTS)
+    list(APPEND GN_LEFT_OUT "/redis/scripts/without\\.c$")
+else()
+    list(APPEND GN_LEFT_OUT "/redis/scripts/(bounded|cache|calls|commands|library|result|sandbox)\\.c$")
+endif()
+if(GN_TESTS AND NOT (GN_HTTP2 AND GN_HTTP3 AND GN_WEBSOCKET AND GN_SCRIPTS))
+    message(FATAL_ERROR "The tests and examples require HTTP/2, HTTP/3, WebSocket and scripts. Add -DGN_TESTS=OFF to build without them.")
 endif()
 string(REPLACE ";" "|" GN_LEFT_OUT "${GN_LEFT_OUT}")
 

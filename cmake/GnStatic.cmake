@@ -38,7 +38,7 @@ add_dependencies(ghostnet-static ghostnet_commit gn_cli)
 target_compile_definitions(ghostnet-static PRIVATE _GNU_SOURCE)
 target_include_directories(ghostnet-static PRIVATE ${PROJECT_BINARY_DIR}/commit)
 target_link_libraries(ghostnet-static PRIVATE gn_flags ${folders} $<TARGET_FILE:gn_quic_library> qrencode
-    jansson msgpack-c lmdb gnutls hogweed nettle gmp tasn1 nghttp2
+    lua5.1 jansson msgpack-c lmdb gnutls hogweed nettle gmp tasn1 nghttp2
     brotlidec brotlienc brotlicommon zstd z psl idn2 unistring uv uring miniupnpc natpmp sodium m)
 # With -B, the compiler prefers these archives and startup files to those of the build machine. CMake must not add -pie.
 set_property(TARGET ghostnet-static PROPERTY POSITION_INDEPENDENT_CODE)

@@ -52,7 +52,7 @@ list(APPEND GN_LINKS -L${folder} -lunistring)
 
 # Only the node needs the remaining libraries.
 if(NOT GN_NODE)
-    foreach(target gn_lmdb gn_jansson gn_qrencode gn_portmap gn_msgpack)
+    foreach(target gn_lmdb gn_jansson gn_qrencode gn_lua gn_portmap gn_msgpack)
         gn_third(${target})
     endforeach()
     return()
@@ -63,6 +63,12 @@ if(GN_PC_lmdb_VERSION VERSION_GREATER_EQUAL 0.9.90)
 endif()
 gn_third(gn_jansson jansson>=2.14)
 gn_third(gn_qrencode libqrencode>=4.1)
+# Redis scripts are written for Lua 5.1. Later versions print numbers differently, so scripts would build other keys.
+if(GN_SCRIPTS)
+    gn_third(gn_lua lua5.1>=5.1.5)
+else()
+    gn_third(gn_lua)
+endif()
 
 # Port mapping: Debian's libnatpmp has no pkg-config file.
 gn_third(gn_portmap miniupnpc>=2.2.4)

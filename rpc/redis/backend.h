@@ -13,9 +13,10 @@ struct gn_redis_backend {
     char default_space[65];
     bool is_primary; /* The user allows clients to delete all keys. */
     int64_t last_session_id;
-    size_t subscriptions;           /* The number of channels and patterns of all sessions. */
-    gn_time_us warn_after;          /* The earliest time for the next warning about lost messages. */
-    struct gn_resp_request request; /* The command that is running. Only one session runs at a time. */
+    size_t subscriptions;             /* The number of channels and patterns of all sessions. */
+    struct gn_redis_scripts *scripts; /* NULL before the first script. The backend's owner frees this state. */
+    gn_time_us warn_after;            /* The earliest time for the next warning about lost messages. */
+    struct gn_resp_request request;   /* The command that is running. Only one session runs at a time. */
 };
 
 /* The credentials of a session. */

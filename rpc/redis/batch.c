@@ -10,6 +10,8 @@
 #include "base/utf8.h"
 
 #define WORK_MAX ((size_t)1 << 30)
+/* One more step can follow this time. The slowest step compares two long strings, and the sum stays below 50 ms. */
+#define SCRIPT_TIME_MAX GN_MS(20)
 #define KEPT_BYTES_MAX 131072U /* An idle session does not keep the buffer of a large value. */
 
 struct gn_redis_write {
@@ -35,6 +37,8 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
     b->has_read = b->awaits_disk = b->has_turn = b->is_deferred = b->is_resumed = b->has_lapsed = false;
     b->read_ms = 0;
     b->turn_error = GN_OK;
+    b->has_script = false;
+    b->script_time = (struct gn_redis_stopwatch){0};
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
 }
@@ -60,6 +64,13 @@ static const char *error_code_of(enum gn_err err)
     if (err == GN_E_AGAIN || err == GN_E_FULL || err == GN_E_CLOSED || err == GN_E_TIMEOUT)
         return "TRYAGAIN";
     return err == GN_E_IO || err == GN_E_CORRUPT ? "MISCONF" : "NOPERM";
+}
+
+void gn_redis_batch_fail_with_reply(struct gn_redis_batch *b, const char *prefix, const char *text)
+{
+    if (!b->error[0])
+        (void)snprintf(b->error, sizeof b->error, "%s%s", prefix, text);
+    GN_CHECK(b->error[0] != '\0');
 }
 
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail)
@@ -98,6 +109,27 @@ void gn_redis_batch_require_turn(struct gn_redis_batch *b, struct gn_slice key)
         b->has_turn = true;
     else
         fail_for_lack_of_turn(b);
+}
+
+/* ---- Scripts ---- */
+
+void gn_redis_batch_begin_script(struct gn_redis_batch *b)
+{
+    GN_CHECK(!b->is_scripted);
+    b->has_script = b->is_scripted = b->is_whole = true;
+}
+
+void gn_redis_batch_end_script(struct gn_redis_batch *b)
+{
+    b->is_scripted = false;
+}
+
+bool gn_redis_batch_has_script_time(struct gn_redis_batch *b)
+{
+    if (gn_redis_stopwatch_read(&b->script_time) > SCRIPT_TIME_MAX)
+        gn_redis_batch_fail(b, GN_E_LIMIT,
+                            "the script has run for too long: the limit is 20 ms for a command or transaction");
+    return !b->error[0];
 }
 
 /* ---- Reading ---- */
@@ -174,6 +206,8 @@ static struct gn_redis_value look_up_key(struct gn_redis_batch *b, struct gn_sli
 {
     const struct gn_redis_write *w = b->len > 0 ? find_write(b, key, bucket_of(key)) : NULL;
     struct lookup l = {.batch = b};
+    if (b->is_scripted && !gn_redis_batch_has_script_time(b)) /* One command of a script can read thousands of keys. */
+        return l.value;
     if (w)
         return (struct gn_redis_value){!w->op.del, w->op.value, w->expiry.at_ms};
     if (!begin_read(b, key))
@@ -285,7 +319,10 @@ static struct gn_redis_write *stage_copy(struct gn_redis_batch *b, struct gn_sli
 
 void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms)
 {
-    (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = value}, expires_ms);
+    if (b->is_scripted)
+        (void)stage_copy(b, key, value, value.len, expires_ms);
+    else
+        (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = value}, expires_ms);
 }
 
 void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, uint64_t expires_ms)

@@ -8,6 +8,7 @@
 
 #include "rpc/api/kv_replica.h"
 #include "rpc/redis/backend.h"
+#include "rpc/redis/os_stopwatch.h"
 
 #define GN_REDIS_BATCH_BYTES ((size_t)16 << 20)
 
@@ -40,7 +41,10 @@ struct gn_redis_batch {
     /* The last read is reused, because SET NX EX and INCR often follow each other for one key. */
     struct gn_slice last_key;
     struct gn_redis_value last_read;
-    char error[GN_API_DETAIL_MAX + 16U]; /* An error reply, or "". */
+    bool is_scripted; /* A script is running, so the values of its commands end before the commit. */
+    bool has_script;  /* A script has run, so even an error can depend on the values that were read. */
+    struct gn_redis_stopwatch script_time; /* All scripts of a batch share one limit. */
+    char error[GN_API_DETAIL_MAX + 16U];   /* An error reply, or "". */
 };
 
 /* Discards the writes and the error. */
@@ -50,6 +54,8 @@ void gn_redis_batch_fini(struct gn_redis_batch *b);
 void gn_redis_batch_begin_command(struct gn_redis_batch *b);
 /* Records a failure, unless one is recorded already. `detail` may be NULL. */
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail);
+/* Works like gn_redis_batch_fail for an error reply that consists of `prefix` and `text`. One must not be empty. */
+void gn_redis_batch_fail_with_reply(struct gn_redis_batch *b, const char *prefix, const char *text);
 /* Records the failure of the call that gn_redis_batch_submit has started. */
 void gn_redis_batch_fail_commit(struct gn_redis_batch *b, enum gn_err err, const char *detail);
 /* Takes the turn of `key` for a command that has turned out to be conditional. Records a failure if this node lacks it.
@@ -59,6 +65,12 @@ void gn_redis_batch_require_turn(struct gn_redis_batch *b, struct gn_slice key);
 void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
 bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
+
+/* Between these two calls, the writes are one transaction, and their values are copied. */
+void gn_redis_batch_begin_script(struct gn_redis_batch *b);
+void gn_redis_batch_end_script(struct gn_redis_batch *b);
+/* Records a failure if the batch's scripts have used their CPU time. Returns false after any failure. */
+bool gn_redis_batch_has_script_time(struct gn_redis_batch *b);
 
 /* Borrows `key` until the batch is cleared. */
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);

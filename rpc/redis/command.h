@@ -8,6 +8,7 @@
 #define GN_REDIS_SYNTAX_ERROR "ERR syntax error"
 #define GN_REDIS_INTEGER_ERROR "ERR value is not an integer or out of range"
 #define GN_REDIS_ARITY_ERROR "ERR wrong number of arguments for '%s' command"
+#define GN_REDIS_DATABASE_ERROR "ERR DB index is out of range: expected 0. The user name selects the space"
 #define GN_REDIS_VERSION "7.0.0" /* Clients choose their commands by this number. */
 
 enum gn_redis_flag {
@@ -32,8 +33,11 @@ enum gn_redis_flag {
     GN_REDIS_KEYSPACE = 1U << 16U,            /* The command uses keys that its arguments do not name. */
     GN_REDIS_CONDITIONAL = 1U << 17U,         /* The command needs the turn of its keys (turn.h). */
     GN_REDIS_CONDITIONAL_OPTIONS = 1U << 18U, /* The command is SET, which needs the turn only with some options. */
-    GN_REDIS_RENEWS = 1U << 19U, /* The command sets an expiry, and is conditional unless that is all it does. */
+    GN_REDIS_RENEWS = 1U << 19U,       /* The command sets an expiry, and is conditional unless that is all it does. */
+    GN_REDIS_COUNTED_KEYS = 1U << 20U, /* The second argument is the number of keys that follow it. */
+    GN_REDIS_ALONE = 1U << 21U,        /* The command can be part of MULTI, but shares no commit in a pipeline. */
 };
+#define GN_REDIS_FIRST_COUNTED_KEY 3U
 
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */
 enum gn_redis_caching { GN_REDIS_NOT_CACHING, GN_REDIS_CACHING_REQUESTED, GN_REDIS_CACHING_NEXT };
@@ -42,7 +46,7 @@ enum gn_redis_caching { GN_REDIS_NOT_CACHING, GN_REDIS_CACHING_REQUESTED, GN_RED
 struct gn_redis_publisher {
     struct gn_api_call call;
     struct gn_redis_context *context;
-    size_t reply_at;  /* The position of the current message's reply. */
+    size_t reply_at;  /* The original position of the current message's reply. */
     size_t shortened; /* The bytes that failed messages have removed from the replies. */
 };
 
@@ -53,6 +57,7 @@ struct gn_redis_context {
     struct gn_resp_writer reply;
     struct gn_redis_batch batch;
     struct gn_redis_backend *backend;
+    const struct gn_redis_command *(*find_command)(struct gn_slice name); /* Returns NULL for an unknown name. */
     struct gn_redis_login login;
     struct gn_redis_listing *listing; /* The unfinished KEYS or DBSIZE, or NULL. */
     struct gn_redis_publisher publisher;

@@ -150,11 +150,14 @@ static void describe_command(struct gn_resp_writer *w, const struct gn_redis_com
     const unsigned flags = command->flags;
     const bool has_many = (flags & (GN_REDIS_ALL_KEYS | GN_REDIS_PAIRS)) != 0;
     const int first_key = has_many || (flags & GN_REDIS_ONE_KEY);
-    const bool uses_keys = first_key || (flags & GN_REDIS_WRITES);
+    const bool has_counted_keys = (flags & GN_REDIS_COUNTED_KEYS) != 0;
+    const bool uses_keys = first_key || has_counted_keys || (flags & GN_REDIS_WRITES);
     gn_resp_array(w, 6U + EMPTY_FIELDS);
     gn_resp_text(w, command->name);
     gn_resp_integer(w, command->min == command->max ? (int64_t)command->min : -(int64_t)command->min);
-    gn_resp_array(w, uses_keys);
+    gn_resp_array(w, (size_t)uses_keys + has_counted_keys);
+    if (has_counted_keys)
+        gn_resp_status(w, "movablekeys");
     if (uses_keys)
         gn_resp_status(w, flags & GN_REDIS_WRITES ? "write" : "readonly");
     gn_resp_integer(w, first_key);

@@ -6,6 +6,8 @@
 #include "rpc/api/space_topics.h"
 #include "rpc/redis/pattern.h"
 
+#define NO_REPLY UINT32_MAX /* The position of a reply that only a script has received. */
+
 bool gn_redis_publisher_is_reserved(struct gn_slice channel)
 {
     return gn_redis_pattern_matches(gn_slice_str("__keyspace@*"), channel) ||
@@ -38,7 +40,7 @@ void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue)
     struct gn_api_call check = {.finish = reply_with_audience, .asker = c};
     uint8_t reply_at[4];
     c->publisher = (struct gn_redis_publisher){.context = c};
-    gn_store_u32(reply_at, (uint32_t)c->reply.bytes.len);
+    gn_store_u32(reply_at, c->batch.is_scripted ? NO_REPLY : (uint32_t)c->reply.bytes.len);
     if (gn_redis_publisher_is_reserved(req.topic))
         gn_redis_batch_fail(&c->batch, GN_E_REFUSED, "cannot publish to a channel of keyspace notifications");
     else
@@ -48,19 +50,26 @@ void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue)
         gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
 }
 
+static void replace_count_with_zero(struct gn_redis_context *c)
+{
+    const size_t reply_at = c->publisher.reply_at - c->publisher.shortened;
+    uint8_t *count = c->reply.bytes.data + reply_at + 1;
+    size_t excess = 0;
+    while (count[excess + 1U] != '\r')
+        excess++;
+    c->reply.bytes.len -= excess;
+    c->publisher.shortened += excess;
+    memmove(count, count + excess, c->reply.bytes.len - reply_at - 1U);
+    *count = '0';
+}
+
 static void on_message_sent(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_redis_context *c = GN_CONTAINER_OF(call, struct gn_redis_publisher, call)->context;
     struct gn_api_call *outer = call->asker;
     if (err && c->batch.len > 0) { /* An error would make the client repeat writes that are already stored. */
-        uint8_t *count = c->reply.bytes.data + c->publisher.reply_at + 1;
-        size_t excess = 0;
-        while (count[excess + 1U] != '\r')
-            excess++;
-        c->reply.bytes.len -= excess;
-        c->publisher.shortened += excess;
-        memmove(count, count + excess, c->reply.bytes.len - c->publisher.reply_at - 1U);
-        *count = '0';
+        if (c->publisher.reply_at != NO_REPLY)
+            replace_count_with_zero(c);
         err = GN_OK;
     }
     outer->finish(outer, err, detail, result);
@@ -73,7 +82,7 @@ void gn_redis_publisher_send(const struct gn_redis_context *context, struct gn_b
     struct gn_reader in;
     gn_reader_init(&in, gn_buffer_slice(queue));
     c->publisher.call = (struct gn_api_call){.finish = on_message_sent, .asker = call};
-    c->publisher.reply_at = gn_reader_u32(&in) - c->publisher.shortened;
+    c->publisher.reply_at = gn_reader_u32(&in);
     req.topic = gn_reader_take(&in, gn_reader_u32(&in));
     req.data = gn_reader_take(&in, gn_reader_u32(&in));
     GN_CHECK(!in.failed);

@@ -9,7 +9,8 @@
 static const struct {
     const char *names, *reason;
 } refusals[] = {
-    {"eval* script fcall* function", "a space runs no scripts"},
+    {"eval evalsha eval*_ro script", "this program was built without scripts"},
+    {"fcall* function", "a space runs scripts only with EVAL and EVALSHA"},
     {"[gs]etbit bitcount bitfield* bitop bitpos copy dump lcs migrate object randomkey reset restore",
      "that command is not implemented"},
     {"spublish ssubscribe pubsub", "a space has no shards, and a member knows only its own subscribers"},

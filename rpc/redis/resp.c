@@ -230,6 +230,11 @@ void gn_resp_map(struct gn_resp_writer *w, size_t pairs)
     append_header(w, w->is_resp3 ? '%' : '*', (int64_t)(w->is_resp3 ? pairs : 2U * pairs));
 }
 
+void gn_resp_set(struct gn_resp_writer *w, size_t len)
+{
+    append_header(w, w->is_resp3 ? '~' : '*', (int64_t)len);
+}
+
 void gn_resp_push(struct gn_resp_writer *w, size_t len)
 {
     append_header(w, w->is_resp3 ? '>' : '*', (int64_t)len);

@@ -46,9 +46,10 @@ void gn_resp_string_header(struct gn_resp_writer *w, size_t len);
 void gn_resp_text(struct gn_resp_writer *w, const char *text);
 void gn_resp_null(struct gn_resp_writer *w);
 void gn_resp_null_array(struct gn_resp_writer *w);
-/* These three functions write the header of an aggregate. In RESP2, maps and pushes are arrays. */
+/* These functions write the header of an aggregate. In RESP2, maps, sets and pushes are arrays. */
 void gn_resp_array(struct gn_resp_writer *w, size_t len);
 void gn_resp_map(struct gn_resp_writer *w, size_t pairs);
+void gn_resp_set(struct gn_resp_writer *w, size_t len);
 void gn_resp_push(struct gn_resp_writer *w, size_t len);
 
 #endif

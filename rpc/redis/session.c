@@ -10,6 +10,7 @@
 #include "base/os_clock.h"
 #include "rpc/api/kv_prefix.h"
 #include "rpc/redis/publisher.h"
+#include "rpc/redis/scripts/commands.h"
 #include "rpc/redis/subscriber.h"
 #include "rpc/redis/watched.h"
 
@@ -288,8 +289,9 @@ static const struct gn_redis_command session_commands[] = {
     {"flushdb", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
     {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
     {"command", run_command, 1, 0, GN_REDIS_NO_DATABASE},
-    {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
-    {"publish", run_publish, 3, 3, GN_REDIS_BATCHED | GN_REDIS_WRITES},
+    /* SELECT would affect the earlier commands of a group that is repeated. PUBLISH can fail after the commit. */
+    {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_ALONE | GN_REDIS_NO_DATABASE},
+    {"publish", run_publish, 3, 3, GN_REDIS_BATCHED | GN_REDIS_ALONE | GN_REDIS_WRITES},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
     {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
@@ -301,13 +303,9 @@ static const struct gn_redis_command session_commands[] = {
 
 /* ---- One command ---- */
 
-static const struct gn_redis_command *const tables[] = {gn_redis_string_commands,
-                                                        gn_redis_update_commands,
-                                                        session_commands,
-                                                        gn_redis_listing_commands,
-                                                        gn_redis_handshake_commands,
-                                                        gn_redis_info_commands,
-                                                        NULL};
+static const struct gn_redis_command *const tables[] = {
+    gn_redis_string_commands,  gn_redis_update_commands,    gn_redis_script_commands, session_commands,
+    gn_redis_listing_commands, gn_redis_handshake_commands, gn_redis_info_commands,   NULL};
 
 static void run_command(struct gn_redis_context *c)
 {
@@ -353,7 +351,7 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
     } else if (s->transaction.state != NO_TRANSACTION && !(flags & (GN_REDIS_BATCHED | GN_REDIS_NOT_QUEUED))) {
         gn_resp_error(&c->reply, "NOPERM '%s' is not allowed in a transaction", command->name);
     } else if (command->run == run_select && !gn_resp_is(request->args[1], "0")) {
-        gn_resp_error(&c->reply, "ERR DB index is out of range: expected 0. The user name selects the space");
+        gn_resp_error(&c->reply, GN_REDIS_DATABASE_ERROR);
     } else if (s->lacks_database && !(flags & (GN_REDIS_NO_DATABASE | GN_REDIS_BEFORE_AUTH | GN_REDIS_NOT_QUEUED))) {
         gn_resp_error(&c->reply, "NOPERM cannot run '%s', because SELECT was refused. Select database 0",
                       command->name);
@@ -425,7 +423,7 @@ static bool delay_command(struct gn_redis_session *s, const struct gn_redis_comm
 {
     struct gn_redis_context *c = &s->context;
     if (c->login.has_caught_up || !c->login.is_authenticated || c->batch.error[0] || s->is_abandoned ||
-        !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_KEYSPACE)))
+        !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_COUNTED_KEYS | GN_REDIS_KEYSPACE)))
         return false;
     const struct gn_api_replica_state state = c->backend->ops.replica_state(c->backend->node, &c->login.space);
     c->login.has_caught_up = !state.is_starting;
@@ -583,10 +581,7 @@ static bool extend_group(struct gn_redis_session *s)
     const enum gn_err err =
         gn_resp_parse(request, gn_slice_of(next, s->input.len - s->group_size), request_size_max(s));
     const struct gn_redis_command *command = !err && request->len > 0 ? find_command(request->args[0]) : NULL;
-    /* SELECT runs alone, because it would affect the earlier commands of a group that is repeated. PUBLISH runs alone,
-     * because it can fail after the commit. */
-    const bool is_batched =
-        command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select && command->run != run_publish;
+    const bool is_batched = command && (command->flags & GN_REDIS_BATCHED) && !(command->flags & GN_REDIS_ALONE);
     s->next_size = err == GN_E_AGAIN && s->group_len == 0 ? request->size : 0;
     if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched) || (command && delay_command(s, command)))
         return false;
@@ -601,7 +596,9 @@ static bool extend_group(struct gn_redis_session *s)
     if (request->len > 0)
         run_request(s, command, gn_slice_of(next, request->size));
     return is_batched && s->repeats == 0 && c->batch.len > 0 && c->batch.len < GROUP_MAX && !c->batch.error[0] &&
-           s->group_len < GROUP_MAX && c->batch.bytes + c->batch.work + c->reply.bytes.len < GROUP_BYTES;
+           s->group_len < GROUP_MAX &&
+           c->batch.bytes + c->batch.work + c->reply.bytes.len + s->messages.len < GROUP_BYTES &&
+           c->batch.script_time.elapsed < TURN_TIME;
 }
 
 /* The store has copied the values and needs no turn, so a single command will not be repeated. */
@@ -636,7 +633,7 @@ static void start_group(struct gn_redis_session *s)
         gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "the reply is too large: the limit is 16 MiB. Nothing was written");
     if (c->batch.len > 0 && !c->batch.error[0])
         submit_group(s);
-    else if (c->batch.awaits_disk && !c->batch.error[0])
+    else if (c->batch.awaits_disk && (!c->batch.error[0] || c->batch.has_script))
         c->backend->api->config.peek->await_disk(c->backend->node, begin_call(s, GN_REDIS_COMMITTING));
 }
 
@@ -727,6 +724,8 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
         }
         if (s->messages.len > 0 && !c->batch.error[0]) {
             gn_redis_publisher_send(c, &s->messages, begin_call(s, GN_REDIS_COMMITTING));
+            if (s->messages.len > 0 && gn_os_clock_now() > turn_end)
+                break; /* The end of the message's call wakes the owner. */
             continue;
         }
         if (s->group_len > 0)
@@ -851,6 +850,7 @@ struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, 
     if (!s)
         return NULL;
     s->context.backend = backend;
+    s->context.find_command = find_command;
     s->context.id = ++backend->last_session_id;
     s->context.batch = (struct gn_redis_batch){.backend = backend, .space = &s->context.login.space};
     s->subscriber =

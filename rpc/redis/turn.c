@@ -2,6 +2,7 @@
 #include "rpc/redis/turn.h"
 
 #include "base/array.h"
+#include "base/minmax.h"
 
 #define SET_FIRST_OPTION 3U
 #define EXPIRE_RENEWAL_WORDS 3U /* EXPIRE key time */
@@ -15,8 +16,32 @@ static bool has_set_option(const struct gn_resp_request *request, const char *op
     return false;
 }
 
+/* Returns 0 if the number is invalid. The command then fails without using a key. */
+static size_t count_declared_keys(const struct gn_slice *words, size_t len)
+{
+    int64_t count = 0;
+    const bool is_valid = len > GN_REDIS_FIRST_COUNTED_KEY && gn_resp_parse_integer(&count, words[2]) && count >= 0 &&
+                          count <= (int64_t)(len - GN_REDIS_FIRST_COUNTED_KEY);
+    return is_valid ? (size_t)count : 0;
+}
+
+struct gn_redis_keys gn_redis_turn_find_keys(const struct gn_redis_command *command, const struct gn_slice *words,
+                                             size_t len)
+{
+    const unsigned flags = command->flags;
+    if (flags & GN_REDIS_COUNTED_KEYS)
+        return (struct gn_redis_keys){GN_REDIS_FIRST_COUNTED_KEY,
+                                      GN_REDIS_FIRST_COUNTED_KEY + count_declared_keys(words, len), 1};
+    if (flags & (GN_REDIS_ALL_KEYS | GN_REDIS_PAIRS))
+        return (struct gn_redis_keys){1, len, flags & GN_REDIS_PAIRS ? 2U : 1U};
+    const size_t count = flags & GN_REDIS_TWO_KEYS ? 2U : flags & GN_REDIS_ONE_KEY ? 1U : 0U;
+    return (struct gn_redis_keys){1, (size_t)gn_min(1U + count, len), 1};
+}
+
 bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struct gn_resp_request *request)
 {
+    if ((command->flags & GN_REDIS_COUNTED_KEYS) && count_declared_keys(request->args, request->len) == 0)
+        return false;
     if (command->flags & GN_REDIS_CONDITIONAL_OPTIONS)
         return has_set_option(request, "nx") || has_set_option(request, "xx") || has_set_option(request, "get") ||
                has_set_option(request, "keepttl");
@@ -47,10 +72,8 @@ void gn_redis_turn_add_command(struct gn_redis_turn *t, const struct gn_redis_co
 {
     const unsigned flags = command->flags;
     const bool is_first = t->len == 0;
-    size_t last = flags & GN_REDIS_TWO_KEYS ? 2U : flags & GN_REDIS_ONE_KEY ? 1U : 0U;
-    if (flags & (GN_REDIS_ALL_KEYS | GN_REDIS_PAIRS))
-        last = request->len;
-    for (size_t i = 1; i <= last && i < request->len; i += flags & GN_REDIS_PAIRS ? 2U : 1U)
+    const struct gn_redis_keys keys = gn_redis_turn_find_keys(command, request->args, request->len);
+    for (size_t i = keys.first; i < keys.end; i += keys.step)
         gn_redis_turn_add_key(t, request->args[i]);
     if (is_first && !(flags & GN_REDIS_WRITES))
         t->use = GN_API_TURN_READ;

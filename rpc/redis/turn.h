@@ -16,6 +16,13 @@ struct gn_redis_turn {
     bool lacks_memory;
 };
 
+/* The positions of the keys among the words of a command. */
+struct gn_redis_keys {
+    size_t first, end, step;
+};
+
+struct gn_redis_keys gn_redis_turn_find_keys(const struct gn_redis_command *command, const struct gn_slice *words,
+                                             size_t len);
 /* Returns true if the command, whose words are in `request`, needs the turn of its keys before it runs. */
 bool gn_redis_turn_is_needed(const struct gn_redis_command *command, const struct gn_resp_request *request);
 void gn_redis_turn_add_key(struct gn_redis_turn *t, struct gn_slice key);

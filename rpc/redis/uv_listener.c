@@ -12,6 +12,7 @@
 
 #include "base/minmax.h"
 #include "base/os_clock.h"
+#include "rpc/redis/scripts/commands.h"
 #include "rpc/redis/session.h"
 #include "transport/http/uv_http_socket.h"
 
@@ -443,5 +444,7 @@ void gn_redis_listener_close(struct gn_redis_listener *l)
 void gn_redis_listener_free(struct gn_redis_listener *l)
 {
     GN_CHECK(!l || (l->fd < 0 && gn_list_is_empty(&l->connections)));
+    if (l)
+        gn_redis_scripts_free(l->backend.scripts);
     gn_alloc_free(NULL, l);
 }

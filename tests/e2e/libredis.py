@@ -35,7 +35,7 @@ class Client:
             return None
         if kind == "$":
             return self.input.read(int(text) + 2)[:-2]
-        if kind in "*%>":
+        if kind in "*%>~":
             items = [self.read() for _ in range(int(text) * (2 if kind == "%" else 1))]
             return items if kind == "*" else (kind, items)
         return int(text) if kind == ":" else (kind, text)

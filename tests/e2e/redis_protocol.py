@@ -242,7 +242,7 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
         client = Client(node.redis, token_of(node))
         for command in "FLUSHDB", "FLUSHALL":
             client.refuses(command, "--redis-mode primary")
-        for command in "FLUSHDB", "EVAL return 0", "HSET n a 1", "GETBIT n 1", "SETEX n 9999999999 1", ["SET", "n", b"v" * 65537]:
+        for command in "FLUSHDB", "FCALL f 0", "HSET n a 1", "GETBIT n 1", "SETEX n 9999999999 1", ["SET", "n", b"v" * 65537]:
             client.refuses(command, "NOPERM ")
         client.refuses("CLUSTER NODES", "ERR unknown command")
         client.expect("UNWATCH", OK)

@@ -7,6 +7,7 @@
 #include "rpc/api/kv_replica.h"
 #include "rpc/api/kv_watch.h"
 #include "rpc/api/space_topics.h"
+#include "rpc/redis/scripts/commands.h"
 #include "rpc/redis/session.h"
 #include "tests/support/fuzz.h"
 
@@ -192,12 +193,12 @@ static void check_replies(struct gn_slice output)
     for (size_t at = 0; at < output.len;) {
         const uint8_t *line = output.data + at, *end = memchr(line, '\n', output.len - at);
         int64_t number = 0;
-        GN_CHECK(end && end >= line + 2 && end[-1] == '\r' && strchr("+-_:$*%>", *line));
-        GN_CHECK(strchr("+-_", *line) ||
+        GN_CHECK(end && end >= line + 2 && end[-1] == '\r' && strchr("+-_,(:$*%>~", *line));
+        GN_CHECK(strchr("+-_,(", *line) ||
                  gn_resp_parse_integer(&number, gn_slice_of(line + 1, (size_t)(end - line) - 2U)));
         at += (size_t)(end - line) + 1U + (*line == '$' && number >= 0 ? (size_t)number + 2U : 0);
         GN_CHECK(at <= output.len);
-        missing += (strchr("*>", *line) && number > 0 ? number : *line == '%' ? 2 * number : 0) - (missing > 0);
+        missing += (strchr("*>~", *line) && number > 0 ? number : *line == '%' ? 2 * number : 0) - (missing > 0);
     }
     GN_CHECK(missing == 0);
 }
@@ -243,6 +244,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct rig r = {.failure_period = 1U + (data[0] >> 4U)};
     struct gn_rpc_server api = {.config = {.services = services, .peek = &peek, .node = &r}};
     gn_auth_secret(&api.secret, gn_slice_str("t"));
+    gn_rpc_budget_init(&api.budget, &api.config);
     gn_redis_backend_init(&backend, &api, "app", size % 4U != 0);
     r.session = gn_redis_session_new(&backend, on_wake, never_hangs_up, &r);
     GN_CHECK(r.session != NULL);
@@ -255,5 +257,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     run_session(&r);
     GN_CHECK(!r.watch && r.subscriptions == 0);
     gn_redis_session_free(r.session);
+    gn_redis_scripts_free(backend.scripts);
+    backend.scripts = NULL;
     return 0;
 }

@@ -32,7 +32,7 @@ def run(*command):
 
 def node_dependencies(tree):
     text = "".join((tree / name).read_text() for name in ("CMakeCache.txt", "ghostnet.pc"))
-    return [f"{tree} uses {name}" for name in set(re.findall("lmdb|ngtcp2|nghttp|jansson|msgpack|qrencode|miniupnpc|natpmp", text))]
+    return [f"{tree} uses {name}" for name in set(re.findall("lmdb|ngtcp2|nghttp|jansson|msgpack|qrencode|lua5|miniupnpc|natpmp", text))]
 
 
 def build_project(folder):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""parts.py - the program without HTTP/2, HTTP/3, WebSocket and dashboard builds without their libraries, and works."""
+"""parts.py - the program without HTTP/2, HTTP/3, WebSocket, scripts and dashboard builds without their libraries, and works."""
 import json
 import os
 import pathlib
@@ -10,7 +10,7 @@ import tempfile
 
 from _lint import BUILD, ROOT, must_refuse
 
-PARTS = ("HTTP2", "HTTP3", "WEBSOCKET")
+PARTS = ("HTTP2", "HTTP3", "WEBSOCKET", "SCRIPTS")
 tree = BUILD.with_name(f"{BUILD.name}-parts")
 
 
@@ -22,7 +22,7 @@ def run(*command, **kwargs):
 
 
 def needed(program):
-    return set(re.findall(r" (nghttp[23])_", run("nm", program)))
+    return set(re.findall(r" (nghttp[23]|lua)_", run("nm", program)))
 
 
 must_refuse(needed(BUILD / "ghostnet"), "a program with all parts as one without HTTP/2 and 3")

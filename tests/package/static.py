@@ -51,7 +51,7 @@ def start(swarm: Swarm, index: int, *program: object) -> Node:
 
 def the_files_are_small_hardened_and_described() -> str:
     for program in (AMD64, ARM64):
-        check(program.stat().st_size <= 14_000_000, f"{program.name} has {program.stat().st_size} bytes")
+        check(program.stat().st_size <= 15_000_000, f"{program.name} has {program.stat().st_size} bytes")
         run("sha256sum", "--check", f"{program}.sha256", cwd=program.parent)
         check(bytes(SOURCE) + b"/build" not in program.read_bytes(), f"{program.name} contains the build's path")
         elf = run("readelf", "-Wlds", SOURCE / f"build/static-{program.name[-5:]}/ghostnet-static")
@@ -62,7 +62,7 @@ def the_files_are_small_hardened_and_described() -> str:
         for pattern in ("GNU_RELRO", r"GNU_STACK.* RW +0x", "NOW PIE", "__stack_chk_fail", "__snprintf_chk"):
             check(re.search(pattern, elf), f"{program.name} lacks {pattern}")
         names = {package["name"] for package in json.loads(Path(f"{program}.spdx.json").read_text())["packages"]}
-        check(names >= {"libc6-dev", "libgnutls28-dev", "libqrencode-dev", "libunistring-dev", "ngtcp2", "nghttp3"}, f"the bill has only {names}")
+        check(names >= {"libc6-dev", "libgnutls28-dev", "liblua5.1-0-dev", "libqrencode-dev", "libunistring-dev", "ngtcp2", "nghttp3"}, f"the bill has only {names}")
         licenses = Path(f"{program}.licenses.txt").read_text()
         check(all(f"== {name}=" in licenses for name in ("gnutls28", "ngtcp2", "nghttp3")) and "GNU LESSER GENERAL PUBLIC LICENSE" in licenses, "a licence is missing")
     return f"{AMD64.stat().st_size} and {ARM64.stat().st_size} bytes"
