@@ -10,8 +10,8 @@
     disk     writes of 64 clients with 10 ms added to each sync
     stall    reads, pings and a stream's echo during writes, with and without 0.5 s added to each sync
     large    the time to import 1,000,000 keys relative to their first tenth, disk use, a new member's first sync, and overwrites
-    redis    one node and Redis with appendfsync always, both driven by redis-benchmark
     turns    increments of one key by 24 clients, overlapping transactions, conditional writes without contention, and hand-overs of a lock
+    redis    one node and Redis with appendfsync always, both driven by redis-benchmark, with a scripted increment beside INCR
     far      the same with a 40 ms round trip between the members (requires root)
     idle     the traffic of 64 idle spaces (not run by default)
 
@@ -25,6 +25,7 @@ import concurrent.futures
 import contextlib
 import csv
 import functools
+import hashlib
 import json
 import os
 import random
@@ -43,10 +44,14 @@ IMPORT_KEYS, LARGE_KEYS, LINE_KEYS, EXISTING_KEYS = 200000, 1000000, 40960, 2000
 NEW_KEYS_PER_SECOND = 50000  # More new keys are encoded than either system can write.
 Report = Callable[[str, float, str], None]
 
-# Each load has a test of redis-benchmark, a number of clients, a pipeline depth, and the requests for each of --seconds.
-REDIS_LOADS = {"one node: reads, 1 client": ("get", 1, 1, 10000), "one node: reads, 64 clients": ("get", 64, 1, 40000),
-               "one node: reads, 64 clients, pipelines of 16": ("get", 64, 16, 200000),
-               "one node: writes, 1 client": ("set", 1, 1, 1500), "one node: writes, 64 clients": ("set", 64, 1, 20000)}
+INCREMENT_SCRIPT = "return redis.call('incr', KEYS[1])"
+INCR, SCRIPTED_INCR = "INCR counter:__rand_int__", f"EVALSHA {hashlib.sha1(INCREMENT_SCRIPT.encode()).hexdigest()} 1 counter:__rand_int__"
+# Each load has a test or command of redis-benchmark, a number of clients, a pipeline depth, and the requests for each of --seconds.
+REDIS_LOADS = {"one node: reads, 1 client": ("-t get", 1, 1, 10000), "one node: reads, 64 clients": ("-t get", 64, 1, 40000),
+               "one node: reads, 64 clients, pipelines of 16": ("-t get", 64, 16, 200000),
+               "one node: writes, 1 client": ("-t set", 1, 1, 1500), "one node: writes, 64 clients": ("-t set", 64, 1, 20000),
+               "one node: INCR, 1 client": (INCR, 1, 1, 1500), "one node: scripted increments, 1 client": (SCRIPTED_INCR, 1, 1, 1500),
+               "one node: INCR, 64 clients": (INCR, 64, 1, 20000), "one node: scripted increments, 64 clients": (SCRIPTED_INCR, 64, 1, 20000)}
 
 # The least ratio to the peer, and limits for ghostnet's own figures.
 RATIO_GOALS = {"import": 1.1, "writes, 1 client": 1.0, "writes, 64 clients": 1.5, "overwrites, 64 clients, p99": 1.0, "40 ms line: import": 1.0,
@@ -234,7 +239,7 @@ def measure_large(report: Report, system: str, o: argparse.Namespace) -> None:
 
 
 def measure_redis(report: Report, system: str, o: argparse.Namespace) -> None:
-    """Reads find existing keys, and writes create new keys."""
+    """Reads find existing keys, and writes create new keys. Increments choose among a fixed number of counters."""
     keys = o.keys or EXISTING_KEYS
     with Swarm(["--log-level", "warn"]) as swarm, contextlib.ExitStack() as stack:
         if system == "ghostnet":
@@ -244,12 +249,14 @@ def measure_redis(report: Report, system: str, o: argparse.Namespace) -> None:
             port, password = str(free_ports(1)[0]), os.urandom(16).hex()
             process = stack.enter_context(real_redis(swarm.dir, "--port", port, "--requirepass", password,
                                                      "--appendonly", "yes", "--appendfsync", "always"))
-        replies = Client(f"127.0.0.1:{port}", password).pipeline(*(f"SET key:{i:012} {'v' * 64}" for i in range(keys)))
+        client = Client(f"127.0.0.1:{port}", password)
+        client.call(["SCRIPT", "LOAD", INCREMENT_SCRIPT])
+        replies = client.pipeline(*(f"SET key:{i:012} {'v' * 64}" for i in range(keys)))
         check(set(replies) == {("+", "OK")}, "the keys were not stored")
         for name, (test, clients, depth, rate) in REDIS_LOADS.items():
             count, before = int(rate * o.seconds), cpu_seconds([process])
-            command = f"redis-benchmark --csv -h 127.0.0.1 -p {port} -a {password} -d 64 -t {test} -c {clients} -P {depth} -n {count}"
-            output = subprocess.check_output([*command.split(), "-r", str(keys if test == "get" else 10**9)], text=True)
+            command = f"redis-benchmark --csv -h 127.0.0.1 -p {port} -a {password} -d 64 -c {clients} -P {depth} -n {count}"
+            output = subprocess.check_output([*command.split(), "-r", str(10**9 if test == "-t set" else keys), *test.split()], text=True)
             report(name, float(next(csv.DictReader(output.splitlines()))["rps"]), "1/s")
             report(f"{name}, CPU", (cpu_seconds([process]) - before) * 1e6 / count, "us")
 
