@@ -131,13 +131,13 @@ def measure_turns(report: Report, system: str, o: argparse.Namespace, round_trip
     """The 24 clients are spread evenly over the members. The single client uses etcd's leader."""
     label, hosts = f"{round_trip_ms} ms line: " if round_trip_ms else "", HOSTS * 8
     own_keys = [(host, f"own-{number}") for number, host in enumerate(hosts)]
-    accounts = [f"account-{number}" for number in range(len(HOSTS))]
-    pairs = [(host, f"{accounts[number]},{accounts[number - 1]}") for number, host in enumerate(HOSTS)]  # Any two pairs share a key.
+    accounts = {clients: [f"account-{clients}-{number}" for number in range(len(HOSTS))] for clients in (3, 24)}
     with start(system, round_trip_ms) as cluster:
-        cluster.prepare_contenders(["shared", "single", *accounts, *(key for _, key in own_keys)])
+        cluster.prepare_contenders(["shared", "single", *accounts[3], *accounts[24], *(key for _, key in own_keys)])
         report(f"{label}contended increments", cluster.contend("count", [(host, "shared") for host in hosts], o.seconds), "1/s")
-        report(f"{label}overlapping transactions, 3 clients", cluster.contend("count", pairs, o.seconds), "1/s")
-        report(f"{label}overlapping transactions, 24 clients", cluster.contend("count", pairs * 8, o.seconds), "1/s")
+        for clients, keys in accounts.items():
+            pairs = [(host, f"{keys[number]},{keys[number - 1]}") for number, host in enumerate(HOSTS)]  # Any two pairs share a key.
+            report(f"{label}overlapping transactions, {clients} clients", cluster.contend("count", pairs * (clients // len(HOSTS)), o.seconds), "1/s")
         report(f"{label}conditional writes, 1 client", cluster.contend("count", [(cluster.host, "single")], o.seconds), "1/s")
         report(f"{label}conditional writes, 24 clients", cluster.contend("count", own_keys, o.seconds), "1/s")
         report(f"{label}hand-overs of a lock", cluster.contend("lock", [(host, "lock") for host in HOSTS], o.seconds), "1/s")
