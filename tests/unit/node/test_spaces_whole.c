@@ -266,9 +266,10 @@ static void a_push_ends_only_between_batches(void **)
     /* These batches need several pushes, each of which ends between two batches. */
     assert_int_equal(deliver_batches(3, (struct batch){.first = 100, .len = 10, .stride = 1, .value_len = 60000}, 10),
                      0);
-    /* The second batch has a key of the first, so no push may end between them. */
-    assert_true(deliver_batches(2, (struct batch){.first = 200, .len = 10, .stride = 1, .value_len = 60000}, 9) > 0);
-    assert_true(deliver_batches(1, (struct batch){.first = 300, .len = 20, .stride = 1, .value_len = 60000}, 0) > 0);
+    /* The second batch has a key of the first, so one larger push must carry both. */
+    assert_int_equal(deliver_batches(2, (struct batch){.first = 200, .len = 30, .stride = 1, .value_len = 60000}, 29),
+                     0);
+    assert_true(deliver_batches(1, (struct batch){.first = 300, .len = 100, .stride = 1, .value_len = 60000}, 0) > 0);
 }
 
 static bool select_every_row(void *, const struct gn_space_entry *)
