@@ -4,7 +4,7 @@ import random
 from kv_batches import batch
 from kv_conflicts import losers, make_team
 from libredis import OK, Client, serve, token_of
-from libswarm import Swarm, check, main
+from libswarm import Swarm, check, extended, main, wait_for
 from spaces import content, join, wait_equal
 from turns import REDIS, together, wait_for_deciders
 
@@ -80,6 +80,24 @@ def overlapping_transactions_of_three_members_stay_exact():
         check(total == 2 * rounds * len(clients) and not any(losers(node, space) for node in nodes), f"the total is {total}")
 
 
+@extended
+def a_full_member_refuses_a_whole_batch_and_accepts_a_batch_of_deletions():
+    with Swarm() as swarm:
+        (writer, member), space = make_team(swarm, ["write"])
+        check(member.cli("config", "set", "storage.spaces-max", "4MiB").returncode == 0, "the limit was not set")
+        member.stop()
+        member.start().wait_ready()
+        old, new = ([f"{name}/{number}" for number in range(100)] for name in ("old", "new"))
+        check(batch(writer, space, puts(old, "x" * 20000), "?wait=2")[0] == 200, "the first batch does not fit")
+        check(batch(writer, space, puts(new, "x" * 20000))[0] == 200, "the second batch has failed")
+        wait_for("the refusal", lambda: member.json("GET", f"/v1/kv/{space}")["behind"], 30)
+        check(not set(new) & set(content(member, space)), "the member has stored a part of the batch")
+        check(batch(writer, space, [{"key": key, "delete": True} for key in old])[0] == 200, "the deletion has failed")
+        wait_for("the deletions", lambda: not set(old) & set(content(member, space)), 60)
+        wait_equal([writer, member], space, 90)
+
+
 if __name__ == "__main__":
     main(only_the_writes_of_a_transaction_share_a_version, one_of_two_concurrent_batches_wins_all_keys,
-         a_batch_that_exceeds_a_gossip_message_is_never_seen_in_parts, overlapping_transactions_of_three_members_stay_exact)
+         a_batch_that_exceeds_a_gossip_message_is_never_seen_in_parts, overlapping_transactions_of_three_members_stay_exact,
+         a_full_member_refuses_a_whole_batch_and_accepts_a_batch_of_deletions)
