@@ -48,6 +48,8 @@ def count_through_restarts(command, libraries, requirement, cwd=None):
         wait_for_deciders(nodes, space)
         workers = {(library, node): start_worker(library, node) for library in libraries for node in nodes}
         numbers = {library: [] for library in libraries}
+        # Laravel's limiter can reset its counter if several clients make the first hit together, with any Redis server.
+        collect(start_counting(nodes[:1]))
         collect(start_counting(nodes))
         for restarted, end in zip(nodes, [Node.stop, Node.kill, Node.stop]):
             counting = start_counting([node for node in nodes if node is not restarted])
@@ -56,7 +58,7 @@ def count_through_restarts(command, libraries, requirement, cwd=None):
             restarted.start().wait_ready()
             collect(counting + start_counting([restarted]))
         for library, taken in numbers.items():
-            check(sorted(taken) == list(range(1, 12 * COUNT + 1)), f"{library} has {len(set(taken))} different numbers, up to {max(taken)}")
+            check(sorted(taken) == list(range(1, 13 * COUNT + 1)), f"{library} has taken {sorted(taken)}")
     return ""
 
 
