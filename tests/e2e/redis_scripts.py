@@ -34,6 +34,8 @@ ORDINARY = [
     "return {string.format('%05d %.2f %s %q', 7, 1 / 3, 'a', 'b'), ('ab'):rep(3), ('ab'):rep(-1), ('abc'):sub(-2), string.char(65), ('A'):byte()}",
     "return {{ARGV[2]:match('^(%a+):(%d+):(%d+)$')}, {ARGV[2]:find(':', 1, true)}, {ARGV[2]:find('%d')}, ARGV[2]:reverse():lower():len()}",
     "local t = {} for word in (ARGV[2] .. ':'):rep(40):gmatch('[^:]+') do t[#t + 1] = word end return t",
+    "local t, u = {}, {} for i = 1, 2048 do t[-i], u[-i] = i, i end return t[-1] + u[-2048]",
+    "return #('a'):rep(40 * 8192 - 25)",  # This string has the size of a table with too many keys.
     "return {math.floor(2.5), math.ceil(2.5), math.max(1, '4'), math.min(2, math.huge), math.fmod(7, 4), tonumber('ff', 16), tostring(nil), math.random(5, 5)}",
 ]
 
@@ -64,6 +66,7 @@ HOSTILE = {
     "slow formatting": ("local t = {} for i = 1, 255 do t[i] = 1e308 end while true do ('%99.99f'):rep(255):format(unpack(t)) end", "too long"),
     "copies that allocate nothing": (MEBIBYTE + "local s = big('a') while true do local _ = s .. 'b' end", "too long"),
     "colliding strings": ("local s = ('a'):rep(200) for i = 1e4, 1e5 do local _ = s .. i .. 'a' end", "too long|too much memory"),
+    "colliding keys": ("local t = {} for i = 1, 8193 do t[2^52 + i * 16383] = 1 end", "too many keys"),
     "repeating an empty string": ("while true do (''):rep(2^31 - 1) end", "too long"),
     "slow joining": ("local t = {} for i = 1, 40000 do t[i] = 1e308 end while true do table.concat(t) end", "too long|too much memory"),
     "shifting a table with gaps": (SPARSE + "table.insert(t, 1, 1)", "at most 65536 elements"),

@@ -14,6 +14,7 @@
 #define STEPS_MAX 200000U                      /* A step is an instruction or a call. */
 #define UNCLOCKED_WORK_MAX ((size_t)256 << 10) /* The slowest instruction needs up to 20 ns for a byte. */
 #define TEXT_PIECE 128U
+#define HASH_SLOTS_MAX 2048U
 
 struct gn_sandbox_block {
     struct gn_sandbox_block *next;
@@ -120,11 +121,43 @@ void *gn_sandbox_allocate(lua_State *lua, size_t size)
     return object;
 }
 
+/* The hash part of a table consists of a power of two of these slots. Lua's headers do not declare their layout. */
+struct hash_slot {
+    struct {
+        lua_Number value;
+        int type;
+    } value;
+    struct {
+        lua_Number value;
+        int type;
+        void *next;
+    } key;
+};
+
+/* Lua moves all keys to a new hash part in one step, whose time is quadratic if the script has chosen colliding keys.
+ * A long string can have the same size by chance, so the first such object is admitted. That object is harmless,
+ * because it receives the keys of a small hash part. Returns false if the batch has failed. */
+static bool admit_new_object(struct gn_sandbox *s, size_t size)
+{
+    const size_t slots = size / sizeof(struct hash_slot);
+    const bool may_be_large_hash =
+        slots > HASH_SLOTS_MAX && size % sizeof(struct hash_slot) == 0 && (slots & (slots - 1U)) == 0;
+    if (may_be_large_hash && s->may_have_large_hash) {
+        gn_redis_batch_fail(&s->context->batch, GN_E_LIMIT,
+                            "a table of the script has too many keys: the limit is 2048, apart from its array");
+        return false;
+    }
+    s->may_have_large_hash |= may_be_large_hash;
+    return true;
+}
+
 /* Lua requires that shrinking never fails. */
 static void *resize_object(void *sandbox, void *old, size_t old_size, size_t size)
 {
     if (size <= old_size)
         return size > 0 ? old : NULL;
+    if (!old && !admit_new_object(sandbox, size))
+        return NULL;
     void *object = allocate_object(sandbox, size);
     if (object && old_size > 0)
         memcpy(object, old, old_size);

@@ -30,8 +30,9 @@ struct gn_sandbox {
 
     struct gn_resp_writer reply; /* The reply of the script's latest command. */
     unsigned commands, steps;
-    size_t memory;         /* The bytes of all blocks, and of the copies that gn_sandbox_charge has counted. */
-    size_t unclocked_work; /* The bytes that the steps may have processed since the last reading of the clock. */
+    size_t memory;            /* The bytes of all blocks, and of the copies that gn_sandbox_charge has counted. */
+    size_t unclocked_work;    /* The bytes that the steps may have processed since the last reading of the clock. */
+    bool may_have_large_hash; /* An object has had the size of a hash part that exceeds the limit. */
     struct gn_sandbox_block *blocks;
     uint8_t *unused; /* The rest of the latest block for small objects. */
     size_t unused_len;
