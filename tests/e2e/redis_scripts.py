@@ -85,6 +85,9 @@ HOSTILE = {
     "a nested script": ("redis.call('eval', 'return 1', 0)", "not allowed from scripts"),
     "another login": ("redis.call('auth', 'a')", "not allowed from scripts"),
     "another data type": ("redis.call('lpush', KEYS[1], 1)", "only strings"),
+    "a caught library of Redis": ("pcall(function() return cjson.decode('1') end)", "NOPERM the script uses 'cjson'"),
+    "a caught function of Redis": ("pcall(function() return ('a'):gsub('a', 'b') end)", "NOPERM the script uses 'string.gsub'"),
+    "a misspelt name": ("return rediss", "ERR user_script:1: Script attempted to access nonexistent global variable"),
     "a new global": ("leak = 1", "readonly table"),
     "an error without a text": ("error({err = ''})", "ERR"),
     "an error without a value": ("error()", "ERR unknown error"),
@@ -92,7 +95,7 @@ HOSTILE = {
 }
 
 # Redis's advisories about its Lua. The function that an attack needs is missing, or the attack fails.
-MISSING = "nonexistent global variable"
+MISSING = "does not offer|nonexistent global variable"
 ADVISORIES = {
     "CVE-2015-4335": ("loadstring('\\27Lua')", MISSING),
     "CVE-2015-8080, CVE-2018-11219, CVE-2020-14147": ("struct.pack('>I2147483648', '10')", MISSING),
@@ -243,6 +246,7 @@ def hostile_scripts_fail_quickly_and_write_nothing():
         client = refuse_all(node, HOSTILE)
         client.refuses(["EVAL", b"\x1bLuaQ\0\1\4\x08\4\x08\0", 0], "got bytecode")
         client.refuses(["SCRIPT", "LOAD", b"\x1bLuaQ\0\1\4\x08\4\x08\0"], "got bytecode")
+        client.refuses(["EVAL", "#!lua\nreturn 1", 0], "NOPERM the script begins with '#!'")
         # The scripts of a transaction share one limit, but each script of a pipeline has its own.
         slow = ["EVAL", "for i = 1, 50000 do end return redis.call('incr', KEYS[1])", 1, "n"]
         reply = client.pipeline("MULTI", *[slow] * 500, "EXEC")[-1]
@@ -259,7 +263,7 @@ def published_attacks_on_redis_fail():
     with Swarm() as swarm:
         node = serve(swarm)
         client = refuse_all(node, ADVISORIES | {name: (f"return {name}", MISSING) for name in OMITTED})
-        client.expect(["EVAL", "return {type(string.dump), type(('').dump), type(string.gsub), type(table.foreach)}", 0], [b"nil"] * 4)
+        client.expect(["EVAL", "return {type(string.dump), type(('').dump), type(table.foreach)}", 0], [b"nil"] * 3)
         client.expect(["EVAL", "return {tostring({}), tostring(type)}", 0], [b"table", b"function"])  # An address would help an attacker.
         # CVE-2014-5461: a call with too few arguments overflowed the stack.
         parameters = ", ".join(f"p{i}" for i in range(190))

@@ -12,6 +12,23 @@
 
 #define GLOBAL "_G"
 
+/* A script must not catch this error, because it would then skip work that Redis does. The code ERR would also hide
+ * the error, because PHP's client returns it as false. */
+[[noreturn]] static void refuse_omitted(lua_State *lua, const char *name)
+{
+    gn_sandbox_stop(lua, "the script uses '%s', which ghostnet does not offer", name);
+}
+
+static int refuse_gsub(lua_State *lua)
+{
+    refuse_omitted(lua, "string.gsub");
+}
+
+/* These global variables exist in Redis. */
+static const char *const omitted_globals[] = {
+    "_G",         "bit", "cjson",    "cmsgpack", "collectgarbage", "coroutine",    "gcinfo", "getmetatable", "load",
+    "loadstring", "os",  "rawequal", "rawget",   "rawset",         "setmetatable", "struct", "xpcall"};
+
 /* The list omits every function that loads code, reaches the system or the collector, changes an environment or a
  * metatable, or starts a coroutine. It also omits two functions whose time cannot be bounded: xpcall, whose handler
  * can run while the hook is disabled, and string.gsub. */
@@ -36,6 +53,7 @@ static const struct listed_function {
     {"string", "find", gn_bounded_find},
     {"string", "format", gn_bounded_arguments},
     {"string", "gmatch", gn_bounded_gmatch},
+    {"string", "gsub", refuse_gsub},
     {"string", "len", NULL},
     {"string", "lower", NULL},
     {"string", "match", gn_bounded_match},
@@ -150,6 +168,9 @@ static size_t find_global_function(lua_State *lua, const char *name)
     for (size_t i = 0; i < GN_ARRAY_LEN(listed_functions); i++)
         if (strcmp(listed_functions[i].name, name) == 0 && strcmp(listed_functions[i].table, GLOBAL) == 0)
             return i;
+    for (size_t i = 0; i < GN_ARRAY_LEN(omitted_globals); i++)
+        if (strcmp(omitted_globals[i], name) == 0)
+            refuse_omitted(lua, name);
     return (size_t)luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }
 

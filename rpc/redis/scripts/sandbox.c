@@ -199,6 +199,8 @@ void gn_sandbox_compile(lua_State *lua)
     /* Lua does not verify bytecode, with which a script could read and write any memory. */
     if (rest.len > 0 && rest.data[0] == (uint8_t)LUA_SIGNATURE[0])
         gn_sandbox_stop(lua, "expected the text of a script, got bytecode");
+    if (rest.len >= 2U && memcmp(rest.data, "#!", 2) == 0)
+        gn_sandbox_stop(lua, "the script begins with '#!', but ghostnet does not offer flags");
     const int status = lua_load(lua, read_text_piece, &rest, "@user_script");
     gn_sandbox_check(lua);
     if (status != 0)
