@@ -23,6 +23,9 @@
 #define SENDS_MAX 64U   /* The number of pieces that one loop iteration sends to a connection. */
 /* A pipe closes together with its last command, whereas a client that times out closes later. */
 #define PIPE_CLOSE GN_MS(50)
+/* Each connection can need milliseconds for a script or a transaction. After this time in one phase of the event loop,
+ * the other connections wait in the queue `woken`, so that the node keeps answering its peers. */
+#define PHASE_TIME GN_MS(20)
 
 struct gn_redis_listener {
     struct gn_redis_backend backend;
@@ -265,24 +268,43 @@ static void serve_connection(struct connection *c)
     c->events = events;
 }
 
+/* The socket is not read meanwhile, because only serve_connection limits the input. */
+static void postpone_connection(struct connection *c)
+{
+    charge_connection(c);
+    c->events = 0;
+    (void)uv_poll_stop(&c->poll);
+    wake_connection(c);
+}
+
 static void on_socket_ready(uv_poll_t *poll, int status, int events)
 {
     struct connection *c = poll->data;
+    const gn_time_us phase_end = GN_MS(uv_now(poll->loop)) + PHASE_TIME;
     if (status < 0)
         drop_connection(c);
     else if (events & UV_READABLE)
         receive_input(c);
-    serve_connection(c);
+    if (gn_os_clock_now() > phase_end)
+        postpone_connection(c);
+    else
+        serve_connection(c);
 }
 
 static void on_resume(uv_idle_t *idle)
 {
     struct gn_redis_listener *l = idle->data;
     const struct gn_list_node *last = gn_list_last(&l->woken);
+    const gn_time_us phase_end = gn_os_clock_now() + PHASE_TIME;
     (void)uv_idle_stop(idle);
     /* A connection that is woken again waits for the next loop iteration. */
-    for (struct gn_list_node *n = NULL; n != last && (n = gn_list_first(&l->woken));)
+    for (struct gn_list_node *n = NULL; n != last && (n = gn_list_first(&l->woken));) {
         serve_connection(GN_CONTAINER_OF(n, struct connection, woken_node));
+        if (gn_os_clock_now() > phase_end && !gn_list_is_empty(&l->woken)) {
+            (void)uv_idle_start(idle, on_resume);
+            return;
+        }
+    }
 }
 
 /* ---- Accepting ---- */

@@ -2,7 +2,9 @@
 import hashlib
 import itertools
 import pathlib
+import re
 import shutil
+import signal
 import time
 
 from kv_conflicts import make_team
@@ -259,6 +261,25 @@ def hostile_scripts_fail_quickly_and_write_nothing():
         swarm.drain()
 
 
+def scripts_of_many_connections_do_not_stop_the_node():
+    def requests_in(metrics):
+        return int(re.search(rb"^ghostnet_api_requests_total (\d+)", metrics, re.M)[1])
+
+    with Swarm() as swarm:
+        node = serve(swarm)
+        clients = [Client(node.redis, token_of(node)) for _ in range(20)]
+        before = requests_in(node.ask("GET", "/metrics")[2])
+        node.process.send_signal(signal.SIGSTOP)  # All scripts arrive in one iteration of the event loop, before the request.
+        for client in clients:
+            client.socket.sendall(encode(["EVAL_RO", HOSTILE["slow comparisons"][0], 0]))
+        node.conn.request("GET", "/metrics")
+        node.process.send_signal(signal.SIGCONT)
+        finished = requests_in(node.conn.getresponse().read()) - before
+        check(finished < len(clients) / 2, f"the API has waited for {finished} requests")
+        check(all("too long" in client.read()[1] and client.call("ECHO a") == b"a" for client in clients), "a postponed client was not served")
+        swarm.drain()
+
+
 def published_attacks_on_redis_fail():
     with Swarm() as swarm:
         node = serve(swarm)
@@ -291,4 +312,4 @@ def a_script_can_process_the_largest_value():
 if __name__ == "__main__":
     main(scripts_get_the_replies_of_a_real_redis, effects_happen_once_in_pipelines_and_transactions, scripts_are_atomic_among_members,
          tokens_and_spaces_keep_their_limits, hostile_scripts_fail_quickly_and_write_nothing, published_attacks_on_redis_fail,
-         a_script_can_process_the_largest_value)
+         scripts_of_many_connections_do_not_stop_the_node, a_script_can_process_the_largest_value)
