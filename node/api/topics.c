@@ -120,7 +120,6 @@ static void on_message(void *data, const struct gn_gossip_message *message)
                                      .session = message->session,
                                      .at = message->at,
                                      .missed = message->missed,
-                                     .late = message->late,
                                      .data = message->data};
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = gn_topics_delivery_ms(l->node->topics), .message = &m});
 }

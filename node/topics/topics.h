@@ -148,9 +148,6 @@ void gn_topics_post_cancel(struct gn_topics_post *post);
 
 /* Returns the wall-clock time of the message that a listener is receiving. Messages that arrive together share it. */
 uint64_t gn_topics_delivery_ms(struct gn_topics *t);
-/* These functions work like gn_gossip_outbox_is_batched and gn_gossip_outbox_empty_after for that message. */
-bool gn_topics_delivery_is_batched(const struct gn_topics *t);
-size_t gn_topics_delivery_empty_after(const struct gn_topics *t);
 /* Counts a user's message that has arrived in a topic without a name. */
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late);
 /* Counts messages that a subscriber had to discard, because its client read too slowly. */

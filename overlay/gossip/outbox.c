@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "overlay/gossip/frame.h"
 
+#define LENGTH_BYTES 2U
 #define EFFECTS_MAX 16384U
 #define BYTES_MAX ((size_t)16 << 20)
 #define EFFECTS_BUSY 1024U
@@ -32,7 +33,7 @@ struct gn_gossip_outbox {
     size_t bytes_len, bytes_cap;
     unsigned burst_clears; /* The remaining clears that retain the larger buffers. */
     uint8_t scratch[GN_GOSSIP_LONG_FRAME_MAX];
-    uint8_t ids[8U * GN_GOSSIP_IDS_MAX];
+    uint8_t notes[GN_GOSSIP_NOTES_MAX];
 };
 
 enum gn_err gn_gossip_outbox_new(struct gn_gossip_outbox **out, const struct gn_alloc *alloc)
@@ -59,39 +60,49 @@ size_t gn_gossip_outbox_len(const struct gn_gossip_outbox *box)
     return box->len;
 }
 
+/* Moves the first payload of `rest` into `data`. The decoder has checked the lengths. */
+static void take_payload(struct gn_gossip_message *m)
+{
+    const size_t len = gn_load_u16(m->rest.data);
+    GN_CHECK(LENGTH_BYTES + len <= m->rest.len);
+    m->data = gn_slice_of(m->rest.data + LENGTH_BYTES, len);
+    m->rest = gn_slice_of(m->data.data + len, m->rest.len - LENGTH_BYTES - len);
+}
+
 struct gn_gossip_effect gn_gossip_outbox_at(const struct gn_gossip_outbox *box, size_t index)
 {
     GN_CHECK(index < box->len);
     const struct entry *e = &box->entries[index];
     struct gn_gossip_effect fx = e->fx;
-    if (fx.type == GN_GOSSIP_FX_DELIVER)
-        fx.message.data.data = fx.message.data.len ? box->bytes + e->at : NULL;
-    else
-        fx.data.data = fx.data.len ? box->bytes + e->at : NULL;
+    struct gn_slice *data = fx.type == GN_GOSSIP_FX_DELIVER ? &fx.message.data : &fx.data;
+    data->data = data->len ? box->bytes + e->at : NULL;
+    if (fx.message.is_batched) {
+        fx.message.rest = fx.message.data;
+        take_payload(&fx.message);
+    }
     return fx;
 }
 
-/* The messages of a batch are delivered together, and their ids differ only in the first byte. */
-static bool shares_frame_with_next(const struct gn_gossip_outbox *box, size_t index)
+/* The id of a batch's message has the message's index XORed into its first byte. */
+bool gn_gossip_message_next(struct gn_gossip_message *m)
 {
-    if (index + 1U >= box->len)
+    if (m->following == 0)
         return false;
-    const struct gn_gossip_effect *a = &box->entries[index].fx, *b = &box->entries[index + 1U].fx;
-    return a->type == GN_GOSSIP_FX_DELIVER && b->type == GN_GOSSIP_FX_DELIVER &&
-           memcmp(a->message.id.b + 1, b->message.id.b + 1, GN_ID_BYTES - 1U) == 0;
+    m->id.b[0] ^= (uint8_t)(m->index ^ (m->index + 1U));
+    m->index++;
+    m->following--;
+    m->number++;
+    m->missed = 0;
+    take_payload(m);
+    return true;
 }
 
-bool gn_gossip_outbox_is_batched(const struct gn_gossip_outbox *box, size_t index)
+size_t gn_gossip_message_empty_after(const struct gn_gossip_message *m)
 {
-    return shares_frame_with_next(box, index) || (index > 0 && shares_frame_with_next(box, index - 1U));
-}
-
-size_t gn_gossip_outbox_empty_after(const struct gn_gossip_outbox *box, size_t index)
-{
-    size_t last = index;
-    while (shares_frame_with_next(box, last) && box->entries[last + 1U].fx.message.data.len == 0)
-        last++;
-    return last - index;
+    size_t empty = 0;
+    while (empty < m->following && gn_load_u16(m->rest.data + LENGTH_BYTES * empty) == 0)
+        empty++;
+    return empty;
 }
 
 void gn_gossip_outbox_clear(struct gn_gossip_outbox *box)
@@ -120,9 +131,9 @@ uint8_t *gn_gossip_outbox_scratch(struct gn_gossip_outbox *box)
     return box->scratch;
 }
 
-uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box)
+uint8_t *gn_gossip_outbox_notes(struct gn_gossip_outbox *box)
 {
-    return box->ids;
+    return box->notes;
 }
 
 bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_slice bytes)

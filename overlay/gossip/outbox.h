@@ -6,8 +6,8 @@
 
 /* Returns a scratch buffer of GN_GOSSIP_LONG_FRAME_MAX bytes for encoding a frame. */
 uint8_t *gn_gossip_outbox_scratch(struct gn_gossip_outbox *box);
-/* Returns a scratch buffer for GN_GOSSIP_IDS_MAX message ids of 8 bytes each. */
-uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box);
+/* Returns a scratch buffer for GN_GOSSIP_NOTES_MAX bytes of notes. */
+uint8_t *gn_gossip_outbox_notes(struct gn_gossip_outbox *box);
 /* Copies `bytes` into the outbox and stores their offset in `at`. Returns false if the outbox is full. */
 bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_slice bytes);
 /* Appends an effect whose data is at offset `at`. Returns false if the outbox is full. */

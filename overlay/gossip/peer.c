@@ -26,16 +26,11 @@
 #define SENT_BURST 4000U
 /* The driver can report a full stream only between steps, so one step sends about this much to a peer. */
 #define STEP_BYTES (128U * 1024U)
-/* A count of bytes that loses one of this many parts this many times a second approaches the bytes per second. */
-#define SPEED_STEPS 8U
-#define SPEED_STEP (GN_SECONDS(1) / SPEED_STEPS)
-#define PROGRESS_SECONDS 3U
-#define SPEED_KEPT GN_SECONDS(10)
 
 /* Rate limit for the messages of one publisher across all peers. It is half of the limit per peer, so that other
  * publishers still get through. */
 #define PUBLISHER_PER_S 1000U
-#define PUBLISHER_BURST GN_GOSSIP_SEEN_MAX /* After a partition, all cached frames may arrive in one burst. */
+#define PUBLISHER_BURST 65536U /* After a partition, all cached frames may arrive in one burst. */
 #define PUBLISHERS_MAX 1024U
 #define PEERS_MAX (GN_GOSSIP_TOPICS_MAX * GN_GOSSIP_LINKS)
 
@@ -56,10 +51,8 @@ struct gn_gossip_peer {
     size_t received;         /* Bytes received since the last PONG was sent. */
     uint64_t step;           /* The last step that sent a frame to this peer. */
     size_t step_bytes;
-    uint64_t speed; /* The admitted bytes, which decay from `speed_at` on. */
-    gn_time_us speed_at;
-    gn_time_us drained_at; /* The last time at which the full stream has accepted data again. */
-    bool full;             /* The stream to this peer accepts no more data. */
+    gn_time_us floor_end; /* The end of the last turn at the floor. */
+    bool full;            /* The stream to this peer accepts no more data. */
     struct gn_ratelimit messages, sent;
 };
 
@@ -95,31 +88,13 @@ gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p)
     return p->srtt_us;
 }
 
-/* A neighbour that receives frames sends a PONG only every 2 s, in which a fast publisher fills the budget. A stream
- * that drains shows the progress earlier, but a stream to a stalled peer can also drain once. */
-bool gn_gossip_peer_is_advancing(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p, gn_time_us since)
+gn_time_us gn_gossip_peer_take_turn(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, gn_time_us span)
 {
-    const struct gn_gossip_core *c = ps->core;
-    const bool is_heard = p->heard > since && gn_time_sub(c->now, p->heard) < PROGRESS_SECONDS * c->second;
-    const bool is_draining = p->drained_at > since && gn_time_sub(c->now, p->drained_at) < c->second / 2U;
-    return is_heard || is_draining;
+    return gn_gossip_core_take_turn(ps->core, &p->floor_end, span);
 }
 
-uint64_t gn_gossip_peer_speed(struct gn_gossip_peer *p, gn_time_us now)
+void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)
 {
-    if (gn_time_sub(now, p->speed_at) > SPEED_KEPT) {
-        p->speed = 0;
-        p->speed_at = now;
-    }
-    for (; p->speed_at + SPEED_STEP <= now; p->speed_at += SPEED_STEP)
-        p->speed -= p->speed / SPEED_STEPS;
-    return p->speed;
-}
-
-void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full, gn_time_us now)
-{
-    if (p->full && !full)
-        p->drained_at = now;
     p->full = full;
 }
 
@@ -135,7 +110,6 @@ gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_goss
     if (p->step_bytes >= STEP_BYTES || !gn_ratelimit_take(&p->sent, gn_gossip_frame_weight(len), c->now))
         return gn_time_add(c->now, gn_rng_jitter(c->env->rng, GN_MS(4), 50));
     p->step_bytes += len;
-    p->speed = gn_gossip_peer_speed(p, c->now) + len;
     return c->now;
 }
 

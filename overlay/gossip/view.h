@@ -1,4 +1,4 @@
-/* overlay/gossip/view.h - HyParView membership of one topic. A view also owns the topic's broadcast tree.
+/* overlay/gossip/view.h - HyParView membership of one topic. A view also owns the topic's feeds and publisher.
  *
  * The core and the peers must outlive the view. This header is internal to overlay/gossip.
  */
@@ -7,7 +7,9 @@
 
 #include "overlay/gossip/core.h"
 
+struct gn_gossip_feeds;
 struct gn_gossip_peers;
+struct gn_gossip_publisher;
 struct gn_gossip_view;
 
 /* Creates a view, which stays idle until gn_gossip_view_schedule is called. */
@@ -32,18 +34,16 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member);
-void gn_gossip_view_trust(struct gn_gossip_view *v, const struct gn_id *peer, bool is_trusted);
-bool gn_gossip_view_is_congested(const struct gn_gossip_view *v);
-bool gn_gossip_view_find_limiter(const struct gn_gossip_view *v, struct gn_id *out);
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest);
 void gn_gossip_view_set_pace(struct gn_gossip_view *v, enum gn_gossip_pace pace);
 enum gn_gossip_pace gn_gossip_view_pace(const struct gn_gossip_view *v);
-/* Handles a timer of kind GN_GOSSIP_TIMER_VIEW or GN_GOSSIP_TIMER_TREE for the view that contains it. */
+/* Handles a timer of kind GN_GOSSIP_TIMER_VIEW for the view that contains it. */
 void gn_gossip_view_timer(struct gn_timer *t);
 /* Sets the view's timer. Must be called after any link or deadline changes. */
 void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
-struct gn_gossip_tree *gn_gossip_view_tree(const struct gn_gossip_view *v);
+struct gn_gossip_feeds *gn_gossip_view_feeds(struct gn_gossip_view *v);
+const struct gn_gossip_publisher *gn_gossip_view_publisher(const struct gn_gossip_view *v);
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
 struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest);
 uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v);

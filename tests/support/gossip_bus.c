@@ -83,6 +83,8 @@ static enum gn_err give(struct gossip_bus *b, size_t member, struct gn_gossip_in
             hear(m, &fx.message);
         else if (fx.type == GN_GOSSIP_FX_ANNOUNCE)
             m->announced = fx.on;
+        while (gn_gossip_message_next(&fx.message))
+            hear(m, &fx.message);
         m->up += fx.type == GN_GOSSIP_FX_UP;
         m->down += fx.type == GN_GOSSIP_FX_DOWN;
         search = search || fx.type == GN_GOSSIP_FX_SEARCH;

@@ -19,6 +19,10 @@ enum gossip_lines_fault {
     GOSSIP_LINES_SLOW,    /* The node follows the protocol on its slow line. */
     GOSSIP_LINES_STALLED, /* The node stops at `fault_after`, and its connections stay open. */
     GOSSIP_LINES_LATE,    /* The node joins the topics at `fault_after`. */
+    GOSSIP_LINES_MUTE,    /* The node sends no notes. */
+    GOSSIP_LINES_SELFISH, /* The node forwards no frame, although its notes offer them. */
+    GOSSIP_LINES_BOASTS,  /* The node forwards no frame, and its notes offer numbers that do not exist. */
+    GOSSIP_LINES_CRAWLS,  /* The node's notes always request the first message. */
 };
 
 struct gossip_workload {
@@ -43,11 +47,13 @@ struct gossip_workload {
 
 struct gossip_outcome {
     uint64_t lost;           /* The deliveries that have not happened. */
-    uint64_t skipped;        /* The sum of `missed`, which includes the messages that have arrived late. */
+    uint64_t skipped;        /* The sum of `missed`. */
     uint64_t unreported;     /* The lost deliveries that no `missed` has reported. */
     gn_time_us longest_wait; /* The longest time for which a publisher has waited with one message. */
     gn_time_us duration;     /* The time from the start of the bursts to the last delivery. */
-    uint64_t joiner_delivered, joiner_skipped; /* The deliveries and the sum of `missed` of a late node. */
+    uint64_t sent_bytes;     /* The bytes of all frames since the start of the bursts. */
+    uint64_t published;
+    uint64_t faulty_delivered, faulty_skipped; /* The deliveries and the sum of `missed` of the faulty node. */
 };
 
 /* Returns a workload of at least 1.5 times the budget, with random numbers of nodes, topics and publishers, and with

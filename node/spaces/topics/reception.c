@@ -57,14 +57,9 @@ static void deliver_envelope(struct gn_reception *r, struct publisher *p, const 
                              struct gn_envelope *e)
 {
     const uint64_t at_ms = gn_topics_delivery_ms(r->env->topics);
-    struct gn_api_message message = {.id = m->id,
-                                     .publisher = m->publisher,
-                                     .session = m->session,
-                                     .at = m->at,
-                                     .missed = m->late ? 0 : e->number - p->next,
-                                     .late = m->late};
-    if (!m->late)
-        p->next = e->number + e->following + 1U;
+    struct gn_api_message message = {
+        .id = m->id, .publisher = m->publisher, .session = m->session, .at = m->at, .missed = e->number - p->next};
+    p->next = e->number + e->following + 1U;
     do {
         message.topic = e->topic;
         message.number = e->number;
@@ -79,13 +74,11 @@ static void deliver_envelope(struct gn_reception *r, struct publisher *p, const 
 static void accept_envelope(struct gn_reception *r, struct publisher *p, const struct arrival *a, struct gn_envelope *e)
 {
     const struct gn_gossip_message *m = &a->message;
-    if (!m->late)
-        update_expected_number(p, a, e->number);
+    update_expected_number(p, a, e->number);
     if (e->total > 0 && !gn_assembly_add(&p->assembly, r->env, e))
         return;
     deliver_envelope(r, p, m, e);
-    if (!m->late)
-        gn_assembly_clear(&p->assembly, r->env);
+    gn_assembly_clear(&p->assembly, r->env);
 }
 
 /* ---- Holding the messages that have overtaken a previous topic ---- */
@@ -189,10 +182,10 @@ void gn_reception_add(struct gn_reception *r, const struct gn_reception_source *
     if (m->data.len == 0 || (from->is_retired && !is_in_roster(r, &m->publisher)))
         return;
     /* Gossiped writes have another key. A pack must not hold more messages than gossip has counted. */
-    const bool is_envelope = gn_envelope_open(&e, plain, m->data, &from->key) &&
-                             e.following <= gn_topics_delivery_empty_after(r->env->topics);
+    const bool is_envelope =
+        gn_envelope_open(&e, plain, m->data, &from->key) && e.following <= gn_gossip_message_empty_after(m);
     struct publisher *p = is_envelope ? admit_publisher(r, &m->publisher, &e.permit) : NULL;
-    if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(r->replica)->has_large_values)))
+    if (!p || (e.total > 0 && !gn_replica_ticket(r->replica)->has_large_values))
         return;
     if (from->generation < p->generation) /* A later message has been delivered, and has reported this one as missed. */
         return;

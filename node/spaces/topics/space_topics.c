@@ -258,18 +258,13 @@ static uint64_t count_evicted(const struct gn_space_topics *t)
     return gn_gossip_evicted(gn_topics_gossip(t->env->topics), &t->target);
 }
 
-static bool is_congested(const struct gn_space_topics *t)
-{
-    return gn_gossip_is_congested(gn_topics_gossip(t->env->topics), &t->target);
-}
-
 /* A prompt message must not fail because of another member, so it is sent where other messages would be refused. */
 static bool skips_wait(const struct waiting_message *m)
 {
     const struct gn_space_topics *t = m->topics;
     if (!m->req.is_prompt)
         return false;
-    const bool has_busy_member = gn_topics_has_busy_neighbour(t->gossip) || is_congested(t);
+    const bool has_busy_member = gn_topics_has_busy_neighbour(t->gossip);
     return !has_busy_member || gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(t, 0);
 }
 
@@ -359,8 +354,7 @@ static bool stays_local(const struct waiting_message *m, struct gn_gossip_reach 
     const struct gn_space_topics *t = m->topics;
     if (!m->req.is_prompt)
         return false;
-    const bool has_slow_member =
-        is_congested(t) || (gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip));
+    const bool has_slow_member = gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip);
     return has_slow_member && !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) &&
            is_unwanted(t, reach);
 }

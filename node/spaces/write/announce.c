@@ -175,7 +175,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     uint8_t plain[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     unsigned long long len = 0;
     const struct gn_slice sealed = message->data;
-    if (gn_topics_delivery_is_batched(sp->announce->env->topics)) /* Writes never share a signature. */
+    if (message->is_batched) /* Writes never share a signature. */
         return;
     if (sealed.len < NONCE + TAG || sp->leaving || gn_id_eq(&message->publisher, gn_host_id(sp->announce->env->host)))
         return;

@@ -242,11 +242,11 @@ static bool distort_frame(struct gn_gnet *n, uint32_t place, const struct gn_gos
     struct member *m = &n->members[place];
     uint8_t type = fx->data.data[0];
     if (m->kind == GN_GNET_SILENCER)
-        return type != GN_GOSSIP_MESSAGE && type != GN_GOSSIP_IHAVE && type != GN_GOSSIP_WINDOW;
+        return type != GN_GOSSIP_MESSAGE && type != GN_GOSSIP_NOTES;
     if (type == GN_GOSSIP_MESSAGE)
         bytes[fx->data.len - 1U] ^= 1U;
-    if (type == GN_GOSSIP_IHAVE && fx->data.len > 17U)
-        gn_store_u64(bytes + 10, draw_for_member(n, place, GN_DRAW_FAULT));
+    if (type == GN_GOSSIP_NOTES && fx->data.len > 17U) /* The first note names a feed that does not exist. */
+        gn_store_u64(bytes + 9, draw_for_member(n, place, GN_DRAW_FAULT));
     return true;
 }
 

@@ -1,0 +1,177 @@
+/* overlay/gossip/window.c - the window, the floor, and the change between a quiet and a busy feed.
+ *
+ * This file asserts these invariants:
+ *
+ * 1. A feed's limit is at most a window beyond its end.
+ * 2. While a neighbour holds a feed back, a time is set at which the floor raises that neighbour's limit.
+ */
+#include "overlay/gossip/window.h"
+
+#include "base/check.h"
+#include "base/minmax.h"
+#include "overlay/gossip/notes.h"
+
+#define WINDOW_PARTS 8U                   /* All windows together are one of this many parts of the budget. */
+#define WINDOW_MIN (2U * GN_GOSSIP_ROUND) /* A neighbour that has every frame may not have noted the last round. */
+#define PUBLIC_FLOOR_PARTS 32U            /* The floors are one of this many parts of the budget per second. */
+#define MEMBER_FLOOR_PARTS 512U
+#define RAISE_PARTS 1024U                  /* The floor raises a limit in steps of this part of the budget. */
+#define BUSY_WITHIN GN_SECONDS(1)          /* A feed becomes busy if it completes a round in this time. */
+#define QUIET_AFTER GN_SECONDS(2)          /* It becomes quiet if it completes none in this time. */
+#define BACKLOG_MIN (4U * GN_GOSSIP_ROUND) /* A feed in which a neighbour lacks more is always busy. */
+
+gn_time_us gn_gossip_window_floor_time(const struct gn_gossip_core *core, enum gn_gossip_floor floor, uint64_t bytes)
+{
+    const uint64_t parts = floor == GN_GOSSIP_FLOOR_PUBLIC ? PUBLIC_FLOOR_PARTS : MEMBER_FLOOR_PARTS;
+    return GN_SECONDS(bytes * parts) / gn_max(core->budget, 1);
+}
+
+/* The topics have equal shares, so that the many feeds of one topic cannot narrow the windows of another. */
+static uint64_t window_of(const struct gn_gossip_feed *f)
+{
+    const struct gn_gossip_feeds *fs = f->feeds;
+    const size_t topics = fs->core->busy_topics + (fs->busy_len == 0);
+    const size_t feeds = fs->busy_len + !f->flow.is_busy;
+    return gn_max(fs->core->budget / WINDOW_PARTS / (topics * feeds), WINDOW_MIN);
+}
+
+static uint64_t backlog_of(const struct gn_gossip_feed *f, unsigned link)
+{
+    return f->end - gn_gossip_feed_offset(f, gn_gossip_reader_position(&f->readers[link]));
+}
+
+/* ---- Limits ---- */
+
+/* Raises the limit of a neighbour that holds the feed back. The feeds take turns at that neighbour's floor, so a feed
+ * that has nothing to send leaves its share to the others. The limit leads the feed, because credit takes a round trip
+ * to be used. */
+static void apply_floor(struct gn_gossip_feed *f, unsigned link, uint64_t window)
+{
+    const struct gn_gossip_core *c = f->feeds->core;
+    const struct gn_gossip_link *l = &f->feeds->links[link];
+    struct gn_gossip_reader *r = &f->readers[link];
+    const uint64_t step = c->budget / RAISE_PARTS + 1U;
+    if (r->raise_at <= c->now) {
+        r->limit += step;
+        r->raise_at = GN_TIME_NEVER;
+    }
+    const bool holds_back = r->limit < f->end + gn_min(gn_max(window / 4U, 2U * step), window - GN_GOSSIP_ROUND);
+    if (!holds_back || r->raise_at != GN_TIME_NEVER)
+        return;
+    /* If no neighbour keeps up, waiting delays no other node. */
+    const bool is_lower = l->is_member || f->flow.is_unread;
+    const gn_time_us span =
+        gn_gossip_window_floor_time(c, is_lower ? GN_GOSSIP_FLOOR_MEMBER : GN_GOSSIP_FLOOR_PUBLIC, step);
+    r->raise_at = gn_time_max(gn_gossip_peer_take_turn(f->feeds->peers, l->peer, span), c->now + 1U);
+}
+
+static gn_time_us update_limit(struct gn_gossip_feed *f)
+{
+    struct gn_gossip_core *c = f->feeds->core;
+    const uint64_t window = window_of(f);
+    uint64_t backlogs[GN_GOSSIP_FEED_LINKS], least = UINT64_MAX, held = 0;
+    gn_time_us due = GN_TIME_NEVER;
+    GN_GOSSIP_EACH_LINK (i, f->feeds) {
+        backlogs[i] = backlog_of(f, i);
+        least = gn_min(least, backlogs[i]);
+    }
+    f->flow.is_unread = least != UINT64_MAX && least >= window - window / 4U;
+    f->flow.limit = f->end + window;
+    GN_GOSSIP_EACH_LINK (i, f->feeds) {
+        struct gn_gossip_reader *r = &f->readers[i];
+        const bool has_lost_frame = gn_gossip_reader_position(r) < gn_gossip_feed_first(f);
+        r->is_dropped = (r->is_dropped || has_lost_frame) && backlogs[i] >= window;
+        if (r->is_dropped)
+            continue;
+        /* A prompt post or a window that has shrunk leaves a debt of at most one frame. */
+        r->limit = gn_max(r->limit, gn_time_sub(f->end, GN_GOSSIP_LONG_FRAME_MAX));
+        r->limit = gn_max(r->limit, f->end - backlogs[i] + window);
+        apply_floor(f, i, window);
+        GN_CHECK(r->limit > f->end || r->raise_at != GN_TIME_NEVER);
+        f->flow.limit = gn_min(f->flow.limit, r->limit);
+        held = gn_max(held, backlogs[i]);
+        due = gn_time_min(due, r->raise_at);
+    }
+    GN_CHECK(f->flow.limit <= f->end + window);
+    c->held = c->held - f->flow.held + held;
+    f->flow.held = held;
+    return due;
+}
+
+/* ---- Rounds ---- */
+
+static bool should_be_busy(const struct gn_gossip_feed *f, bool has_round)
+{
+    const gn_time_us pause = f->feeds->core->now - f->flow.round_at;
+    /* A node on a slow line completes its rounds slowly, and must not be sent each frame by several neighbours. */
+    const bool is_catching_up = f->repair.mark > 0 || f->early.len > 0;
+    if (f->flow.held > BACKLOG_MIN)
+        return true;
+    if (f->flow.is_busy)
+        return has_round || is_catching_up || pause < QUIET_AFTER;
+    return has_round && (is_catching_up || pause < BUSY_WITHIN);
+}
+
+static void set_busy(struct gn_gossip_feed *f, bool is_busy)
+{
+    struct gn_gossip_feeds *fs = f->feeds;
+    fs->core->busy_topics -= fs->busy_len > 0;
+    fs->busy_len = fs->busy_len - f->flow.is_busy + is_busy;
+    fs->core->busy_topics += fs->busy_len > 0;
+    f->flow.is_busy = is_busy;
+}
+
+/* Every neighbour learns of each round and of each change. The notes are urgent if a neighbour may wait for them. */
+static void note_round(struct gn_gossip_feed *f, bool has_changed)
+{
+    const bool is_urgent = has_changed || !f->flow.is_busy || f->end - f->flow.urgent_end >= window_of(f) / 4U;
+    gn_gossip_notes_request_all(f, is_urgent ? 0 : GN_GOSSIP_NOTE_DELAY);
+    f->flow.urgent_end = is_urgent ? f->end : f->flow.urgent_end;
+    f->flow.round_end = f->end;
+    f->flow.round_at = f->feeds->core->now;
+}
+
+gn_time_us gn_gossip_window_update(struct gn_gossip_feed *f)
+{
+    const gn_time_us now = f->feeds->core->now;
+    const gn_time_us due = update_limit(f);
+    const bool has_round = f->end - f->flow.round_end >= GN_GOSSIP_ROUND;
+    const bool has_changed = should_be_busy(f, has_round) != f->flow.is_busy;
+    if (has_changed)
+        set_busy(f, !f->flow.is_busy);
+    if (has_round || has_changed)
+        note_round(f, has_changed);
+    /* Neighbours acknowledge a quiet feed rarely, so its frames are evicted by age alone. */
+    gn_gossip_feed_release(f, f->flow.is_busy ? f->end - f->flow.held : f->end);
+    if (!f->flow.is_busy)
+        return due;
+    return gn_time_min(due, (f->flow.round_at + QUIET_AFTER > now ? f->flow.round_at : now) + QUIET_AFTER);
+}
+
+/* ---- Credit ---- */
+
+void gn_gossip_window_renew_credit(struct gn_gossip_feed *f)
+{
+    if (!f->flow.is_busy || f->repair.source == GN_GOSSIP_NO_LINK || f->flow.limit <= f->end)
+        return;
+    const uint64_t remaining = gn_time_sub(f->credit_end, f->end), allowed = f->flow.limit - f->end;
+    if (allowed >= remaining + gn_min(remaining, window_of(f) / 4U))
+        gn_gossip_notes_request(f, f->repair.source, 0);
+}
+
+bool gn_gossip_window_is_full(const struct gn_gossip_feed *f, size_t unsigned_len)
+{
+    const struct gn_gossip_core *c = f->feeds->core;
+    /* The floor must not evict messages that no other node has. */
+    return f->end + unsigned_len >= f->flow.limit || (f->flow.is_unread && c->held > c->budget / 2U);
+}
+
+bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint64_t offset)
+{
+    return offset >= gn_max(f->granted_end, f->flow.limit + GN_GOSSIP_TREE_CREDIT);
+}
+
+bool gn_gossip_window_is_behind(const struct gn_gossip_feed *f, unsigned link)
+{
+    return f->flow.is_busy && backlog_of(f, link) > gn_max(window_of(f) / 4U, GN_GOSSIP_ROUND);
+}
