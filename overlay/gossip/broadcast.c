@@ -43,9 +43,10 @@
  * one, but a link that is a detour for one publisher can be the shortest path for another. */
 #define DUPLICATES_MAX 3U
 #define DUPLICATES_WITHIN GN_SECONDS(60)
-#define UNHEARD_SECONDS 10U    /* The first neighbour receives the frames of this time that no other node has. */
-#define PORTION_PAUSE GN_MS(1) /* Frames that have waited are delivered in portions, which programs read in between. \
-                                */
+#define UNHEARD_SECONDS 10U /* The first neighbour receives the frames of this time that no other node has. */
+#define PORTION_PAUSE \
+    GN_MS(1) /* Frames that have waited are delivered in portions, which programs read in between. \
+              */
 #define REQUESTED_WITHIN GN_SECONDS(2) /* A neighbour that lacks an announced frame requests it within this time. */
 
 /* ---- Delivering ---- */
@@ -261,9 +262,7 @@ static enum gn_err check_frame(struct gn_gossip_feeds *fs, struct gn_id *id, con
         c->counters.expired++;
         return GN_E_EXPIRED;
     }
-    const uint64_t waiting = known && frame->number > known->next ? known->early.cost : 0;
-    const bool exceeds_credit =
-        known && !(l && l->is_legacy) && gn_gossip_window_exceeds_credit(known, known->end + waiting);
+    const bool exceeds_credit = known && !(l && l->is_legacy) && gn_gossip_window_exceeds_credit(known, frame->number);
     /* A frame over a limit costs the peer no score. A publisher that sends different messages to each neighbour can
      * make honest peers exceed the rate limit. */
     if (exceeds_credit || !gn_gossip_peer_take_message(fs->peers, l ? l->peer : nullptr, &frame->publisher,

@@ -43,10 +43,11 @@ uint64_t gn_gossip_feed_offset(const struct gn_gossip_feed *f, uint32_t number)
     return m ? m->offset : f->end;
 }
 
-uint32_t gn_gossip_feed_first(const struct gn_gossip_feed *f)
+uint32_t gn_gossip_feed_gap_end(const struct gn_gossip_feed *f, uint32_t number)
 {
-    const struct gn_gossip_kept *m = gn_gossip_log_first(&f->log);
-    return m ? m->number : f->next;
+    const struct gn_gossip_kept *m = gn_gossip_log_find(&f->log, number);
+    const uint32_t end = m ? m->number : f->next;
+    return end > number ? end : 0;
 }
 
 uint32_t gn_gossip_feed_count_posts(const struct gn_gossip_feed *f, uint32_t number)
@@ -326,11 +327,20 @@ void gn_gossip_feeds_forget_link(struct gn_gossip_feeds *fs, unsigned link)
     GN_CHECK(fs->links[link].unverified == 0);
 }
 
+/* A neighbour that is still catching up needs the last frame, which shows how many messages that neighbour has lost. */
+static bool has_expired_frame(const struct gn_gossip_feed *f)
+{
+    GN_GOSSIP_EACH_LINK (i, f->feeds)
+        if (f->log.len == 1U && f->readers[i].supply != GN_GOSSIP_SUPPLY_TREE && f->readers[i].needs < f->next)
+            return false;
+    return f->log.len > 0 && f->feeds->core->now - gn_gossip_log_first(&f->log)->arrived > GN_SECONDS(GN_GOSSIP_KEPT_S);
+}
+
 void gn_gossip_feeds_expire(struct gn_gossip_feeds *fs)
 {
     const gn_time_us now = fs->core->now;
     GN_LIST_EACH (struct gn_gossip_feed, f, node, &fs->verified)
-        while (f->log.len > 0 && now - gn_gossip_log_first(&f->log)->arrived > GN_SECONDS(GN_GOSSIP_KEPT_S))
+        while (has_expired_frame(f))
             gn_gossip_feed_evict(f);
     while (fs->verified_len > IDLE_KEPT && now - longest_idle_feed(fs)->advanced > VERIFIED_FOR)
         forget_feed(longest_idle_feed(fs));

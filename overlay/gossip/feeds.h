@@ -182,8 +182,8 @@ static inline uint32_t gn_gossip_reader_position(const struct gn_gossip_reader *
 }
 /* Returns the offset of the first cached frame that has `number` or a later one, or else the end of the feed. */
 uint64_t gn_gossip_feed_offset(const struct gn_gossip_feed *f, uint32_t number);
-/* Returns the first number that this node can still supply. */
-uint32_t gn_gossip_feed_first(const struct gn_gossip_feed *f);
+/* Returns the end of the gap if this node has evicted or skipped the message `number`, and otherwise 0. */
+uint32_t gn_gossip_feed_gap_end(const struct gn_gossip_feed *f, uint32_t number);
 /* Returns the number of this node's cached posts from `number` on. */
 uint32_t gn_gossip_feed_count_posts(const struct gn_gossip_feed *f, uint32_t number);
 /* Makes the feed's timer due. May be called between steps. */

@@ -19,9 +19,9 @@ static bool is_publisher(const struct gn_gossip_feed *f, unsigned link)
     return gn_id_eq(neighbour_id(f->feeds, link), &f->publisher);
 }
 
-static bool needs_lost_frame(const struct gn_gossip_feed *f, const struct gn_gossip_reader *r)
+static uint32_t gap_end_for(const struct gn_gossip_feed *f, const struct gn_gossip_reader *r)
 {
-    return r->needs > 0 && r->needs < gn_gossip_feed_first(f);
+    return r->needs > 0 ? gn_gossip_feed_gap_end(f, r->needs) : 0;
 }
 
 /* Returns true if the neighbour lacks a frame that it was neither sent nor told of. */
@@ -59,7 +59,7 @@ void gn_gossip_notes_request_all(struct gn_gossip_feed *f, gn_time_us delay)
 static void plan_gap_note(struct gn_gossip_feed *f, unsigned link)
 {
     const struct gn_gossip_reader *r = &f->readers[link];
-    if (r->gap_told != r->needs && needs_lost_frame(f, r))
+    if (r->gap_told != r->needs && gap_end_for(f, r) > 0)
         gn_gossip_notes_request(f, link, GN_GOSSIP_NOTE_DELAY);
 }
 
@@ -90,7 +90,7 @@ static struct gn_gossip_note compose_note(const struct gn_gossip_feed *f, unsign
     const bool is_source = link == f->repair.source;
     struct gn_gossip_note note = {.feed = f->key,
                                   .next = f->next,
-                                  .first = needs_lost_frame(f, &f->readers[link]) ? gn_gossip_feed_first(f) : 0,
+                                  .first = gap_end_for(f, &f->readers[link]),
                                   .must_restart = is_source && f->repair.must_restart};
     if (f->flow.is_busy)
         note.supply = is_source ? GN_GOSSIP_SUPPLY_CREDIT : GN_GOSSIP_SUPPLY_NONE;

@@ -42,21 +42,24 @@ static uint64_t backlog_of(const struct gn_gossip_feed *f, unsigned link)
 
 /* ---- Limits ---- */
 
-/* Raises the limit of a neighbour that holds the feed back. The feeds take turns at that neighbour's floor, so a feed
- * that has nothing to send leaves its share to the others. The limit leads the feed, because credit takes a round trip
- * to be used. */
-static void apply_floor(struct gn_gossip_feed *f, unsigned link, uint64_t window)
+/* Sets a neighbour's limit, and raises it at the floor while it holds the feed back. The feeds take turns at that
+ * neighbour's floor, so a feed that has nothing to send leaves its share to the others. */
+static void update_reader_limit(struct gn_gossip_feed *f, unsigned link, uint64_t window, uint64_t backlog)
 {
     const struct gn_gossip_core *c = f->feeds->core;
     const struct gn_gossip_link *l = &f->feeds->links[link];
     struct gn_gossip_reader *r = &f->readers[link];
     const uint64_t step = c->budget / RAISE_PARTS + 1U;
+    /* The floor leads the feed by this much, because credit takes a round trip to be used. */
+    const uint64_t lead = gn_min(gn_max(window / 4U, 2U * step), window - GN_GOSSIP_ROUND);
     if (r->raise_at <= c->now) {
         r->limit += step;
         r->raise_at = GN_TIME_NEVER;
     }
-    const bool holds_back = r->limit < f->end + gn_min(gn_max(window / 4U, 2U * step), window - GN_GOSSIP_ROUND);
-    if (!holds_back || r->raise_at != GN_TIME_NEVER)
+    /* A window that has shrunk leaves no surplus, and a prompt post leaves a debt of at most one frame. */
+    r->limit = gn_max(gn_min(r->limit, f->end + lead + step), gn_time_sub(f->end, GN_GOSSIP_LONG_FRAME_MAX));
+    r->limit = gn_max(r->limit, f->end - backlog + window);
+    if (r->limit >= f->end + lead || r->raise_at != GN_TIME_NEVER)
         return;
     /* If no neighbour keeps up, waiting delays no other node. */
     const bool is_lower = l->is_member || f->flow.is_unread;
@@ -79,14 +82,11 @@ static gn_time_us update_limit(struct gn_gossip_feed *f)
     f->flow.limit = f->end + window;
     GN_GOSSIP_EACH_LINK (i, f->feeds) {
         struct gn_gossip_reader *r = &f->readers[i];
-        const bool has_lost_frame = gn_gossip_reader_position(r) < gn_gossip_feed_first(f);
-        r->is_dropped = (r->is_dropped || has_lost_frame) && backlogs[i] >= window;
+        r->is_dropped =
+            backlogs[i] >= window && (r->is_dropped || gn_gossip_feed_gap_end(f, gn_gossip_reader_position(r)) > 0);
         if (r->is_dropped)
             continue;
-        /* A prompt post or a window that has shrunk leaves a debt of at most one frame. */
-        r->limit = gn_max(r->limit, gn_time_sub(f->end, GN_GOSSIP_LONG_FRAME_MAX));
-        r->limit = gn_max(r->limit, f->end - backlogs[i] + window);
-        apply_floor(f, i, window);
+        update_reader_limit(f, i, window, backlogs[i]);
         GN_CHECK(r->limit > f->end || r->raise_at != GN_TIME_NEVER);
         f->flow.limit = gn_min(f->flow.limit, r->limit);
         held = gn_max(held, backlogs[i]);
@@ -166,9 +166,13 @@ bool gn_gossip_window_is_full(const struct gn_gossip_feed *f, size_t unsigned_le
     return f->end + unsigned_len >= f->flow.limit || (f->flow.is_unread && c->held > c->budget / 2U);
 }
 
-bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint64_t offset)
+/* A source counts its credit from its oldest frame if it has lost the needed one, and that frame keeps changing. The
+ * frames after a gap therefore have a fixed limit. */
+bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint32_t number)
 {
-    return offset >= gn_max(f->granted_end, f->flow.limit + GN_GOSSIP_TREE_CREDIT);
+    if (number > f->next)
+        return f->early.cost >= gn_max(f->feeds->core->budget / WINDOW_PARTS, WINDOW_MIN) + GN_GOSSIP_TREE_CREDIT;
+    return f->end >= gn_max(f->granted_end, f->flow.limit + GN_GOSSIP_TREE_CREDIT);
 }
 
 bool gn_gossip_window_is_behind(const struct gn_gossip_feed *f, unsigned link)

@@ -15,8 +15,8 @@ gn_time_us gn_gossip_window_update(struct gn_gossip_feed *f);
 void gn_gossip_window_renew_credit(struct gn_gossip_feed *f);
 /* Returns true if this node's own feed may not grow by a message that follows `unsigned_len` bytes. */
 bool gn_gossip_window_is_full(const struct gn_gossip_feed *f, size_t unsigned_len);
-/* Returns true if a frame at `offset` exceeds every credit that this node has given. */
-bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint64_t offset);
+/* Returns true if a new frame that starts with `number` exceeds every credit that this node has given. */
+bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint32_t number);
 /* Returns true if the neighbour on `link` lacks more than a quarter of the window. */
 bool gn_gossip_window_is_behind(const struct gn_gossip_feed *f, unsigned link);
 
