@@ -90,9 +90,11 @@ static uint64_t credit_end_of(const struct gn_gossip_feed *f, unsigned link)
 }
 
 /* A link that has joined the tree does not repeat the frames that it has announced, and that were not requested. */
-static bool has_declined(const struct gn_gossip_reader *r, const struct gn_gossip_kept *m, gn_time_us now)
+static bool has_declined(const struct gn_gossip_feed *f, const struct gn_gossip_reader *r,
+                         const struct gn_gossip_kept *m)
 {
-    return r->supply == GN_GOSSIP_SUPPLY_TREE && m->number < r->announced && now - m->arrived > REQUESTED_WITHIN;
+    const bool is_quiet = !f->flow.is_busy && r->supply == GN_GOSSIP_SUPPLY_TREE;
+    return is_quiet && m->number < r->announced && f->feeds->core->now - m->arrived > REQUESTED_WITHIN;
 }
 
 /* Sends the frames that the neighbour's credit covers. Returns the time of the next attempt. */
@@ -108,7 +110,7 @@ static gn_time_us send_frames(struct gn_gossip_feed *f, unsigned link)
         GN_CHECK(m->end <= f->next);
         if (m->offset >= credit_end)
             break;
-        if (has_declined(r, m, c->now))
+        if (has_declined(f, r, m))
             continue;
         const gn_time_us due = gn_gossip_peer_admit(f->feeds->peers, peer, m->len);
         r->is_blocked = due > c->now;

@@ -60,9 +60,9 @@ uint32_t gn_gossip_feed_count_posts(const struct gn_gossip_feed *f, uint32_t num
 static uint32_t first_number_since(const struct gn_gossip_feed *f, gn_time_us since)
 {
     size_t i = f->log.len;
-    while (i > 0 && f->log.slots[f->log.first + i - 1U]->arrived >= since)
+    while (i > 0 && gn_gossip_log_at(&f->log, i - 1U)->arrived >= since)
         i--;
-    return i < f->log.len ? f->log.slots[f->log.first + i]->number : f->next;
+    return i < f->log.len ? gn_gossip_log_at(&f->log, i)->number : f->next;
 }
 
 /* The limit stays, because a neighbour must not escape the floor by repeating its greeting. */
@@ -172,6 +172,15 @@ void gn_gossip_feed_release(struct gn_gossip_feed *f, uint64_t offset)
         }
         gn_list_move_back(&f->feeds->released, &m->node);
         f->released = m->end;
+    }
+}
+
+void gn_gossip_feed_retain(struct gn_gossip_feed *f, uint64_t offset)
+{
+    for (size_t i = f->log.len; i > 0 && gn_gossip_log_at(&f->log, i - 1U)->offset >= offset; i--) {
+        struct gn_gossip_kept *m = gn_gossip_log_at(&f->log, i - 1U);
+        gn_list_remove(&m->node);
+        f->released = (uint32_t)gn_min(f->released, m->number);
     }
 }
 

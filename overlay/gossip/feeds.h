@@ -52,13 +52,13 @@ struct gn_gossip_reader {
     uint32_t needs, first, credit;
     enum gn_gossip_supply supply;
 
-    uint32_t start;     /* The neighbour's position while `needs` is 0. */
-    uint32_t sent;      /* The next number to send. */
-    uint32_t told;      /* The number in this node's last note. */
-    uint32_t announced; /* The number in this node's last note on a lazy link, unless a request has followed. */
-    uint32_t gap_told;  /* The value of `needs` for which the flag GAP was last sent. */
-    uint32_t turn;      /* The step that last sent a frame. It wraps around. */
-    uint64_t limit;     /* The offset up to which this neighbour lets the feed grow. */
+    uint32_t start;               /* The neighbour's position while `needs` is 0. */
+    uint32_t sent;                /* The next number to send. */
+    uint32_t told;                /* The number in this node's last note. */
+    uint32_t announced;           /* That number in a quiet feed on a lazy link, unless a request has followed. */
+    uint32_t gap_told;            /* The value of `needs` for which the flag GAP was last sent. */
+    uint32_t turn;                /* The step that last sent a frame. It wraps around. */
+    uint64_t limit;               /* The offset up to which this neighbour lets the feed grow. */
     gn_time_us raise_at, note_at; /* The floor raises the limit, and a note is due. Each may be GN_TIME_NEVER. */
     bool must_note;               /* The note is sent even if the neighbour has all frames by then. */
     bool is_dropped;              /* The neighbour has lost a frame, and is not awaited. */
@@ -84,6 +84,7 @@ struct gn_gossip_repair {
     uint32_t gap_noted;  /* The value of `next` at which the neighbours were last told of a gap. */
     gn_time_us marked_at;
     uint64_t marked_end;
+    bool is_lacking; /* A neighbour has noted frames that this node can still get. */
     bool must_restart;
     bool was_requested; /* The last new frame has followed a request. */
 };
@@ -196,6 +197,8 @@ struct gn_gossip_kept *gn_gossip_feed_keep(struct gn_gossip_feed *f, const struc
 enum gn_err gn_gossip_feed_deliver(struct gn_gossip_feed *f);
 /* Lets the frames before `offset` be evicted first. */
 void gn_gossip_feed_release(struct gn_gossip_feed *f, uint64_t offset);
+/* Undoes that for the frames from `offset` on. */
+void gn_gossip_feed_retain(struct gn_gossip_feed *f, uint64_t offset);
 /* Frees the first frame of `log`, which must not be empty. */
 void gn_gossip_feed_evict(struct gn_gossip_feed *f);
 

@@ -8,14 +8,18 @@
 #define SLOT_BYTES sizeof(struct gn_gossip_kept *)
 #define SPARSE_PARTS 8U /* An array that is used to less than one of this many parts is shrunk. */
 
-static struct gn_gossip_kept *frame_at(const struct gn_gossip_log *log, size_t index)
+struct gn_gossip_kept *gn_gossip_log_at(const struct gn_gossip_log *log, size_t index)
 {
     return index < log->len ? log->slots[log->first + index] : nullptr;
 }
 
+/* Most searches are for a recent frame, so the range is narrowed from the end. */
 static size_t index_of_number(const struct gn_gossip_log *log, uint32_t number)
 {
-    size_t low = 0;
+    size_t span = 1;
+    while (span < log->len && log->slots[log->first + log->len - span]->number > number)
+        span *= 4U;
+    size_t low = span < log->len ? log->len - span : 0;
     for (size_t high = log->len; low < high;) {
         const size_t middle = (low + high) / 2U;
         if (log->slots[log->first + middle]->end <= number)
@@ -29,17 +33,17 @@ static size_t index_of_number(const struct gn_gossip_log *log, uint32_t number)
 struct gn_gossip_kept *gn_gossip_log_find(const struct gn_gossip_log *log, uint32_t number)
 {
     const struct gn_gossip_kept *last = gn_gossip_log_last(log);
-    return last && number < last->end ? frame_at(log, index_of_number(log, number)) : nullptr;
+    return last && number < last->end ? gn_gossip_log_at(log, index_of_number(log, number)) : nullptr;
 }
 
 struct gn_gossip_kept *gn_gossip_log_first(const struct gn_gossip_log *log)
 {
-    return frame_at(log, 0);
+    return gn_gossip_log_at(log, 0);
 }
 
 struct gn_gossip_kept *gn_gossip_log_last(const struct gn_gossip_log *log)
 {
-    return log->len > 0 ? frame_at(log, log->len - 1U) : nullptr;
+    return log->len > 0 ? gn_gossip_log_at(log, log->len - 1U) : nullptr;
 }
 
 /* Moves the frames to the start of an array that has as many free slots as frames, and one more. */
@@ -90,9 +94,9 @@ bool gn_gossip_log_is_sound(const struct gn_gossip_log *log)
 {
     uint64_t cost = 0;
     for (size_t i = 0; i < log->len; i++) {
-        if (i > 0 && frame_at(log, i - 1U)->end > frame_at(log, i)->number)
+        if (i > 0 && gn_gossip_log_at(log, i - 1U)->end > gn_gossip_log_at(log, i)->number)
             return false;
-        cost += gn_gossip_kept_cost(frame_at(log, i));
+        cost += gn_gossip_kept_cost(gn_gossip_log_at(log, i));
     }
     return cost == log->cost;
 }

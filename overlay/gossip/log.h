@@ -35,7 +35,8 @@ static inline uint64_t gn_gossip_kept_cost(const struct gn_gossip_kept *m)
 
 /* Returns the frame that contains the message `number`, or else the first later frame, or else NULL. */
 struct gn_gossip_kept *gn_gossip_log_find(const struct gn_gossip_log *log, uint32_t number);
-/* These two functions return NULL if the log is empty. */
+/* These three functions return NULL if there is no such frame. */
+struct gn_gossip_kept *gn_gossip_log_at(const struct gn_gossip_log *log, size_t index);
 struct gn_gossip_kept *gn_gossip_log_first(const struct gn_gossip_log *log);
 struct gn_gossip_kept *gn_gossip_log_last(const struct gn_gossip_log *log);
 /* Adds a frame that overlaps no other frame. Returns GN_E_NO_MEMORY on failure. */

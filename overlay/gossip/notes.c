@@ -6,6 +6,7 @@
 #include "overlay/gossip/outbox.h"
 
 #define PUBLISHER_DELAY GN_MS(20) /* A publisher that stops waits for its notes. */
+#define TAIL_DELAY GN_SECONDS(1)  /* Neighbours keep the end of a busy feed until it is noted. */
 /* No neighbour has frames of a feed that has been idle for this long, so a greeting omits that feed. */
 #define GREETED_FOR GN_SECONDS(2U * GN_GOSSIP_KEPT_S)
 
@@ -78,6 +79,8 @@ void gn_gossip_notes_plan(struct gn_gossip_feed *f)
             gn_gossip_notes_request(f, i, PUBLISHER_DELAY);
         else if (is_uninformed(f, r) && f->feeds->links[i].has_greeted)
             plan_note(f, i, announcement_delay(f->feeds, i));
+        if (f->flow.is_busy && r->told < f->next)
+            gn_gossip_notes_request(f, i, TAIL_DELAY);
         if (f->flow.is_busy) /* In a quiet feed, the neighbour's position may be long out of date. */
             plan_gap_note(f, i);
     }
@@ -106,7 +109,7 @@ static void write_note(struct gn_writer *out, struct gn_gossip_feed *f, unsigned
     gn_gossip_note_write(out, &note);
     r->told = f->next;
     r->gap_told = note.first > 0 ? r->needs : r->gap_told;
-    r->announced = f->feeds->links[link].is_eager ? r->announced : f->next;
+    r->announced = f->feeds->links[link].is_eager || f->flow.is_busy ? r->announced : f->next;
     f->repair.must_restart = f->repair.must_restart && !note.must_restart;
     if (note.supply == GN_GOSSIP_SUPPLY_CREDIT)
         f->credit_end = f->end + note.credit;

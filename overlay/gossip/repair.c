@@ -146,12 +146,16 @@ static void ask_neighbour(struct gn_gossip_feed *f, unsigned link)
     fs->core->counters.grafts++;
 }
 
-/* Neighbours report a gap only if they know which number this node needs. */
+/* Neighbours report a gap only if they know which number this node needs. A source sends in order, so a source that has
+ * passed the gap will not fill it unasked. */
 static void report_gap(struct gn_gossip_feed *f)
 {
-    if (f->repair.gap_noted != f->next)
-        gn_gossip_notes_request_all(f, GN_GOSSIP_NOTE_DELAY);
+    if (f->repair.gap_noted == f->next)
+        return;
     f->repair.gap_noted = f->next;
+    gn_gossip_notes_request_all(f, GN_GOSSIP_NOTE_DELAY);
+    if (f->repair.sender == f->repair.source)
+        gn_gossip_repair_forget_link(f, f->repair.source);
 }
 
 gn_time_us gn_gossip_repair_update(struct gn_gossip_feed *f)
@@ -166,6 +170,7 @@ gn_time_us gn_gossip_repair_update(struct gn_gossip_feed *f)
     }
 
     const unsigned spare = choose_spare(f);
+    r->is_lacking = spare != GN_GOSSIP_NO_LINK;
     const bool lacks_credit = f->flow.is_busy && r->source != GN_GOSSIP_NO_LINK && f->credit_end <= f->end;
     const bool is_held_here = lacks_credit || (early && early->number == f->next);
     if (spare == GN_GOSSIP_NO_LINK || is_held_here) {

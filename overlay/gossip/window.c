@@ -19,6 +19,9 @@
 #define BUSY_WITHIN GN_SECONDS(1)          /* A feed becomes busy if it completes a round in this time. */
 #define QUIET_AFTER GN_SECONDS(2)          /* It becomes quiet if it completes none in this time. */
 #define BACKLOG_MIN (4U * GN_GOSSIP_ROUND) /* A feed in which a neighbour lacks more is always busy. */
+/* A neighbour may have a much smaller window than this node, and must not wait long for its notes. */
+#define URGENT_AFTER_MAX (16U * GN_GOSSIP_ROUND)
+#define ROUND_DELAY GN_MS(50)
 
 gn_time_us gn_gossip_window_floor_time(const struct gn_gossip_core *core, enum gn_gossip_floor floor, uint64_t bytes)
 {
@@ -100,16 +103,23 @@ static gn_time_us update_limit(struct gn_gossip_feed *f)
 
 /* ---- Rounds ---- */
 
+/* A neighbour for which the feed is quiet notes only whole rounds, and the others note every frame. */
+static bool is_awaiting_neighbour(const struct gn_gossip_feed *f)
+{
+    GN_GOSSIP_EACH_LINK (i, f->feeds)
+        if (!f->readers[i].is_dropped && f->readers[i].supply != GN_GOSSIP_SUPPLY_TREE && backlog_of(f, i) > 0)
+            return true;
+    return f->flow.held >= GN_GOSSIP_ROUND;
+}
+
 static bool should_be_busy(const struct gn_gossip_feed *f, bool has_round)
 {
     const gn_time_us pause = f->feeds->core->now - f->flow.round_at;
     /* A node on a slow line completes its rounds slowly, and must not be sent each frame by several neighbours. */
-    const bool is_catching_up = f->repair.mark > 0 || f->early.len > 0;
-    if (f->flow.held > BACKLOG_MIN)
-        return true;
+    const bool is_catching_up = f->repair.is_lacking || f->early.len > 0;
     if (f->flow.is_busy)
-        return has_round || is_catching_up || pause < QUIET_AFTER;
-    return has_round && (is_catching_up || pause < BUSY_WITHIN);
+        return has_round || is_catching_up || pause < QUIET_AFTER || is_awaiting_neighbour(f);
+    return f->flow.held > BACKLOG_MIN || (has_round && (is_catching_up || pause < BUSY_WITHIN));
 }
 
 static void set_busy(struct gn_gossip_feed *f, bool is_busy)
@@ -119,13 +129,16 @@ static void set_busy(struct gn_gossip_feed *f, bool is_busy)
     fs->busy_len = fs->busy_len - f->flow.is_busy + is_busy;
     fs->core->busy_topics += fs->busy_len > 0;
     f->flow.is_busy = is_busy;
+    if (is_busy)
+        gn_gossip_feed_retain(f, f->end - f->flow.held);
 }
 
 /* Every neighbour learns of each round and of each change. The notes are urgent if a neighbour may wait for them. */
 static void note_round(struct gn_gossip_feed *f, bool has_changed)
 {
-    const bool is_urgent = has_changed || !f->flow.is_busy || f->end - f->flow.urgent_end >= window_of(f) / 4U;
-    gn_gossip_notes_request_all(f, is_urgent ? 0 : GN_GOSSIP_NOTE_DELAY);
+    const uint64_t urgent_after = gn_min(window_of(f) / 4U, URGENT_AFTER_MAX);
+    const bool is_urgent = has_changed || !f->flow.is_busy || f->end - f->flow.urgent_end >= urgent_after;
+    gn_gossip_notes_request_all(f, is_urgent ? 0 : ROUND_DELAY);
     f->flow.urgent_end = is_urgent ? f->end : f->flow.urgent_end;
     f->flow.round_end = f->end;
     f->flow.round_at = f->feeds->core->now;

@@ -107,13 +107,15 @@ static void odd_frame(struct world *w, uint8_t from)
         f.members[i] = (struct gn_gossip_member){.id = c.id, .addr = c.addr};
     }
     f.window = (struct gn_gossip_window){.minute = (uint32_t)(w->wall / 60U), .len = f.steps, .sum = {f.nonce}};
+    if (from & 64U) /* The peer reads notes, and never greets. fuzz_gossip_feeds.c covers the peers that do. */
+        f.window = (struct gn_gossip_window){.minute = UINT32_MAX};
     for (size_t i = 0; i < 4; i++)
         gn_store_u64(ids + 8 * i, i < 3 ? w->ids[gn_reader_u8(&w->in) % GN_ARRAY_LEN(w->ids)] : gn_reader_u64(&w->in));
     if (f.type == GN_GOSSIP_GRAFT && f.steps == 0)
         gn_store_u64(ids, GN_GOSSIP_INTEREST_ID);
     ids[95] = from; /* In a long report, these two bytes are the distances to earlier releases. */
     ids[103] = from / 2U;
-    memcpy(ids + 104, ids + 24, 8); /* The rate and its distance. */
+    memcpy(ids + 104, ids + 24, 8); /* Release 0.9.0 can append a rate. */
     f.data = gn_slice_of(ids, !f.flags ? 32U : from & 128U ? sizeof ids : sizeof ids - 8U);
     if (f.type == GN_GOSSIP_MESSAGE) {
         uint8_t sig[64];

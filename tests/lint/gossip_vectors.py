@@ -20,6 +20,10 @@ def u32(n):
     return n.to_bytes(4, "big")
 
 
+def var(n):
+    return bytes([n]) if n < 128 else bytes([n % 128 + 128]) + var(n // 128)
+
+
 def main():
     v = {name: bytes.fromhex(text) for name, text in json.loads(FILE.read_text()).items()}
     publisher = ed25519_public(b"\x07" * 32)
@@ -28,10 +32,13 @@ def main():
     message = v["message"]
     signature, data = message[len(head):len(head) + 64], message[len(head) + 64:]
     message_id = hashlib.blake2b(LABEL + TOPIC + publisher + numbers + data, digest_size=32).digest()
+    feed = hashlib.blake2b(publisher + u32(WALL) + b"ghostnet/1 feed", digest_size=32).digest()[:8]
     claims = {
-        "ask": v["ask"] == b"\x03" + TOPIC[:8] + b"\x00" + TOPIC + u32(0) + b"\x00",
-        "yes": v["yes"] == b"\x04" + TOPIC[:8] + u32(WALL // 60) + b"\x00",
+        "ask": v["ask"] == b"\x03" + TOPIC[:8] + b"\x00" + TOPIC + u32(2**32 - 1) + b"\x00",
+        "yes": v["yes"] == b"\x04" + TOPIC[:8] + u32(2**32 - 1) + b"\x00",
         "message": message.startswith(head) and data == b"hello",
+        "greeting": v["greeting"] == b"\x10" + TOPIC[:8] + u32(0) + feed + b"\x00" + var(2),
+        "note": v["note"] == (1).to_bytes(8, "big") + bytes([2 | 4 | 8]) + var(300) + var(70000) + var(5),
         "id": v["id"] == message_id,
         "signature": ed25519_verifies(publisher, LABEL + message_id, signature),
         "a changed message is refused": not ed25519_verifies(publisher, LABEL + bytes(32), signature),

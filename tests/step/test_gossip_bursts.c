@@ -27,7 +27,7 @@ static struct gossip_workload equal_lines(unsigned nodes, uint64_t kbits, uint64
 static struct gossip_outcome expect_no_loss(const struct gossip_workload *w)
 {
     const struct gossip_outcome outcome = gossip_workload_run(w);
-    assert_int_equal(outcome.lost, 0);
+    assert_int_equal(outcome.lost + outcome.skipped, 0);
     assert_in_range(outcome.longest_wait, 0, GOSSIP_LINES_PATIENCE);
     return outcome;
 }
@@ -72,7 +72,7 @@ static void requests_outlast_the_queues_of_a_slow_publisher(void **state)
     struct gossip_workload w = equal_lines(5, 3000, 50);
     (void)state;
     w.topics = 10;
-    assert_int_equal(expect_no_loss(&w).skipped, 0);
+    (void)expect_no_loss(&w);
 }
 
 static void a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing(void **state)
@@ -80,13 +80,13 @@ static void a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing(v
     struct gossip_workload w = equal_lines(3, 100000, 80);
     (void)state;
     w.line_rates[2] /= 100U;
-    assert_true(gossip_workload_run(&w).lost > 0);
     w.is_space = true;
     (void)expect_no_loss(&w);
 }
 
-/* The bounds are the times that the engine of release 0.8.0 needs, rounded up to half a second. */
-static void a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8(void **state)
+/* The floors are 1 MiB/s and 64 KiB/s, at which the burst would take 76 s and 1,221 s. A node that is slower than its
+ * floor is no longer awaited after it has lost a frame. */
+static void a_faulty_subscriber_slows_the_others_at_most_to_the_floor(void **state)
 {
     static const struct {
         unsigned nodes;
@@ -95,10 +95,11 @@ static void a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8(
         uint64_t slowdown;
         gn_time_us duration;
     } cases[] = {
-        {3, false, GOSSIP_LINES_STALLED, 1, GN_MS(15500)},
-        {6, true, GOSSIP_LINES_STALLED, 1, GN_MS(32500)},
-        {3, false, GOSSIP_LINES_SLOW, 250, GN_MS(16500)},
-        {12, false, GOSSIP_LINES_SLOW, 100, GN_MS(40500)},
+        {3, false, GOSSIP_LINES_STALLED, 1, GN_MS(15500)},   {6, true, GOSSIP_LINES_STALLED, 1, GN_MS(34000)},
+        {3, false, GOSSIP_LINES_SLOW, 250, GN_SECONDS(35)},  {12, false, GOSSIP_LINES_SLOW, 100, GN_SECONDS(55)},
+        {3, true, GOSSIP_LINES_SLOW, 500, GN_SECONDS(600)},  {12, false, GOSSIP_LINES_MUTE, 1, GN_SECONDS(55)},
+        {12, false, GOSSIP_LINES_CRAWLS, 1, GN_SECONDS(55)}, {4, false, GOSSIP_LINES_SELFISH, 1, GN_SECONDS(76)},
+        {4, false, GOSSIP_LINES_BOASTS, 1, GN_SECONDS(76)},  {12, false, GOSSIP_LINES_BOASTS, 1, GN_SECONDS(76)},
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
@@ -107,32 +108,35 @@ static void a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8(
         w.fault = cases[i].fault;
         w.fault_after = GN_SECONDS(2);
         w.line_rates[w.nodes - 1U] /= cases[i].slowdown;
-        assert_in_range(expect_no_loss(&w).duration, 0, cases[i].duration);
+        const struct gossip_outcome outcome = expect_no_loss(&w);
+        assert_in_range(outcome.duration, 0, cases[i].duration);
+        if (w.fault == GOSSIP_LINES_SLOW) { /* Below the floor, the report equals the loss. */
+            assert_true(outcome.faulty_skipped > 0);
+            assert_int_equal(outcome.faulty_delivered + outcome.faulty_skipped, outcome.published);
+        }
     }
 }
 
-/* test_gossip_workloads.c runs a hundred workloads. */
-static void random_workloads_lose_nothing_in_a_space(void **state)
+/* test_gossip_workloads.c runs more workloads. */
+static void random_workloads_lose_nothing(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 5U; seed++) {
+    for (uint64_t seed = 1; seed <= 6U; seed++) {
         struct gossip_workload w = gossip_workload_draw(seed, SCALE);
-        w.is_space = true;
+        w.is_space = seed % 2U == 0;
         (void)expect_no_loss(&w);
     }
 }
 
-/* In these workloads, a subscriber gives up its requests after the last message, so no later message shows the gap. */
-static void the_lost_end_of_a_burst_is_reported(void **state)
+/* In release 0.9.0, these workloads lost the end of a burst. */
+static void the_end_of_a_burst_arrives(void **state)
 {
     static const uint64_t seeds[] = {1091, 1269, 1271};
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(seeds); i++) {
         struct gossip_workload w = gossip_workload_draw(seeds[i], SCALE);
         w.is_space = true;
-        const struct gossip_outcome outcome = gossip_workload_run(&w);
-        assert_true(outcome.lost > 0);
-        assert_int_equal(outcome.unreported, 0);
+        (void)expect_no_loss(&w);
     }
 }
 
@@ -146,8 +150,8 @@ static void a_subscriber_that_joins_during_a_burst_reports_no_loss(void **state)
         w.fault = GOSSIP_LINES_LATE;
         w.fault_after = i < 4U ? GN_MS(500) : GN_SECONDS(2);
         const struct gossip_outcome outcome = expect_no_loss(&w);
-        assert_in_range(outcome.joiner_delivered, 1, w.bytes / w.message_len - 1U);
-        assert_int_equal(outcome.skipped + outcome.joiner_skipped, 0);
+        assert_in_range(outcome.faulty_delivered, 1, w.bytes / w.message_len - 1U);
+        assert_int_equal(outcome.faulty_skipped, 0);
     }
 }
 
@@ -160,9 +164,9 @@ int main(void)
         cmocka_unit_test(ten_bursts_take_turns_on_a_slow_line),
         cmocka_unit_test(requests_outlast_the_queues_of_a_slow_publisher),
         cmocka_unit_test(a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing),
-        cmocka_unit_test(a_faulty_subscriber_delays_the_others_no_longer_than_in_release_0_8),
-        cmocka_unit_test(random_workloads_lose_nothing_in_a_space),
-        cmocka_unit_test(the_lost_end_of_a_burst_is_reported),
+        cmocka_unit_test(a_faulty_subscriber_slows_the_others_at_most_to_the_floor),
+        cmocka_unit_test(random_workloads_lose_nothing),
+        cmocka_unit_test(the_end_of_a_burst_arrives),
         cmocka_unit_test(a_subscriber_that_joins_during_a_burst_reports_no_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -51,7 +51,6 @@ static void every_member_hears_every_message_once_and_in_order(void **state)
             size_t from = h->message.publisher.b[0] - 1U;
             assert_int_equal(h->message.number, last[from] + 1U);
             assert_int_equal(h->first % 12U, from);
-            assert_false(h->message.late);
             last[from] = h->message.number;
         }
     }
@@ -272,7 +271,8 @@ static void a_message_published_before_there_is_a_neighbour_is_heard(void **stat
     assert_int_equal(gossip_bus_join(b, 1), GN_OK);
     assert_int_equal(gossip_bus_say(b, 1, "a", 1), GN_OK);
     assert_int_equal(neighbours(b, 1), 0);
-    gossip_bus_run(b, GN_SECONDS(5)); /* but it finds the other */
+    while (neighbours(b, 1) == 0) /* The next search of the other member finds the publisher. */
+        gossip_bus_run(b, GN_MS(100));
     assert_int_equal(b->members[0].heard_len, 1);
     assert_int_equal(gossip_bus_say(b, 1, "b", 1), GN_OK);
     assert_int_equal(b->members[0].heard_len, 2);
@@ -290,7 +290,7 @@ static void who_joins_again_within_a_second_says_something_new(void **state)
         assert_int_equal(gossip_bus_say(b, 1, "x", 1), GN_OK);
         gossip_bus_run(b, GN_MS(300));
         assert_int_equal(b->members[0].heard_len, i + 1U);
-        assert_false(b->members[0].heard[i].message.late);
+        assert_int_equal(b->members[0].heard[i].message.missed, 0);
     }
     end(b);
 }
@@ -326,12 +326,13 @@ static void limits_are_told_to_the_publisher(void **state)
     assert_int_equal(gossip_bus_join(b, 0), GN_E_EXISTS);
     assert_int_equal(gossip_bus_step(b, 0, full), GN_OK);
     gn_gossip_set_budget(b->members[0].engine, 4U * sizeof data);
-    assert_int_equal(gossip_bus_say(b, 0, data, sizeof data - 1U), GN_OK);
+    for (unsigned i = 0; i < 2; i++) /* The smallest window holds two such messages. */
+        assert_int_equal(gossip_bus_say(b, 0, data, sizeof data - 1U), GN_OK);
     assert_int_equal(gossip_bus_say(b, 0, "x", 1), GN_E_AGAIN);
     full.type = GN_GOSSIP_IN_ROOM;
     assert_int_equal(gossip_bus_step(b, 0, full), GN_OK);
     assert_int_equal(gossip_bus_say(b, 0, "x", 1), GN_OK);
-    assert_int_equal(b->members[1].heard_len, 4);
+    assert_int_equal(b->members[1].heard_len, 5);
     end(b);
 }
 
@@ -345,6 +346,7 @@ static bool drop_second(void *data, size_t from, size_t to, uint8_t *bytes, size
     return !(bytes[0] == GN_GOSSIP_MESSAGE && gn_load_u32(bytes + 46) == *(const uint32_t *)data);
 }
 
+/* The publisher keeps offering the message, so the subscriber waits for as long as it may. */
 static void a_missing_message_is_waited_for_and_then_reported(void **state)
 {
     struct gossip_bus *b = begin(2);
@@ -354,8 +356,9 @@ static void a_missing_message_is_waited_for_and_then_reported(void **state)
     b->meddle_data = &lost;
     for (uint8_t i = 1; i <= 3; i++)
         assert_int_equal(gossip_bus_say(b, 0, &i, 1), GN_OK);
+    gossip_bus_run(b, GN_SECONDS(119));
     assert_int_equal(b->members[1].heard_len, 1);
-    gossip_bus_run(b, GN_SECONDS(3));
+    gossip_bus_run(b, GN_SECONDS(2));
     assert_int_equal(b->members[1].heard_len, 2);
     assert_int_equal(b->members[1].heard[1].message.number, 3);
     assert_int_equal(b->members[1].heard[1].message.missed, 1);
@@ -426,7 +429,7 @@ static void members_forward_a_flood_within_the_rate_limits_of_their_neighbours(v
     (void)state;
     b->meddle = deal_out;
     for (unsigned i = 0; i < 12000; i++)
-        assert_int_equal(gossip_bus_say(b, 0, "x", 1), GN_OK);
+        assert_int_equal(gossip_bus_step(b, 0, (struct gn_gossip_input){.type = GN_GOSSIP_IN_POST_PROMPT}), GN_OK);
     gossip_bus_run(b, GN_SECONDS(5));
     for (size_t i = 0; i < 5; i++) {
         assert_int_equal(gn_gossip_counters(b->members[i].engine)->banned, 0);
@@ -448,8 +451,8 @@ static bool count_types(void *data, size_t from, size_t to, uint8_t *bytes, size
 static void a_member_that_asks_without_end_is_answered_now_and_then(void **state)
 {
     struct gossip_bus *b = begin(2);
-    unsigned answers[GN_GOSSIP_WINDOW + 1U] = {0};
-    struct gn_gossip_frame frames[] = {{.type = GN_GOSSIP_WINDOW, .flags = GN_GOSSIP_ANSWER},
+    unsigned answers[GN_GOSSIP_NOTES + 1U] = {0};
+    struct gn_gossip_frame frames[] = {{.type = GN_GOSSIP_GREETING, .age_ms = UINT32_MAX},
                                        {.type = GN_GOSSIP_NEIGHBOR, .target = b->topic}};
     (void)state;
     b->meddle = count_types;
@@ -465,7 +468,7 @@ static void a_member_that_asks_without_end_is_answered_now_and_then(void **state
         memset(answers, 0, sizeof answers);
         for (unsigned n = 0; n < 1000; n++)
             (void)gossip_bus_step(b, 1, in);
-        assert_in_range(answers[i == 0 ? GN_GOSSIP_WINDOW : GN_GOSSIP_ACCEPT], 1, 20);
+        assert_in_range(answers[i == 0 ? GN_GOSSIP_MESSAGE : GN_GOSSIP_ACCEPT], 1, 20);
     }
     end(b);
 }

@@ -3,7 +3,6 @@
 #include "tests/support/gn_cmocka.h"
 
 #include "overlay/gossip/core.h"
-#include "overlay/gossip/history.h"
 #include "tests/support/gossip_bus.h"
 
 static struct gossip_bus bus;
@@ -35,16 +34,68 @@ static unsigned publish_kilobytes(size_t member, enum gn_gossip_input_type type,
     return accepted;
 }
 
-static void a_publisher_waits_for_one_full_neighbour_but_not_forever(void **state)
+/* Returns the number of kilobytes that member 0 publishes in ten seconds, if it retries as a node does. */
+static unsigned publish_for_ten_seconds(void)
+{
+    unsigned accepted = 0;
+    for (unsigned i = 0; i < 500; i++) {
+        accepted += publish_kilobytes(0, GN_GOSSIP_IN_POST, 10);
+        gossip_bus_run(&bus, GN_MS(20));
+    }
+    return accepted;
+}
+
+static void a_publisher_waits_for_one_full_neighbour_but_only_down_to_the_floor(void **state)
+{
+    (void)state;
+    for (unsigned is_member = 0; is_member < 2; is_member++) {
+        const unsigned floor = 10U * 1024U / (is_member ? 512U : 32U);
+        join_three_members();
+        for (size_t i = 0; i < 2; i++) {
+            gn_gossip_set_budget(bus.members[i].engine, BUDGET);
+            gn_gossip_trust(bus.members[i].engine, &bus.topic, &bus.members[2].contact.id, is_member);
+        }
+        set_stream(0, 2, GN_GOSSIP_IN_FULL);
+        set_stream(1, 2, GN_GOSSIP_IN_FULL);
+        assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 500), 1024 / 8);
+        assert_true(gn_gossip_is_behind(bus.members[0].engine, &bus.topic, &bus.members[2].contact.id));
+        assert_false(gn_gossip_is_behind(bus.members[0].engine, &bus.topic, &bus.members[1].contact.id));
+        assert_in_range(publish_for_ten_seconds(), floor - 1U, floor + 2U);
+        assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 1000), 1000);
+        gossip_bus_fini(&bus);
+    }
+}
+
+static void a_slow_program_holds_the_publisher_at_the_floor_and_loses_nothing(void **state)
+{
+    (void)state;
+    join_three_members();
+    const struct gn_gossip_counters *slow = gn_gossip_counters(bus.members[2].engine);
+    gn_gossip_set_budget(bus.members[2].engine, BUDGET);
+    gn_gossip_slow_down(bus.members[2].engine, &bus.topic, GN_GOSSIP_FLOOR_PUBLIC);
+    const unsigned accepted = publish_for_ten_seconds();
+    assert_in_range(slow->delivered, 319, 323);
+    assert_in_range(accepted, 320, 320 + 2U * 128U);
+    gn_gossip_slow_down(bus.members[2].engine, &bus.topic, GN_GOSSIP_FLOOR_NONE);
+    gossip_bus_run(&bus, GN_MS(100));
+    assert_int_equal(slow->delivered, accepted);
+    assert_int_equal(slow->missed + slow->limited, 0);
+    gn_gossip_slow_down(bus.members[0].engine, &bus.topic, GN_GOSSIP_FLOOR_PUBLIC);
+    assert_in_range(publish_for_ten_seconds(), 319, 323);
+    gossip_bus_fini(&bus);
+}
+
+static void a_write_gives_way_before_a_post_has_to_wait(void **state)
 {
     (void)state;
     join_three_members();
     set_stream(0, 2, GN_GOSSIP_IN_FULL);
     set_stream(1, 2, GN_GOSSIP_IN_FULL);
-    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 500), 1024 / 8 + 1);
-    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 500), 500);
-    gossip_bus_run(&bus, GN_SECONDS(11));
-    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2000), 2000);
+    gn_gossip_set_budget(bus.members[1].engine, BUDGET / 2U);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 500), 1024 / 2 / 8);
+    assert_int_equal(gn_gossip_counters(bus.members[1].engine)->delivered, 1024 / 2 / 8);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1), 1);
+    assert_true(gn_gossip_is_sending(bus.members[0].engine, &bus.topic));
     gossip_bus_fini(&bus);
 }
 
@@ -64,79 +115,41 @@ static void a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher
     set_stream(1, 2, GN_GOSSIP_IN_ROOM);
     gossip_bus_run(&bus, GN_SECONDS(60));
     const struct gn_gossip_counters *counters = gn_gossip_counters(bus.members[2].engine);
-    assert_in_range(counters->delivered, 1000, 1030);
+    assert_in_range(counters->delivered, 1000, 2U * 1024U + 2U); /* The two caches can hold different frames. */
     assert_int_equal(counters->delivered + counters->missed, 3002);
-    assert_int_equal(counters->late + counters->banned, 0);
+    assert_int_equal(counters->banned, 0);
     gossip_bus_fini(&bus);
 }
 
-struct dropped_requests {
-    bool is_dropping;
-    unsigned repetitions; /* The frames of the type IHAVE old. */
-};
-
-static bool drop_requests(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+static bool drop_requests(void *is_dropping, size_t from, size_t, uint8_t *bytes, size_t)
 {
-    struct dropped_requests *d = data;
-    struct gn_gossip_frame f;
-    (void)from;
-    (void)to;
-    assert_int_equal(gn_gossip_frame_read(&f, gn_slice_of(bytes, len)), GN_OK);
-    d->repetitions += f.type == GN_GOSSIP_IHAVE && (f.flags & GN_GOSSIP_OLD);
-    return !d->is_dropping || f.type != GN_GOSSIP_GRAFT;
+    return !*(bool *)is_dropping || from != 1 || bytes[0] != GN_GOSSIP_NOTES;
 }
 
-static void send_to_publisher(enum gn_gossip_frame_type type, uint32_t minute)
+static void a_subscriber_repeats_a_request_that_gets_no_answer(void **state)
 {
-    uint8_t bytes[64];
-    const struct gn_gossip_frame f = {.type = type, .topic = gn_load_u64(bus.topic.b), .window.minute = minute};
-    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
-                                       .peer = bus.members[1].contact,
-                                       .data = gn_slice_of(bytes, gn_gossip_frame_write(bytes, sizeof bytes, &f))};
-    assert_int_equal(gossip_bus_step(&bus, 0, in), GN_OK);
-}
-
-/* The publisher only announces three messages, and the subscriber's requests for them get no answer. */
-static void ignore_three_requests(struct dropped_requests *d)
-{
+    uint8_t bytes[16];
+    bool is_dropping = true;
+    (void)state;
     gossip_bus_init(&bus, 2, gn_alloc_default());
     for (size_t i = 0; i < 2; i++)
         assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
     gossip_bus_run(&bus, GN_SECONDS(25));
     bus.meddle = drop_requests;
-    bus.meddle_data = d;
-    send_to_publisher(GN_GOSSIP_PRUNE, 0);
+    bus.meddle_data = &is_dropping;
+    const struct gn_gossip_frame prune = {.type = GN_GOSSIP_PRUNE, .topic = gn_load_u64(bus.topic.b)};
+    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
+                                       .peer = bus.members[1].contact,
+                                       .data = gn_slice_of(bytes, gn_gossip_frame_write(bytes, sizeof bytes, &prune))};
+    assert_int_equal(gossip_bus_step(&bus, 0, in), GN_OK);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 3), 3);
-    gossip_bus_run(&bus, GN_SECONDS(11));
-}
-
-static void a_subscriber_that_has_given_up_twice_still_gets_the_cached_messages(void **state)
-{
-    struct dropped_requests d = {.is_dropping = true};
-    (void)state;
-    ignore_three_requests(&d);
-    gossip_bus_run(&bus, GN_SECONDS(40));
+    gossip_bus_run(&bus, GN_SECONDS(51));
     assert_int_equal(bus.members[1].heard_len, 0);
-    d.is_dropping = false;
+    is_dropping = false;
     gossip_bus_run(&bus, GN_SECONDS(25));
     assert_int_equal(bus.members[1].heard_len, 3);
     assert_int_equal(gn_gossip_counters(bus.members[1].engine)->missed, 0);
-    d.repetitions = 0;
-    gossip_bus_run(&bus, GN_SECONDS(60));
-    assert_int_equal(d.repetitions, 0);
-    gossip_bus_fini(&bus);
-}
-
-static void announcements_are_repeated_at_most_every_five_seconds(void **state)
-{
-    struct dropped_requests d = {.is_dropping = true};
-    (void)state;
-    ignore_three_requests(&d);
-    for (unsigned i = 0; i < 7; i++) {
-        send_to_publisher(GN_GOSSIP_WINDOW, 1000);
-        gossip_bus_run(&bus, GN_SECONDS(1));
-    }
-    assert_int_equal(d.repetitions, 2);
+    assert_in_range(gn_gossip_counters(bus.members[1].engine)->grafts, 2, 5);
     gossip_bus_fini(&bus);
 }
 
@@ -154,7 +167,7 @@ static void a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent
     for (size_t i = 1; i < 3; i++)
         set_stream(0, i, GN_GOSSIP_IN_ROOM);
     gossip_bus_run(&bus, GN_SECONDS(60));
-    assert_int_equal(gn_gossip_evicted(publisher, &bus.topic), 1500 - 1024);
+    assert_in_range(gn_gossip_evicted(publisher, &bus.topic), 1500 - 1024, 1500 - 1024 + 1024 / 64);
     assert_int_equal(gn_gossip_counters(publisher)->evicted, gn_gossip_counters(bus.members[1].engine)->missed);
     gossip_bus_fini(&bus);
 }
@@ -166,29 +179,6 @@ static void a_publisher_without_neighbours_counts_no_evicted_posts(void **state)
     assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1500), 1500);
     assert_int_equal(gn_gossip_evicted(bus.members[0].engine, &bus.topic), 0);
-    gossip_bus_fini(&bus);
-}
-
-static void a_draining_stream_counts_as_progress_before_the_next_pong(void **state)
-{
-    (void)state;
-    join_three_members();
-    struct gn_gossip *publisher = bus.members[0].engine;
-    for (size_t i = 0; i < 3; i++)
-        gn_gossip_set_interest(bus.members[i].engine, &bus.topic, GN_GOSSIP_INTEREST_ALL);
-    gossip_bus_run(&bus, GN_SECONDS(1));
-    gn_gossip_trust(publisher, &bus.topic, &bus.members[2].contact.id, true);
-    bus.members[2].silent = true;
-    set_stream(0, 2, GN_GOSSIP_IN_FULL);
-    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 900), 900);
-    gossip_bus_run(&bus, GN_MS(200));
-    assert_false(gn_gossip_is_congested(publisher, &bus.topic));
-    set_stream(0, 2, GN_GOSSIP_IN_ROOM);
-    set_stream(0, 2, GN_GOSSIP_IN_FULL);
-    gossip_bus_run(&bus, GN_MS(100));
-    assert_true(gn_gossip_is_congested(publisher, &bus.topic));
-    gossip_bus_run(&bus, GN_MS(500));
-    assert_false(gn_gossip_is_congested(publisher, &bus.topic));
     gossip_bus_fini(&bus);
 }
 
@@ -205,7 +195,7 @@ static void the_topic_that_holds_the_most_loses_first(void **state)
     assert_true(gn_gossip_topic(bus.members[0].engine, &small, &first));
     assert_true(gn_gossip_topic(bus.members[0].engine, &large, &bus.topic));
     assert_int_equal(small.cached, 100);
-    assert_int_equal(large.cached, 924);
+    assert_in_range(large.cached, 924 - 924 / 64, 924); /* An eviction frees 1/64 of a topic. */
     gossip_bus_run(&bus, GN_MINUTES(11));
     assert_true(gn_gossip_topic(bus.members[0].engine, &large, &bus.topic));
     assert_int_equal(large.cached, 0);
@@ -224,6 +214,8 @@ static void held_back_messages_are_sent_when_the_stream_drains(void **state)
     gossip_bus_run(&bus, GN_SECONDS(3));
     assert_int_equal(bus.members[2].heard_len, 0);
     set_stream(1, 2, GN_GOSSIP_IN_ROOM);
+    assert_true(bus.members[2].heard_len > 0);
+    gossip_bus_run(&bus, GN_SECONDS(1)); /* The subscriber may have given its credit to the other neighbour. */
     assert_int_equal(bus.members[2].heard_len, 100);
     assert_int_equal(gn_gossip_counters(bus.members[2].engine)->missed, 0);
     gossip_bus_fini(&bus);
@@ -340,35 +332,7 @@ static void the_only_subscriber_receives_every_message_that_was_accepted_during_
     assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
     const struct gn_gossip_counters *counters = gn_gossip_counters(bus.members[1].engine);
     assert_int_equal(counters->delivered, accepted + 1U);
-    assert_int_equal(counters->missed + counters->late, 0);
-    gossip_bus_fini(&bus);
-}
-
-static bool forward_directly(void *limited, size_t from, size_t to, uint8_t *bytes, size_t len)
-{
-    struct gn_gossip_outbox *out = NULL;
-    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
-                                       .wall = bus.wall + 5U,
-                                       .peer = bus.members[from].contact,
-                                       .data = gn_slice_of(bytes, len)};
-    assert_int_equal(gn_gossip_outbox_new(&out, gn_alloc_default()), GN_OK);
-    *(unsigned *)limited += gn_gossip_step(bus.members[to].engine, out, &in) == GN_E_QUOTA;
-    gn_gossip_outbox_free(out);
-    return false;
-}
-
-/* The receiver's clock stands still, so all frames arrive at the same moment. */
-static void frames_above_the_rate_limit_are_dropped_without_a_ban(void **state)
-{
-    unsigned limited = 0;
-    (void)state;
-    join_two_members();
-    bus.meddle = forward_directly;
-    bus.meddle_data = &limited;
-    for (unsigned i = 0; i < 8100; i++, bus.now += GN_MS(1))
-        assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
-    assert_int_equal(limited, 100);
-    assert_int_equal(gn_gossip_counters(bus.members[1].engine)->banned, 0);
+    assert_int_equal(counters->missed, 0);
     gossip_bus_fini(&bus);
 }
 
@@ -390,21 +354,27 @@ static void a_publisher_does_not_wait_for_a_subscriber_that_has_crashed(void **s
     gossip_bus_fini(&bus);
 }
 
-static void only_own_posts_count_as_unsent(void **state)
+static void only_own_posts_count_as_unacknowledged(void **state)
 {
     const struct gn_id *peer = &bus.members[2].contact.id;
     (void)state;
     join_three_members();
+    const struct gn_gossip *publisher = bus.members[0].engine;
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2), 2);
+    assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 2);
+    gossip_bus_run(&bus, GN_MS(20));
+    assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     set_stream(0, 2, GN_GOSSIP_IN_FULL);
     set_stream(1, 2, GN_GOSSIP_IN_FULL);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 10), 10);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 5), 5);
     assert_int_equal(publish_kilobytes(1, GN_GOSSIP_IN_POST, 5), 5);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0), 10);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 1), 11);
+    gossip_bus_run(&bus, GN_MS(20));
+    assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, peer), 10);
+    assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     set_stream(0, 2, GN_GOSSIP_IN_ROOM);
-    assert_int_equal(gn_gossip_count_unsent(bus.members[0].engine, &bus.topic, peer, 0), 0);
+    gossip_bus_run(&bus, GN_MS(20));
+    assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, peer), 0);
     gossip_bus_fini(&bus);
 }
 
@@ -420,64 +390,34 @@ static void a_returning_member_delivers_only_its_unseen_messages(void **state)
     set_stream(1, 0, GN_GOSSIP_IN_DOWN);
     assert_int_equal(gossip_bus_say(&bus, 1, "unseen", 6), GN_OK);
     assert_int_equal(bus.members[0].heard_len, 20);
-    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, GN_GOSSIP_SEEN_MAX), GN_GOSSIP_SEEN_MAX);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 5000), 5000);
     bus.members[1].silent = false;
     gossip_bus_run(&bus, GN_MINUTES(2));
-    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->delivered, GN_GOSSIP_SEEN_MAX + 21U);
-    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->expired, 20);
-    gossip_bus_fini(&bus);
-}
-
-static struct gn_gossip_frame frame_in_session(uint32_t session, uint32_t number, uint32_t at)
-{
-    return (struct gn_gossip_frame){.type = GN_GOSSIP_MESSAGE, .session = session, .number = number, .at = at};
-}
-
-/* A machine reuses numbers if it resumes from a snapshot, or if its clock shows the same time at each start. */
-static void a_floor_admits_a_later_frame_that_reuses_a_number(void **state)
-{
-    struct gn_gossip_history *history = NULL;
-    (void)state;
-    gossip_bus_init(&bus, 1, gn_alloc_default());
-    struct gn_gossip_core core = {.env = &bus.members[0].env, .wall = 1000};
-    assert_int_equal(gn_gossip_history_new(&history, &core), GN_OK);
-    for (uint32_t number = 1; number <= GN_GOSSIP_SEEN_MAX + 2U; number++) {
-        const struct gn_gossip_frame f = frame_in_session(1, number, number == 1U ? 1000 : 990);
-        struct gn_id id = {0};
-        gn_store_u64(id.b, number);
-        gn_gossip_history_append(history, gn_gossip_history_keep(history, &f, &id, gn_slice_str("x"))->kept);
-    }
-    const struct gn_gossip_frame repeated = frame_in_session(1, 1, 1000), reused = frame_in_session(1, 1, 1001),
-                                 restarted = frame_in_session(2, 1, 1000);
-    assert_true(gn_gossip_history_has_forgotten(history, &repeated));
-    assert_false(gn_gossip_history_has_forgotten(history, &reused));
-    assert_false(gn_gossip_history_has_forgotten(history, &restarted));
-    gn_gossip_history_free(history);
+    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->delivered, 5021);
+    assert_int_equal(gn_gossip_counters(bus.members[0].engine)->received, 11);
     gossip_bus_fini(&bus);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_not_forever),
+        cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_only_down_to_the_floor),
+        cmocka_unit_test(a_slow_program_holds_the_publisher_at_the_floor_and_loses_nothing),
+        cmocka_unit_test(a_write_gives_way_before_a_post_has_to_wait),
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
         cmocka_unit_test(only_a_lasting_difference_in_the_shared_topics_resets_the_links),
         cmocka_unit_test(a_drained_stream_resumes_each_topic_that_is_still_joined),
         cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
         cmocka_unit_test(the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause),
-        cmocka_unit_test(frames_above_the_rate_limit_are_dropped_without_a_ban),
         cmocka_unit_test(the_topic_that_holds_the_most_loses_first),
         cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_crashed),
-        cmocka_unit_test(a_subscriber_that_has_given_up_twice_still_gets_the_cached_messages),
-        cmocka_unit_test(announcements_are_repeated_at_most_every_five_seconds),
+        cmocka_unit_test(a_subscriber_repeats_a_request_that_gets_no_answer),
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
-        cmocka_unit_test(a_draining_stream_counts_as_progress_before_the_next_pong),
-        cmocka_unit_test(only_own_posts_count_as_unsent),
+        cmocka_unit_test(only_own_posts_count_as_unacknowledged),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
-        cmocka_unit_test(a_floor_admits_a_later_frame_that_reuses_a_number),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

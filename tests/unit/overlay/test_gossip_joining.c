@@ -136,6 +136,35 @@ static void a_later_subscriber_gets_no_earlier_message(void **state)
     assert_int_equal(bus.members[2].heard_len, 0);
 }
 
+static void a_member_of_the_previous_topic_gets_the_earlier_messages(void **state)
+{
+    (void)state;
+    assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
+    assert_int_equal(gossip_bus_join(&bus, 1), GN_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(gossip_bus_say(&bus, 1, "x", 1), GN_OK);
+        gossip_bus_run(&bus, GN_SECONDS(20));
+    }
+    const struct gn_gossip_input join = {.type = GN_GOSSIP_IN_JOIN, .is_successor = true};
+    assert_int_equal(gossip_bus_step(&bus, 2, join), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    assert_int_equal(bus.members[2].heard_len, 3);
+}
+
+static void the_first_neighbour_gets_the_unheard_messages_of_ten_seconds(void **state)
+{
+    (void)state;
+    assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
+    for (uint8_t i = 0; i < 3; i++) {
+        assert_int_equal(gossip_bus_say(&bus, 0, &i, 1), GN_OK);
+        gossip_bus_run(&bus, GN_SECONDS(4));
+    }
+    assert_int_equal(gossip_bus_join(&bus, 1), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    assert_int_equal(bus.members[1].heard_len, 2);
+    assert_int_equal(bus.members[1].heard[0].first + bus.members[1].heard[0].message.missed, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +174,8 @@ int main(void)
         TEST(a_new_subscriber_recovers_a_message_of_its_first_minute),
         TEST(an_old_subscriber_recovers_the_message_of_a_new_publisher),
         TEST(a_later_subscriber_gets_no_earlier_message),
+        TEST(a_member_of_the_previous_topic_gets_the_earlier_messages),
+        TEST(the_first_neighbour_gets_the_unheard_messages_of_ten_seconds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -73,13 +73,26 @@ static void make(struct world *w)
     assert_int_equal(gn_gossip_outbox_new(&w->out, env.alloc), GN_OK);
     w->len = (size_t)snprintf(w->text, sizeof w->text, "{\n");
     struct gn_gossip_frame ask = {.type = GN_GOSSIP_NEIGHBOR, .topic = gn_load_u64(w->topic.b), .target = w->topic};
+    ask.window.minute = UINT32_MAX;
     size_t len = gn_gossip_frame_write(bytes, sizeof bytes, &ask);
     put(w, "ask", gn_slice_of(bytes, len));
     step(w, (struct gn_gossip_input){.type = GN_GOSSIP_IN_JOIN}, GN_GOSSIP_NEIGHBOR, "none");
     step(w, (struct gn_gossip_input){.type = GN_GOSSIP_IN_FRAME, .data = gn_slice_of(bytes, len)}, GN_GOSSIP_ACCEPT,
          "yes");
+    const struct gn_gossip_frame greeting = {.type = GN_GOSSIP_GREETING, .topic = ask.topic};
+    uint8_t greeting_bytes[16];
+    const struct gn_slice greeted =
+        gn_slice_of(greeting_bytes, gn_gossip_frame_write(greeting_bytes, sizeof greeting_bytes, &greeting));
+    step(w, (struct gn_gossip_input){.type = GN_GOSSIP_IN_FRAME, .data = greeted}, GN_GOSSIP_NOTES, "none");
     step(w, (struct gn_gossip_input){.type = GN_GOSSIP_IN_PUBLISH, .data = gn_slice_str("hello")}, GN_GOSSIP_MESSAGE,
          "message");
+    step(w, (struct gn_gossip_input){.type = GN_GOSSIP_IN_FRAME, .data = gn_slice_of(bytes, len)}, GN_GOSSIP_GREETING,
+         "greeting");
+    uint8_t note_bytes[GN_GOSSIP_NOTE_MAX];
+    struct gn_writer note;
+    gn_writer_init(&note, note_bytes, sizeof note_bytes);
+    gn_gossip_note_write(&note, &(struct gn_gossip_note){1, 300, 70000, 5, GN_GOSSIP_SUPPLY_CREDIT, true});
+    put(w, "note", gn_slice_of(note_bytes, note.len));
     w->len += (size_t)snprintf(w->text + w->len, sizeof w->text - w->len, "\n}\n");
     gn_gossip_free(w->g);
     gn_gossip_outbox_free(w->out);
