@@ -9,7 +9,8 @@
 #define VICTIM_PARTS \
     64U                 /* A search visits all topics, so the chosen topic loses one of this many parts of its cache. */
 #define SMALL_PARTS 8U  /* A topic is small if all topics of its size would use only this part of the budget. */
-#define LATEST_PARTS 4U /* The last frames of idle feeds may take only this part of the budget from the backlogs. */
+#define SPARED_PARTS 4U /* The spared frames of quiet feeds may take only this part of the budget from the backlogs. \
+                         */
 
 static struct gn_gossip_kept *first_listed(const struct gn_list *list)
 {
@@ -69,20 +70,21 @@ static bool evict_released_frames(struct gn_gossip_core *c)
     return true;
 }
 
-static bool evict_latest_frame(struct gn_gossip_core *c)
+static bool evict_spared_frame(struct gn_gossip_core *c)
 {
     struct gn_gossip_feeds *victim = nullptr;
     GN_LIST_EACH (struct gn_gossip_feeds, fs, node, &c->topics)
-        if (!gn_list_is_empty(&fs->latest) && (!victim || fs->cost > victim->cost))
+        if (!gn_list_is_empty(&fs->spared) && (!victim || fs->cost > victim->cost))
             victim = fs;
     if (victim)
-        evict_first_frame(first_listed(&victim->latest)->feed);
+        evict_first_frame(first_listed(&victim->spared)->feed);
     return victim != nullptr;
 }
 
-static uint64_t cost_of_feed(const struct gn_gossip_feed *f)
+/* A feed's last frame weighs the least. */
+static uint64_t weight_of_backlog(const struct gn_gossip_feed *f)
 {
-    return f->log.cost + f->early.cost;
+    return f->log.len + f->early.len > 1U ? f->log.cost + f->early.cost : f->log.len + f->early.len;
 }
 
 /* Returns the backlog with the greatest cost, or NULL. Stores the cost of all backlogs in `total`. */
@@ -91,8 +93,8 @@ static struct gn_gossip_feed *find_longest_backlog(const struct gn_gossip_core *
     struct gn_gossip_feed *longest = nullptr;
     *total = 0;
     GN_LIST_EACH (struct gn_gossip_feed, f, backlog, &c->backlogs) {
-        *total += cost_of_feed(f);
-        if (cost_of_feed(f) > (longest ? cost_of_feed(longest) : 0))
+        *total += f->log.cost + f->early.cost;
+        if (weight_of_backlog(f) > (longest ? weight_of_backlog(longest) : 0))
             longest = f;
     }
     return longest;
@@ -115,8 +117,8 @@ void gn_gossip_eviction_run(struct gn_gossip_core *c)
             continue;
         uint64_t backlogs = 0;
         struct gn_gossip_feed *longest = find_longest_backlog(c, &backlogs);
-        const bool spares_latest = longest && c->cached_bytes - backlogs <= c->budget / LATEST_PARTS;
-        if (!spares_latest && evict_latest_frame(c))
+        const bool may_spare = longest && c->cached_bytes - backlogs <= c->budget / SPARED_PARTS;
+        if (!may_spare && evict_spared_frame(c))
             continue;
         GN_CHECK(longest != nullptr); /* Each frame belongs to a backlog, or to one of the two lists. */
         if (longest->log.len <= 1U && gn_gossip_outbox_is_busy(c->out))

@@ -161,27 +161,20 @@ enum gn_err gn_gossip_feed_deliver(struct gn_gossip_feed *f)
     return GN_OK;
 }
 
-/* A feed's last frame has a list of its own, because its number shows a neighbour how many messages were lost. */
+/* A feed's last frame is never released, because its number shows a neighbour how many messages were lost. */
 void gn_gossip_feed_release(struct gn_gossip_feed *f, uint64_t offset)
 {
-    for (struct gn_gossip_kept *m; (m = gn_gossip_log_find(&f->log, f->released)) && m->offset < offset;) {
-        if (m->end == f->next) {
-            if (!gn_list_is_linked(&m->node))
-                gn_list_push_back(&f->feeds->latest, &m->node);
-            return;
-        }
+    struct gn_gossip_kept *m = nullptr;
+    while ((m = gn_gossip_log_find(&f->log, f->released)) && m->offset < offset && m->end < f->next) {
         gn_list_move_back(&f->feeds->released, &m->node);
         f->released = m->end;
     }
 }
 
-void gn_gossip_feed_retain(struct gn_gossip_feed *f, uint64_t offset)
+void gn_gossip_feed_spare(struct gn_gossip_feed *f)
 {
-    for (size_t i = f->log.len; i > 0 && gn_gossip_log_at(&f->log, i - 1U)->offset >= offset; i--) {
-        struct gn_gossip_kept *m = gn_gossip_log_at(&f->log, i - 1U);
-        gn_list_remove(&m->node);
-        f->released = (uint32_t)gn_min(f->released, m->number);
-    }
+    for (size_t i = f->log.len; i > 0 && !gn_list_is_linked(&gn_gossip_log_at(&f->log, i - 1U)->node); i--)
+        gn_list_push_back(&f->feeds->spared, &gn_gossip_log_at(&f->log, i - 1U)->node);
 }
 
 void gn_gossip_feed_evict(struct gn_gossip_feed *f)
@@ -388,7 +381,7 @@ void gn_gossip_feeds_init(struct gn_gossip_feeds *fs, struct gn_gossip_core *cor
     gn_list_init(&fs->verified);
     gn_list_init(&fs->unverified);
     gn_list_init(&fs->released);
-    gn_list_init(&fs->latest);
+    gn_list_init(&fs->spared);
     gn_list_init(&fs->noting);
     gn_timer_init(&fs->notes_timer, GN_GOSSIP_TIMER_NOTES);
     gn_list_push_back(&core->topics, &fs->node);

@@ -132,7 +132,7 @@ struct gn_gossip_feeds {
     struct gn_gossip_feed *own; /* The feed in which this node publishes, or NULL. */
     bool has_reused_numbers;    /* A neighbour has greeted with a number that `own` has not reached. */
     struct gn_list released;    /* The acknowledged frames, except for the last frame of each feed. */
-    struct gn_list latest;      /* Those last frames. */
+    struct gn_list spared;      /* The other frames that were cached while their feed was quiet. */
 
     struct gn_list noting; /* The feeds in which a note is pending. */
     struct gn_timer notes_timer;
@@ -197,8 +197,8 @@ struct gn_gossip_kept *gn_gossip_feed_keep(struct gn_gossip_feed *f, const struc
 enum gn_err gn_gossip_feed_deliver(struct gn_gossip_feed *f);
 /* Lets the frames before `offset` be evicted first. */
 void gn_gossip_feed_release(struct gn_gossip_feed *f, uint64_t offset);
-/* Undoes that for the frames from `offset` on. */
-void gn_gossip_feed_retain(struct gn_gossip_feed *f, uint64_t offset);
+/* Lets the other frames of a quiet feed be evicted last. */
+void gn_gossip_feed_spare(struct gn_gossip_feed *f);
 /* Frees the first frame of `log`, which must not be empty. */
 void gn_gossip_feed_evict(struct gn_gossip_feed *f);
 

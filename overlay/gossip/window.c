@@ -129,8 +129,6 @@ static void set_busy(struct gn_gossip_feed *f, bool is_busy)
     fs->busy_len = fs->busy_len - f->flow.is_busy + is_busy;
     fs->core->busy_topics += fs->busy_len > 0;
     f->flow.is_busy = is_busy;
-    if (is_busy)
-        gn_gossip_feed_retain(f, f->end - f->flow.held);
 }
 
 /* Every neighbour learns of each round and of each change. The notes are urgent if a neighbour may wait for them. */
@@ -154,10 +152,11 @@ gn_time_us gn_gossip_window_update(struct gn_gossip_feed *f)
         set_busy(f, !f->flow.is_busy);
     if (has_round || has_changed)
         note_round(f, has_changed);
-    /* Neighbours acknowledge a quiet feed rarely, so its frames are evicted by age alone. */
-    gn_gossip_feed_release(f, f->flow.is_busy ? f->end - f->flow.held : f->end);
-    if (!f->flow.is_busy)
+    gn_gossip_feed_release(f, f->end - f->flow.held);
+    if (!f->flow.is_busy) {
+        gn_gossip_feed_spare(f);
         return due;
+    }
     return gn_time_min(due, (f->flow.round_at + QUIET_AFTER > now ? f->flow.round_at : now) + QUIET_AFTER);
 }
 

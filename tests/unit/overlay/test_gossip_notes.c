@@ -113,6 +113,21 @@ static void frames_above_the_rate_limit_are_dropped_without_a_ban(void **)
     assert_int_equal(gn_gossip_counters(bus.members[0].engine)->banned, 0);
 }
 
+static void a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed(void **)
+{
+    static const uint8_t data[4000];
+    const struct gn_gossip_input post = {.type = GN_GOSSIP_IN_POST_PROMPT, .data = gn_slice_of(data, sizeof data)};
+    const struct gn_gossip_note request = {.feed = gossip_puppet_feed(nullptr, 1), .next = 1, .must_restart = true};
+    gn_gossip_set_budget(bus.members[0].engine, (size_t)1 << 20);
+    for (uint32_t number = 1; number <= 3; number++)
+        assert_int_equal(send_message(1, number, 1), GN_OK);
+    for (unsigned i = 0; i < 300; i++)
+        assert_int_equal(gossip_bus_step(&bus, 0, post), GN_OK);
+    memset(sent, 0, sizeof sent);
+    send_note(1, request);
+    assert_int_equal(sent[GN_GOSSIP_MESSAGE], 3);
+}
+
 static void only_an_unknown_feed_needs_a_recent_date(void **)
 {
     assert_int_equal(gossip_puppet_message(&bus, 1, (struct gossip_puppet_message){1, 1, 1, 3600}), GN_E_EXPIRED);
@@ -227,6 +242,7 @@ int main(void)
         TEST(a_full_table_replaces_the_longest_idle_feed),
         TEST(frames_beyond_the_credit_are_refused_without_a_ban),
         TEST(frames_above_the_rate_limit_are_dropped_without_a_ban),
+        TEST(a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed),
         TEST(only_an_unknown_feed_needs_a_recent_date),
         TEST(a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame),
         TEST(a_node_reports_the_messages_that_it_has_skipped_itself),
