@@ -2,7 +2,9 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/loop/wait.h"
 #include "node/spaces/spaces.h"
 #include "node/spaces/topics/space_topics.h"
 #include "node/topics/topics.h"
@@ -94,6 +96,55 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
         start_publication(n->topics, call, req);
 }
 
+/* ---- Confirming ---- */
+
+#define CONFIRM_STALL GN_SECONDS(18)
+#define CONFIRM_TIMEOUT GN_MINUTES(10)
+
+/* A space has several gossip topics after a rekey. The last of them is the current one. */
+struct confirmation {
+    struct gn_wait wait;
+    const struct gn_topics *topics;
+    struct gn_id targets[GN_SPACE_TOPICS_TARGETS_MAX];
+    uint64_t posted[GN_SPACE_TOPICS_TARGETS_MAX]; /* The messages of each topic that precede the call. */
+    size_t len;
+    uint64_t unconfirmed;
+    gn_time_us progress_at;
+};
+
+static void check_confirmation(struct gn_wait *w)
+{
+    struct confirmation *c = GN_CONTAINER_OF(w, struct confirmation, wait);
+    struct gn_api_confirmed result = {};
+    for (size_t i = 0; i < c->len; i++) {
+        result.unconfirmed += gn_topics_unconfirmed(c->topics, &c->targets[i], c->posted[i]);
+        result.evicted = gn_gossip_evicted(gn_topics_gossip(c->topics), &c->targets[i]);
+    }
+    if (result.unconfirmed != c->unconfirmed)
+        c->progress_at = gn_os_clock_now();
+    c->unconfirmed = result.unconfirmed;
+    if (result.unconfirmed == 0 || gn_os_clock_now() - c->progress_at >= CONFIRM_STALL || gn_wait_is_overdue(w))
+        gn_api_done(gn_wait_end(w), &result);
+}
+
+static void topic_confirm(void *node, struct gn_api_call *call, const struct gn_api_confirm *req)
+{
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct confirmation), .interval = GN_MS(5), .check = check_confirmation};
+    struct gn_node *n = node;
+    const struct gn_space_topics *space = req->is_in_space ? gn_spaces_need_topics(n->spaces, call, &req->space) : NULL;
+    struct confirmation *c = space || !req->is_in_space ? gn_wait_new(&n->waits, call, &kind, CONFIRM_TIMEOUT) : NULL;
+    if (!c)
+        return;
+    c->topics = n->topics;
+    if (space)
+        c->len = gn_space_topics_targets(space, c->targets);
+    else
+        gn_topics_target(n->topics, &c->targets[c->len++], req->topic);
+    for (size_t i = 0; i < c->len; i++)
+        c->posted[i] = gn_topics_posted(n->topics, &c->targets[i]);
+}
+
 /* ---- Subscribing ---- */
 
 struct subscriber {
@@ -122,6 +173,14 @@ static void on_message(void *data, const struct gn_gossip_message *message)
                                      .missed = message->missed,
                                      .data = message->data};
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = gn_topics_delivery_ms(l->node->topics), .message = &m});
+}
+
+static bool is_behind(void *data)
+{
+    const struct subscriber *l = data;
+    if (l->call->full)
+        gn_api_part(l->call, &(struct gn_api_topic_event){.is_poll = true});
+    return l->call->full;
 }
 
 static void report_neighbours(const struct subscriber *l)
@@ -180,7 +239,7 @@ static void on_subscriber_cancel(struct gn_api_call *call)
 void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct gn_slice *topic)
 {
     static const struct gn_topics_listener listener = {
-        .message = on_message, .neighbour = on_neighbour, .alone = on_alone};
+        .message = on_message, .neighbour = on_neighbour, .alone = on_alone, .is_behind = is_behind};
     struct gn_node *n = node;
     struct subscriber *l = calloc(1, sizeof *l);
     enum gn_err err = l ? GN_OK : GN_E_NO_MEMORY;
@@ -275,6 +334,7 @@ void gn_api_topics(void *node, struct gn_api_call *call)
 const struct gn_api_ops gn_api_topics_ops = {
     .topics = gn_api_topics,
     .topic_publish = gn_api_topic_publish,
+    .topic_confirm = topic_confirm,
     .topic_subscribe = gn_api_topic_subscribe,
     .topic_say = topic_say,
     .space_publish = space_publish,

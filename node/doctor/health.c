@@ -42,7 +42,7 @@ static void emit_topics(const struct gn_topics *topics, gn_api_metric_fn emit, v
          (double)c->delivered},
         {"ghostnet_topic_missed_total", "Messages that were skipped because they did not arrive in time.",
          (double)c->missed},
-        {"ghostnet_topic_late_total", "Messages that were delivered after they had been skipped.", (double)c->late},
+        {"ghostnet_topic_late_total", "Always 0, because no message is delivered after it was skipped.", 0},
         {"ghostnet_topic_dropped_total", "Messages that were dropped because a subscriber read too slowly.",
          (double)c->dropped},
     };

@@ -34,7 +34,6 @@ static const struct {
     {"files.provider.dropped",
      "no action needed if other providers have the file. Otherwise check 'ghostnet files' and 'ghostnet ping'"},
     {"topics.neighbour.slow", "publish less, or give that neighbour a faster connection"},
-    {"topics.congested", "publish less, or give the slowest subscriber of the space a faster connection"},
     {"topics.evicted", "publish less, or give this node or its neighbours a faster connection"},
     {"redis.messages.lost", "publish less, or check this node's connection to the other members"},
     {"gossip.banned", "no action needed. The peer was banned for violating the gossip protocol"},

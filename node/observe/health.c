@@ -119,7 +119,7 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     h->was_wide = !dht.is_narrow;
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
     const uint64_t missing = count_missing(overlay, &dht, bootstrap);
-    const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
+    const uint64_t lost = messages.missed + messages.dropped;
     h->lost_at = lost > h->lost ? now : h->lost_at;
     h->lost = lost;
     *out = (struct gn_api_health){.isolated = dht.isolated,

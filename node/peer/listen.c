@@ -79,18 +79,13 @@ static void trim_messages(struct gn_peer *p)
     }
 }
 
-static void on_event(struct gn_api_call *call, const void *part)
+static void queue_message(struct gn_peer_subscription *s, const struct gn_api_message *from)
 {
-    const struct gn_api_message *from = ((const struct gn_api_topic_event *)part)->message;
-    struct gn_peer_subscription *s = call->asker;
     struct gn_peer *p = s->peer;
-    if (!from)
-        return;
     struct message m = {.to = s, .missed = from->missed, .size = offsetof(struct message, topic) + from->data.len};
     const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : from->topic;
     gn_id_print(m.publisher, &from->publisher);
     memcpy(m.topic, topic.data, topic.len);
-    gn_peer_lock(p);
     s->waiting += m.size;
     p->messages.pool = &p->unread;
     p->messages.on_lost = count_lost_message;
@@ -101,7 +96,17 @@ static void on_event(struct gn_api_call *call, const void *part)
         prepare_first_message(p);
     trim_messages(p);
     GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
-    gn_peer_unlock(p);
+}
+
+static void on_event(struct gn_api_call *call, const void *part)
+{
+    const struct gn_api_topic_event *event = part;
+    struct gn_peer_subscription *s = call->asker;
+    gn_peer_lock(s->peer);
+    if (event->message)
+        queue_message(s, event->message);
+    call->full = gn_unread_is_behind(&s->peer->messages, GN_API_TOPIC_UNREAD_MAX);
+    gn_peer_unlock(s->peer);
 }
 
 /* Releases the lock during the callback. */

@@ -37,7 +37,6 @@ struct stream {
     bool full;
     uint64_t queued_total;  /* Number of bytes that have ever been queued on this outbound stream. */
     uint64_t message_end;   /* The value of `queued_total` after the latest MESSAGE or BATCH frame. */
-    uint64_t own_end;       /* The same value for the frames that this node has published. */
     uint64_t acked;         /* The number of bytes that the peer had acknowledged at the last check. */
     gn_time_us acked_at;    /* The time of the last check at which `acked` had grown. */
     gn_time_us partial_due; /* Further bytes of the incomplete frame are reported from this time on. */
@@ -103,8 +102,7 @@ static void on_closed(void *user, enum gn_err err)
 
 /* ---- Sending ---- */
 
-/* Records the peer's progress, and returns the number of bytes before `end` that the peer has not acknowledged. */
-static uint64_t check_unacked(struct stream *s, uint64_t end)
+static void check_progress(struct stream *s)
 {
     uint64_t in_flight = 0;
     const uint64_t unacked = s->len - s->at + gn_link_unacked(s->link, &in_flight);
@@ -112,7 +110,6 @@ static uint64_t check_unacked(struct stream *s, uint64_t end)
         s->acked = s->queued_total - unacked;
         s->acked_at = gn_os_clock_now();
     }
-    return end > s->acked ? end - s->acked : 0;
 }
 
 static bool is_stream_full(const struct stream *s)
@@ -240,9 +237,6 @@ static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
     s->queued_total += LENGTH_BYTES + frame.len;
     if (frame.data[0] == GN_GOSSIP_MESSAGE || frame.data[0] == GN_GOSSIP_BATCH)
         s->message_end = s->queued_total;
-    if (s->message_end == s->queued_total && frame.len >= GN_GOSSIP_MESSAGE_HEAD &&
-        memcmp(frame.data + GN_GOSSIP_PUBLISHER_AT, s->set->config.self.b, GN_ID_BYTES) == 0)
-        s->own_end = s->queued_total;
     if (!gn_list_is_linked(&s->unsent))
         gn_list_push_back(&s->set->unsent, &s->unsent);
     return GN_OK;
@@ -287,20 +281,20 @@ size_t gn_topic_streams_count_behind(const struct gn_topic_streams *set)
     size_t behind = 0;
     GN_LIST_FOR (n, &set->all) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        behind += s->message_end > 0 && !s->replaced && check_unacked(s, s->message_end) > 0;
+        if (s->message_end == 0 || s->replaced)
+            continue;
+        check_progress(s);
+        behind += s->acked < s->message_end;
     }
     return behind;
 }
 
-struct gn_topic_streams_progress gn_topic_streams_progress(struct gn_topic_streams *set, const struct gn_id *peer)
+gn_time_us gn_topic_streams_progress_time(struct gn_topic_streams *set, const struct gn_id *peer)
 {
     struct stream *s = stream_of(set, peer);
-    if (!s)
-        return (struct gn_topic_streams_progress){0};
-    const uint64_t own_bytes = check_unacked(s, s->own_end);
-    return (struct gn_topic_streams_progress){.is_advancing = gn_os_clock_now() - s->acked_at < GN_TOPIC_STREAMS_STALL,
-                                              .is_full = s->full,
-                                              .own_bytes = own_bytes};
+    if (s)
+        check_progress(s);
+    return s ? s->acked_at : 0;
 }
 
 /* ---- Receiving ---- */

@@ -14,7 +14,6 @@
 #define GN_TOPIC_STREAMS_STALL GN_MS(2500) /* A peer that acknowledges no data for this long makes no progress. */
 
 struct gn_topic_streams_config {
-    struct gn_id self;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_links *links;
@@ -46,12 +45,8 @@ void gn_topic_streams_flush(struct gn_topic_streams *set);
 void gn_topic_streams_finish(struct gn_topic_streams *set, const struct gn_id *peer);
 /* Returns the number of peers that have not acknowledged every message that was queued for them. */
 size_t gn_topic_streams_count_behind(const struct gn_topic_streams *set);
-
-struct gn_topic_streams_progress {
-    bool is_advancing, is_full;
-    uint64_t own_bytes; /* The unacknowledged bytes up to the end of this node's latest own message. */
-};
-/* Checks the outbound stream to `peer`. An acknowledgement is dated by the first check that notices it. */
-struct gn_topic_streams_progress gn_topic_streams_progress(struct gn_topic_streams *set, const struct gn_id *peer);
+/* Returns the time at which `peer` last acknowledged data of its outbound stream, or 0. An acknowledgement is dated by
+ * the first check that notices it. */
+gn_time_us gn_topic_streams_progress_time(struct gn_topic_streams *set, const struct gn_id *peer);
 
 #endif

@@ -53,6 +53,9 @@ struct gn_topics_listener {
     /* Called after the topic has had no neighbour for several seconds, and again when the reason changes. The
      * condition ends when `neighbour` reports a new neighbour. */
     void (*alone)(void *data, enum gn_topics_alone why);
+    /* Returns true if the subscriber's program is behind, but makes progress. The topic is then slowed to its floor.
+     * This callback runs after each frame, and every 10 ms while the topic is slowed. It must not call the service. */
+    bool (*is_behind)(void *data);
 };
 
 struct gn_topics_info {
@@ -63,9 +66,9 @@ struct gn_topics_info {
 
 /* Counts of the users' messages since the service was created. */
 struct gn_topics_counters {
-    uint64_t published, unheard;      /* `unheard` counts the messages that were published without a neighbour. */
-    uint64_t delivered, missed, late; /* These count only while the topic has a subscriber on this node. */
-    uint64_t dropped;                 /* Messages that were passed to gn_topics_note_dropped. */
+    uint64_t published, unheard; /* `unheard` counts the messages that were published without a neighbour. */
+    uint64_t delivered, missed;  /* These count only while the topic has a subscriber on this node. */
+    uint64_t dropped;            /* Messages that were passed to gn_topics_note_dropped. */
 };
 
 GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config);
@@ -73,7 +76,7 @@ GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_
  * `until`. Call this once, and call gn_topics_close only after `done`. `done` may run before this function returns.
  * `t` may be NULL. */
 void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *data), void *data);
-/* Returns an upper bound on the messages that were still being sent when the flush reached `until`. `t` may be NULL. */
+/* Returns the sum of gn_topics_unconfirmed for all topics. `t` may be NULL. */
 uint64_t gn_topics_unsent(const struct gn_topics *t);
 /* Returns the number of messages that no neighbour has received, although their topics have members. `t` may be NULL.
  */
@@ -95,6 +98,11 @@ void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_sl
 GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscription **out,
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);
+/* Works like gn_topics_subscribe for a topic without a name. If the topic is the successor of another topic, the
+ * subscriber also receives the messages that were published before this node has joined. */
+GN_MUST_CHECK enum gn_err gn_topics_subscribe_unnamed(struct gn_topics *t, struct gn_topics_subscription **out,
+                                                      const struct gn_id *target, bool is_successor,
+                                                      const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
 /* Works like gn_gossip_set_interest for a topic without a name. The service sets the interest of a named topic. */
 void gn_topics_set_interest(struct gn_topics_subscription *s, uint64_t interest);
@@ -122,10 +130,19 @@ GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscripti
 /* Works like gn_topics_publish_for_user, but takes a record for `packer` (gossip.h). */
 GN_MUST_CHECK enum gn_err gn_topics_publish_packed(struct gn_topics_subscription *s, struct gn_slice record,
                                                    bool is_prompt, const struct gn_gossip_packer *packer);
-/* Returns true if the stream to a neighbour in the subscribed topic is full, but makes progress. */
-bool gn_topics_has_busy_neighbour(struct gn_topics_subscription *s);
-/* Returns true if a neighbour is so far behind that it can make a publisher wait. */
-bool gn_topics_has_slow_neighbour(const struct gn_topics_subscription *s);
+/* Returns true if a neighbour in the subscribed topic is far behind, but makes progress. */
+bool gn_topics_has_slow_neighbour(struct gn_topics_subscription *s);
+/* Returns true while the subscribed topic is slowed for a program on this node. */
+bool gn_topics_has_slow_program(const struct gn_topics_subscription *s);
+/* Returns true if this node's next message may wait behind its earlier messages, at a member that is slowed. Only the
+ * neighbours report that, so the answer also depends on the recent volume if the topic has further `members`. */
+bool gn_topics_may_lag(const struct gn_topics_subscription *s, size_t members);
+
+/* Returns the number of users' messages that this node has published since it joined the topic. */
+uint64_t gn_topics_posted(const struct gn_topics *t, const struct gn_id *target);
+/* Returns how many of the first `posted` of these messages no neighbour has acknowledged. Messages that were evicted,
+ * or that were published without a neighbour, are not counted. Both results are 0 if the topic is not joined. */
+uint64_t gn_topics_unconfirmed(const struct gn_topics *t, const struct gn_id *target, uint64_t posted);
 
 /* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours
  * through which a subscriber may be reached. `err` is GN_E_CANCELLED if the service was closed first. */
@@ -148,8 +165,9 @@ void gn_topics_post_cancel(struct gn_topics_post *post);
 
 /* Returns the wall-clock time of the message that a listener is receiving. Messages that arrive together share it. */
 uint64_t gn_topics_delivery_ms(struct gn_topics *t);
-/* Counts a user's message that has arrived in a topic without a name. */
-void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late);
+/* Counts the users' messages that have arrived in a topic without a name, and the messages that were lost before them.
+ */
+void gn_topics_note_delivered(struct gn_topics *t, uint64_t messages, uint64_t missed);
 /* Counts messages that a subscriber had to discard, because its client read too slowly. */
 void gn_topics_note_dropped(struct gn_topics *t, uint64_t messages);
 void gn_topics_network_changed(struct gn_topics *t);

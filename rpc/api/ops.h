@@ -91,6 +91,8 @@
     NUMBER(transfer_cancel, struct gn_api_transfer) \
     PLAIN(topics, struct gn_api_topics) \
     REQUEST(topic_publish, struct gn_api_publish, struct gn_api_published) \
+    /* Waits until a neighbour has acknowledged this node's earlier messages, or until 18 s pass without progress. */ \
+    REQUEST(topic_confirm, struct gn_api_confirm, struct gn_api_confirmed) \
     /* Subscribes to the named topic, and reports struct gn_api_topic_event until the call is cancelled. */ \
     REQUEST(topic_subscribe, struct gn_slice, void) \
     /* Publishes a message to the topic of an existing subscription. Can return GN_E_LIMIT, GN_E_AGAIN or GN_E_CLOSED. */ \

@@ -19,7 +19,17 @@ struct gn_api_published {
     size_t neighbours; /* The neighbours through which a subscriber may be reached. */
     uint64_t evicted;  /* This node's messages that were evicted unsent, since it has joined the topic or the space. */
 };
-/* Reports a message, or a change in the number of neighbours. */
+struct gn_api_confirm {
+    struct gn_id space;
+    struct gn_slice topic;
+    bool is_in_space;
+};
+struct gn_api_confirmed {
+    uint64_t unconfirmed; /* This node's messages that no neighbour has acknowledged, although there was a neighbour. */
+    uint64_t evicted;     /* See struct gn_api_published. */
+};
+/* Reports a message, or a change in the number of neighbours. At each message and each poll, the caller sets `full` in
+ * its call if its program is behind but makes progress. The topic is slowed while that flag is set. */
 struct gn_api_topic_event {
     uint64_t at_ms; /* Wall-clock time in milliseconds since 1970. */
     /* The message, or NULL if the event reports a change in the number of neighbours. */
@@ -27,6 +37,7 @@ struct gn_api_topic_event {
     size_t neighbours;
     const char *trouble; /* If this is not NULL, the topic has no neighbours, and the text gives the reason. */
     uint64_t missed;     /* The number of lost messages. It is 0 unless the subscription has set `wants_losses`. */
+    bool is_poll;        /* The event reports nothing, and only lets the caller update `full`. */
 };
 struct gn_api_message {
     struct gn_id id;
@@ -35,7 +46,6 @@ struct gn_api_message {
     uint64_t session;
     gn_wall_s at;    /* Publication time according to the publisher's clock. */
     uint64_t missed; /* Number of this publisher's directly preceding messages that did not arrive. */
-    bool late;       /* A later message of the same publisher was delivered first. */
     struct gn_slice data;
     /* The name of a topic in a space, and otherwise empty. In a space, `number` and `missed` cover all topics. */
     struct gn_slice topic;
@@ -43,7 +53,7 @@ struct gn_api_message {
 struct gn_api_topic_neighbour {
     struct gn_contact contact;
     gn_time_us rtt_us; /* Round-trip time, or 0 if not measured. */
-    bool eager;        /* An eager neighbour receives full messages. Other neighbours receive only message ids. */
+    bool eager;        /* The link belongs to the tree that carries the messages of quiet publishers. */
 };
 #define GN_API_TOPIC_NEIGHBOURS 6U
 struct gn_api_topic {

@@ -95,7 +95,7 @@ struct gn_buffer *gn_redis_subscriber_output(struct gn_redis_subscriber *s)
         else if (len == rest.len)
             gn_unread_pop(&s->unread);
         else
-            s->unread.offset += len;
+            gn_unread_advance(&s->unread, len);
     }
     return s->wire.len > 0 ? &s->wire : &s->output->bytes;
 }
@@ -159,6 +159,7 @@ static void on_topic_event(struct gn_api_call *call, const void *part)
     struct gn_redis_subscriber *s = call->asker;
     const struct gn_api_topic_event *event = part;
     const struct gn_api_message *message = event->message;
+    call->full = gn_rpc_budget_is_behind(&s->context->backend->api->budget, &s->unread);
     if (event->missed > 0)
         end_after_loss(s, event->missed);
     if (!message || s->has_ended || gn_redis_publisher_is_reserved(message->topic) ||

@@ -50,8 +50,8 @@ static GN_JSON_TABLE(space_subscribe_json, struct subscribe_request, NULL, GN_FI
                      GN_FIELD(topic, GN_AS_PATH), GN_FIELD(heartbeat, GN_AS_QUERY), GN_FIELD(raw, GN_AS_QUERY));
 
 GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id), GN_FIELD(publisher),
-              GN_FIELD(session), GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late),
-              GN_FIELD_COMPUTED("topic", GN_TYPE_STRING, GN_OPTIONAL),
+              GN_FIELD(session), GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed),
+              GN_FIELD_COMPUTED("late", GN_TYPE_BOOL), GN_FIELD_COMPUTED("topic", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("text", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("hex", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("raw_size", GN_TYPE_UINT, GN_OPTIONAL));
@@ -108,7 +108,7 @@ static void print_message(struct gn_rpc_server *s, const struct gn_api_message *
     struct gn_json_printer *p = &s->event_cache.data;
     print_message_start(p, &s->frame_fields, m);
     gn_json_printer_u64(p, ",\"missed\":", m->missed);
-    gn_json_printer_raw(p, gn_slice_str(m->late ? ",\"late\":true" : ",\"late\":false"));
+    gn_json_printer_raw(p, gn_slice_str(",\"late\":false")); /* Programs that were written for 0.9.0 read this field. */
     if (is_raw)
         gn_json_printer_u64(p, ",\"raw_size\":", m->data.len);
     else if (gn_utf8_is_text(m->data.data, m->data.len))
@@ -144,7 +144,7 @@ static void send_message(struct gn_rpc_task *t, const struct gn_api_message *m, 
     const struct socket_publisher *subscriber = t->route_state;
     const bool is_raw = subscriber->wants_raw && !t->feed.ws &&
                         (m->data.len > SHORT_TEXT_MAX || !gn_utf8_is_text(m->data.data, m->data.len));
-    const uint64_t details[] = {m->number, m->missed, m->late, is_in_space(t), is_raw};
+    const uint64_t details[] = {m->number, m->missed, is_in_space(t), is_raw};
     const struct gn_slice key[] = {gn_slice_of(m->id.b, GN_ID_BYTES), gn_slice_of(details, sizeof details)};
     if (!gn_rpc_event_cache_select(cache, key, GN_ARRAY_LEN(key)))
         print_message(t->server, m, is_in_space(t), is_raw);
@@ -155,7 +155,8 @@ static void send_message(struct gn_rpc_task *t, const struct gn_api_message *m, 
 static void on_event(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_topic_event *e = part;
-    if (!t->feed.open && !gn_rpc_feed_open(t, on_client_message))
+    t->call.full = gn_rpc_budget_is_behind(&t->server->budget, &t->feed.backlog);
+    if (e->is_poll || (!t->feed.open && !gn_rpc_feed_open(t, on_client_message)))
         return;
     if (e->message)
         send_message(t, e->message, e->at_ms);
@@ -258,16 +259,55 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
 
 #define LINES_BYTES_MAX 65536U /* This limit bounds the time for which one request occupies the event loop. */
 
+struct lines_request {
+    struct gn_id space;
+    struct gn_slice topic, data;
+    bool confirm;
+};
+
+struct lines_result {
+    size_t neighbours;
+    uint64_t evicted, unconfirmed;
+};
+
 struct line_publisher {
     struct gn_api_space_publish rest; /* Its `data` has the lines that have not been submitted. */
     struct gn_api_published result;
     size_t line;
-    bool is_looping;
+    bool is_looping, wants_confirmation;
     uint8_t bytes[];
 };
 
-static GN_JSON_TABLE(lines_json, struct gn_api_space_publish, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
-                     GN_FIELD(data, GN_AS_BYTES));
+static GN_JSON_TABLE(lines_json, struct lines_request, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
+                     GN_FIELD(data, GN_AS_BYTES), GN_FIELD(confirm, GN_AS_QUERY));
+
+static GN_JSON_TABLE(space_lines_json, struct lines_request, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(topic, GN_AS_PATH), GN_FIELD(data, GN_AS_BYTES), GN_FIELD(confirm, GN_AS_QUERY));
+
+static GN_JSON_TABLE(lines_result_json, struct lines_result, NULL, GN_FIELD(neighbours), GN_FIELD(evicted),
+                     GN_FIELD(unconfirmed));
+
+static void on_lines_confirmed(struct gn_rpc_task *t, const void *result)
+{
+    const struct line_publisher *p = t->route_state;
+    const struct gn_api_confirmed *confirmed = result;
+    const struct lines_result response = {
+        .neighbours = p->result.neighbours, .evicted = confirmed->evicted, .unconfirmed = confirmed->unconfirmed};
+    gn_rpc_task_json(t, 200, gn_json_write(lines_result_json, &response), NULL, 0);
+}
+
+static void finish_lines(struct gn_rpc_task *t)
+{
+    const struct line_publisher *p = t->route_state;
+    const struct gn_api_confirm request = {
+        .space = p->rest.space, .topic = p->rest.topic, .is_in_space = t->route->op == GN_RPC_OP(space_publish)};
+    if (!p->wants_confirmation || !t->x) {
+        on_lines_confirmed(t, &(struct gn_api_confirmed){.evicted = p->result.evicted});
+        return;
+    }
+    t->on_fail = NULL; /* A failure no longer concerns a line. */
+    GN_RPC_CALL(t, topic_confirm, &request, on_lines_confirmed, NULL);
+}
 
 /* Receives the result of a line, and submits the following lines until one of them has to wait. */
 static void publish_next_lines(struct gn_rpc_task *t, const void *result)
@@ -289,7 +329,7 @@ static void publish_next_lines(struct gn_rpc_task *t, const void *result)
     }
     p->is_looping = false;
     if (!t->pending && !t->answered)
-        gn_rpc_task_json(t, 200, gn_json_write(published_json, &p->result), NULL, 0);
+        finish_lines(t);
 }
 
 static void on_line_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
@@ -307,7 +347,7 @@ static void free_line_publisher(struct gn_rpc_task *t)
 
 static void begin_publish_lines(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_space_publish *req = request;
+    const struct lines_request *req = request;
     if (req->data.len > LINES_BYTES_MAX) {
         gn_rpc_task_fail(t, GN_E_LIMIT, "the body is too large: expected at most 64 KiB of lines");
         return;
@@ -317,7 +357,8 @@ static void begin_publish_lines(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
         return;
     }
-    p->rest = *req;
+    p->rest = (struct gn_api_space_publish){.space = req->space, .topic = req->topic, .data = req->data};
+    p->wants_confirmation = req->confirm;
     if (req->topic.len > 0)
         p->rest.topic.data = memcpy(p->bytes, req->topic.data, req->topic.len);
     if (req->data.len > 0)
@@ -339,7 +380,7 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
      "Publish each line of the body as a message, and stop at the first failure. Any node of the network can read the "
      "messages",
      .right = GN_RPC_RIGHT_TOPIC_WRITE, .op = GN_RPC_OP(topic_publish), .request = lines_json,
-     .response = published_json, .begin = begin_publish_lines},
+     .response = lines_result_json, .begin = begin_publish_lines},
     {GN_HTTP_GET, "/v1/topics/{topic}", "subscribe",
      "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish. Any node of the network can read "
      "the messages",
@@ -351,8 +392,8 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_POST, "/v1/spaces/{space}/topics/{topic}/lines", "publishLinesToSpace",
      "Publish each line of the body as a message to a topic of a space, and stop at the first failure. Only "
      "members can read the messages",
-     .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_publish, space_publish_json, published_json),
-     .begin = begin_publish_lines},
+     .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(space_publish), .request = space_lines_json,
+     .response = lines_result_json, .begin = begin_publish_lines},
     {GN_HTTP_GET, "/v1/spaces/{space}/topics/{topic}", "subscribeToSpace",
      "Subscribe to the topics of a space that match a name or a pattern, as JSON lines or over a WebSocket",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(space_subscribe), .request = space_subscribe_json,

@@ -165,9 +165,10 @@ static void write_backlog(struct gn_rpc_task *t)
             f->seq -= is_first;
             return;
         }
-        f->backlog.offset += PIECE_BYTES;
-        if (!is_last)
+        if (!is_last) {
+            gn_unread_advance(&f->backlog, PIECE_BYTES);
             continue;
+        }
         gn_unread_pop(&f->backlog);
         f->seq += f->skipped;
         f->dropped = f->skipped;

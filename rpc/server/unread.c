@@ -5,7 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/minmax.h"
-#include "base/time.h"
+#include "base/os_clock.h"
+
+#define STALLED_AFTER GN_SECONDS(3)
 
 struct gn_unread_copy {
     uint32_t entries, senders; /* The entries that refer to this copy, and those that are the first of their queue. */
@@ -57,6 +59,7 @@ static void set_first_entry(struct gn_unread *q, struct gn_unread_entry *e)
     q->pool->waiting = q->pool->waiting + ended - started;
     q->first = e;
     q->offset = 0;
+    q->read_at = e ? gn_os_clock_now() : 0;
 }
 
 bool gn_unread_push(struct gn_unread *q, struct gn_slice head, struct gn_slice data, uint64_t number)
@@ -77,6 +80,7 @@ bool gn_unread_push(struct gn_unread *q, struct gn_slice head, struct gn_slice d
     } else {
         set_first_entry(q, e);
         gn_list_push_back(&q->pool->queues, &q->node);
+        q->pool->queues_len++;
     }
     q->last = e;
     return true;
@@ -87,14 +91,22 @@ struct gn_slice gn_unread_peek(const struct gn_unread *q)
     return gn_slice_of(q->first->copy->bytes + q->offset, q->first->copy->len - q->offset);
 }
 
+void gn_unread_advance(struct gn_unread *q, size_t len)
+{
+    q->offset += len;
+    q->read_at = gn_os_clock_now();
+}
+
 void gn_unread_pop(struct gn_unread *q)
 {
     struct gn_unread_entry *e = q->first;
     set_first_entry(q, e->next);
     q->bytes -= size_of_entry(e);
     free_unread_entry(q->pool, e);
-    if (!q->first)
-        gn_list_remove(&q->node);
+    if (q->first)
+        return;
+    gn_list_remove(&q->node);
+    q->pool->queues_len--;
 }
 
 void gn_unread_clear(struct gn_unread *q)
@@ -136,4 +148,11 @@ void gn_unread_trim(struct gn_unread_pool *pool, size_t limit)
         GN_LIST_FOR_SAFE (n, after, &pool->queues)
             shorten_queue(GN_CONTAINER_OF(n, struct gn_unread, node), longest / 16U * 15U);
     }
+}
+
+bool gn_unread_is_behind(const struct gn_unread *q, size_t limit)
+{
+    const bool is_half_full =
+        q->first && q->pool->waiting >= limit / 2U && waiting_bytes(q) >= limit / 2U / q->pool->queues_len;
+    return is_half_full && gn_os_clock_now() - q->read_at < STALLED_AFTER;
 }

@@ -131,15 +131,25 @@ bool gn_rpc_budget_reserve(struct gn_rpc_budget *b, struct gn_rpc_holder *h, siz
     return false;
 }
 
-void gn_rpc_budget_trim(struct gn_rpc_budget *b)
+static size_t unread_limit(const struct gn_rpc_budget *b)
 {
     const size_t limit = budget_limit(b), taken = (size_t)gn_min(b->held + b->unread.sending, limit / 4U * 3U);
+    return (size_t)gn_min(limit - taken, GN_RPC_BUDGET_MAX / 2U);
+}
+
+bool gn_rpc_budget_is_behind(const struct gn_rpc_budget *b, const struct gn_unread *q)
+{
+    return q->first && gn_unread_is_behind(q, unread_limit(b));
+}
+
+void gn_rpc_budget_trim(struct gn_rpc_budget *b)
+{
     struct gn_list_node *n = gn_list_first(&b->unread.queues);
     const struct gn_unread *only =
         n && n == gn_list_last(&b->unread.queues) ? GN_CONTAINER_OF(n, struct gn_unread, node) : NULL;
     /* A single client may exceed the budget if the alternative is a disconnection. */
     if (!only || !only->is_loss_fatal || only->bytes > GN_API_TOPIC_UNREAD_MAX)
-        gn_unread_trim(&b->unread, (size_t)gn_min(limit - taken, GN_RPC_BUDGET_MAX / 2U));
+        gn_unread_trim(&b->unread, unread_limit(b));
 }
 
 bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor)

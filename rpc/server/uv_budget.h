@@ -54,6 +54,8 @@ void gn_rpc_budget_withdraw(struct gn_rpc_budget *b, struct gn_rpc_holder *h);
 void gn_rpc_budget_progress(struct gn_rpc_holder *h, size_t bytes);
 /* Discards the unread messages that do not fit. Call this after each gn_unread_push. */
 void gn_rpc_budget_trim(struct gn_rpc_budget *b);
+/* Applies gn_unread_is_behind to a queue of the budget's pool. */
+bool gn_rpc_budget_is_behind(const struct gn_rpc_budget *b, const struct gn_unread *q);
 /* Returns true if the holders use at least the budget divided by `divisor`. */
 bool gn_rpc_budget_has_used(const struct gn_rpc_budget *b, size_t divisor);
 /* Returns true if a holder waits, or if several holders exceed the budget together. */

@@ -28,8 +28,7 @@ from libbrokers import MARK, Cluster, HttpCluster, NatsCluster, start  # noqa: E
 from libswarm import PROGRAM, Swarm, check  # noqa: E402
 
 MESSAGES, ROUNDS = 15000, 3
-# This many bursts in each of the two topics fill a node's budget of 32 MiB. One burst of that size would exceed the topic's part of
-# the budget, and could lose messages (docs/reference/topics.md).
+# This many bursts in each of the two topics fill a node's budget of 32 MiB.
 WARMING_BURSTS = 5
 AWAITED_MESSAGES, SINGLE_SECONDS = 3000, 2
 PAYLOAD = b"x" * 255 + MARK

@@ -7,6 +7,7 @@ import signal
 import statistics
 import subprocess
 import threading
+import time
 from typing import Any
 
 from kv_conflicts import make_team
@@ -194,12 +195,14 @@ def publish_and_stop(lines: int, exit_code: int) -> None:
         with subscription(subscriber, "news") as heard:
             await_subscriber(publisher)
             limit(publisher, "up=100kB")
-            check(publisher.cli("publish", "news", "--lines", stdin=(b"x" * 1000 + b"\n") * lines).returncode == 0, "publish has failed")
+            for _ in range(lines // 50):
+                ghostnet.Client(publisher.dir).publish_lines("news", (b"x" * 1000 + b"\n") * 50)
             result = publisher.cli("stop")
             check(result.returncode == exit_code, result)
             publisher.wait_end()
-            unsent = int(re.findall(rb"up to (\d+)", result.stderr)[0]) if exit_code else 0
-            wait_for("the other messages", lambda: lines <= heard.count("x" * 1000) + unsent < lines + 300, 30)
+            unsent = int(re.findall(rb"acknowledged (\d+)", result.stderr)[0]) if exit_code else 0
+            # The last frame that has arrived may not have been acknowledged yet. It has at most 64 messages.
+            wait_for("the other messages", lambda: lines <= heard.count("x" * 1000) + unsent <= lines + 64, 30)
 
 
 def a_stop_lasts_until_the_messages_are_sent() -> None:
@@ -209,6 +212,71 @@ def a_stop_lasts_until_the_messages_are_sent() -> None:
 @extended
 def a_stop_that_runs_out_of_time_counts_the_unsent_messages() -> None:
     publish_and_stop(3500, 1)
+
+
+@extended
+def publish_and_stop_count_exactly_the_lines_that_no_neighbour_has() -> None:
+    with Swarm() as swarm:
+        subscriber, publisher = swarm.start(2)
+        with subscription(subscriber, "news"):
+            await_subscriber(publisher)
+            check(publisher.cli("publish", "news", "--lines", stdin=b"a\nb\n").returncode == 0, "publish has failed")
+            subscriber.process.send_signal(signal.SIGSTOP)
+            try:
+                result = publisher.cli("publish", "news", "--lines", stdin=b"x\n" * 7)
+                check(result.returncode == 1 and b"the last 7 messages" in result.stderr, result)
+                result = publisher.cli("stop")
+                publisher.wait_end()
+                check(result.returncode == 1 and b"acknowledged 7 of" in result.stderr, result)
+            finally:
+                subscriber.process.send_signal(signal.SIGCONT)
+
+
+def start_burst(node: Any, count: int, *arguments: str) -> subprocess.Popen[bytes]:
+    lines = pathlib.Path(node.dir + ".lines")
+    lines.write_text("".join(f"{number:15000}\n" for number in range(count)))
+    with lines.open() as stdin:
+        return subprocess.Popen([os.environ["GN_PROGRAM"], "--data-dir", node.dir, "publish", "-q", "--lines", "news", *arguments], stdin=stdin)
+
+
+def a_program_that_keeps_reading_slows_the_publisher_and_loses_nothing() -> None:
+    """The burst has three times the size of the subscriber's queue."""
+    with Swarm() as swarm:
+        subscriber, publisher = swarm.start(2)
+        limit(subscriber, "memory=24MiB")
+        with ghostnet.Client(subscriber.dir).subscribe("news") as messages:
+            wait_for("the neighbour", lambda: ghostnet.Client(publisher.dir).publish("news", "hello"), 30)
+            with start_burst(publisher, 1600) as burst:
+                texts = (m.data for m in iter(lambda: messages.next(WAIT), None) if m.data != b"hello")
+                for number in range(1600):
+                    check(int(next(texts)) == number, f"message {number} is missing")
+                    time.sleep(0.003 if number < 800 else 0)
+            check(burst.returncode == 0, "publish has failed")
+
+
+@extended
+def a_crawling_redis_subscriber_loses_nothing_and_delays_no_write_held_key_or_lock() -> None:
+    with Swarm(["--redis", "127.0.0.1:0"]) as swarm:
+        nodes, space = make_team(swarm, ["write", "write"])
+        spaces = [ghostnet.Client(node.dir).space(space) for node in nodes]
+        wait_for("the voters", lambda: nodes[0].cli("kv", "space", "voters", space, "self", nodes[1].id, nodes[2].id).returncode == 0, 30)
+        subscriber = Client(nodes[2].redis, space, token_of(nodes[2]))
+        subscriber.call("SUBSCRIBE news")
+        wait_for("the subscriber", lambda: spaces[0].publish("news", "hello"), 60)
+        limit(nodes[2], "memory=48MiB")
+        texts = (m[2] for m in iter(subscriber.read, None) if m[2] != b"hello")
+        with start_burst(nodes[0], 4000, "--space", space) as burst:
+            for number in range(4000):
+                check(int(next(texts)) == number, f"message {number} is missing")
+                if number < 300:
+                    time.sleep(0.03)
+                if number in (100, 200):
+                    check(burst.poll() is None, "the subscriber does not slow the publisher")
+                    # The subscriber reads nothing meanwhile, so the backlog of the topic cannot have passed.
+                    spaces[0].put(f"key{number}", "1")
+                    with spaces[0].hold(f"held{number}", "1"), spaces[0].lock("job"):
+                        wait_for("the keys", lambda n=number: all({f"key{n}", f"held{n}"} <= {k.key for k in s.keys()} for s in spaces), 2.5)
+        check(burst.returncode == 0, "publish has failed")
 
 
 @extended
@@ -259,7 +327,9 @@ def an_incomplete_long_message_displaces_cached_messages() -> None:
 
 if __name__ == "__main__":
     os.environ["GHOSTNET_SET_LIMITS_MEMORY"] = "256MiB"  # A running node can only change an existing limit.
-    main(a_rekey_loses_no_message_of_a_member_that_is_behind,
+    main(a_rekey_loses_no_message_of_a_member_that_is_behind, publish_and_stop_count_exactly_the_lines_that_no_neighbour_has,
+         a_program_that_keeps_reading_slows_the_publisher_and_loses_nothing,
+         a_crawling_redis_subscriber_loses_nothing_and_delays_no_write_held_key_or_lock,
          a_redis_burst_beyond_the_budget_loses_nothing, a_websocket_waits_instead_of_refusing, a_stop_lasts_until_the_messages_are_sent,
          a_stop_that_runs_out_of_time_counts_the_unsent_messages, simultaneous_long_messages_arrive_if_the_budget_holds_them,
          an_incomplete_long_message_displaces_cached_messages, a_redis_channel_without_remote_subscribers_does_not_wait_for_a_slow_member,

@@ -14,8 +14,9 @@
 
 /* Default timeout of `publish`. It includes the time to find the topic's members. */
 #define PUBLISH_TIMEOUT GN_SECONDS(20)
-#define SHOWN_MAX 4096U /* The most bytes of a message that a terminal shows without --json. */
-#define LINES_MAX 256U  /* The most lines and bytes that one request publishes. */
+#define CONFIRM_TIMEOUT GN_MINUTES(11) /* The node ends that wait after ten minutes. */
+#define SHOWN_MAX 4096U                /* The most bytes of a message that a terminal shows without --json. */
+#define LINES_MAX 256U                 /* The most lines and bytes that one request publishes. */
 #define LINES_BYTES 65536U
 #define EVENT_MAX ((size_t)8 << 20) /* JSON needs up to six bytes for each byte of a message. */
 #define NAME_SHOWN 256U
@@ -86,12 +87,17 @@ static void count_published(struct publisher *p, double neighbours, size_t messa
 }
 
 /* The count starts again if the node has left the topic during a pause. */
-static void count_result(struct publisher *p, const json_t *result, size_t messages)
+static void count_evicted(struct publisher *p, const json_t *result)
 {
     const double evicted = gn_cli_number(result, "evicted");
     if (p->messages > 0 && evicted > p->evicted)
         p->lost += evicted - p->evicted;
     p->evicted = evicted;
+}
+
+static void count_result(struct publisher *p, const json_t *result, size_t messages)
+{
+    count_evicted(p, result);
     count_published(p, gn_cli_number(result, "neighbours"), messages);
 }
 
@@ -167,6 +173,27 @@ static int publish_text(struct publisher *p, struct gn_slice text)
     return code;
 }
 
+/* Waits until a neighbour has acknowledged the last line. */
+static int confirm_lines(struct publisher *p)
+{
+    json_auto_t *result = NULL;
+    struct gn_rpc_target target = p->target;
+    struct gn_rpc_request request = {
+        .method = "POST", .target = target.text, .content_type = "application/octet-stream"};
+    gn_rpc_target_raw(&target, "/lines?confirm=1");
+    const int code = gn_cli_request(p->cli, &request, CONFIRM_TIMEOUT, NULL, &result);
+    if (code)
+        return code;
+    count_evicted(p, result);
+    const double unconfirmed = gn_cli_number(result, "unconfirmed");
+    if (unconfirmed > 0)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "publish: no neighbour has acknowledged the last %.0f message%s. The node keeps trying to "
+                           "deliver them for up to ten minutes",
+                           unconfirmed, gn_cli_plural(unconfirmed));
+    return GN_EXIT_DONE;
+}
+
 static int publish_lines(struct publisher *p)
 {
     struct gn_buffer input = {0};
@@ -190,6 +217,8 @@ static int publish_lines(struct publisher *p)
         gn_buffer_consume(&input, len);
     }
     gn_buffer_fini(&input, NULL);
+    if (!code && p->messages > 0)
+        code = confirm_lines(p);
     if (p->lost > 0)
         return gn_cli_fail(
             code ? code : GN_EXIT_FAILED,
@@ -232,7 +261,8 @@ const struct gn_cli_command gn_cli_cmd_publish = {
     .summary = "send a message to the subscribers of a topic",
     .help = "Sends a signed message of up to 16 KiB to every current subscriber of TOPIC. Reads the message\n"
             "from stdin if MESSAGE is '-' or missing. This node does not need to be subscribed.\n"
-            "Messages are not stored, but a new subscriber can still receive those of the last 10 seconds.\n\n"
+            "Messages are not stored, but a new subscriber can still receive those of the last 10 seconds.\n"
+            "With --lines, waits until a neighbour has the last line, and fails after 18 s without progress.\n\n"
             "Any node of the network can read the message. With --space, only the members of SPACE can read\n"
             "it, and the limit is 15 KiB, or 1 MiB in a space with large values.",
     .options = publish_options,

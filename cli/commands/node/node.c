@@ -155,8 +155,7 @@ static int cmd_stop(struct gn_cli *cli)
                     (unsigned long long)unsent.unreachable);
     if (unsent.slow > 0)
         return gn_cli_fail(GN_EXIT_FAILED,
-                           "the node has stopped, but up to %llu of its published messages had not reached a slow "
-                           "neighbour after 20 s",
+                           "the node has stopped, but no neighbour has acknowledged %llu of its published messages",
                            (unsigned long long)unsent.slow);
     gn_cli_say(cli, "stopped");
     return GN_EXIT_DONE;
@@ -167,7 +166,7 @@ const struct gn_cli_command gn_cli_cmd_stop = {
     .args = "",
     .summary = "stop the running node",
     .help = "Asks the node to finish its pending requests and stop, and waits until the node has exited.\n"
-            "Exits with 1 if the node was still sending its topic messages after 20 s.",
+            "Exits with 1 if no neighbour has acknowledged the node's last topic messages.",
     .run = cmd_stop,
 };
 

@@ -52,19 +52,18 @@ static void update_expected_number(struct publisher *p, const struct arrival *a,
     p->generation = a->generation;
 }
 
-/* Delivers a message, or all messages of a pack. */
-static void deliver_envelope(struct gn_reception *r, struct publisher *p, const struct gn_gossip_message *m,
-                             struct gn_envelope *e)
+/* Delivers a message, or all messages of a pack. A long message must be complete in `assembly`. */
+static void deliver_envelope(struct gn_reception *r, const struct gn_assembly *assembly,
+                             const struct gn_gossip_message *m, struct gn_envelope *e, uint64_t missed)
 {
     const uint64_t at_ms = gn_topics_delivery_ms(r->env->topics);
     struct gn_api_message message = {
-        .id = m->id, .publisher = m->publisher, .session = m->session, .at = m->at, .missed = e->number - p->next};
-    p->next = e->number + e->following + 1U;
+        .id = m->id, .publisher = m->publisher, .session = m->session, .at = m->at, .missed = missed};
+    gn_topics_note_delivered(r->env->topics, e->following + 1U, missed);
     do {
         message.topic = e->topic;
         message.number = e->number;
-        message.data = e->total > 0 ? gn_slice_of(p->assembly.bytes, e->total) : e->data;
-        gn_topics_note_delivered(r->env->topics, message.missed, message.late);
+        message.data = e->total > 0 ? gn_slice_of(assembly->bytes, e->total) : e->data;
         gn_subscribers_deliver(r->subscribers, &message, at_ms);
         message.missed = 0;
         message.id.b[1]++; /* The payloads of a batch differ in the first byte. */
@@ -73,11 +72,18 @@ static void deliver_envelope(struct gn_reception *r, struct publisher *p, const 
 
 static void accept_envelope(struct gn_reception *r, struct publisher *p, const struct arrival *a, struct gn_envelope *e)
 {
-    const struct gn_gossip_message *m = &a->message;
+    /* The end of a session can arrive after the publisher has restarted, and says nothing about the new numbers. */
+    const bool is_from_earlier_session = a->generation == p->generation && a->message.session < p->session;
+    if (is_from_earlier_session && e->total == 0) {
+        deliver_envelope(r, &p->assembly, &a->message, e, 0);
+        return;
+    }
     update_expected_number(p, a, e->number);
     if (e->total > 0 && !gn_assembly_add(&p->assembly, r->env, e))
         return;
-    deliver_envelope(r, p, m, e);
+    const uint64_t missed = e->number - p->next;
+    p->next = e->number + e->following + 1U;
+    deliver_envelope(r, &p->assembly, &a->message, e, missed);
     gn_assembly_clear(&p->assembly, r->env);
 }
 

@@ -20,7 +20,6 @@
 #define LINK_PAUSE GN_SECONDS(30) /* The pause after link_members has suggested a member. */
 #define NEIGHBOURS_MIN 3U
 #define RETIRED_FOR_MAX GN_MINUTES(10)
-#define GOSSIP_TOPICS_MAX 4U /* A further rekey ends the oldest topic early. */
 
 /* The gossip topic of one key. After a rekey, the topic is retired, and stays joined until it has drained. */
 struct gossip_topic {
@@ -175,6 +174,12 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
         gn_reception_add(t->reception, &g->source, m);
 }
 
+static bool is_program_behind(void *data)
+{
+    const struct gossip_topic *g = data;
+    return gn_subscribers_poll(&g->topics->subscribers);
+}
+
 static void update_interest(struct gn_space_topics *t)
 {
     if (!t->gossip)
@@ -264,8 +269,8 @@ static bool skips_wait(const struct waiting_message *m)
     const struct gn_space_topics *t = m->topics;
     if (!m->req.is_prompt)
         return false;
-    const bool has_busy_member = gn_topics_has_busy_neighbour(t->gossip);
-    return !has_busy_member || gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(t, 0);
+    const bool has_slow_receiver = gn_topics_has_slow_program(t->gossip) || gn_topics_has_slow_neighbour(t->gossip);
+    return !has_slow_receiver || gn_os_clock_now() - m->since >= PROMPT_WAIT || is_queue_full(t, 0);
 }
 
 /* Gossip encrypts the record, either alone or together with the following records. */
@@ -354,9 +359,8 @@ static bool stays_local(const struct waiting_message *m, struct gn_gossip_reach 
     const struct gn_space_topics *t = m->topics;
     if (!m->req.is_prompt)
         return false;
-    const bool has_slow_member = gn_topics_has_slow_neighbour(t->gossip) && gn_topics_has_busy_neighbour(t->gossip);
-    return has_slow_member && !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) &&
-           is_unwanted(t, reach);
+    return !gn_topics_has_slow_program(t->gossip) && gn_topics_has_slow_neighbour(t->gossip) &&
+           !gn_gossip_has_open_batch(gn_topics_gossip(t->env->topics), &t->target) && is_unwanted(t, reach);
 }
 
 /* The message uses no number, because the other members would count that number as a lost message. */
@@ -371,7 +375,7 @@ static void deliver_locally(struct gn_space_topics *t, const struct gn_api_space
                                      .data = req->data};
     gn_rng_bytes(t->env->rng, message.id.b, sizeof message.id.b);
     if (t->subscribers.len > 0)
-        gn_topics_note_delivered(t->env->topics, 0, false);
+        gn_topics_note_delivered(t->env->topics, 1, 0);
     gn_subscribers_deliver(&t->subscribers, &message, gn_os_clock_wall_ms());
 }
 
@@ -504,12 +508,13 @@ static void retire_current_topic(struct gn_space_topics *t)
 
 void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target)
 {
-    static const struct gn_topics_listener listener = {.message = on_gossip_message, .neighbour = on_gossip_neighbour};
+    static const struct gn_topics_listener listener = {
+        .message = on_gossip_message, .neighbour = on_gossip_neighbour, .is_behind = is_program_behind};
     retire_current_topic(t);
     GN_LIST_FOR_SAFE (n, after, &t->gossip_topics) /* A suspended key can become the current key again. */
         if (gn_id_eq(&GN_CONTAINER_OF(n, struct gossip_topic, node)->target, target))
             leave_gossip_topic(GN_CONTAINER_OF(n, struct gossip_topic, node));
-    if (t->gossip_topics_len == GOSSIP_TOPICS_MAX)
+    if (t->gossip_topics_len == GN_SPACE_TOPICS_TARGETS_MAX)
         leave_oldest_gossip_topic(t);
     t->target = *target;
     t->joined_at = t->link_at = gn_os_clock_now();
@@ -526,6 +531,14 @@ void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *targe
     t->gossip_topics_len++;
     t->outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), target);
     update_interest(t);
+}
+
+size_t gn_space_topics_targets(const struct gn_space_topics *t, struct gn_id out[GN_SPACE_TOPICS_TARGETS_MAX])
+{
+    size_t len = 0;
+    GN_LIST_EACH (const struct gossip_topic, g, node, &t->gossip_topics)
+        out[len++] = g->target;
+    return len;
 }
 
 void gn_space_topics_tick(struct gn_space_topics *t)

@@ -11,6 +11,8 @@
 #include "rpc/api/call.h"
 #include "rpc/api/space_topics.h"
 
+#define GN_SPACE_TOPICS_TARGETS_MAX 4U /* A further rekey ends the oldest gossip topic early. */
+
 struct gn_space_topics;
 
 /* Borrows all arguments. Returns NULL if there is no memory. */
@@ -19,6 +21,8 @@ struct gn_space_topics *gn_space_topics_new(const struct gn_spaces_env *env, str
 /* Moves to the gossip topic `target`. Call this at the start, and after each rekey. The subscriptions continue, and
  * still receive the messages of the previous topic until that topic has been idle for 10 s, for at most ten minutes. */
 void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target);
+/* Fills `out` with the gossip topics that are joined, oldest first, and returns their number. */
+size_t gn_space_topics_targets(const struct gn_space_topics *t, struct gn_id out[GN_SPACE_TOPICS_TARGETS_MAX]);
 /* Fails all calls, and leaves the gossip topic. `has_left` is false if the node is only stopping. */
 void gn_space_topics_close(struct gn_space_topics *t, bool has_left);
 void gn_space_topics_free(struct gn_space_topics *t); /* Closes and frees `t`, which may be NULL. */

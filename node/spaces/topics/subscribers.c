@@ -20,7 +20,7 @@ struct name {
 };
 
 struct subscriber {
-    struct gn_list_node node, ended;
+    struct gn_list_node node, ended, behind;
     struct gn_list_node match; /* The subscription's node in name->subscribers, or in all->patterns. */
     struct gn_subscribers *all;
     struct name *name;        /* NULL for a pattern. */
@@ -46,6 +46,7 @@ void gn_subscribers_init(struct gn_subscribers *all, const struct gn_spaces_env 
     *all = (struct gn_subscribers){.env = env, .changed = changed};
     gn_list_init(&all->list);
     gn_list_init(&all->ended);
+    gn_list_init(&all->behind);
     gn_list_init(&all->patterns);
     gn_list_init(&all->names);
     gn_map_init(&all->by_hash, env->alloc, GN_ID_BYTES, sizeof(void *), 0);
@@ -96,6 +97,7 @@ static void end_subscriber(struct subscriber *s, enum gn_err err, const char *de
     struct gn_api_call *call = s->call;
     s->call = NULL;
     s->all->len--;
+    gn_list_remove(&s->behind);
     gn_list_push_back(&s->all->ended, &s->ended);
     gn_alarm_soon(s->all->changed);
     call->cancel = NULL;
@@ -179,7 +181,20 @@ static void deliver_to_matches(const struct gn_list *matches, const struct gn_ap
         copy.missed = s->all->missed - s->missed;
         s->missed = s->all->missed;
         gn_api_part(s->call, &event);
+        if (s->call && s->call->full && !gn_list_is_linked(&s->behind))
+            gn_list_push_back(&s->all->behind, &s->behind);
     }
+}
+
+bool gn_subscribers_poll(struct gn_subscribers *all)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&all->behind)); gn_list_remove(n)) {
+        struct gn_api_call *call = GN_CONTAINER_OF(n, struct subscriber, behind)->call;
+        gn_api_part(call, &(struct gn_api_topic_event){.is_poll = true});
+        if (call->full)
+            return true;
+    }
+    return false;
 }
 
 /* The next message of a quiet topic, whose `missed` would report the loss, may never arrive. */

@@ -16,6 +16,7 @@ struct gn_subscribers {
     struct gn_alarm *changed;
     struct gn_list list;     /* The subscriptions, including those that have ended since the last sweep. */
     struct gn_list ended;    /* The subscriptions that the next sweep frees. */
+    struct gn_list behind;   /* The subscriptions whose programs were behind at their last message. */
     struct gn_list patterns; /* The subscriptions to patterns. */
     struct gn_list names;    /* The names that have subscriptions. */
     struct gn_map by_hash;   /* Maps the hash of a name to its element of `names`. */
@@ -34,6 +35,8 @@ void gn_subscribers_sweep(struct gn_subscribers *all); /* Frees the subscription
 
 void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_message *message, uint64_t at_ms);
 void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event);
+/* Returns true if the program of a subscription is behind, but makes progress. */
+bool gn_subscribers_poll(struct gn_subscribers *all);
 
 size_t gn_subscribers_count(struct gn_subscribers *all, struct gn_slice topic);
 /* Returns the argument for gn_gossip_set_interest. `key` is the result of gn_envelope_key. */

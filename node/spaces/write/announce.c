@@ -360,7 +360,10 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_reader_init(&r, gn_buffer_slice(&sp->messages));
     while (gn_reader_left(&r) > 0 && !has_failed && !sp->leaving)
         has_failed = publish_message(sp, gn_reader_take(&r, gn_reader_u32(&r))) != GN_OK;
-    if (sp->needs_sync || has_failed)
+    /* A write must not wait behind the messages of the space's topics. */
+    const bool may_lag = sp->messages.len > 0 && sp->subscription &&
+                         gn_topics_may_lag(sp->subscription, gn_members_known_len(sp->members));
+    if (sp->needs_sync || has_failed || may_lag)
         gn_members_changed(sp->members, NULL);
     sp->needs_sync = false;
     sp->published = gn_time_min(sp->published, gn_spaces_store_last_durable(a->store));
@@ -427,7 +430,7 @@ static void rescue_topic(struct gn_announce_space *sp)
     sp->rescues++;
 }
 
-static void join_topic(struct gn_announce_space *sp)
+static void join_topic(struct gn_announce_space *sp, bool is_successor)
 {
     static const struct gn_topics_listener listener = {.message = on_topic_message, .neighbour = on_topic_neighbour};
     const struct gn_spaces_env *env = sp->announce->env;
@@ -436,7 +439,8 @@ static void join_topic(struct gn_announce_space *sp)
     if (!env->topics || gn_replica_is_unshared(sp->replica))
         return;
     derive_key(&sp->topic, sp, "ghostnet/1 t");
-    enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
+    enum gn_err err =
+        gn_topics_subscribe_unnamed(env->topics, &sp->subscription, &sp->topic, is_successor, &listener, sp);
     if (err) /* Joining the topic has failed, but the members that are already known can still be synced. */
         GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
     sp->suggested_at = gn_os_clock_now();
@@ -455,8 +459,9 @@ static void leave_topic(struct gn_announce_space *sp)
 
 void gn_announce_rejoin(struct gn_announce_space *sp)
 {
+    const bool is_successor = sp->subscription != NULL;
     leave_topic(sp);
-    join_topic(sp);
+    join_topic(sp, is_successor);
 }
 
 const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp)
@@ -852,7 +857,7 @@ struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_repli
     sp->rekeying = rekeying;
     gn_list_push_back(&a->spaces, &sp->node);
     load_dht_cursor(sp);
-    join_topic(sp);
+    join_topic(sp, false);
     return sp;
 }
 
