@@ -8,11 +8,13 @@ import os
 import pathlib
 import subprocess
 import sys
+import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402 - the path comes first
 from libswarm import Swarm, check, main, wait_for  # noqa: E402
+from providers import ghostnet  # noqa: E402
 
 OLD = os.path.abspath(sys.argv.pop(1))
 NEW = os.path.abspath(libswarm.PROGRAM)
@@ -123,5 +125,76 @@ def all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time():
             exchange_bursts(members, f"upgraded{member.node.index}")
 
 
+class Stream(threading.Thread):
+    """Publishes ten numbered messages a second in both topics, and checks that the held keys exist on the running members."""
+
+    def __init__(self, members):
+        super().__init__(daemon=True)
+        self.publisher, self.running, self.held = members[-1], list(members), set()
+        self.lock, self.has_ended, self.sent, self.failure = threading.Lock(), threading.Event(), 0, None
+
+    def run(self):
+        try:
+            while not self.has_ended.wait(0.1):
+                with self.lock:
+                    for path in TOPICS:
+                        self.publisher.post(path, b"stream %d" % self.sent)
+                    self.sent += 1
+                    member = self.running[self.sent % len(self.running)]
+                    check(self.held <= keys_of(member), f"node {member.node.index} lacks a held key")
+        except Exception as error:
+            self.failure = error
+
+    def expect(self, member, first):
+        """The member must receive every message from `first` on, and no message twice."""
+        expected = set(range(first, self.sent))
+        wait_for(f"the stream on node {member.node.index}", lambda: all(expected <= set(numbers) for numbers in member.numbers("stream")), 30)
+        check(all(len(set(numbers)) == len(numbers) for numbers in member.numbers("stream")), f"node {member.node.index} has a duplicate")
+        check(self.failure is None, self.failure)
+
+
+def keys_of(member):
+    return {info.key for info in ghostnet.Client(member.node.dir).space("team").keys()}
+
+
+def a_rolling_upgrade_of_twelve_members_loses_no_message_and_no_held_key():
+    with team(*[OLD] * 12) as members, contextlib.ExitStack() as cleanup:
+        stream, first_expected = Stream(members), dict.fromkeys(members, 0)
+
+        def hold(member, key):
+            held = cleanup.enter_context(ghostnet.Client(member.node.dir).space("team").hold(key, "here", ttl=10))
+            wait_for("the held key", lambda: all(key in keys_of(other) for other in members), 30)
+            with stream.lock:
+                stream.held.add(key)
+            return held
+
+        old_hold = hold(members[-1], "old")
+        stream.start()
+        cleanup.callback(stream.has_ended.set)
+        for member in members:
+            if member is members[-1]:
+                with stream.lock:
+                    stream.publisher = members[0]
+                    stream.held.remove("old")
+                old_hold.close()
+            with stream.lock:
+                stream.running.remove(member)
+            stream.expect(member, 0)
+            member.stop()
+            member.start(NEW)
+            wait_for("the stream", lambda member=member: all(member.numbers("stream")) and stream.held <= keys_of(member), 60)
+            with stream.lock:
+                stream.running.append(member)
+                first_expected[member] = stream.sent
+            if member is members[0]:
+                hold(member, "new")
+            time.sleep(2)
+        stream.has_ended.set()
+        stream.join()
+        for member in members:
+            stream.expect(member, first_expected[member])
+
+
 if __name__ == "__main__":
-    main(all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time)
+    main(all_messages_arrive_in_order_while_members_are_upgraded_one_at_a_time,
+         a_rolling_upgrade_of_twelve_members_loses_no_message_and_no_held_key)
