@@ -463,7 +463,7 @@ class TopicInfo:
 
 @dataclass(frozen=True)
 class Message:
-    """A message in a topic. `missed` counts the messages that were lost just before this one, and `late` is true if a later one arrived first."""
+    """A message in a topic. `missed` counts the messages that were lost just before this one, and `late` is always false."""
     data: bytes
     publisher: str
     number: int
