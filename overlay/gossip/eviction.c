@@ -6,11 +6,9 @@
 #include "overlay/gossip/feeds.h"
 #include "overlay/gossip/outbox.h"
 
-#define VICTIM_PARTS \
-    64U                 /* A search visits all topics, so the chosen topic loses one of this many parts of its cache. */
-#define SMALL_PARTS 8U  /* A topic is small if all topics of its size would use only this part of the budget. */
-#define SPARED_PARTS 4U /* The spared frames of quiet feeds may take only this part of the budget from the backlogs. \
-                         */
+#define VICTIM_PARTS 64U /* A search visits all topics, so the chosen topic loses this part of its cache. */
+#define SMALL_PARTS 8U   /* A topic is small if all topics of its size would use only this part of the budget. */
+#define SPARED_PARTS 4U  /* The frames of quiet feeds may take only this part of the budget from the backlogs. */
 
 static struct gn_gossip_kept *first_listed(const struct gn_list *list)
 {

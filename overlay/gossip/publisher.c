@@ -38,8 +38,8 @@ static bool is_session_used(const struct gn_gossip_publisher *p)
     return f && f->next > 0;
 }
 
-/* Makes sure that the own feed can take `count` messages. A fast publisher uses up the numbers of a session within a
- * day. A machine that resumes from a snapshot would repeat numbers, which its neighbours would discard. */
+/* Makes sure that this node's feed can take `count` messages. A fast publisher uses up the numbers of a session within
+ * a day. A machine that resumes from a snapshot would repeat numbers, which its neighbours would discard. */
 static enum gn_err prepare_own_feed(struct gn_gossip_publisher *p, uint32_t count)
 {
     struct gn_gossip_feeds *fs = p->feeds;

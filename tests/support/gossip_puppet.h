@@ -6,7 +6,7 @@
 #include "overlay/gossip/frame.h"
 #include "tests/support/gossip_bus.h"
 
-/* A message of a publisher that is no member of the bus. */
+/* A message of a publisher that is not a member of the bus. */
 struct gossip_puppet_message {
     uint32_t session, number;
     size_t len;

@@ -174,11 +174,10 @@ static void a_publisher_whose_numbers_were_used_starts_a_new_session(void **)
     const struct gossip_bus_member *m = &bus.members[0];
     assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
     const uint32_t session = m->heard[0].message.session;
-    const struct gn_gossip_note ahead = {.feed = gossip_puppet_feed(&m->contact.id, session), .next = 50};
     gossip_bus_run(&bus, GN_MINUTES(1));
     for (unsigned i = 0; i < 2; i++) { /* The second greeting may be a lie, and does not end the young session. */
         const uint64_t feed = gossip_puppet_feed(&m->contact.id, m->heard[i].message.session);
-        const struct gn_gossip_note note = {.feed = feed, .next = ahead.next};
+        const struct gn_gossip_note note = {.feed = feed, .next = 50};
         assert_int_equal(gossip_puppet_note(&bus, 1, GN_GOSSIP_GREETING, note), GN_OK);
         assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
         assert_true(m->heard[i + 1U].message.session > session);
