@@ -75,6 +75,7 @@ void gn_gossip_feed_rewind(struct gn_gossip_feed *f, unsigned link)
                                    .told = start,
                                    .limit = gn_max(r->limit, f->end),
                                    .raise_at = r->raise_at,
+                                   .has_lower_floor = r->has_lower_floor,
                                    .note_at = r->note_at,
                                    .must_note = r->must_note};
 }

@@ -61,6 +61,7 @@ struct gn_gossip_reader {
     uint64_t limit;               /* The offset up to which this neighbour lets the feed grow. */
     gn_time_us raise_at, note_at; /* The floor raises the limit, and a note is due. Each may be GN_TIME_NEVER. */
     bool must_note;               /* The note is sent even if the neighbour has all frames by then. */
+    bool has_lower_floor;         /* `raise_at` is a turn at the floor of a member. */
     bool is_dropped;              /* The neighbour has lost a frame, and is not awaited. */
     bool is_blocked;              /* A frame waits for the stream. */
 };

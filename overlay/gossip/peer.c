@@ -51,8 +51,7 @@ struct gn_gossip_peer {
     size_t received;         /* Bytes received since the last PONG was sent. */
     uint64_t step;           /* The last step that sent a frame to this peer. */
     size_t step_bytes;
-    gn_time_us floor_end; /* The end of the last turn at the floor. */
-    bool full;            /* The stream to this peer accepts no more data. */
+    bool full; /* The stream to this peer accepts no more data. */
     struct gn_ratelimit messages, sent;
 };
 
@@ -86,11 +85,6 @@ const struct gn_contact *gn_gossip_peer_contact(const struct gn_gossip_peer *p)
 gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p)
 {
     return p->srtt_us;
-}
-
-gn_time_us gn_gossip_peer_take_turn(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, gn_time_us span)
-{
-    return gn_gossip_core_take_turn(ps->core, &p->floor_end, span);
 }
 
 void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)

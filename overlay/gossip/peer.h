@@ -36,8 +36,6 @@ void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic);
 const struct gn_contact *gn_gossip_peer_contact(const struct gn_gossip_peer *p);
 /* Returns the smoothed round-trip time, or 0 if it is unknown. */
 gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p);
-/* Queues a turn of the length `span` at the floor that all feeds share towards this peer. Returns its end. */
-gn_time_us gn_gossip_peer_take_turn(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, gn_time_us span);
 void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full);
 /* Counts a MESSAGE or BATCH frame of `len` bytes and returns the current time, if the frame may be sent to the peer.
  * Otherwise returns the time of the next attempt, which is GN_TIME_NEVER while the stream is full. */

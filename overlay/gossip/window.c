@@ -45,12 +45,32 @@ static uint64_t backlog_of(const struct gn_gossip_feed *f, unsigned link)
 
 /* ---- Limits ---- */
 
-/* Sets a neighbour's limit, and raises it at the floor while it holds the feed back. The feeds take turns at that
- * neighbour's floor, so a feed that has nothing to send leaves its share to the others. */
+/* If no neighbour keeps up, waiting delays no other node, so the lower floor applies. */
+static bool has_lower_floor(const struct gn_gossip_feed *f, unsigned link)
+{
+    return f->feeds->links[link].is_member || f->flow.is_unread;
+}
+
+/* Returns the time at which the floor raises a neighbour's limit by `step`. The feeds of all topics take turns, so a
+ * feed that has nothing to send leaves its share to the others. The slow neighbours of one feed share a turn. */
+static gn_time_us take_floor_turn(const struct gn_gossip_feed *f, unsigned link, uint64_t step)
+{
+    struct gn_gossip_core *c = f->feeds->core;
+    const bool is_lower = has_lower_floor(f, link);
+    GN_GOSSIP_EACH_LINK (i, f->feeds) {
+        const gn_time_us raise_at = f->readers[i].raise_at;
+        if (raise_at > c->now && raise_at != GN_TIME_NEVER && f->readers[i].has_lower_floor == is_lower)
+            return raise_at;
+    }
+    const gn_time_us span =
+        gn_gossip_window_floor_time(c, is_lower ? GN_GOSSIP_FLOOR_MEMBER : GN_GOSSIP_FLOOR_PUBLIC, step);
+    return gn_time_max(gn_gossip_core_take_turn(c, &c->floor_ends[is_lower], span), c->now + 1U);
+}
+
+/* Sets a neighbour's limit, and raises it at the floor while it holds the feed back. */
 static void update_reader_limit(struct gn_gossip_feed *f, unsigned link, uint64_t window, uint64_t backlog)
 {
     const struct gn_gossip_core *c = f->feeds->core;
-    const struct gn_gossip_link *l = &f->feeds->links[link];
     struct gn_gossip_reader *r = &f->readers[link];
     const uint64_t step = c->budget / RAISE_PARTS + 1U;
     /* The floor leads the feed by this much, because credit takes a round trip to be used. */
@@ -64,11 +84,8 @@ static void update_reader_limit(struct gn_gossip_feed *f, unsigned link, uint64_
     r->limit = gn_max(r->limit, f->end - backlog + window);
     if (r->limit >= f->end + lead || r->raise_at != GN_TIME_NEVER)
         return;
-    /* If no neighbour keeps up, waiting delays no other node. */
-    const bool is_lower = l->is_member || f->flow.is_unread;
-    const gn_time_us span =
-        gn_gossip_window_floor_time(c, is_lower ? GN_GOSSIP_FLOOR_MEMBER : GN_GOSSIP_FLOOR_PUBLIC, step);
-    r->raise_at = gn_time_max(gn_gossip_peer_take_turn(f->feeds->peers, l->peer, span), c->now + 1U);
+    r->raise_at = take_floor_turn(f, link, step);
+    r->has_lower_floor = has_lower_floor(f, link);
 }
 
 static gn_time_us update_limit(struct gn_gossip_feed *f)

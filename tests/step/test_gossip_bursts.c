@@ -140,6 +140,13 @@ static void the_end_of_a_burst_arrives(void **state)
     }
 }
 
+/* The neighbours of a subscriber near the floor differ between the topics, and must not each use a whole floor. */
+static void all_topics_share_the_floor(void **)
+{
+    const struct gossip_workload w = gossip_workload_draw(159, SCALE);
+    (void)expect_no_loss(&w);
+}
+
 static void a_subscriber_that_joins_during_a_burst_reports_no_loss(void **state)
 {
     (void)state;
@@ -167,6 +174,7 @@ int main(void)
         cmocka_unit_test(a_faulty_subscriber_slows_the_others_at_most_to_the_floor),
         cmocka_unit_test(random_workloads_lose_nothing),
         cmocka_unit_test(the_end_of_a_burst_arrives),
+        cmocka_unit_test(all_topics_share_the_floor),
         cmocka_unit_test(a_subscriber_that_joins_during_a_burst_reports_no_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
