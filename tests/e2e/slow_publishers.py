@@ -1,4 +1,5 @@
 """A publisher on a slow link waits for its neighbour, and hands over its messages when it stops."""
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -265,17 +266,25 @@ def a_crawling_redis_subscriber_loses_nothing_and_delays_no_write_held_key_or_lo
         wait_for("the subscriber", lambda: spaces[0].publish("news", "hello"), 60)
         limit(nodes[2], "memory=48MiB")
         texts = (m[2] for m in iter(subscriber.read, None) if m[2] != b"hello")
-        with start_burst(nodes[0], 4000, "--space", space) as burst:
-            for number in range(4000):
+        has_written = threading.Event()
+
+        def crawl() -> None:
+            for number in range(3000):
                 check(int(next(texts)) == number, f"message {number} is missing")
-                if number < 300:
-                    time.sleep(0.03)
-                if number in (100, 200):
-                    check(burst.poll() is None, "the subscriber does not slow the publisher")
-                    # The subscriber reads nothing meanwhile, so the backlog of the topic cannot have passed.
-                    spaces[0].put(f"key{number}", "1")
-                    with spaces[0].hold(f"held{number}", "1"), spaces[0].lock("job"):
-                        wait_for("the keys", lambda n=number: all({f"key{n}", f"held{n}"} <= {k.key for k in s.keys()} for s in spaces), 2.5)
+                has_written.wait(0.1)
+
+        with start_burst(nodes[0], 3000, "--space", space) as burst, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            reader = pool.submit(crawl)
+            try:
+                wait_for("the publisher to wait", lambda: "topics.neighbour.slow" in nodes[0].tail(), 60)
+                spaces[0].put("key", "1")
+                with spaces[0].hold("held", "1"), spaces[0].lock("job"):
+                    # The subscriber needs 13 s for the messages that wait in its node.
+                    wait_for("the keys", lambda: all({"key", "held"} <= {k.key for k in s.keys()} for s in spaces), 8)
+                check(burst.poll() is None, "the subscriber has not slowed the publisher")
+            finally:
+                has_written.set()
+            reader.result()
         check(burst.returncode == 0, "publish has failed")
 
 
