@@ -2,8 +2,10 @@
 #include <stdio.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/spaces/write/batch.h"
+#include "rpc/api/whole.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
@@ -235,6 +237,38 @@ static void a_replica_is_behind_while_it_has_more_parts_than_it_can_hold(void **
     assert_true(steps_behind > 0);
 }
 
+static uint64_t last_change_of_reader(void)
+{
+    return gn_spaces_store_last_change(gn_replica_store(parts(1).replica));
+}
+
+/* Writes twice as many entries as the reader has stored. */
+static bool outrun_until_complete(void *first_change)
+{
+    const uint64_t stored = last_change_of_reader() - *(const uint64_t *)first_change;
+    const unsigned len = 10;
+    assert_true(stored < 2000);
+    while (batches_len * len < 100U + 2U * stored)
+        write_silently(
+            (struct batch){.first = (unsigned)batches_len * len % 100U, .len = len, .stride = 1, .value_len = 60000});
+    assert_true(sw.members[0].equal < 2);
+    return !state_of_reader().incomplete;
+}
+
+static void a_first_sync_ends_although_the_writer_outruns_it(void **)
+{
+    sw.members[0].equal = 0;
+    spaces_member_stop(&sw, 1);
+    spaces_member_start(&sw, 1);
+    assert_int_equal(gn_first_sync_require(gn_spaces_first_sync(sw.members[1].spaces, &space)), GN_OK);
+    request_sync();
+    uint64_t first_change = last_change_of_reader();
+    assert_true(world_run_until(&sw.w, outrun_until_complete, &first_change));
+    assert_non_null(state_of_reader().behind);
+    assert_string_equal(state_of_reader().behind, GN_API_SPACE_PARTS);
+    assert_true(world_run_until(&sw.w, are_equal, NULL));
+}
+
 static void a_replica_with_parts_stays_behind_after_a_restart(void **)
 {
     spaces_member_stop(&sw, 0);
@@ -344,6 +378,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_sync_stores_a_batch_of_many_groups_in_one_step, start, end),
         cmocka_unit_test_setup_teardown(a_sync_ends_with_the_writes_that_have_overtaken_it, start, end),
         cmocka_unit_test_setup_teardown(a_replica_is_behind_while_it_has_more_parts_than_it_can_hold, start, end),
+        cmocka_unit_test_setup_teardown(a_first_sync_ends_although_the_writer_outruns_it, start, end),
         cmocka_unit_test_setup_teardown(a_replica_with_parts_stays_behind_after_a_restart, start, end),
         cmocka_unit_test_setup_teardown(a_push_ends_only_between_batches, start, end),
         cmocka_unit_test_setup_teardown(no_shortcut_carries_a_batch_whose_key_another_member_has_replaced, start, end),
