@@ -128,7 +128,7 @@ string(JOIN "|" extended_tests
     # They need more than the plain build.
     "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|lock_rules|mutants|report)" "e2e_javascript"
     # They are long variants or further seeds of other tests.
-    "unit_node_spaces_lenders" "step_gossip_workloads" "step_swarm_(merge|rejoin|sizes|trouble)" "world_(plan_.*|fleet|history|sweep_long)"
+    "unit_node_spaces_(lenders|parts)" "step_gossip_workloads" "step_swarm_(merge|rejoin|sizes|trouble)" "world_(plan_.*|fleet|history|sweep_long)"
     "sim_(attack|cli|experiments|fresh|groups|idle|plan|rehearsal|replay|scenarios|sealed|shards|slow_member|streams|verdict|workloads)")
 
 # gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.

@@ -22,8 +22,10 @@ static size_t record_size(const struct gn_kv_item *item, struct gn_slice bytes)
 static bool reserve_record(struct gn_delivery *d, const struct gn_kv_item *item, struct gn_slice bytes)
 {
     const size_t size = record_size(item, bytes), shared = d->shared_bytes ? *d->shared_bytes : 0;
-    return d->entries + item->len <= GN_DELIVERY_ENTRIES_MAX && d->records.len + size <= GN_DELIVERY_BYTES_MAX &&
-           shared + size <= GN_DELIVERY_SHARED_MAX && gn_buffer_room(&d->records, allocator_of(d), size);
+    const size_t held = d->records.len + size;
+    const bool fits_delivery = d->entries + item->len <= GN_DELIVERY_ENTRIES_MAX && held <= GN_DELIVERY_BYTES_MAX;
+    const bool fits_node = held <= GN_DELIVERY_BYTES_MIN || shared + size <= GN_DELIVERY_SHARED_MAX;
+    return fits_delivery && fits_node && gn_buffer_room(&d->records, allocator_of(d), size);
 }
 
 enum gn_kv_action gn_delivery_decide(struct gn_delivery *d, const struct gn_intake *in, struct gn_slice bytes)

@@ -14,6 +14,8 @@
 #define GN_DELIVERY_ENTRIES_MAX (GN_SPACE_ATOMIC_MAX + GN_KV_GROUP_MAX)
 #define GN_DELIVERY_BYTES_MAX ((size_t)24 << 20U)
 #define GN_DELIVERY_SHARED_MAX (2U * GN_DELIVERY_BYTES_MAX) /* The limit for all deliveries that share a counter. */
+/* A delivery can always hold this much, so that the members of one space cannot make other spaces show parts. */
+#define GN_DELIVERY_BYTES_MIN ((size_t)1 << 20U)
 
 /* The owner sets the first five fields, zeroes the others, and afterwards only reads them. */
 struct gn_delivery {
