@@ -118,14 +118,26 @@ def the_commands_merge_the_writes_between_their_pages():
             check({line["cursor"] for line in listed} == {node.json("GET", "/v1/kv/_default")["cursor"]}, "the cursor is not the last one")
             requests.clear()
             check(lines_of(folder, "export", "--space", "_default", "oth") and len(requests) == 1, f"a single page needs {requests}")
+        rejections = iter([(400, {"code": "EXPIRED", "status": 400, "detail": "too old"})])  # The next attempt reads changes between its pages.
+        with relay(node, before, lambda target, *response: next(rejections, response) if "changed_after" in target else response) as folder:
+            exported = [(line["key"], line["value"]) for line in lines_of(folder, "export", "--space", "_default", "k/")]
+            check(exported == sorted(item for item in state.items() if item[1]), "the second attempt is not the last state")
 
 
 @extended
 def a_listing_restarts_gives_up_or_does_without_changes():
+    requests = []
+
     def rejecting(times):
         rejections = iter(range(times))
         return lambda target, status, page: ((400, {"code": "EXPIRED", "status": 400, "detail": "too old"})
                                              if "changed_after" in target and next(rejections, None) is not None else (status, page))
+
+    def purging_soon(target, status, page):
+        """A cursor survives only one page, as in a full store."""
+        requests.append(target)
+        is_too_old = "changed_after" in target and not any("changed_after" in earlier for earlier in requests[-3:-1])
+        return rejecting(is_too_old)(target, status, page)
 
     def as_old_node(target, status, page):
         check("changed_after" not in target, "a node of 0.9.0 would ignore this parameter")
@@ -137,11 +149,11 @@ def a_listing_restarts_gives_up_or_does_without_changes():
     with Swarm() as swarm:
         node, = swarm.start(1)
         write(ghostnet.Client(node.dir).create_space("app"), {f"{number:04}": "v" for number in range(1100)})
-        for after, words in (rejecting(4), None), (as_old_node, None), (rejecting(5), b"purged"), (outrunning, b"changes faster"):
+        for after, words in (rejecting(4), None), (purging_soon, None), (as_old_node, None), (rejecting(5), b"purged"), (outrunning, b"changes faster"):
             with relay(node, after=after) as folder:
                 done = run("--data-dir", folder, "kv", "export", "app")
             outcome = done.returncode, len(done.stdout.splitlines())
-            check(outcome == (1, 0) and words in done.stderr if words else outcome == (0, 1100), f"{outcome}: {done.stderr}")
+            check(outcome == (1, 1100) and words in done.stderr if words else outcome == (0, 1100), f"{outcome}: {done.stderr}")
 
 
 @extended

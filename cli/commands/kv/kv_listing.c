@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/buffer.h"
+#include "base/check.h"
 #include "base/minmax.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_spool.h"
@@ -17,9 +18,18 @@
  * the pages, and this many bytes more, so that a small listing survives some large batches. */
 #define CHANGES_ALLOWANCE ((uint64_t)64 << 20U)
 #define CHANGES_FACTOR 3U
-#define PAGE_COST_MIN \
-    16384U /* A page counts as this size even if it has only passed the changes of other prefixes. \
-            */
+/* A page counts as this size even if it has only passed the changes of other prefixes. */
+#define PAGE_COST_MIN 16384U
+
+/* When an attempt reads the changes. */
+enum method {
+    CHANGES_AT_THE_END,
+    CHANGES_AFTER_EACH_PAGE, /* A full store purges its deletions so soon that the first page's cursor does not last. */
+    NO_CHANGES,              /* This gives no snapshot, but a user must always be able to read the keys. */
+};
+
+/* The reason why an attempt has visited no key. */
+enum obstacle { NO_OBSTACLE, CURSOR_REJECTED, OUTRUN };
 
 struct change {
     char *key;
@@ -30,17 +40,19 @@ struct change {
 struct reading {
     const struct gn_kv_listing *config;
     struct gn_cli *cli;
+    enum method method;
     struct gn_kv_spool *spool;
     struct gn_kv_piece *pages;
     size_t pages_len, pages_cap;
     uint64_t pages_bytes;
     struct change *changes;
     size_t changes_len, changes_cap;
+    uint64_t changes_bytes;
     size_t next_change; /* The merge has passed the changes before this index. */
     json_int_t cursor;
     json_int_t snapshot_at; /* The time of the snapshot, or 0 while the pages and changes form none. */
     bool offers_changes;
-    bool must_restart;
+    enum obstacle obstacle;
 };
 
 static int fail_for_room(const struct reading *r)
@@ -86,6 +98,78 @@ static bool has_more(const json_t *page)
     return json_is_true(json_object_get(page, "more"));
 }
 
+/* ---- The changes ---- */
+
+static bool save_entry(struct reading *r, struct gn_kv_piece *out, const json_t *entry)
+{
+    char *text = json_dumps(entry, GN_JSON_PRINTED);
+    const bool is_saved = text && gn_kv_spool_add(r->spool, out, gn_slice_str(text)) == GN_OK;
+    free(text);
+    return is_saved;
+}
+
+static bool save_change(struct reading *r, const json_t *entry)
+{
+    struct change change = {.number = r->changes_len};
+    if (GN_ARRAY_RESERVE(NULL, &r->changes, &r->changes_cap, r->changes_len + 1U, 64, SIZE_MAX))
+        return false;
+    if (!json_is_true(json_object_get(entry, "deleted")) && !save_entry(r, &change.entry, entry))
+        return false;
+    change.key = strdup(gn_cli_text(entry, "key"));
+    if (change.key)
+        r->changes[r->changes_len++] = change;
+    return change.key != NULL;
+}
+
+/* Sets r->obstacle, and prints nothing, if the node rejects the cursor. */
+static int request_changes(struct reading *r, struct gn_rpc_response *response)
+{
+    char cursor[24];
+    (void)snprintf(cursor, sizeof cursor, "%" JSON_INTEGER_FORMAT, r->cursor);
+    const struct gn_rpc_target target = target_at(r, "changed_after", cursor);
+    r->cli->is_optional = true;
+    const int code = request_page(r, response, &target);
+    r->cli->is_optional = false;
+    if (code && response->status == 400)
+        r->obstacle = CURSOR_REJECTED;
+    if (!code || r->obstacle)
+        return GN_EXIT_DONE;
+    if (gn_rpc_client_interrupted(r->cli->client))
+        return gn_cli_report_request_error(r->cli, GN_E_CANCELLED, response);
+    return request_page(r, response, &target); /* This request reports a lasting error in the usual way. */
+}
+
+/* Reads up to the end of the change log. A key's last change counts even if its page is read later, because the log
+ * also has every change that such a page can show. */
+static int read_changes(struct reading *r)
+{
+    while (r->snapshot_at == 0) {
+        struct gn_rpc_response response = {.status = 0};
+        if (r->changes_bytes > CHANGES_FACTOR * r->pages_bytes + CHANGES_ALLOWANCE) {
+            r->obstacle = OUTRUN;
+            return GN_EXIT_DONE;
+        }
+        const int code = request_changes(r, &response);
+        if (code || r->obstacle)
+            return code;
+        json_auto_t *page = gn_json_load(NULL, response.body);
+        if (!page)
+            return fail_for_response(r);
+        report_page(r, page, false);
+        if (!r->offers_changes) { /* The node has left its default space, or was replaced by an old one. */
+            r->obstacle = CURSOR_REJECTED;
+            return GN_EXIT_DONE;
+        }
+        const json_t *entries = json_object_get(page, "entries");
+        for (size_t i = 0; i < json_array_size(entries); i++)
+            if (!save_change(r, json_array_get(entries, i)))
+                return fail_for_room(r);
+        r->cursor = json_integer_value(json_object_get(page, "cursor"));
+        r->changes_bytes += gn_max(response.body.len, PAGE_COST_MIN);
+    }
+    return GN_EXIT_DONE;
+}
+
 /* ---- The pages ---- */
 
 /* Parses a page without the entries before its last one, because the merge parses the whole page. The start of an entry
@@ -124,13 +208,20 @@ static bool save_page(struct reading *r, struct gn_slice body)
     return true;
 }
 
+static bool are_changes_due(const struct reading *r, const json_t *page)
+{
+    if (!r->offers_changes || r->method == NO_CHANGES)
+        return false;
+    return r->method == CHANGES_AFTER_EACH_PAGE || !has_more(page);
+}
+
 static int read_pages(struct reading *r)
 {
     json_auto_t *previous = NULL;
     do {
         struct gn_rpc_response response;
         const struct gn_rpc_target target = target_at(r, "after", last_key_of(previous));
-        const int code = request_page(r, &response, &target);
+        int code = request_page(r, &response, &target);
         if (code)
             return code;
         json_auto_t *page = parse_end_of_page(response.body);
@@ -144,79 +235,13 @@ static int read_pages(struct reading *r)
         if (!previous)
             r->cursor = json_integer_value(json_object_get(page, "cursor"));
         report_page(r, page, !previous);
+        if (are_changes_due(r, page))
+            code = read_changes(r);
+        if (code || r->obstacle)
+            return code;
         json_decref(previous);
         previous = json_incref(page);
     } while (has_more(previous));
-    return GN_EXIT_DONE;
-}
-
-/* ---- The changes ---- */
-
-static bool save_entry(struct reading *r, struct gn_kv_piece *out, const json_t *entry)
-{
-    char *text = json_dumps(entry, GN_JSON_PRINTED);
-    const bool is_saved = text && gn_kv_spool_add(r->spool, out, gn_slice_str(text)) == GN_OK;
-    free(text);
-    return is_saved;
-}
-
-static bool save_change(struct reading *r, const json_t *entry)
-{
-    struct change change = {.number = r->changes_len};
-    if (GN_ARRAY_RESERVE(NULL, &r->changes, &r->changes_cap, r->changes_len + 1U, 64, SIZE_MAX))
-        return false;
-    if (!json_is_true(json_object_get(entry, "deleted")) && !save_entry(r, &change.entry, entry))
-        return false;
-    change.key = strdup(gn_cli_text(entry, "key"));
-    if (change.key)
-        r->changes[r->changes_len++] = change;
-    return change.key != NULL;
-}
-
-/* Sets r->must_restart, and prints nothing, if the node rejects the cursor. */
-static int request_changes(struct reading *r, struct gn_rpc_response *response)
-{
-    char cursor[24];
-    (void)snprintf(cursor, sizeof cursor, "%" JSON_INTEGER_FORMAT, r->cursor);
-    const struct gn_rpc_target target = target_at(r, "changed_after", cursor);
-    r->cli->is_optional = true;
-    const int code = request_page(r, response, &target);
-    r->cli->is_optional = false;
-    r->must_restart = code && response->status == 400;
-    if (!code || r->must_restart)
-        return GN_EXIT_DONE;
-    if (gn_rpc_client_interrupted(r->cli->client))
-        return gn_cli_report_request_error(r->cli, GN_E_CANCELLED, response);
-    return request_page(r, response, &target); /* This request reports a lasting error in the usual way. */
-}
-
-static int read_changes(struct reading *r)
-{
-    const uint64_t bytes_max = CHANGES_FACTOR * r->pages_bytes + CHANGES_ALLOWANCE;
-    for (uint64_t bytes = 0; r->snapshot_at == 0;) {
-        struct gn_rpc_response response = {.status = 0};
-        if (bytes > bytes_max)
-            return gn_cli_fail(GN_EXIT_FAILED,
-                               "%s: the space changes faster than this command can read it. Try again when fewer keys "
-                               "are written",
-                               r->cli->command->name);
-        const int code = request_changes(r, &response);
-        if (code || r->must_restart)
-            return code;
-        json_auto_t *page = gn_json_load(NULL, response.body);
-        if (!page)
-            return fail_for_response(r);
-        report_page(r, page, false);
-        r->must_restart = !r->offers_changes; /* The node has left its default space, or was replaced by an old one. */
-        if (r->must_restart)
-            return GN_EXIT_DONE;
-        const json_t *entries = json_object_get(page, "entries");
-        for (size_t i = 0; i < json_array_size(entries); i++)
-            if (!save_change(r, json_array_get(entries, i)))
-                return fail_for_room(r);
-        r->cursor = json_integer_value(json_object_get(page, "cursor"));
-        bytes += gn_max(response.body.len, PAGE_COST_MIN);
-    }
     return GN_EXIT_DONE;
 }
 
@@ -296,14 +321,6 @@ static int merge_listing(struct reading *r)
 
 /* ---- The whole listing ---- */
 
-static int attempt_listing(struct reading *r)
-{
-    int code = r->spool ? read_pages(r) : fail_for_room(r);
-    if (!code && r->offers_changes)
-        code = read_changes(r);
-    return code || r->must_restart ? code : merge_listing(r);
-}
-
 static void free_attempt(struct reading *r)
 {
     for (size_t i = 0; i < r->changes_len; i++)
@@ -313,17 +330,34 @@ static void free_attempt(struct reading *r)
     gn_kv_spool_free(r->spool);
 }
 
+static int attempt_listing(enum obstacle *obstacle, const struct gn_kv_listing *config, enum method method)
+{
+    struct reading r = {
+        .config = config, .cli = config->cli, .method = method, .spool = gn_kv_spool_new(config->cli->data_dir)};
+    int code = r.spool ? read_pages(&r) : fail_for_room(&r);
+    if (!code && !r.obstacle)
+        code = merge_listing(&r);
+    *obstacle = r.obstacle;
+    free_attempt(&r);
+    return code;
+}
+
 int gn_kv_listing_read(const struct gn_kv_listing *config)
 {
-    for (unsigned attempt = 0; attempt < ATTEMPTS; attempt++) {
-        struct reading r = {.config = config, .cli = config->cli, .spool = gn_kv_spool_new(config->cli->data_dir)};
-        const int code = attempt_listing(&r);
-        free_attempt(&r);
-        if (code || !r.must_restart)
-            return code;
-    }
+    enum obstacle obstacle = NO_OBSTACLE;
+    int code = attempt_listing(&obstacle, config, CHANGES_AT_THE_END);
+    for (unsigned attempts = 1; !code && obstacle == CURSOR_REJECTED && attempts < ATTEMPTS; attempts++)
+        code = attempt_listing(&obstacle, config, CHANGES_AFTER_EACH_PAGE);
+    if (code || !obstacle)
+        return code;
+
+    const char *why = obstacle == OUTRUN ? "the space changes faster than this command can read it"
+                                         : "the replica has purged deleted keys during each attempt";
+    code = attempt_listing(&obstacle, config, NO_CHANGES);
+    if (code)
+        return code;
+    GN_CHECK(obstacle == NO_OBSTACLE);
     return gn_cli_fail(GN_EXIT_FAILED,
-                       "%s: the replica has purged deleted keys during each of %u attempts to read it. Try again when "
-                       "fewer keys are written",
-                       config->cli->command->name, ATTEMPTS);
+                       "%s: the keys were not read at one moment, because %s. Try again when fewer keys are written",
+                       config->cli->command->name, why);
 }

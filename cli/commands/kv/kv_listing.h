@@ -21,7 +21,8 @@ struct gn_kv_listing {
     void *data;
 };
 
-/* Returns a result of gn_cli_request or of `on_entry`, or another exit code after printing the error. */
+/* Returns a result of gn_cli_request or of `on_entry`, or another exit code after printing the error. If writers
+ * prevent a snapshot, the keys are visited as their pages show them, and the function then fails. */
 int gn_kv_listing_read(const struct gn_kv_listing *config);
 
 #endif
