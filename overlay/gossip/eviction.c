@@ -74,9 +74,11 @@ static bool evict_spared_frame(struct gn_gossip_core *c)
     GN_LIST_EACH (struct gn_gossip_feeds, fs, node, &c->topics)
         if (!gn_list_is_empty(&fs->spared) && (!victim || fs->cost > victim->cost))
             victim = fs;
-    if (victim)
-        evict_first_frame(first_listed(&victim->spared)->feed);
-    return victim != nullptr;
+    const struct gn_gossip_kept *oldest = victim ? first_listed(&victim->spared) : nullptr;
+    if (!oldest)
+        return false;
+    evict_first_frame(oldest->feed);
+    return true;
 }
 
 /* A feed's last frame weighs the least. */
