@@ -171,6 +171,13 @@ void gn_gossip_notes_flush(struct gn_gossip_feeds *fs)
     gn_timer_set(&fs->core->timers, &fs->notes_timer, due);
 }
 
+/* A publisher would otherwise report that no neighbour has received its last messages. */
+void gn_gossip_notes_finish(struct gn_gossip_feeds *fs, unsigned link)
+{
+    if (fs->links[link].notes_due <= fs->core->now + PUBLISHER_DELAY)
+        flush_link(fs, link);
+}
+
 void gn_gossip_notes_greet(struct gn_gossip_feeds *fs, unsigned link)
 {
     struct gn_writer out;

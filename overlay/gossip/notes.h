@@ -16,6 +16,8 @@ void gn_gossip_notes_request_all(struct gn_gossip_feed *f, gn_time_us delay);
 void gn_gossip_notes_plan(struct gn_gossip_feed *f);
 /* Sends the notes that are due, and sets the topic's timer for the others. */
 void gn_gossip_notes_flush(struct gn_gossip_feeds *fs);
+/* Sends the notes that are due soon on a link that this node is about to end. */
+void gn_gossip_notes_finish(struct gn_gossip_feeds *fs, unsigned link);
 /* Sends a new neighbour the age of the membership, and a note for each recent feed. */
 void gn_gossip_notes_greet(struct gn_gossip_feeds *fs, unsigned link);
 /* Records a note of the neighbour on `link`. */

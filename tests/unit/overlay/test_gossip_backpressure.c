@@ -378,6 +378,15 @@ static void only_own_posts_count_as_unacknowledged(void **state)
     gossip_bus_fini(&bus);
 }
 
+static void a_subscriber_that_leaves_at_once_acknowledges_its_last_message(void **)
+{
+    join_two_members();
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1), 1);
+    assert_int_equal(gossip_bus_step(&bus, 1, (struct gn_gossip_input){.type = GN_GOSSIP_IN_LEAVE}), GN_OK);
+    assert_int_equal(gn_gossip_count_unacknowledged(bus.members[0].engine, &bus.topic, nullptr), 0);
+    gossip_bus_fini(&bus);
+}
+
 static void a_returning_member_delivers_only_its_unseen_messages(void **state)
 {
     (void)state;
@@ -417,6 +426,7 @@ int main(void)
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
         cmocka_unit_test(only_own_posts_count_as_unacknowledged),
+        cmocka_unit_test(a_subscriber_that_leaves_at_once_acknowledges_its_last_message),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
