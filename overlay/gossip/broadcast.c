@@ -47,6 +47,7 @@
 #define PORTION_PAUSE \
     GN_MS(1) /* Frames that have waited are delivered in portions, which programs read in between. \
               */
+#define SHORT_FRAME_MAX (GN_GOSSIP_MESSAGE_MAX / 2U) /* The frames of a burst are longer. */
 #define REQUESTED_WITHIN GN_SECONDS(2) /* A neighbour that lacks an announced frame requests it within this time. */
 
 /* ---- Delivering ---- */
@@ -62,12 +63,25 @@ enum gn_err gn_gossip_broadcast_deliver(struct gn_gossip_feed *f)
     return gn_gossip_feed_deliver(f);
 }
 
+/* Returns the time from which a slow program lets the frame `m` pass. A feed gets one frame for each turn, so a series
+ * of short frames, such as the writes of a space, would fall behind the long frames of a burst. A short frame therefore
+ * overtakes one turn of each busy feed. */
+static gn_time_us turn_time_of(const struct gn_gossip_feed *f, const struct gn_gossip_kept *m)
+{
+    const struct gn_gossip_feeds *fs = f->feeds;
+    const bool has_other_busy_feed = fs->busy_len > f->flow.is_busy;
+    if (fs->local_floor == GN_GOSSIP_FLOOR_NONE || !has_other_busy_feed || m->len > SHORT_FRAME_MAX)
+        return f->turn_at;
+    const uint64_t lead = (fs->busy_len + UINT64_C(1)) * GN_GOSSIP_LONG_FRAME_MAX;
+    return gn_time_sub(f->turn_at, gn_gossip_window_floor_time(fs->core, fs->local_floor, lead));
+}
+
 /* Returns the time of the next attempt. */
 static gn_time_us deliver_frames(struct gn_gossip_feed *f)
 {
     const struct gn_gossip_core *c = f->feeds->core;
     for (const struct gn_gossip_kept *m; (m = gn_gossip_log_first(&f->early));) {
-        const gn_time_us due = gn_time_max(f->turn_at, m->number > f->next ? gn_gossip_repair_skip_time(f) : 0);
+        const gn_time_us due = gn_time_max(turn_time_of(f, m), m->number > f->next ? gn_gossip_repair_skip_time(f) : 0);
         if (due > c->now)
             return due;
         if (gn_gossip_outbox_is_busy(c->out))

@@ -85,6 +85,27 @@ static void a_slow_program_holds_the_publisher_at_the_floor_and_loses_nothing(vo
     gossip_bus_fini(&bus);
 }
 
+static void a_slow_program_does_not_delay_the_writes_of_a_third_member(void **)
+{
+    static const uint8_t data[16000];
+    const struct gn_gossip_input post = {.type = GN_GOSSIP_IN_POST, .data = gn_slice_of(data, sizeof data)};
+    const struct gossip_bus_member *slow = &bus.members[2];
+    unsigned writes = 0;
+    join_three_members();
+    gn_gossip_slow_down(slow->engine, &bus.topic, GN_GOSSIP_FLOOR_MEMBER);
+    for (unsigned i = 0; i < 100; i++)
+        assert_int_equal(gossip_bus_step(&bus, 0, post), GN_OK);
+    for (unsigned i = 0; i < 200; i++) {
+        assert_int_equal(gossip_bus_say(&bus, 1, data, 300), GN_OK);
+        gossip_bus_run(&bus, GN_MS(50));
+    }
+    for (size_t i = 0; i < slow->heard_len; i++)
+        writes += slow->heard[i].len == 300;
+    assert_int_equal(writes, 200);
+    assert_in_range(slow->heard_len - writes, 30, 34); /* The burst gets the rest of the floor. */
+    gossip_bus_fini(&bus);
+}
+
 static void a_write_gives_way_before_a_post_has_to_wait(void **state)
 {
     (void)state;
@@ -412,6 +433,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_only_down_to_the_floor),
         cmocka_unit_test(a_slow_program_holds_the_publisher_at_the_floor_and_loses_nothing),
+        cmocka_unit_test(a_slow_program_does_not_delay_the_writes_of_a_third_member),
         cmocka_unit_test(a_write_gives_way_before_a_post_has_to_wait),
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
         cmocka_unit_test(only_a_lasting_difference_in_the_shared_topics_resets_the_links),
