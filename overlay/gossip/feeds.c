@@ -215,11 +215,12 @@ static struct gn_gossip_feed *create_feed(struct gn_gossip_feeds *fs, uint64_t k
         gn_alloc_free(fs->core->env->alloc, f);
         return nullptr;
     }
-    *f = (struct gn_gossip_feed){.feeds = fs,
-                                 .key = key,
-                                 .named_by = link,
-                                 .advanced = fs->core->now,
-                                 .repair = {.source = GN_GOSSIP_NO_LINK, .sender = GN_GOSSIP_NO_LINK}};
+    *f = (struct gn_gossip_feed){
+        .feeds = fs,
+        .key = key,
+        .named_by = link,
+        .advanced = fs->core->now,
+        .repair = {.source = GN_GOSSIP_NO_LINK, .sender = GN_GOSSIP_NO_LINK, .former = GN_GOSSIP_NO_LINK}};
     for (unsigned i = 0; i < GN_GOSSIP_FEED_LINKS; i++)
         f->readers[i].raise_at = f->readers[i].note_at = GN_TIME_NEVER;
     gn_timer_init(&f->timer, GN_GOSSIP_TIMER_FEED);

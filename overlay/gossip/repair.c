@@ -42,6 +42,12 @@ static gn_time_us round_trip(const struct gn_gossip_feeds *fs, unsigned link)
 
 /* ---- Choosing a neighbour ---- */
 
+/* A source that was forgotten is not asked first again. It could otherwise repeat the cause, and never deliver. */
+static unsigned last_source(const struct gn_gossip_feed *f)
+{
+    return f->repair.source != GN_GOSSIP_NO_LINK ? f->repair.source : f->repair.former;
+}
+
 static enum rank rank_of(const struct gn_gossip_feed *f, unsigned link)
 {
     const struct gn_gossip_reader *r = &f->readers[link];
@@ -49,7 +55,7 @@ static enum rank rank_of(const struct gn_gossip_feed *f, unsigned link)
         return RANK_NONE;
     if (!offers_next(f, link)) /* Only a later frame shows how many messages are lost. */
         return r->first < r->needs && f->early.len == 0 ? RANK_AFTER_GAP : RANK_NONE;
-    if (link == f->repair.source)
+    if (link == last_source(f))
         return RANK_SOURCE;
     return is_distrusted(f, link) ? RANK_DISTRUSTED : RANK_TRUSTED;
 }
@@ -58,7 +64,7 @@ static enum rank rank_of(const struct gn_gossip_feed *f, unsigned link)
  * After that they take turns. */
 static unsigned choose_spare(const struct gn_gossip_feed *f)
 {
-    const unsigned source = f->repair.source;
+    const unsigned source = last_source(f);
     unsigned best = GN_GOSSIP_NO_LINK;
     enum rank best_rank = RANK_NONE;
     for (unsigned n = 1; n <= GN_GOSSIP_FEED_LINKS; n++) {
@@ -137,6 +143,7 @@ static void ask_neighbour(struct gn_gossip_feed *f, unsigned link)
         gn_gossip_notes_request(f, r->source, 0); /* This note withdraws the credit. */
     r->attempts += r->source != GN_GOSSIP_NO_LINK;
     r->source = link;
+    r->former = GN_GOSSIP_NO_LINK;
     r->must_restart = true;
     gn_gossip_notes_request(f, link, 0);
     if (!f->flow.is_busy) {
@@ -226,8 +233,10 @@ void gn_gossip_repair_on_duplicate(struct gn_gossip_feed *f, unsigned link)
 
 void gn_gossip_repair_forget_link(struct gn_gossip_feed *f, unsigned link)
 {
-    if (f->repair.source == link)
+    if (f->repair.source == link && link != GN_GOSSIP_NO_LINK) {
+        f->repair.former = link;
         f->repair.source = GN_GOSSIP_NO_LINK;
+    }
     if (f->repair.sender == link)
         f->repair.sender = GN_GOSSIP_NO_LINK;
 }

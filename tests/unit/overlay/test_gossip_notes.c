@@ -155,6 +155,37 @@ static void a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame(void **)
     assert_int_equal(info().delivered, 3);
 }
 
+static bool record_request(void *asked, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    struct gn_gossip_frame frame;
+    struct gn_gossip_note note;
+    struct gn_reader in;
+    assert_int_equal(gn_gossip_frame_read(&frame, gn_slice_of(bytes, len)), GN_OK);
+    gn_reader_init(&in, frame.data);
+    if (from == 0 && frame.type == GN_GOSSIP_NOTES && gn_gossip_note_read(&in, &note) && note.must_restart)
+        *(size_t *)asked = to;
+    return pass_only_keepalives(nullptr, from, to, bytes, len);
+}
+
+/* Either event ends the wait for the source, which could otherwise be chosen again and again. */
+static void a_source_that_greets_again_or_passes_a_gap_is_replaced(void **)
+{
+    const struct gn_gossip_note offer = {.feed = gossip_puppet_feed(nullptr, 1), .next = 100};
+    size_t asked = 0;
+    bus.meddle = record_request;
+    bus.meddle_data = &asked;
+    for (uint32_t number = 1; number <= 10; number++)
+        assert_int_equal(send_message(1, number, 16000), GN_OK);
+    send_note(1, offer);
+    send_note(2, offer);
+    for (size_t source = 1; source <= 2; source++) {
+        assert_int_equal(gossip_puppet_note(&bus, source, GN_GOSSIP_GREETING, offer), GN_OK);
+        assert_int_equal(asked, 3U - source);
+    }
+    assert_int_equal(send_message(1, 50, 1), GN_OK);
+    assert_int_equal(asked, 2);
+}
+
 static void a_node_reports_the_messages_that_it_has_skipped_itself(void **)
 {
     assert_int_equal(send_message(1, 1, 1), GN_OK);
@@ -244,6 +275,7 @@ int main(void)
         TEST(a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed),
         TEST(only_an_unknown_feed_needs_a_recent_date),
         TEST(a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame),
+        TEST(a_source_that_greets_again_or_passes_a_gap_is_replaced),
         TEST(a_node_reports_the_messages_that_it_has_skipped_itself),
         TEST(a_publisher_whose_numbers_were_used_starts_a_new_session),
         TEST(a_neighbour_of_release_0_9_gets_every_message_and_no_note),
