@@ -18,8 +18,9 @@
  *   5 Floor      window.c     Each neighbour's limit also rises at the floor, so that no neighbour can stop a feed.
  *   6 Repair     repair.c     If a neighbour has noted frames that do not arrive, that neighbour becomes the source.
  *   7 Tree       broadcast.c  One shared tree carries the quiet feeds. Duplicates prune a link, and a repair grafts it.
- *   8 Eviction   eviction.c   Acknowledged frames are evicted first, then the longest backlog, and then the frames of
- *                             quiet feeds. A neighbour that has lost a frame is not awaited until it has caught up.
+ *   8 Eviction   eviction.c   Acknowledged frames are evicted first, then the largest topic's longest backlog, and then
+ *                             the frames of quiet feeds. A neighbour that has lost a frame is not awaited until it has
+ *                             caught up.
  *   9 Loss       repair.c     A gap is skipped after 2 s if a neighbour has lost the frame and none offers it, and
  *                             otherwise after two minutes. The loss is the difference of two signed numbers.
  *

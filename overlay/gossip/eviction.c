@@ -87,14 +87,22 @@ static uint64_t weight_of_backlog(const struct gn_gossip_feed *f)
     return f->log.len + f->early.len > 1U ? f->log.cost + f->early.cost : f->log.len + f->early.len;
 }
 
-/* Returns the backlog with the greatest cost, or NULL. Stores the cost of all backlogs in `total`. */
+/* The largest topic loses first. A stranger could otherwise fill one topic with many short
+ * backlogs, and so displace the windows of all other topics. */
+static bool is_longer_backlog(const struct gn_gossip_feed *f, const struct gn_gossip_feed *other)
+{
+    return f->feeds == other->feeds ? weight_of_backlog(f) > weight_of_backlog(other)
+                                    : f->feeds->cost > other->feeds->cost;
+}
+
+/* Returns the longest backlog of the largest topic, or NULL. Stores the cost of all backlogs in `total`. */
 static struct gn_gossip_feed *find_longest_backlog(const struct gn_gossip_core *c, uint64_t *total)
 {
     struct gn_gossip_feed *longest = nullptr;
     *total = 0;
     GN_LIST_EACH (struct gn_gossip_feed, f, backlog, &c->backlogs) {
         *total += f->log.cost + f->early.cost;
-        if (weight_of_backlog(f) > (longest ? weight_of_backlog(longest) : 0))
+        if (weight_of_backlog(f) > 0 && (!longest || is_longer_backlog(f, longest)))
             longest = f;
     }
     return longest;

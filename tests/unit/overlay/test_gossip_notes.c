@@ -128,6 +128,28 @@ static void a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_fee
     assert_int_equal(sent[GN_GOSSIP_MESSAGE], 3);
 }
 
+static void many_short_backlogs_do_not_displace_the_window_of_another_topic(void **)
+{
+    static const uint8_t data[4000];
+    const struct gn_gossip_input post = {.type = GN_GOSSIP_IN_POST, .data = gn_slice_of(data, sizeof data)};
+    const struct gn_id flooded = bus.topic;
+    bus.meddle = nullptr;
+    bus.topic.b[0] ^= 1U;
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+    bus.meddle = pass_only_keepalives;
+    gn_gossip_set_budget(bus.members[0].engine, (size_t)1 << 20);
+    for (unsigned i = 0; i < 25; i++)
+        assert_int_equal(gossip_bus_step(&bus, 0, post), GN_OK);
+    const struct gn_id other = bus.topic;
+    bus.topic = flooded;
+    for (uint32_t i = 0; i < 100; i++) /* Each frame waits for the first frame of a new session. */
+        assert_int_equal(send_message((uint32_t)bus.wall + 100U + i, 2, 16000), GN_OK);
+    bus.topic = other;
+    assert_int_equal(info().cached, 25);
+}
+
 static void only_an_unknown_feed_needs_a_recent_date(void **)
 {
     assert_int_equal(gossip_puppet_message(&bus, 1, (struct gossip_puppet_message){1, 1, 1, 3600}), GN_E_EXPIRED);
@@ -273,6 +295,7 @@ int main(void)
         TEST(frames_beyond_the_credit_are_refused_without_a_ban),
         TEST(frames_above_the_rate_limit_are_dropped_without_a_ban),
         TEST(a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed),
+        TEST(many_short_backlogs_do_not_displace_the_window_of_another_topic),
         TEST(only_an_unknown_feed_needs_a_recent_date),
         TEST(a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame),
         TEST(a_source_that_greets_again_or_passes_a_gap_is_replaced),
