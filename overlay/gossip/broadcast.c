@@ -112,6 +112,24 @@ static bool has_declined(const struct gn_gossip_feed *f, const struct gn_gossip_
     return is_quiet && m->number < r->announced && f->feeds->core->now - m->arrived > REQUESTED_WITHIN;
 }
 
+/* Returns the time from which the frame `m` may be sent, and counts the frame if that is now. One short note can
+ * request a whole log again, so repeated frames are sent only at the public floor, after a burst of one budget. */
+static gn_time_us admit_frame(struct gn_gossip_feed *f, unsigned link, const struct gn_gossip_kept *m)
+{
+    const struct gn_gossip_core *c = f->feeds->core;
+    struct gn_gossip_link *l = &f->feeds->links[link];
+    if (m->end > f->readers[link].sent_end)
+        return gn_gossip_peer_admit(f->feeds->peers, l->peer, m->len);
+    const gn_time_us burst = gn_gossip_window_floor_time(c, GN_GOSSIP_FLOOR_PUBLIC, c->budget);
+    if (l->repeats_end > c->now + burst)
+        return l->repeats_end - burst;
+    const gn_time_us span = gn_gossip_window_floor_time(c, GN_GOSSIP_FLOOR_PUBLIC, gn_gossip_kept_cost(m));
+    const gn_time_us due = gn_gossip_peer_admit(f->feeds->peers, l->peer, m->len);
+    if (due <= c->now)
+        (void)gn_gossip_core_take_turn(c, &l->repeats_end, span);
+    return due;
+}
+
 /* Sends the frames that the neighbour's credit covers. Returns the time of the next attempt. */
 static gn_time_us send_frames(struct gn_gossip_feed *f, unsigned link)
 {
@@ -127,13 +145,14 @@ static gn_time_us send_frames(struct gn_gossip_feed *f, unsigned link)
             break;
         if (has_declined(f, r, m))
             continue;
-        const gn_time_us due = gn_gossip_peer_admit(f->feeds->peers, peer, m->len);
+        const gn_time_us due = admit_frame(f, link, m);
         r->is_blocked = due > c->now;
         if (r->is_blocked)
             return due;
         const struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(peer)};
         gn_gossip_emit(c, &fx, gn_slice_of(m->frame, m->len));
         r->turn = (uint32_t)c->steps;
+        r->sent_end = (uint32_t)gn_max(r->sent_end, m->end);
     }
     return GN_TIME_NEVER;
 }

@@ -65,13 +65,14 @@ static uint32_t first_number_since(const struct gn_gossip_feed *f, gn_time_us si
     return i < f->log.len ? gn_gossip_log_at(&f->log, i)->number : f->next;
 }
 
-/* The limit stays, because a neighbour must not escape the floor by repeating its greeting. */
+/* The limit and `sent_end` stay, because a neighbour must not escape either by repeating its greeting. */
 void gn_gossip_feed_rewind(struct gn_gossip_feed *f, unsigned link)
 {
     struct gn_gossip_reader *r = &f->readers[link];
     const uint32_t start = first_number_since(f, f->feeds->links[link].since);
     *r = (struct gn_gossip_reader){.start = start,
                                    .sent = start,
+                                   .sent_end = r->sent_end,
                                    .told = start,
                                    .limit = gn_max(r->limit, f->end),
                                    .raise_at = r->raise_at,

@@ -37,13 +37,14 @@ struct gn_gossip_link {
     gn_time_us notes_due;
     gn_time_us distrusted_until; /* The neighbour has noted frames, and has not delivered them on request. */
     gn_time_us duplicate_at;
-    unsigned duplicates; /* The consecutive duplicates that the tree has brought over this link. */
-    unsigned unverified; /* The unverified feeds that count against this link. */
-    bool is_eager;       /* The link belongs to the tree. */
-    bool is_member;      /* The neighbour has the floor of a member. */
-    bool reads_notes;    /* The neighbour understands notes, and has been sent the greeting. */
-    bool has_greeted;    /* The neighbour has stated its positions, so frames may be sent. */
-    bool is_legacy;      /* The neighbour runs release 0.9.0 or 0.8.0. See legacy.h. */
+    gn_time_us repeats_end; /* The time at which the public floor would have carried the repeated frames. */
+    unsigned duplicates;    /* The consecutive duplicates that the tree has brought over this link. */
+    unsigned unverified;    /* The unverified feeds that count against this link. */
+    bool is_eager;          /* The link belongs to the tree. */
+    bool is_member;         /* The neighbour has the floor of a member. */
+    bool reads_notes;       /* The neighbour understands notes, and has been sent the greeting. */
+    bool has_greeted;       /* The neighbour has stated its positions, so frames may be sent. */
+    bool is_legacy;         /* The neighbour runs release 0.9.0 or 0.8.0. See legacy.h. */
 };
 
 /* One neighbour in one feed. */
@@ -54,6 +55,7 @@ struct gn_gossip_reader {
 
     uint32_t start;               /* The neighbour's position while `needs` is 0. */
     uint32_t sent;                /* The next number to send. */
+    uint32_t sent_end;            /* The number after the highest frame that was ever sent. */
     uint32_t told;                /* The number in this node's last note. */
     uint32_t announced;           /* That number in a quiet feed on a lazy link, unless a request has followed. */
     uint32_t gap_told;            /* The value of `needs` for which the flag GAP was last sent. */

@@ -150,6 +150,26 @@ static void many_short_backlogs_do_not_displace_the_window_of_another_topic(void
     assert_int_equal(info().cached, 25);
 }
 
+static void frames_that_are_requested_again_and_again_are_sent_at_the_floor(void **)
+{
+    static const uint8_t data[16384U - GN_GOSSIP_MESSAGE_HEAD - GN_GOSSIP_FRAME_COST];
+    const struct gossip_bus_member *m = &bus.members[0];
+    gn_gossip_set_budget(m->engine,
+                         (size_t)1 << 20); /* The budget holds 64 such frames, and the floor is two a second. */
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(gossip_bus_say(&bus, 0, data, sizeof data), GN_OK);
+    const struct gn_gossip_note request = {.feed = gossip_puppet_feed(&m->contact.id, m->heard[0].message.session),
+                                           .next = 1,
+                                           .supply = GN_GOSSIP_SUPPLY_CREDIT,
+                                           .credit = UINT32_MAX,
+                                           .must_restart = true};
+    for (unsigned i = 0; i < 1000; i++) {
+        send_note(1, request);
+        gossip_bus_run(&bus, GN_MS(10));
+    }
+    assert_in_range(sent[GN_GOSSIP_MESSAGE], 4 + 64 + 20, 4 + 64 + 22);
+}
+
 static void only_an_unknown_feed_needs_a_recent_date(void **)
 {
     assert_int_equal(gossip_puppet_message(&bus, 1, (struct gossip_puppet_message){1, 1, 1, 3600}), GN_E_EXPIRED);
@@ -296,6 +316,7 @@ int main(void)
         TEST(frames_above_the_rate_limit_are_dropped_without_a_ban),
         TEST(a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed),
         TEST(many_short_backlogs_do_not_displace_the_window_of_another_topic),
+        TEST(frames_that_are_requested_again_and_again_are_sent_at_the_floor),
         TEST(only_an_unknown_feed_needs_a_recent_date),
         TEST(a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame),
         TEST(a_source_that_greets_again_or_passes_a_gap_is_replaced),
