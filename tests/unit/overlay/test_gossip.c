@@ -271,8 +271,7 @@ static void a_message_published_before_there_is_a_neighbour_is_heard(void **stat
     assert_int_equal(gossip_bus_join(b, 1), GN_OK);
     assert_int_equal(gossip_bus_say(b, 1, "a", 1), GN_OK);
     assert_int_equal(neighbours(b, 1), 0);
-    while (neighbours(b, 1) == 0) /* The next search of the other member finds the publisher. */
-        gossip_bus_run(b, GN_MS(100));
+    gossip_bus_run(b, GN_SECONDS(10)); /* The next search of the other member finds the publisher. */
     assert_int_equal(b->members[0].heard_len, 1);
     assert_int_equal(gossip_bus_say(b, 1, "b", 1), GN_OK);
     assert_int_equal(b->members[0].heard_len, 2);
