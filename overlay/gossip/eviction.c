@@ -87,7 +87,7 @@ static uint64_t weight_of_backlog(const struct gn_gossip_feed *f)
     return f->log.len + f->early.len > 1U ? f->log.cost + f->early.cost : f->log.len + f->early.len;
 }
 
-/* The largest topic loses first. A stranger could otherwise fill one topic with many short
+/* The largest topic comes first. A stranger could otherwise fill one topic with many short
  * backlogs, and so displace the windows of all other topics. */
 static bool is_longer_backlog(const struct gn_gossip_feed *f, const struct gn_gossip_feed *other)
 {
