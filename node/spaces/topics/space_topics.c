@@ -499,7 +499,10 @@ static void retire_current_topic(struct gn_space_topics *t)
 {
     if (!t->gossip)
         return;
-    struct gossip_topic *g = GN_CONTAINER_OF(gn_list_last(&t->gossip_topics), struct gossip_topic, node);
+    struct gn_list_node *newest = gn_list_last(&t->gossip_topics);
+    GN_CHECK(newest != nullptr);
+    struct gossip_topic *g = GN_CONTAINER_OF(newest, struct gossip_topic, node);
+    GN_CHECK(g->subscription == t->gossip);
     g->source.is_retired = true;
     g->active_at = g->retired_at = gn_os_clock_now();
     t->gossip = NULL;
