@@ -18,7 +18,7 @@ struct gn_gossip_kept {
     uint32_t posts_before; /* The posts of this node in those frames. */
     uint32_t number, end;  /* The number of the first message, and the number after the last message. */
     uint32_t len;
-    [[gnu::counted_by(len)]] uint8_t frame[];
+    uint8_t frame[] __attribute__((counted_by(len)));
 };
 
 struct gn_gossip_log {
