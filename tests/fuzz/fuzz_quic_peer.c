@@ -127,7 +127,7 @@ static void seed_handshakes(unsigned arrangement)
     fuzz_seed_end();
 }
 
-/* Moves, repeated packets and early packets. The seeds are harmless, because they also run with a system's ngtcp2. */
+/* Moves, repeated packets and early packets. */
 static void seed_walks(unsigned arrangement)
 {
     static const uint8_t steps[][2] = {{QUIC_WALK_KEEP, 0},   {QUIC_WALK_MOVE, 1},     {QUIC_WALK_OUTAGE, 2},
