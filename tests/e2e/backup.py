@@ -22,7 +22,8 @@ NOT_LISTINGS = {
     "/v1/topics/{topic}", "/v1/kv/{space}/{key}", "/v1/kv/{space}/watch", "/v1/files/{root}", "/v1/transfers/{id}",
     "/v1/services/{service}/streams/{number}", "/v1/streams/{peer}/{service}", "/v1/files/{root}/entries/{path}"}
 # These fields count the activity since the start, or contain the node's address or the current time.
-VOLATILE = {"link", "served", "members", "received_bytes", "sent_bytes", "reached", "rate", "detail", "used", "cursor", "forgotten_ms"}
+VOLATILE = {"link", "served", "members", "received_bytes", "sent_bytes", "reached", "rate", "detail", "used", "cursor", "forgotten_ms",
+            "snapshot_at"}
 
 
 def say(node, *args, stdin=None):
