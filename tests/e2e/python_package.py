@@ -613,6 +613,7 @@ def the_package_matches_the_openapi_description():
         ours = {field.name for field in dataclasses.fields(model)}
         fields.pop("value_base64", None)  # The package decodes this field into `value`.
         ours |= {"node", "host"} if model is ghostnet.KeyInfo else set()  # These fields would slow every listing, so the package does not request them.
+        ours |= {"deleted"} if model is ghostnet.KeyInfo else set()  # Only a page of changes has this field, and the package requests none.
         difference = ours - fields.keys() if model in PARTIAL_MODELS else ours ^ fields.keys()
         check(not difference, f"{model.__name__} in bindings/python/ghostnet/models.py differs from the API in {difference}")
 
