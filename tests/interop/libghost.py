@@ -297,11 +297,12 @@ class Client:
 
     def fetch(self, link: str) -> bytes:
         content = id_of(link.removeprefix("ghost:").split("?")[0])
-        for provider in self.providers(hashlib.blake2b(b"ghostnet/2 file discovery", digest_size=32, key=content).digest()):
+        discovery_key = hashlib.blake2b(b"ghostnet/2 file discovery", digest_size=32, key=content).digest()
+        for provider in self.providers(discovery_key):
+            proof = hashlib.blake2b(b"ghostnet/2 file proof" + self.id + provider.id, digest_size=16, key=content).digest()
             connection = self.connect(provider)
-            stream = connection.open()
-            connection.write(stream, b"\x02" + b"\x01\x01\0\0" + content + bytes(8))
-            info = self._file_reply(connection, stream)
+            stream = FileStream(connection)
+            info = stream.request(FILE_INFO, 0, discovery_key + bytes(8) + proof)
             length, root = int.from_bytes(info[:8], "big"), info[8:40]
             if blake(32, b"ghostnet/1 file" + info[:40]) != content:
                 raise Refused("the length and root of another file")
@@ -309,20 +310,43 @@ class Client:
             data = b""
             for first in range(0, leaves, GROUP):
                 count = min(GROUP, leaves - first)
-                connection.write(stream, b"\x01\x02\x01\0" + content + first.to_bytes(4, "big") + count.to_bytes(4, "big"))
-                data += check_group(self._file_reply(connection, stream), first, count, leaves, root)
+                reply = stream.request(FILE_RANGE, WANT_PROOF, discovery_key + first.to_bytes(4, "big") + count.to_bytes(4, "big") + proof)
+                data += check_group(reply, first, count, leaves, root)
             connection.close()
             if len(data) != length:
                 raise Refused("not as long as promised")
             return data
         raise KeyError(link)
 
-    @staticmethod
-    def _file_reply(connection: Connection, stream: int) -> bytes:
-        head = connection.read(stream, 8)
+
+FILE_INFO, FILE_RANGE, WANT_PROOF = 1, 2, 1
+
+
+class FileStream:
+    """Files, Frames: a stream of file requests, whose replies arrive in uncompressed frames."""
+
+    def __init__(self, connection: Connection) -> None:
+        self.connection, self.stream, self.unread = connection, connection.open(), b""
+        offer = bytes([2, FILE_INFO, 0, 0]) + b"ghostnet/1 offer of frames, v1:\0" + bytes(24)
+        connection.write(self.stream, b"\x02" + offer)
+        if connection.read(self.stream, 8) != b"frames/1":
+            raise Refused("the provider has not accepted the offer of frames")
+
+    def read(self, size: int) -> bytes:
+        while len(self.unread) < size:
+            head = self.connection.read(self.stream, 8)
+            if len(head) < 8 or head[:4] != head[4:]:
+                raise Refused("a frame is truncated, or is compressed although the offer did not allow that")
+            self.unread += self.connection.read(self.stream, int.from_bytes(head[:4], "big"))
+        data, self.unread = self.unread[:size], self.unread[size:]
+        return data
+
+    def request(self, operation: int, flags: int, arguments: bytes) -> bytes:
+        self.connection.write(self.stream, bytes([2, operation, flags, 0]) + arguments)
+        head = self.read(8)
         if head[2] != OK:
             raise Refused(f"status {head[2]}")
-        return connection.read(stream, int.from_bytes(head[4:], "big"))
+        return self.read(int.from_bytes(head[4:], "big"))
 
 
 def check_group(raw: bytes, first: int, count: int, leaves: int, root: bytes) -> bytes:
