@@ -720,7 +720,7 @@ def a_long_list_is_asked_for_page_by_page():
 
     def pages(request):
         asked.append(request.split(b"\r\n")[0].decode())
-        first = b"after" not in request
+        first = b"after=one" not in request
         entry = {"key": "one" if first else "two", "version": 1, "size": 1, "expires": 4102444800}
         return http_answer(json.dumps({"space": KEY, "entries": [entry], "more": first}).encode())
 

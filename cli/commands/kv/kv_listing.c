@@ -75,8 +75,7 @@ static struct gn_rpc_target target_at(const struct reading *r, const char *param
 {
     struct gn_rpc_target target = *r->config->target;
     gn_rpc_target_query(&target, "prefix", gn_slice_str(r->config->prefix));
-    if (position[0])
-        gn_rpc_target_query(&target, parameter, gn_slice_str(position));
+    gn_rpc_target_query(&target, parameter, gn_slice_str(position));
     return target;
 }
 
