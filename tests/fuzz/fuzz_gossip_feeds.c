@@ -69,7 +69,7 @@ static void act(const uint8_t *action)
     static const enum gn_gossip_input_type inputs[] = {GN_GOSSIP_IN_FULL, GN_GOSSIP_IN_ROOM,
                                                        GN_GOSSIP_IN_ROOM, GN_GOSSIP_IN_POST_PROMPT,
                                                        GN_GOSSIP_IN_POST, GN_GOSSIP_IN_PUBLISH};
-    const size_t from = 1U + action[0] % 2U, len = action[3] * 64U;
+    const size_t from = 1U + action[0] % 2U, len = (size_t)action[3] * 64U;
     const unsigned kind = action[0] / 2U % 16U;
     struct gn_gossip_input in = {.type = inputs[action[1] % GN_ARRAY_LEN(inputs)],
                                  .peer = bus.members[1U + action[2] % 3U].contact,
