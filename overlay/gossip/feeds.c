@@ -274,7 +274,7 @@ static struct gn_gossip_feed *first_feed(const struct gn_list *list)
 static struct gn_gossip_feed *longest_idle_feed(struct gn_gossip_feeds *fs)
 {
     GN_CHECK(fs->verified_len > 1U);
-    if (first_feed(&fs->verified) == fs->own)
+    if (fs->own && first_feed(&fs->verified) == fs->own)
         gn_list_move_back(&fs->verified, &fs->own->node);
     return first_feed(&fs->verified);
 }
@@ -364,10 +364,10 @@ bool gn_gossip_feeds_are_sound(const struct gn_gossip_feeds *fs)
             return false;
         len++;
         busy += f->flow.is_busy;
-        cost += f->log.cost + f->early.cost;
+        cost += (size_t)(f->log.cost + f->early.cost);
     }
     GN_GOSSIP_EACH_LINK (i, fs)
-        unverified += gn_min(fs->links[i].unverified, UNVERIFIED_MAX);
+        unverified += (size_t)gn_min(fs->links[i].unverified, UNVERIFIED_MAX);
     return len == fs->verified_len && len <= VERIFIED_MAX && len + unverified == gn_map_len(&fs->by_key) &&
            busy == fs->busy_len && cost == fs->cost;
 }

@@ -28,7 +28,7 @@ struct gn_gossip_log {
 };
 
 /* Returns the part of the budget, and of a credit, that the frame uses. */
-static inline uint64_t gn_gossip_kept_cost(const struct gn_gossip_kept *m)
+static inline size_t gn_gossip_kept_cost(const struct gn_gossip_kept *m)
 {
     return m->len + GN_GOSSIP_FRAME_COST;
 }

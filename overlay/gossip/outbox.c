@@ -63,6 +63,7 @@ size_t gn_gossip_outbox_len(const struct gn_gossip_outbox *box)
 /* Moves the first payload of `rest` into `data`. The decoder has checked the lengths. */
 static void take_payload(struct gn_gossip_message *m)
 {
+    GN_CHECK(m->rest.len >= LENGTH_BYTES);
     const size_t len = gn_load_u16(m->rest.data);
     GN_CHECK(LENGTH_BYTES + len <= m->rest.len);
     m->data = gn_slice_of(m->rest.data + LENGTH_BYTES, len);

@@ -35,6 +35,7 @@ static uint64_t window_of(const struct gn_gossip_feed *f)
     const struct gn_gossip_feeds *fs = f->feeds;
     const size_t topics = fs->core->busy_topics + (fs->busy_len == 0);
     const size_t feeds = fs->busy_len + !f->flow.is_busy;
+    GN_CHECK(topics > 0 && feeds > 0); /* A busy feed is counted in its topic, and a busy topic in the node. */
     return gn_max(fs->core->budget / WINDOW_PARTS / (topics * feeds), WINDOW_MIN);
 }
 

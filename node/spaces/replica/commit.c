@@ -329,7 +329,7 @@ enum gn_err gn_commit_reserve(struct gn_spaces_store *s, size_t len, bool use_re
 enum gn_err gn_spaces_store_pin(struct gn_spaces_store *s, size_t len)
 {
     GN_CHECK(!s->open.is_pinned);
-    const enum gn_err err = gn_commit_reserve(s, gn_min(len, (size_t)GN_SPACE_ATOMIC_MAX), false, true);
+    const enum gn_err err = gn_commit_reserve(s, (size_t)gn_min(len, GN_SPACE_ATOMIC_MAX), false, true);
     s->open.is_pinned = !err;
     return err;
 }

@@ -159,7 +159,7 @@ static void *resize_object(void *sandbox, void *old, size_t old_size, size_t siz
     if (!old && !admit_new_object(sandbox, size))
         return NULL;
     void *object = allocate_object(sandbox, size);
-    if (object && old_size > 0)
+    if (object && old)
         memcpy(object, old, old_size);
     return object;
 }
