@@ -23,7 +23,7 @@ suite=trixie
 checksums='382c15bf66b630f26021631b25b7eb1feac42c67c1d6826189d61091dfaa4d09  ngtcp2_1.11.0.orig.tar.xz
 a9dd28970977e6802a3eaf2cfaeae6d0fae60c8d2c0f2c4ce600036a7998ee9a  nghttp3_1.8.0.orig.tar.xz'
 
-# apply_patch FOLDER FILE: exits with 3 on failure, so that ./dev does not fall back to the system's libraries.
+# apply_patch FOLDER FILE: exits with 3 on failure, so that ./dev does not continue with the sources of an earlier download.
 apply_patch() { patch -d "$1" -p1 --batch --forward --fuzz=0 --no-backup-if-mismatch --quiet <"$2" || { say "cannot apply $2" && exit 3; }; }
 
 # unpack_library NAME DOWNLOADS FOLDER: the files get the current time, so that a build notices a new revision.
