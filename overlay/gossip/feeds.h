@@ -82,10 +82,10 @@ struct gn_gossip_flow {
 struct gn_gossip_repair {
     unsigned source; /* The link that has the credit, or that was asked for the frames of a quiet feed. */
     unsigned sender; /* The link that has brought the last new frame. */
-    unsigned former; /* The source that was forgotten, until another one is chosen. */
+    unsigned former; /* The source that was forgotten, until a new source is chosen. */
     unsigned attempts;
     uint32_t mark, owed; /* A wait ends at the number `mark`, and the source had noted `owed`. 0 means no wait. */
-    uint32_t gap_noted;  /* The value of `next` at which the neighbours were last told of a gap. */
+    uint32_t gap_noted;  /* The value of `next` at which this node last reported a gap. */
     gn_time_us marked_at;
     uint64_t marked_end;
     bool is_lacking; /* A neighbour has noted frames that this node can still get. */

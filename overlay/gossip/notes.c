@@ -25,7 +25,7 @@ static uint32_t gap_end_for(const struct gn_gossip_feed *f, const struct gn_goss
     return r->needs > 0 ? gn_gossip_feed_gap_end(f, r->needs) : 0;
 }
 
-/* Returns true if the neighbour lacks a frame that it was neither sent nor told of. */
+/* Returns true if the neighbour lacks a frame that this node has neither sent nor noted to it. */
 static bool is_uninformed(const struct gn_gossip_feed *f, const struct gn_gossip_reader *r)
 {
     return r->told < f->next && r->sent < f->next;

@@ -1042,7 +1042,7 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes
         return GN_E_EXISTS;
 
     /* On a new stream, a search first requests one leaf. An outdated provider would reset the stream at a request for
-     * checksums, and could then not be told from a busy one. */
+     * checksums, and would then look like a busy provider. */
     if (is_search && c->client.is_extended) {
         *bytes = (end - start) * SUMS_WINDOW_BYTES;
         return request_sums(c, g, act, end - start);
