@@ -146,12 +146,12 @@ static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX], bool is_t
     return err;
 }
 
-static enum gn_quic_cc congestion_control_of(const struct gn_config *c)
+static enum gn_qengine_cc congestion_control_of(const struct gn_config *c)
 {
     const char *text = gn_config_text(c, GN_CONF_CONGESTION);
     if (strcmp(text, "bbr") == 0)
-        return GN_QUIC_CC_BBR;
-    return strcmp(text, "cubic") == 0 ? GN_QUIC_CC_CUBIC : GN_QUIC_CC_AUTO;
+        return GN_QENGINE_CC_BBR;
+    return strcmp(text, "cubic") == 0 ? GN_QENGINE_CC_CUBIC : GN_QENGINE_CC_AUTO;
 }
 
 /* A node that has only joined the public network serves no unknown peers, unless its settings say so. */

@@ -328,7 +328,7 @@ static void emit_path(gn_api_metric_fn emit, void *data, struct gn_api_metric *m
 static void emit_paths(struct gn_node *n, const struct gn_traversal_status *reach, gn_api_metric_fn emit, void *data)
 {
     const struct gn_links *links = gn_host_links(n->host);
-    struct gn_quic_counters quic;
+    struct gn_qengine_counters quic;
     gn_links_counters(links, &quic);
     struct gn_api_metric m = {
         .name = "ghostnet_connection_paths", .help = "Established connections, by path.", .type = GN_API_GAUGE};

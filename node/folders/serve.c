@@ -16,7 +16,7 @@
 #include "transport/link/link_admission.h"
 
 #define STREAMS_MAX 128U /* Maximum number of admitted streams. */
-#define BLOCK_BYTES (GN_QUIC_WRITE_MAX - GN_FRAMES_HEADER)
+#define BLOCK_BYTES (GN_QENGINE_WRITE_MAX - GN_FRAMES_HEADER)
 #define BLOCKS_MAX 64U           /* Maximum number of blocks of all streams. */
 #define LENT_ALWAYS 5U           /* Number of compressed blocks that a stream may always pass to QUIC. */
 #define COPY_MAX ((size_t)65536) /* Replies up to this total size are copied to QUIC, which frees their block. */

@@ -1238,7 +1238,7 @@ static enum gn_err make_links(struct gn_host *h)
     if (err)
         return err;
     h->links = gn_uv_links_links(h->uv_links);
-    gn_quic_set_keyed(gn_links_quic(h->links), has_network_key(h));
+    gn_qengine_set_keyed(gn_links_quic(h->links), has_network_key(h));
     gn_links_set_directory(h->links, list_table_addrs, h);
     gn_link_info_watch(h->links, report_connection, h);
     host_query_start(h);

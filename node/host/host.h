@@ -51,7 +51,7 @@ struct gn_host_config {
     bool links;                       /* Enables QUIC, which large values and files need. */
     uint32_t connections_max;
     struct gn_budget *budget; /* Limits the bandwidth of the connections. Must outlive the host. NULL means no limit. */
-    enum gn_quic_cc congestion;
+    enum gn_qengine_cc congestion;
     bool hidden; /* Hides membership from eavesdroppers. All nodes of a network must use the same value. */
     bool stun;   /* Answers STUN requests from anyone. A private network should leave this off. */
     struct gn_host_journal *journal; /* Records the overlay's inputs. Must outlive the host. NULL disables recording. */
@@ -62,7 +62,7 @@ typedef void (*gn_host_op_fn)(void *data, const struct gn_op_event *event);
 struct gn_host_counters {
     struct gn_os_udp_counters udp;
     struct gn_demux_counters demux;
-    struct gn_quic_counters quic; /* The QUIC counters, which are all zero if QUIC is disabled. */
+    struct gn_qengine_counters quic; /* The QUIC counters, which are all zero if QUIC is disabled. */
     uint64_t store_commits, store_errors;
     enum gn_err store_last_error; /* The latest write error. A successful commit resets it to GN_OK. */
 };

@@ -167,11 +167,11 @@ static const struct gn_links_driver driver = {.now = now_of, .wake = mark_stream
 
 static bool handle_quic_events(struct streams_node *s)
 {
-    struct gn_quic_event ev;
+    struct gn_qengine_event ev;
     bool any = false;
 
-    while (gn_quic_next_event(gn_links_quic(s->links), &ev)) {
-        if (ev.type == GN_QUIC_CONNECTED && !ev.inbound) {
+    while (gn_qengine_next_event(gn_links_quic(s->links), &ev)) {
+        if (ev.type == GN_QENGINE_CONNECTED && !ev.inbound) {
             s->shard->totals.streams.connected++;
             s->shard->totals.streams.resumed += ev.resumed;
         }
@@ -183,11 +183,11 @@ static bool handle_quic_events(struct streams_node *s)
 
 static bool send_trains(struct streams_node *s)
 {
-    uint8_t buf[GN_QUIC_TRAIN_MIN];
+    uint8_t buf[GN_QENGINE_TRAIN_MIN];
     struct gn_udp_train train;
     bool any = false;
 
-    while (gn_quic_send(gn_links_quic(s->links), &train, buf, sizeof buf, now_of(s))) {
+    while (gn_qengine_send(gn_links_quic(s->links), &train, buf, sizeof buf, now_of(s))) {
         for (size_t at = 0; at < train.len; at += train.segment) {
             size_t len = train.len - at < train.segment ? train.len - at : train.segment;
             struct gn_testbed_datagram d = {.to = train.remote,
@@ -213,11 +213,11 @@ void gn_streams_pump(struct gn_shard *l, struct gn_testbed_node *n)
     }
     s->pumping = true;
     for (unsigned i = 0; i < ROUNDS_MAX && s->awake; i++) {
-        struct gn_quic *quic = gn_links_quic(s->links);
+        struct gn_qengine *quic = gn_links_quic(s->links);
 
         s->awake = false;
-        if (gn_quic_deadline(quic) <= now_of(s)) {
-            gn_quic_expire(quic, now_of(s));
+        if (gn_qengine_deadline(quic) <= now_of(s)) {
+            gn_qengine_expire(quic, now_of(s));
         }
         bool any = handle_quic_events(s);
         gn_links_rest(s->links);
@@ -243,7 +243,7 @@ bool gn_streams_receive(struct gn_shard *l, struct gn_testbed_node *to, const st
     packet.remote.port = w->nats ? p->from_port : packet.remote.port;
     s->method = p->method;
     s->why = p->why;
-    gn_quic_receive(gn_links_quic(s->links), &packet, now_of(s));
+    gn_qengine_receive(gn_links_quic(s->links), &packet, now_of(s));
     s->awake = true;
     gn_streams_pump(l, to);
     return true;
@@ -254,7 +254,7 @@ bool gn_streams_receive(struct gn_shard *l, struct gn_testbed_node *to, const st
 gn_time_us gn_streams_deadline(const struct gn_shard *l, const struct gn_testbed_node *n)
 {
     const struct streams_node *s = streams_node_of(l->testbed, n);
-    gn_time_us due = gn_quic_deadline(gn_links_quic(s->links));
+    gn_time_us due = gn_qengine_deadline(gn_links_quic(s->links));
 
     if (s->awake) { /* Work is left over, so continue immediately, like the next iteration of an event loop. */
         return gn_time_add(gn_testbed_node_now(l, n), 1);
@@ -271,7 +271,7 @@ void gn_streams_timer(struct gn_shard *l, struct gn_testbed_node *n)
         gn_links_sweep(s->links);
         s->sweep_at = gn_time_add(now, GN_LINKS_SWEEP);
     }
-    s->awake = s->awake || gn_quic_deadline(gn_links_quic(s->links)) <= now;
+    s->awake = s->awake || gn_qengine_deadline(gn_links_quic(s->links)) <= now;
     gn_streams_pump(l, n);
 }
 
@@ -341,7 +341,7 @@ enum gn_err gn_streams_begin(struct gn_shard *l, struct gn_testbed_node *n, cons
 
 static void add_counters(struct gn_testbed_totals *out, const struct streams_node *s)
 {
-    struct gn_quic_counters c;
+    struct gn_qengine_counters c;
 
     gn_links_counters(s->links, &c);
     out->streams.dials += c.dials;

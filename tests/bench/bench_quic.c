@@ -23,7 +23,7 @@
 
 struct options {
     uint64_t bytes;
-    enum gn_quic_cc cc;
+    enum gn_qengine_cc cc;
     bool plain, v4, json;
     unsigned runs;
     size_t payload;
@@ -33,11 +33,11 @@ struct end {
     uv_loop_t loop;
     struct gn_uv_udp_pool *pool;
     struct gn_uv_udp *udp;
-    struct gn_quic *quic;
+    struct gn_qengine *quic;
     struct gn_uv_quic *driver;
     const struct options *options;
     bool sends;
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     int64_t stream;
     uint64_t done;
     gn_time_us started, ended;
@@ -78,7 +78,7 @@ static void send_more(struct end *e)
     while (e->done < e->options->bytes) {
         const uint64_t left = e->options->bytes - e->done;
         const size_t len = left < PIECE ? (size_t)left : PIECE;
-        const enum gn_err err = gn_quic_stream_lend(e->quic, e->conn, e->stream, gn_slice_of(e->piece, len), NULL);
+        const enum gn_err err = gn_qengine_stream_lend(e->quic, e->conn, e->stream, gn_slice_of(e->piece, len), NULL);
 
         if (err == GN_E_FULL) {
             return;
@@ -88,42 +88,42 @@ static void send_more(struct end *e)
         }
         e->done += len;
     }
-    if (gn_quic_stream_finish(e->quic, e->conn, e->stream) != GN_OK) {
+    if (gn_qengine_stream_finish(e->quic, e->conn, e->stream) != GN_OK) {
         die("finish");
     }
 }
 
-static void on_event(void *owner, const struct gn_quic_event *ev)
+static void on_event(void *owner, const struct gn_qengine_event *ev)
 {
     struct end *e = owner;
 
     switch ((int)ev->type) {
-    case GN_QUIC_CONNECTED:
+    case GN_QENGINE_CONNECTED:
         e->conn = ev->conn;
         e->started = gn_uv_quic_now();
         if (e->sends) {
-            if (gn_quic_stream_open(e->quic, &e->stream, ev->conn) != GN_OK) {
+            if (gn_qengine_stream_open(e->quic, &e->stream, ev->conn) != GN_OK) {
                 die("stream");
             }
             send_more(e);
         }
         break;
-    case GN_QUIC_WRITABLE:
+    case GN_QENGINE_WRITABLE:
         send_more(e);
         break;
-    case GN_QUIC_STREAM_DATA:
+    case GN_QENGINE_STREAM_DATA:
         e->done += ev->data.len;
-        if (gn_quic_stream_consume(e->quic, ev->conn, ev->stream, ev->data.len) != GN_OK) {
+        if (gn_qengine_stream_consume(e->quic, ev->conn, ev->stream, ev->data.len) != GN_OK) {
             die("consume");
         }
         if (ev->fin) {
             e->ended = gn_uv_quic_now();
-            if (gn_quic_close(e->quic, ev->conn, 0, e->ended) != GN_OK) {
+            if (gn_qengine_close(e->quic, ev->conn, 0, e->ended) != GN_OK) {
                 die("close");
             }
         }
         break;
-    case GN_QUIC_CLOSED:
+    case GN_QENGINE_CLOSED:
         if (!e->sends) {
             break; /* our own close: its packet still has to leave */
         }
@@ -145,7 +145,7 @@ static void open_end(struct end *e, const struct options *o, bool sends, struct 
                                          .owner = e,
                                          .no_gso = o->plain,
                                          .no_gro = o->plain};
-    struct gn_quic_config quic = {.alloc = gn_alloc_default(), .cc = o->cc, .loopback_payload = o->payload};
+    struct gn_qengine_config quic = {.alloc = gn_alloc_default(), .cc = o->cc, .loopback_payload = o->payload};
     struct gn_uv_udp_config with_pool = udp;
 
     memset(e, 0, sizeof *e);
@@ -161,7 +161,7 @@ static void open_end(struct end *e, const struct options *o, bool sends, struct 
     with_pool.pool = e->pool;
     if (gn_uv_udp_new(&e->udp, &with_pool) != GN_OK || gn_uv_udp_open(e->udp, &any) != GN_OK ||
         gn_uv_udp_bound(e->udp, bound, any.family) != GN_OK ||
-        gn_quic_new(&e->quic, &quic, gn_uv_quic_now()) != GN_OK) {
+        gn_qengine_new(&e->quic, &quic, gn_uv_quic_now()) != GN_OK) {
         die("endpoint");
     }
     const struct gn_uv_quic_config driver = {
@@ -204,7 +204,7 @@ static void receive_all(const struct options *o, int to_parent)
     uv_timer_t grace;
 
     open_end(&e, o, false, &hello.addr);
-    hello.id = *gn_quic_id(e.quic);
+    hello.id = *gn_qengine_id(e.quic);
     const double before = cpu_seconds(RUSAGE_SELF);
 
     if (write(to_parent, &hello, sizeof hello) != (ssize_t)sizeof hello) {
@@ -222,7 +222,7 @@ static void receive_all(const struct options *o, int to_parent)
     if (write(to_parent, &r, sizeof r) != (ssize_t)sizeof r) {
         die("pipe");
     }
-    gn_quic_free(e.quic);
+    gn_qengine_free(e.quic);
     exit(0);
 }
 
@@ -233,7 +233,7 @@ static struct report run_once(const struct options *o)
     struct gn_addr bound;
     struct report r;
     int fds[2];
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     if (pipe(fds) != 0) {
         die("pipe");
@@ -255,7 +255,7 @@ static struct report run_once(const struct options *o)
     open_end(&e, o, true, &bound);
     const double before = cpu_seconds(RUSAGE_SELF);
 
-    if (gn_quic_dial(e.quic, &conn, &hello.id, &hello.addr, NULL, gn_uv_quic_now()) != GN_OK) {
+    if (gn_qengine_dial(e.quic, &conn, &hello.id, &hello.addr, NULL, gn_uv_quic_now()) != GN_OK) {
         die("dial");
     }
     gn_uv_quic_pump(e.driver);
@@ -267,7 +267,7 @@ static struct report run_once(const struct options *o)
     }
     (void)close(fds[0]);
     (void)waitpid(child, NULL, 0);
-    gn_quic_free(e.quic);
+    gn_qengine_free(e.quic);
     (void)uv_loop_close(&e.loop);
     free(e.piece);
     if (!o->json) {
@@ -307,9 +307,9 @@ static void parse(struct options *o, int argc, char **argv)
             o->runs = (unsigned)strtoul(value, NULL, 10);
             i++;
         } else if (strcmp(argv[i], "--cc") == 0) {
-            o->cc = strcmp(value, "bbr") == 0     ? GN_QUIC_CC_BBR
-                    : strcmp(value, "cubic") == 0 ? GN_QUIC_CC_CUBIC
-                                                  : GN_QUIC_CC_AUTO;
+            o->cc = strcmp(value, "bbr") == 0     ? GN_QENGINE_CC_BBR
+                    : strcmp(value, "cubic") == 0 ? GN_QENGINE_CC_CUBIC
+                                                  : GN_QENGINE_CC_AUTO;
             i++;
         } else {
             (void)fprintf(

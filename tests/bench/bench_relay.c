@@ -290,7 +290,7 @@ static void begin_end(struct end *e, size_t i)
         die("an endpoint cannot be made");
     e->links = gn_uv_links_links(e->uv_links);
     engine.links = e->links;
-    engine.self = *gn_quic_id(gn_links_quic(e->links));
+    engine.self = *gn_qengine_id(gn_links_quic(e->links));
     if (gn_traversal_engine_new(&e->engine, &engine))
         die("an engine cannot be made");
     if (e->is_home)
@@ -351,7 +351,7 @@ static void on_tick(uv_timer_t *timer)
     }
     while (now > b.began && asked < b.askers && asked < b.askers * (now - b.began) / span) {
         struct end *e = &b.ends[b.homes + asked];
-        e->home = *gn_quic_id(gn_links_quic(b.ends[asked % b.homes].links));
+        e->home = *gn_qengine_id(gn_links_quic(b.ends[asked % b.homes].links));
         ask(e);
         asked++;
     }

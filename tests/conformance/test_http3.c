@@ -227,9 +227,9 @@ static int64_t play_step(struct h3_pair *p, const char *at, const char *end, int
     bool reset = false;
     const char kind = *at++;
     if (kind == 'u')
-        assert_int_equal(gn_quic_stream_open_oneway(me->q, &last, me->conn), GN_OK);
+        assert_int_equal(gn_qengine_stream_open_oneway(me->q, &last, me->conn), GN_OK);
     else if (kind == 'b')
-        assert_int_equal(gn_quic_stream_open(me->q, &last, me->conn), GN_OK);
+        assert_int_equal(gn_qengine_stream_open(me->q, &last, me->conn), GN_OK);
     while (at < end) {
         char pair_of[3] = {at[0], at[0] && at[1] ? at[1] : '\0', '\0'};
         if (*at == '[') {
@@ -243,11 +243,11 @@ static int64_t play_step(struct h3_pair *p, const char *at, const char *end, int
             at += 2;
         }
     }
-    const enum gn_err err = gn_quic_stream_write(me->q, me->conn, last, gn_slice_of(b.at, b.len), fin);
+    const enum gn_err err = gn_qengine_stream_write(me->q, me->conn, last, gn_slice_of(b.at, b.len), fin);
     assert_true(err == GN_OK || err == GN_E_CLOSED || err == GN_E_CANCELLED);
     h3_pair_run(p, GN_MS(100));
     if (reset)
-        (void)gn_quic_stream_reset(me->q, me->conn, last, 0x10c);
+        (void)gn_qengine_stream_reset(me->q, me->conn, last, 0x10c);
     h3_pair_run(p, GN_MS(100));
     return last;
 }
@@ -272,9 +272,9 @@ static unsigned status_of(const struct h3_pair *p)
 static bool is_right(struct h3_pair *p, const struct row *row, char *got, size_t cap)
 {
     const struct quic_side *me = &p->quic.side[0];
-    const struct gn_quic_event *reset = &me->last[GN_QUIC_STREAM_RESET];
-    const unsigned closed = me->events[GN_QUIC_CLOSED] ? (unsigned)me->last[GN_QUIC_CLOSED].app_error : 0;
-    const unsigned refused = me->events[GN_QUIC_STREAM_RESET] ? (unsigned)reset->app_error : 0;
+    const struct gn_qengine_event *reset = &me->last[GN_QENGINE_STREAM_RESET];
+    const unsigned closed = me->events[GN_QENGINE_CLOSED] ? (unsigned)me->last[GN_QENGINE_CLOSED].app_error : 0;
+    const unsigned refused = me->events[GN_QENGINE_STREAM_RESET] ? (unsigned)reset->app_error : 0;
     (void)snprintf(got, cap, "closed with 0x%x, refused with 0x%x, status %u", closed, refused, status_of(p));
     switch (row->want) {
     case ANSWER:

@@ -160,15 +160,15 @@ static struct gn_h3 *new_engine(struct app *a)
     return h;
 }
 
-static struct gn_quic_event event_of(struct app *a, unsigned what, struct gn_slice data)
+static struct gn_qengine_event event_of(struct app *a, unsigned what, struct gn_slice data)
 {
-    static const enum gn_quic_event_type types[] = {GN_QUIC_STREAM_DATA,    GN_QUIC_STREAM_DATA,  GN_QUIC_STREAM_DATA,
-                                                    GN_QUIC_STREAM_DATA,    GN_QUIC_STREAM_RESET, GN_QUIC_WRITABLE,
-                                                    GN_QUIC_STREAM_STOPPED, GN_QUIC_STREAM_CLOSED};
+    static const enum gn_qengine_event_type types[] = {
+        GN_QENGINE_STREAM_DATA,  GN_QENGINE_STREAM_DATA, GN_QENGINE_STREAM_DATA,    GN_QENGINE_STREAM_DATA,
+        GN_QENGINE_STREAM_RESET, GN_QENGINE_WRITABLE,    GN_QENGINE_STREAM_STOPPED, GN_QENGINE_STREAM_CLOSED};
     const unsigned kind = what >> 5U;
     const unsigned number = what & 31U; /* client's streams: 0, 2, 4, 6, 8 ... */
-    struct gn_quic_event e = {.type = types[kind], .stream = (int64_t)number * 2, .app_error = 0x10c};
-    if (e.type == GN_QUIC_STREAM_DATA) {
+    struct gn_qengine_event e = {.type = types[kind], .stream = (int64_t)number * 2, .app_error = 0x10c};
+    if (e.type == GN_QENGINE_STREAM_DATA) {
         e.data = data;
         e.fin = kind == 3;
         e.offset = a->offsets[number];
@@ -185,8 +185,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gn_h3_write(h, now);
     for (size_t at = 0; at + 2 <= size && !app.closed; now++) {
         const size_t len = data[at + 1] < size - at - 2 ? data[at + 1] : size - at - 2;
-        const struct gn_quic_event e = event_of(&app, data[at], gn_slice_of(data + at + 2, len));
-        at += 2 + (e.type == GN_QUIC_STREAM_DATA ? len : 0);
+        const struct gn_qengine_event e = event_of(&app, data[at], gn_slice_of(data + at + 2, len));
+        at += 2 + (e.type == GN_QENGINE_STREAM_DATA ? len : 0);
         gn_h3_event(h, &e, now);
         gn_h3_write(h, now);
         if (app.late && now % 4 == 0)

@@ -91,17 +91,17 @@ static void act(struct quic_pair *p, struct plan *plan)
         }
         break;
     case WRITE:
-        if (gn_quic_stream_open(s->q, &stream, s->conn) == GN_OK &&
-            gn_quic_stream_write(s->q, s->conn, stream, gn_slice_of(payload, plan->b * 15U), true) != GN_OK) {
+        if (gn_qengine_stream_open(s->q, &stream, s->conn) == GN_OK &&
+            gn_qengine_stream_write(s->q, s->conn, stream, gn_slice_of(payload, plan->b * 15U), true) != GN_OK) {
             abort();
         }
         break;
     case CLOSE:
-        (void)gn_quic_close(s->q, s->conn, plan->b, p->now);
+        (void)gn_qengine_close(s->q, s->conn, plan->b, p->now);
         break;
     case RESET:
         if (!s->echo) { /* A side that has reset a stream cannot write its echo. */
-            (void)gn_quic_stream_reset(s->q, s->conn, plan->b % 8U, 1);
+            (void)gn_qengine_stream_reset(s->q, s->conn, plan->b % 8U, 1);
         }
         break;
     case RESTART:
@@ -121,7 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct quic_pair p;
     struct plan plan = {.next = TRAVEL};
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     unsigned restarts = 0;
 
     quic_pair_init(&p, 5);
@@ -130,7 +130,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     p.side[1].echo = true;
     p.side[1].config.retry_above = size > 0 && data[0] % 4 == 0 ? 1 : 64;
     quic_pair_start(&p);
-    if (gn_quic_dial(p.side[0].q, &conn, gn_quic_id(p.side[1].q), &p.side[1].addr, &p.side[0].addr, p.now) != GN_OK) {
+    if (gn_qengine_dial(p.side[0].q, &conn, gn_qengine_id(p.side[1].q), &p.side[1].addr, &p.side[0].addr, p.now) !=
+        GN_OK) {
         abort();
     }
     gn_reader_init(&plan.in, gn_slice_of(data, size));
@@ -146,7 +147,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* Silence ends every connection: after the idle time, or three probe timeouts where an attacker on the path has
      * made the round trip look long (RFC 9000 section 10.1). */
     (void)quic_pair_run(&p, GN_HOURS(1), NULL);
-    if (gn_quic_conns(p.side[0].q) != 0 || gn_quic_conns(p.side[1].q) != 0) {
+    if (gn_qengine_conns(p.side[0].q) != 0 || gn_qengine_conns(p.side[1].q) != 0) {
         abort();
     }
     quic_pair_fini(&p);

@@ -224,14 +224,14 @@ struct h3_pair_ask *h3_pair_ask(struct h3_pair *p, const char *method, const cha
 
 /* ---- both ---- */
 
-static void start_server(struct h3_pair *p, gn_quic_conn conn)
+static void start_server(struct h3_pair *p, gn_qengine_conn conn)
 {
     p->at[1] = (struct gn_h3_quic_conn){.quic = p->quic.side[1].q, .id = conn, .now = now};
     p->config.quic = gn_h3_quic_on(&p->at[1]);
     GN_CHECK(gn_h3_new(&p->server, &p->config) == GN_OK || p->is_hostile);
 }
 
-static void start_client(struct h3_pair *p, gn_quic_conn conn)
+static void start_client(struct h3_pair *p, gn_qengine_conn conn)
 {
     const struct gn_session_config config = {.alloc = gn_alloc_default(), .kick = on_kick, .ctx = p};
     p->at[0] = (struct gn_h3_quic_conn){.quic = p->quic.side[0].q, .id = conn, .now = now};
@@ -247,27 +247,27 @@ static void write_both(struct h3_pair *p)
         gn_h3_write(p->server, p->quic.now / 1000);
 }
 
-static void keep_raw(struct h3_pair *p, const struct gn_quic_event *e)
+static void keep_raw(struct h3_pair *p, const struct gn_qengine_event *e)
 {
-    if (e->type != GN_QUIC_STREAM_DATA || e->stream % 4 != 0)
+    if (e->type != GN_QENGINE_STREAM_DATA || e->stream % 4 != 0)
         return;
     p->raw_len = e->offset == 0 ? 0 : p->raw_len;
     for (size_t i = 0; i < e->data.len && p->raw_len < sizeof p->raw_answer; i++)
         p->raw_answer[p->raw_len++] = e->data.data[i];
 }
 
-static void on_event(struct quic_pair *quic, unsigned side, const struct gn_quic_event *e)
+static void on_event(struct quic_pair *quic, unsigned side, const struct gn_qengine_event *e)
 {
     struct h3_pair *p = quic->user;
     the_now = quic->now;
-    if (e->type == GN_QUIC_CONNECTED && side == 1)
+    if (e->type == GN_QENGINE_CONNECTED && side == 1)
         start_server(p, e->conn);
-    else if (e->type == GN_QUIC_CONNECTED && !p->raw)
+    else if (e->type == GN_QENGINE_CONNECTED && !p->raw)
         start_client(p, e->conn);
-    else if (e->type == GN_QUIC_CLOSED && side == 1) {
+    else if (e->type == GN_QENGINE_CLOSED && side == 1) {
         gn_h3_free(p->server);
         p->server = NULL;
-    } else if (e->type == GN_QUIC_CLOSED && p->client) {
+    } else if (e->type == GN_QENGINE_CLOSED && p->client) {
         p->client->type->eof(p->client, GN_E_CLOSED, false);
     } else if (side == 1 && p->server) {
         gn_h3_event(p->server, e, quic->now / 1000);
@@ -315,17 +315,17 @@ void h3_pair_begin(struct h3_pair *p, uint64_t seed)
 
 static bool both_connected(struct quic_pair *quic)
 {
-    return quic->side[0].events[GN_QUIC_CONNECTED] > 0 && quic->side[1].events[GN_QUIC_CONNECTED] > 0;
+    return quic->side[0].events[GN_QENGINE_CONNECTED] > 0 && quic->side[1].events[GN_QENGINE_CONNECTED] > 0;
 }
 
 bool h3_pair_start(struct h3_pair *p)
 {
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     quic_pair_start(&p->quic);
     for (unsigned i = 0; i < 2; i++)
         gn_tls_cred_free(p->quic.side[i].config.foreign); /* the endpoint has a share */
-    return gn_quic_dial_host(p->quic.side[0].q, &conn, "localhost", &p->quic.side[1].addr, &p->quic.side[0].addr,
-                             p->quic.now) == GN_OK &&
+    return gn_qengine_dial_host(p->quic.side[0].q, &conn, "localhost", &p->quic.side[1].addr, &p->quic.side[0].addr,
+                                p->quic.now) == GN_OK &&
            quic_pair_run(&p->quic, GN_SECONDS(5), both_connected);
 }
 

@@ -20,7 +20,7 @@
 #define HEAD 3U
 
 struct known_stream {
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     int64_t id;
     uint8_t kind; /* The low four bits of the stream's first byte. */
 };
@@ -48,7 +48,7 @@ typeof(gn_qstream_wake) __real_gn_qstream_wake, __wrap_gn_qstream_wake;
 typeof(gn_qstream_take) __real_gn_qstream_take, __wrap_gn_qstream_take;
 typeof(gn_qwindow_consumed) __real_gn_qwindow_consumed, __wrap_gn_qwindow_consumed;
 
-static struct known_stream *find_known(const struct gn_quic_stream *s)
+static struct known_stream *find_known(const struct gn_qstream *s)
 {
     for (size_t i = state.target && s->link->q == state.target->peer ? state.streams_len : 0; i-- > 0;)
         if (state.streams[i].conn == s->link->id && state.streams[i].id == s->id)
@@ -89,7 +89,7 @@ static size_t apply_edit(const struct known_stream *k, const struct hostile_step
     return total;
 }
 
-static enum gn_err append_edited(struct gn_quic_stream *s, const struct known_stream *k, struct gn_slice data)
+static enum gn_err append_edited(struct gn_qstream *s, const struct known_stream *k, struct gn_slice data)
 {
     const size_t overdue = state.delayed_on == k ? state.delayed_len : 0;
     size_t len = data.len, kept = 0;
@@ -112,14 +112,14 @@ static enum gn_err append_edited(struct gn_quic_stream *s, const struct known_st
     return __real_gn_qstream_append(s, gn_slice_of(delayed, state.delayed_len));
 }
 
-enum gn_err __wrap_gn_qstream_new(struct gn_quic_link *link, struct gn_quic_stream **out, int64_t id)
+enum gn_err __wrap_gn_qstream_new(struct gn_qengine_link *link, struct gn_qstream **out, int64_t id)
 {
     if (state.target && link->q == state.target->peer && state.streams_len < STREAMS_KEPT)
         state.streams[state.streams_len++] = (struct known_stream){.conn = link->id, .id = id};
     return __real_gn_qstream_new(link, out, id);
 }
 
-enum gn_err __wrap_gn_qstream_append(struct gn_quic_stream *s, struct gn_slice data)
+enum gn_err __wrap_gn_qstream_append(struct gn_qstream *s, struct gn_slice data)
 {
     struct known_stream *k = find_known(s);
 
@@ -133,11 +133,11 @@ enum gn_err __wrap_gn_qstream_append(struct gn_quic_stream *s, struct gn_slice d
 }
 
 /* The peer sends a copy, and releases the buffer immediately. */
-enum gn_err __wrap_gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice data, void *token)
+enum gn_err __wrap_gn_qstream_lend(struct gn_qstream *s, struct gn_slice data, void *token)
 {
     if (!find_known(s))
         return __real_gn_qstream_lend(s, data, token);
-    struct gn_quic_segment *segment = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *segment);
+    struct gn_qengine_segment *segment = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *segment);
 
     GN_CHECK(segment && __wrap_gn_qstream_append(s, data) == GN_OK);
     segment->token = token;
@@ -145,16 +145,16 @@ enum gn_err __wrap_gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice dat
     return GN_OK;
 }
 
-void __wrap_gn_qstream_wake(struct gn_quic_stream *s)
+void __wrap_gn_qstream_wake(struct gn_qstream *s)
 {
     if (!state.is_scripted && !s->fin_sent && has_kind(find_known(s), state.mute_kinds))
         s->fin_wanted = false;
     __real_gn_qstream_wake(s);
 }
 
-static void split_first_chunk(struct gn_quic_stream *s, struct gn_quic_chunk *first)
+static void split_first_chunk(struct gn_qstream *s, struct gn_qengine_chunk *first)
 {
-    struct gn_quic_chunk *piece = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *piece);
+    struct gn_qengine_chunk *piece = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *piece);
 
     GN_CHECK(piece != NULL);
     piece->len = state.split;
@@ -166,10 +166,10 @@ static void split_first_chunk(struct gn_quic_stream *s, struct gn_quic_chunk *fi
     state.splits_left--;
 }
 
-struct gn_quic_chunk *__wrap_gn_qstream_take(struct gn_quic_stream *s)
+struct gn_qengine_chunk *__wrap_gn_qstream_take(struct gn_qstream *s)
 {
     struct gn_list_node *n = state.target ? gn_list_first(&s->chunks) : NULL;
-    struct gn_quic_chunk *first = n ? GN_CONTAINER_OF(n, struct gn_quic_chunk, node) : NULL;
+    struct gn_qengine_chunk *first = n ? GN_CONTAINER_OF(n, struct gn_qengine_chunk, node) : NULL;
     struct known_stream *k = first && s->given == 0 && s->queued == 0 ? find_known(s) : NULL;
 
     if (k)
@@ -179,7 +179,7 @@ struct gn_quic_chunk *__wrap_gn_qstream_take(struct gn_quic_stream *s)
     return __real_gn_qstream_take(s);
 }
 
-void __wrap_gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len)
+void __wrap_gn_qwindow_consumed(struct gn_qstream *s, uint64_t len)
 {
     if (!has_kind(find_known(s), state.deaf_kinds))
         __real_gn_qwindow_consumed(s, len);
@@ -194,7 +194,7 @@ static const struct known_stream *select_stream(uint8_t selector)
 
     for (size_t i = state.streams_len; i-- > 0;) {
         const struct known_stream *k = &state.streams[i];
-        const struct gn_quic_link *link = gn_qconn_find(state.target->peer, k->conn);
+        const struct gn_qengine_link *link = gn_qconn_find(state.target->peer, k->conn);
 
         if (link && gn_qstream_find(link, k->id) && has_kind(k, 1U << (selector & 15U)) && newer-- == 0)
             return k;
@@ -205,37 +205,37 @@ static const struct known_stream *select_stream(uint8_t selector)
 static void act_on_stream(const struct hostile_step *step)
 {
     const struct known_stream *k = select_stream(step->a);
-    struct gn_quic *q = state.target->peer;
+    struct gn_qengine *q = state.target->peer;
     const unsigned times = step->verb == HOSTILE_WRITE ? 1U << step->b % 17U : 1;
     enum gn_err err = GN_OK;
 
     if (k && step->verb == HOSTILE_RESET)
-        (void)gn_quic_stream_reset(q, k->conn, k->id, step->b);
+        (void)gn_qengine_stream_reset(q, k->conn, k->id, step->b);
     else if (k && step->verb == HOSTILE_STOP)
-        (void)gn_quic_stream_stop(q, k->conn, k->id, step->b);
+        (void)gn_qengine_stream_stop(q, k->conn, k->id, step->b);
     else
         for (unsigned i = 0; k && i < times && !err; i++)
-            err = gn_quic_stream_write(q, k->conn, k->id, step->payload, step->verb == HOSTILE_FINISH);
+            err = gn_qengine_stream_write(q, k->conn, k->id, step->payload, step->verb == HOSTILE_FINISH);
 }
 
 /* The streams use the newest connection to the victim. */
 static void open_streams(const struct hostile_step *step)
 {
-    struct gn_quic *q = state.target->peer;
-    gn_quic_conn conn = q->last_id;
+    struct gn_qengine *q = state.target->peer;
+    gn_qengine_conn conn = q->last_id;
     enum gn_err err = GN_OK;
     int64_t id = 0;
 
     for (; conn > 0; conn--) {
-        const struct gn_quic_link *link = gn_qconn_find(q, conn);
+        const struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
         if (link && link->conn && link->connected && gn_id_eq(&link->peer, &state.target->victim->id))
             break;
     }
     for (unsigned i = 0; i < 1U << step->a % 9U && !err; i++) {
-        err = step->b & 2U ? gn_quic_stream_open_oneway(q, &id, conn) : gn_quic_stream_open(q, &id, conn);
+        err = step->b & 2U ? gn_qengine_stream_open_oneway(q, &id, conn) : gn_qengine_stream_open(q, &id, conn);
         if (!err)
-            err = gn_quic_stream_write(q, conn, id, step->payload, step->b & 1U);
+            err = gn_qengine_stream_write(q, conn, id, step->payload, step->b & 1U);
     }
 }
 
@@ -303,7 +303,7 @@ static size_t count_peer_bytes(void)
     uint64_t bytes = 0;
 
     while (gn_map_next(&state.target->peer->links, &cursor, NULL, &value))
-        bytes += (*(struct gn_quic_link **)value)->unacked;
+        bytes += (*(struct gn_qengine_link **)value)->unacked;
     return (size_t)(bytes + bytes / 4U + state.target->peer->held);
 }
 

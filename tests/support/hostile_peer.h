@@ -12,7 +12,7 @@
 #ifndef GN_TESTS_SUPPORT_HOSTILE_PEER_H
 #define GN_TESTS_SUPPORT_HOSTILE_PEER_H
 
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 
 #define HOSTILE_SEPARATOR "\xfe\xed"
 
@@ -50,7 +50,7 @@ struct hostile_step {
 };
 
 struct hostile_target {
-    struct gn_quic *peer, *victim;
+    struct gn_qengine *peer, *victim;
     void (*work)(const struct hostile_step *step);
     /* Delivers the pending packets, and lets a time pass that grows with `level`. That is 0 after most steps. */
     void (*wait)(unsigned level);

@@ -51,7 +51,7 @@ static const struct quic_forge_editor *editor;
 static struct datagram {
     const ngtcp2_conn *conn;
     size_t len;
-    uint8_t bytes[GN_QUIC_PAYLOAD];
+    uint8_t bytes[GN_QENGINE_PAYLOAD];
 } datagrams[DATAGRAMS_MAX];
 static size_t datagrams_len;
 
@@ -143,21 +143,21 @@ void REPLACEMENT(ngtcp2_conn_del)(ngtcp2_conn *conn)
     ORIGINAL(ngtcp2_conn_del)(conn);
 }
 
-static struct gn_quic_link *find_live_link(const struct gn_quic *q, gn_quic_conn conn)
+static struct gn_qengine_link *find_live_link(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    struct gn_quic_link *link = gn_qconn_find(q, conn);
+    struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     return link && link->conn ? link : NULL;
 }
 
-bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames)
+bool quic_forge_frames(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice frames)
 {
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
     const size_t len = sizeof marker + frames.len;
 
     if (!link || !link->connected || datagrams_len == DATAGRAMS_MAX)
         return false;
-    if (len > GN_QUIC_PAYLOAD || len + DATAGRAM_OVERHEAD > link->path.mtu.size)
+    if (len > GN_QENGINE_PAYLOAD || len + DATAGRAM_OVERHEAD > link->path.mtu.size)
         return false;
     union {
         const ngtcp2_transport_params *in;
@@ -175,10 +175,10 @@ bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice fra
     return true;
 }
 
-bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames)
+bool quic_forge_early_frames(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice frames)
 {
-    struct gn_quic_link *link = find_live_link(q, conn);
-    uint8_t bytes[GN_QUIC_PAYLOAD];
+    struct gn_qengine_link *link = find_live_link(q, conn);
+    uint8_t bytes[GN_QENGINE_PAYLOAD];
 
     if (!link || link->connected || frames.len == 0 || frames.len > sizeof bytes - sizeof early_marker)
         return false;
@@ -189,11 +189,11 @@ bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_sli
                                           sizeof early_marker + frames.len) == 0;
 }
 
-bool quic_forge_tls(struct gn_quic *q, gn_quic_conn conn, enum quic_forge_level level, struct gn_slice bytes)
+bool quic_forge_tls(struct gn_qengine *q, gn_qengine_conn conn, enum quic_forge_level level, struct gn_slice bytes)
 {
     static const ngtcp2_encryption_level levels[] = {NGTCP2_ENCRYPTION_LEVEL_INITIAL, NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE,
                                                      NGTCP2_ENCRYPTION_LEVEL_1RTT};
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
 
     if (!link || (ngtcp2_conn_get_handshake_completed(link->conn) != 0) != (level == QUIC_FORGE_APPLICATION))
         return false;

@@ -6,7 +6,7 @@
 #ifndef GN_TESTS_SUPPORT_QUIC_FORGE_H
 #define GN_TESTS_SUPPORT_QUIC_FORGE_H
 
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 
 enum quic_forge_level { QUIC_FORGE_INITIAL, QUIC_FORGE_HANDSHAKE, QUIC_FORGE_APPLICATION };
 
@@ -21,12 +21,12 @@ struct quic_forge_editor {
 void quic_forge_set_editor(const struct quic_forge_editor *editor); /* Borrows `editor`. NULL removes the editor. */
 /* Sends `frames` in one packet of an established connection, without retransmissions. Returns false if the connection
  * is closed, or if the frames do not fit into a packet. */
-bool quic_forge_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames);
+bool quic_forge_frames(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice frames);
 /* Sends `frames` in a 1-RTT packet as soon as the endpoint has that key. Call this function at most once for a
  * connection. Returns false if the handshake has ended, or if the frames do not fit into a packet. */
-bool quic_forge_early_frames(struct gn_quic *q, gn_quic_conn conn, struct gn_slice frames);
+bool quic_forge_early_frames(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice frames);
 /* Sends `bytes` in CRYPTO frames, as if TLS had written them. Returns false if the connection lacks that level's keys.
  */
-bool quic_forge_tls(struct gn_quic *q, gn_quic_conn conn, enum quic_forge_level level, struct gn_slice bytes);
+bool quic_forge_tls(struct gn_qengine *q, gn_qengine_conn conn, enum quic_forge_level level, struct gn_slice bytes);
 
 #endif

@@ -39,24 +39,24 @@ void quic_pair_init(struct quic_pair *p, uint64_t seed)
 void quic_pair_start(struct quic_pair *p)
 {
     for (unsigned i = 0; i < 2; i++) {
-        if (gn_quic_new(&p->side[i].q, &p->side[i].config, p->now) != GN_OK) {
-            fail("gn_quic_new");
+        if (gn_qengine_new(&p->side[i].q, &p->side[i].config, p->now) != GN_OK) {
+            fail("gn_qengine_new");
         }
     }
 }
 
 void quic_pair_restart(struct quic_pair *p, unsigned side)
 {
-    gn_quic_free(p->side[side].q);
-    if (gn_quic_new(&p->side[side].q, &p->side[side].config, p->now) != GN_OK) {
-        fail("gn_quic_new");
+    gn_qengine_free(p->side[side].q);
+    if (gn_qengine_new(&p->side[side].q, &p->side[side].config, p->now) != GN_OK) {
+        fail("gn_qengine_new");
     }
 }
 
 void quic_pair_fini(struct quic_pair *p)
 {
     for (unsigned i = 0; i < 2; i++) {
-        gn_quic_free(p->side[i].q);
+        gn_qengine_free(p->side[i].q);
         free(p->side[i].got);
         if (p->side[i].memory.live != 0) {
             fail("an endpoint leaks");
@@ -154,7 +154,7 @@ static bool send_trains(struct quic_pair *p, unsigned side)
     struct gn_udp_train t;
     bool any = false;
 
-    while (gn_quic_send(p->side[side].q, &t, buf, sizeof buf, p->now)) {
+    while (gn_qengine_send(p->side[side].q, &t, buf, sizeof buf, p->now)) {
         for (size_t at = 0; at < t.len; at += t.segment) {
             send_packet(p, side, &t, buf + at, t.len - at < t.segment ? t.len - at : t.segment);
         }
@@ -163,7 +163,7 @@ static bool send_trains(struct quic_pair *p, unsigned side)
     return any;
 }
 
-static void keep(struct quic_side *s, const struct gn_quic_event *e)
+static void keep(struct quic_side *s, const struct gn_qengine_event *e)
 {
     if (s->got_len + e->data.len > s->got_cap) {
         s->got_cap = (s->got_len + e->data.len) * 2;
@@ -179,21 +179,21 @@ static void keep(struct quic_side *s, const struct gn_quic_event *e)
     s->fin = s->fin || e->fin;
 }
 
-static void handle(struct quic_pair *p, unsigned side, const struct gn_quic_event *e)
+static void handle(struct quic_pair *p, unsigned side, const struct gn_qengine_event *e)
 {
     struct quic_side *s = &p->side[side];
 
     s->events[e->type]++;
     s->last[e->type] = *e;
-    if (e->type == GN_QUIC_CONNECTED) {
+    if (e->type == GN_QENGINE_CONNECTED) {
         s->conn = e->conn;
     }
-    if (e->type == GN_QUIC_STREAM_DATA) {
+    if (e->type == GN_QENGINE_STREAM_DATA) {
         keep(s, e);
-        if (!s->hold && gn_quic_stream_consume(s->q, e->conn, e->stream, e->data.len) == GN_E_INVALID) {
+        if (!s->hold && gn_qengine_stream_consume(s->q, e->conn, e->stream, e->data.len) == GN_E_INVALID) {
             fail("consume");
         }
-        if (s->echo && gn_quic_stream_write(s->q, e->conn, e->stream, e->data, e->fin) != GN_OK) {
+        if (s->echo && gn_qengine_stream_write(s->q, e->conn, e->stream, e->data, e->fin) != GN_OK) {
             fail("echo");
         }
     }
@@ -209,9 +209,9 @@ void quic_pair_pump(struct quic_pair *p)
     do {
         any = false;
         for (unsigned i = 0; i < 2; i++) {
-            struct gn_quic_event e;
+            struct gn_qengine_event e;
 
-            while (gn_quic_next_event(p->side[i].q, &e)) {
+            while (gn_qengine_next_event(p->side[i].q, &e)) {
                 handle(p, i, &e);
                 any = true;
             }
@@ -224,7 +224,7 @@ void quic_pair_inject(struct quic_pair *p, unsigned to, const struct gn_addr *fr
 {
     const struct gn_udp_packet packet = {.local = p->side[to].addr, .remote = *from, .data = data, .len = len};
 
-    gn_quic_receive(p->side[to].q, &packet, p->now);
+    gn_qengine_receive(p->side[to].q, &packet, p->now);
 }
 
 static void deliver(struct quic_pair *p)
@@ -236,7 +236,7 @@ static void deliver(struct quic_pair *p)
         const struct gn_udp_packet packet = {
             .local = p->side[k.to].addr, .remote = k.from_addr, .data = k.data, .len = k.len, .ecn = k.ecn};
 
-        gn_quic_receive(p->side[k.to].q, &packet, p->now);
+        gn_qengine_receive(p->side[k.to].q, &packet, p->now);
     }
     free(k.data);
 }
@@ -253,7 +253,7 @@ bool quic_pair_run(struct quic_pair *p, gn_time_us us, bool (*done)(struct quic_
         gn_time_us next = p->flying_len == 0 ? GN_TIME_NEVER : p->flying[0].at;
 
         for (unsigned s = 0; s < 2; s++) {
-            next = gn_time_min(next, gn_quic_deadline(p->side[s].q));
+            next = gn_time_min(next, gn_qengine_deadline(p->side[s].q));
         }
         if (next > end) {
             p->now = end;
@@ -264,23 +264,23 @@ bool quic_pair_run(struct quic_pair *p, gn_time_us us, bool (*done)(struct quic_
             deliver(p);
         }
         for (unsigned s = 0; s < 2; s++) {
-            gn_quic_expire(p->side[s].q, p->now);
+            gn_qengine_expire(p->side[s].q, p->now);
         }
     }
 }
 
 static bool both_connected(struct quic_pair *p)
 {
-    return p->side[0].events[GN_QUIC_CONNECTED] > 0 && p->side[1].events[GN_QUIC_CONNECTED] > 0;
+    return p->side[0].events[GN_QENGINE_CONNECTED] > 0 && p->side[1].events[GN_QENGINE_CONNECTED] > 0;
 }
 
 bool quic_pair_connect(struct quic_pair *p)
 {
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
-    p->side[0].events[GN_QUIC_CONNECTED] = 0;
-    p->side[1].events[GN_QUIC_CONNECTED] = 0;
-    if (gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr, p->now) !=
+    p->side[0].events[GN_QENGINE_CONNECTED] = 0;
+    p->side[1].events[GN_QENGINE_CONNECTED] = 0;
+    if (gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr, p->now) !=
         GN_OK) {
         return false;
     }
@@ -293,16 +293,16 @@ int64_t quic_pair_send(struct quic_pair *p, unsigned side, size_t len)
     uint8_t *bytes = malloc(len == 0 ? 1 : len);
     int64_t stream = -1;
 
-    if (!bytes || gn_quic_stream_open(s->q, &stream, s->conn) != GN_OK) {
+    if (!bytes || gn_qengine_stream_open(s->q, &stream, s->conn) != GN_OK) {
         fail("stream");
     }
     for (size_t i = 0; i < len; i++) {
         bytes[i] = quic_pair_byte(i);
     }
     for (size_t at = 0; at < len || at == 0;) {
-        const size_t part = len - at < GN_QUIC_WRITE_MAX ? len - at : GN_QUIC_WRITE_MAX;
+        const size_t part = len - at < GN_QENGINE_WRITE_MAX ? len - at : GN_QENGINE_WRITE_MAX;
 
-        if (gn_quic_stream_write(s->q, s->conn, stream, gn_slice_of(bytes + at, part), at + part == len) != GN_OK) {
+        if (gn_qengine_stream_write(s->q, s->conn, stream, gn_slice_of(bytes + at, part), at + part == len) != GN_OK) {
             fail("write");
         }
         at += part;

@@ -14,22 +14,22 @@
 
 #include "base/rng.h"
 #include "tests/support/failing_alloc.h"
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 
 #define QUIC_PAIR_EVENT_TYPES 12U
 
 struct quic_pair;
 
 struct quic_side {
-    struct gn_quic *q;
-    struct gn_quic_config config;
+    struct gn_qengine *q;
+    struct gn_qengine_config config;
     struct gn_failing_alloc memory;
     struct gn_addr addr;
-    gn_quic_conn conn; /* the latest CONNECTED */
+    gn_qengine_conn conn; /* the latest CONNECTED */
     unsigned events[QUIC_PAIR_EVENT_TYPES];
-    struct gn_quic_event last[QUIC_PAIR_EVENT_TYPES]; /* the latest of each type; data is gone */
-    bool echo;                                        /* writes back what it gets, and the fin */
-    bool hold;                                        /* does not consume */
+    struct gn_qengine_event last[QUIC_PAIR_EVENT_TYPES]; /* the latest of each type; data is gone */
+    bool echo;                                           /* writes back what it gets, and the fin */
+    bool hold;                                           /* does not consume */
     uint8_t *got; /* stream bytes received, all streams together in order of arrival */
     size_t got_len, got_cap;
     bool fin;
@@ -64,7 +64,7 @@ struct quic_pair {
     /* Sees each packet before it flies; false: it is swallowed. May change the bytes. May be NULL. */
     bool (*tap)(struct quic_pair *p, unsigned from, uint8_t *data, size_t len);
     void *tap_data;
-    void (*on_event)(struct quic_pair *p, unsigned side, const struct gn_quic_event *event);
+    void (*on_event)(struct quic_pair *p, unsigned side, const struct gn_qengine_event *event);
     void *user;
 };
 

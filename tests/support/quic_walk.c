@@ -20,7 +20,7 @@ struct edit {
 struct datagram {
     unsigned from;
     size_t len;
-    uint8_t data[GN_QUIC_PAYLOAD];
+    uint8_t data[GN_QENGINE_PAYLOAD];
 };
 
 static struct h3_pair h3;
@@ -30,7 +30,7 @@ static struct quic_side *const client = &h3.quic.side[0], *const server = &h3.qu
 static struct walk_state {
     struct quic_side *victim, *peer;
     bool is_h3, has_dialled;
-    void (*on_h3_event)(struct quic_pair *p, unsigned side, const struct gn_quic_event *event);
+    void (*on_h3_event)(struct quic_pair *p, unsigned side, const struct gn_qengine_event *event);
     struct edit parameters, mask, replacement;
     struct gn_slice early_frames;
     uint8_t omitted_type, outage, forged_ids;
@@ -117,27 +117,27 @@ static void replay(uint8_t number)
 
 /* ---- The endpoints ---- */
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *e)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *e)
 {
     p->side[side].got_len = 0;
     /* A replayed handshake can start a second connection, but the fixture has one engine for each side. */
-    if (walk.is_h3 && (side == 0 || (h3.server ? e->conn == h3.at[1].id : e->type == GN_QUIC_CONNECTED)))
+    if (walk.is_h3 && (side == 0 || (h3.server ? e->conn == h3.at[1].id : e->type == GN_QENGINE_CONNECTED)))
         walk.on_h3_event(p, side, e);
 }
 
 static void dial(void)
 {
     GN_CHECK((walk.is_h3
-                  ? gn_quic_dial_host(client->q, &client->conn, "localhost", &server->addr, &client->addr, pair->now)
-                  : gn_quic_dial(client->q, &client->conn, gn_quic_id(server->q), &server->addr, &client->addr,
-                                 pair->now)) == GN_OK);
+                  ? gn_qengine_dial_host(client->q, &client->conn, "localhost", &server->addr, &client->addr, pair->now)
+                  : gn_qengine_dial(client->q, &client->conn, gn_qengine_id(server->q), &server->addr, &client->addr,
+                                    pair->now)) == GN_OK);
 }
 
 static void close_all(void)
 {
     for (unsigned i = 0; i < 2; i++)
-        for (gn_quic_conn conn = 1; conn <= pair->side[i].q->last_id; conn++)
-            (void)!gn_quic_close(pair->side[i].q, conn, 0, pair->now);
+        for (gn_qengine_conn conn = 1; conn <= pair->side[i].q->last_id; conn++)
+            (void)!gn_qengine_close(pair->side[i].q, conn, 0, pair->now);
     quic_walk_wait(GN_MS(6400));
 }
 
@@ -196,8 +196,8 @@ static void exchange(unsigned choice)
     if (walk.is_h3 && h3.client && h3.client->type->capacity(h3.client) > 0)
         (void)h3_pair_ask(&h3, choice % 2U ? "POST" : "GET", paths[choice % 8U], choice % 2U * (size_t)choice * 100U,
                           NULL);
-    else if (!walk.is_h3 && gn_quic_stream_open(s->q, &stream, s->conn) == GN_OK)
-        (void)!gn_quic_stream_write(s->q, s->conn, stream, gn_slice_of(bytes, (size_t)128 * choice), choice & 2U);
+    else if (!walk.is_h3 && gn_qengine_stream_open(s->q, &stream, s->conn) == GN_OK)
+        (void)!gn_qengine_stream_write(s->q, s->conn, stream, gn_slice_of(bytes, (size_t)128 * choice), choice & 2U);
 }
 
 static void rebind(uint8_t number)
@@ -209,7 +209,7 @@ static void move_client(uint8_t number, bool takes_new_id)
 {
     rebind(number);
     if (takes_new_id)
-        (void)!gn_quic_restart_path(client->q, client->conn, &server->addr, &client->addr, pair->now);
+        (void)!gn_qengine_restart_path(client->q, client->conn, &server->addr, &client->addr, pair->now);
     (void)quic_forge_frames(client->q, client->conn, gn_slice_str("\x01")); /* PING */
 }
 
@@ -228,10 +228,10 @@ static void probe_path(uint8_t number)
 
 static void update_keys(const struct quic_side *side)
 {
-    const struct gn_quic_link *link = gn_qconn_find(side->q, side->q->last_id);
+    const struct gn_qengine_link *link = gn_qconn_find(side->q, side->q->last_id);
 
     if (link && link->conn && link->confirmed)
-        (void)ngtcp2_conn_initiate_key_update(link->conn, gn_quic_ts(pair->now));
+        (void)ngtcp2_conn_initiate_key_update(link->conn, gn_qengine_ts(pair->now));
 }
 
 static void issue_ids(uint8_t b)

@@ -3,7 +3,7 @@
 
 #include "base/collect.h"
 #include "transport/link/link_stream.h"
-#include "transport/quic/quic_stream.h"
+#include "transport/quic/qengine_stream.h"
 
 struct waiter {
     struct gn_list_node node;
@@ -100,7 +100,7 @@ static void *accept_waiter(void *owner, struct gn_link_stream *stream, const str
     gn_list_push_back(&a->waiting, &w->node);
     stream->expires_at = gn_links_now(a->links) + gn_time_max(GN_LINK_ADMISSION_TIMEOUT, 4U * gn_link_pto(stream));
     if (a->protocol->is_bulk)
-        gn_quic_stream_widen(a->links->quic, stream->conn->conn, stream->id);
+        gn_qengine_stream_widen(a->links->quic, stream->conn->conn, stream->id);
     *ops = &waiter_ops;
     return w;
 }

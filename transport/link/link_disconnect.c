@@ -10,7 +10,7 @@ void gn_link_disconnect(struct gn_links *l, const struct gn_id *peer)
         if (!c->connected || c->closing || !gn_id_eq(&c->peer.id, peer))
             continue;
         c->closing = true;
-        (void)gn_quic_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
+        (void)gn_qengine_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
     }
     gn_links_touch(l);
 }

@@ -24,9 +24,9 @@ void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_t
 
 static bool fill_link_info(const struct gn_links *l, struct gn_link_info *out, const struct gn_link_conn *c)
 {
-    struct gn_quic_info quic;
+    struct gn_qengine_info quic;
 
-    if (!c->connected || c->closing || gn_quic_conn_info(l->quic, &quic, c->conn))
+    if (!c->connected || c->closing || gn_qengine_conn_info(l->quic, &quic, c->conn))
         return false;
     *out = (struct gn_link_info){
         .peer = c->peer,
@@ -89,9 +89,9 @@ bool gn_link_info_find(const struct gn_links *l, struct gn_link_info *out, const
 
 gn_time_us gn_link_rtt(const struct gn_link_stream *s)
 {
-    struct gn_quic_info quic;
+    struct gn_qengine_info quic;
 
-    if (s->ended || gn_quic_conn_info(s->conn->links->quic, &quic, s->conn->conn))
+    if (s->ended || gn_qengine_conn_info(s->conn->links->quic, &quic, s->conn->conn))
         return 0;
     /* Until a round trip has been measured, the smoothed RTT is only QUIC's initial guess, so return 0. */
     return quic.min_rtt > 0 ? quic.rtt : 0;
@@ -99,14 +99,14 @@ gn_time_us gn_link_rtt(const struct gn_link_stream *s)
 
 gn_time_us gn_link_info_min_rtt(const struct gn_link_stream *s)
 {
-    struct gn_quic_info quic;
+    struct gn_qengine_info quic;
 
-    return s->ended || gn_quic_conn_info(s->conn->links->quic, &quic, s->conn->conn) ? 0 : quic.min_rtt;
+    return s->ended || gn_qengine_conn_info(s->conn->links->quic, &quic, s->conn->conn) ? 0 : quic.min_rtt;
 }
 
 gn_time_us gn_link_pto(const struct gn_link_stream *s)
 {
-    gn_time_us pto = s->ended ? 0 : gn_quic_pto(s->conn->links->quic, s->conn->conn);
+    gn_time_us pto = s->ended ? 0 : gn_qengine_pto(s->conn->links->quic, s->conn->conn);
 
     return pto > 0 ? pto : INITIAL_PTO;
 }

@@ -43,7 +43,7 @@ static bool restart_path(struct gn_link_conn *c, const struct gn_addr *addr)
 {
     const struct gn_addr local = gn_addr_relayed_local(addr);
     const gn_time_us now = gn_links_now(c->links);
-    if (gn_quic_restart_path(c->links->quic, c->conn, addr, gn_addr_is_relayed(addr) ? &local : NULL, now))
+    if (gn_qengine_restart_path(c->links->quic, c->conn, addr, gn_addr_is_relayed(addr) ? &local : NULL, now))
         return false;
     c->away = !gn_addr_eq(addr, &c->peer.addr);
     c->next_migration_at = gn_time_add(now, gn_link_conn_timeout(c, MIGRATION_TIMEOUT));
@@ -71,9 +71,9 @@ static bool try_path(struct gn_link_conn *c, const struct gn_addr *addr)
 static void watch_held(struct gn_link_conn *c)
 {
     struct gn_link_outage *o = &c->outage;
-    struct gn_quic_info info;
+    struct gn_qengine_info info;
     const gn_time_us now = gn_links_now(c->links);
-    if (now < c->next_migration_at || gn_quic_conn_info(c->links->quic, &info, c->conn))
+    if (now < c->next_migration_at || gn_qengine_conn_info(c->links->quic, &info, c->conn))
         return;
     if (info.heard_at != o->heard_at) {
         *o = (struct gn_link_outage){.heard_at = info.heard_at};
@@ -125,8 +125,8 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     if (gn_addr_eq(&c->peer.addr, addr))
         /* If this node's public address has changed before the handshake was confirmed, the peer may keep sending to
          * the old address. */
-        return gn_quic_is_confirmed(c->links->quic, c->conn);
-    const enum gn_err err = gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now);
+        return gn_qengine_is_confirmed(c->links->quic, c->conn);
+    const enum gn_err err = gn_qengine_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now);
 
     if (!err && dead)
         /* Delay the next migration, because otherwise each address that the search reports would restart it. */

@@ -14,7 +14,7 @@
 
 struct gn_links {
     const struct gn_alloc *alloc;
-    struct gn_quic *quic;
+    struct gn_qengine *quic;
     const struct gn_links_driver *driver;
     void *ctx;
     struct gn_list conns;
@@ -50,7 +50,7 @@ struct gn_link_conn {
     struct gn_links *links;
     /* The QUIC connection's handle. It is 0 while this object is only a placeholder that waits for the peer's
      * address. */
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     struct gn_contact peer;
     uint64_t group; /* The peer's subnet (/24 or /48, see gn_addr_group) at the time of the handshake. */
     bool connected, inbound, closing;

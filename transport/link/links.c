@@ -9,7 +9,7 @@
 #include "base/fair_pool.h"
 #include "transport/link/link_info.h"
 #include "transport/link/link_stream.h"
-#include "transport/quic/quic_stream.h"
+#include "transport/quic/qengine_stream.h"
 
 /* Keep-alive interval of a connection with held streams or a download. It is shorter than SILENCE_TIMEOUT, so that a
  * keep-alive in flight does not look like an outage. */
@@ -23,7 +23,7 @@
  * first, and the owner is notified in a later iteration of the event loop.
  */
 
-static struct gn_quic *quic_of(const struct gn_link_stream *s)
+static struct gn_qengine *quic_of(const struct gn_link_stream *s)
 {
     return s->conn->links->quic;
 }
@@ -61,16 +61,16 @@ static void apply_keep_alive(struct gn_link_conn *c)
     const bool held = (c->held_len > 0 || c->relays_held || carries_download(c)) &&
                       (c->keep_alive == 0 || c->keep_alive > HELD_KEEP_ALIVE);
     const gn_time_us usual = held ? HELD_KEEP_ALIVE : c->keep_alive;
-    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, c->is_urged ? GN_LINK_URGE_INTERVAL : usual);
+    (void)gn_qengine_set_keep_alive(c->links->quic, c->conn, c->is_urged ? GN_LINK_URGE_INTERVAL : usual);
 }
 
 static void detach_stream(struct gn_link_stream *s, enum gn_link_code code)
 {
     struct gn_link_conn *c = s->conn;
     if (s->id >= 0) {
-        (void)gn_quic_stream_set_user(quic_of(s), c->conn, s->id, NULL);
-        (void)gn_quic_stream_reset(quic_of(s), c->conn, s->id, code);
-        (void)gn_quic_stream_stop(quic_of(s), c->conn, s->id, code);
+        (void)gn_qengine_stream_set_user(quic_of(s), c->conn, s->id, NULL);
+        (void)gn_qengine_stream_reset(quic_of(s), c->conn, s->id, code);
+        (void)gn_qengine_stream_stop(quic_of(s), c->conn, s->id, code);
         gn_links_touch(c->links);
     }
     gn_list_remove(&s->node);
@@ -117,12 +117,12 @@ enum gn_err gn_link_stream_start(struct gn_link_stream *s)
     if (s->id >= 0 || s->inbound)
         return GN_OK;
     int64_t id = -1;
-    enum gn_err err = gn_quic_stream_open(quic_of(s), &id, c->conn);
+    enum gn_err err = gn_qengine_stream_open(quic_of(s), &id, c->conn);
     if (err)
         return err;
     s->id = id;
-    (void)gn_quic_stream_set_user(quic_of(s), c->conn, s->id, s);
-    err = gn_quic_stream_write(quic_of(s), c->conn, s->id, gn_slice_of(s->early, s->early_len), s->early_fin);
+    (void)gn_qengine_stream_set_user(quic_of(s), c->conn, s->id, s);
+    err = gn_qengine_stream_write(quic_of(s), c->conn, s->id, gn_slice_of(s->early, s->early_len), s->early_fin);
     if (err)
         return err;
     gn_alloc_free(c->links->alloc, s->early);
@@ -146,13 +146,13 @@ bool gn_link_stands(const struct gn_link_stream *s)
 
 uint64_t gn_link_room(const struct gn_link_stream *s)
 {
-    return gn_link_stands(s) ? gn_quic_stream_room(quic_of(s), s->conn->conn, s->id) : 0;
+    return gn_link_stands(s) ? gn_qengine_stream_room(quic_of(s), s->conn->conn, s->id) : 0;
 }
 
 uint64_t gn_link_unacked(const struct gn_link_stream *s, uint64_t *in_flight)
 {
     *in_flight = 0;
-    return gn_link_stands(s) ? gn_quic_stream_unacked(quic_of(s), in_flight, s->conn->conn, s->id) : 0;
+    return gn_link_stands(s) ? gn_qengine_stream_unacked(quic_of(s), in_flight, s->conn->conn, s->id) : 0;
 }
 
 static enum gn_err write_early(struct gn_link_stream *s, struct gn_slice data, bool fin)
@@ -177,7 +177,7 @@ enum gn_err gn_link_write(struct gn_link_stream *s, struct gn_slice data, bool f
     if (s->id < 0)
         return write_early(s, data, fin);
     gn_links_touch(s->conn->links);
-    return gn_quic_stream_write(quic_of(s), s->conn->conn, s->id, data, fin);
+    return gn_qengine_stream_write(quic_of(s), s->conn->conn, s->id, data, fin);
 }
 
 static uint64_t count_unacked(const struct gn_link_conn *c, uint8_t kind)
@@ -210,7 +210,7 @@ enum gn_err gn_link_lend(struct gn_link_stream *s, struct gn_slice data, struct 
         return GN_E_CLOSED;
     GN_CHECK(s->id >= 0);
     gn_links_touch(s->conn->links);
-    return gn_quic_stream_lend(quic_of(s), s->conn->conn, s->id, data, lend);
+    return gn_qengine_stream_lend(quic_of(s), s->conn->conn, s->id, data, lend);
 }
 
 void gn_link_consume(struct gn_link_stream *s, uint64_t bytes)
@@ -218,7 +218,7 @@ void gn_link_consume(struct gn_link_stream *s, uint64_t bytes)
     if (s->ended || s->id < 0 || bytes == 0)
         return;
     gn_links_touch(s->conn->links);
-    (void)gn_quic_stream_consume(quic_of(s), s->conn->conn, s->id, bytes);
+    (void)gn_qengine_stream_consume(quic_of(s), s->conn->conn, s->id, bytes);
 }
 
 gn_time_us gn_link_brought_at(const struct gn_link_stream *s)
@@ -349,8 +349,8 @@ void gn_link_streams_finish(struct gn_links *l)
 
 static gn_time_us heard_at(const struct gn_link_conn *c)
 {
-    struct gn_quic_info info;
-    return gn_quic_conn_info(c->links->quic, &info, c->conn) ? 0 : info.heard_at;
+    struct gn_qengine_info info;
+    return gn_qengine_conn_info(c->links->quic, &info, c->conn) ? 0 : info.heard_at;
 }
 
 /* Returns a connection to `peer` that can carry streams of type `kind`, or NULL. The connection that received a
@@ -371,7 +371,7 @@ static struct gn_link_conn *conn_find(struct gn_links *l, const struct gn_id *pe
     return established ? established : dialling;
 }
 
-static enum gn_err conn_new(struct gn_links *l, struct gn_link_conn **out, gn_quic_conn conn)
+static enum gn_err conn_new(struct gn_links *l, struct gn_link_conn **out, gn_qengine_conn conn)
 {
     struct gn_link_conn *c = gn_alloc_zeroed(l->alloc, 1, sizeof *c);
     if (!c)
@@ -382,20 +382,20 @@ static enum gn_err conn_new(struct gn_links *l, struct gn_link_conn **out, gn_qu
     gn_list_init(&c->streams);
     gn_list_push_back(&l->conns, &c->node);
     l->len++;
-    (void)gn_quic_set_user(l->quic, conn, c);
+    (void)gn_qengine_set_user(l->quic, conn, c);
     *out = c;
     return GN_OK;
 }
 
-static enum gn_err dial_contact(struct gn_links *l, gn_quic_conn *out, const struct gn_contact *peer, bool small)
+static enum gn_err dial_contact(struct gn_links *l, gn_qengine_conn *out, const struct gn_contact *peer, bool small)
 {
     const struct gn_addr local = gn_addr_relayed_local(&peer->addr);
     if (gn_addr_is_relayed(&peer->addr))
-        return gn_quic_dial(l->quic, out, &peer->id, &peer->addr, &local, gn_links_now(l));
+        return gn_qengine_dial(l->quic, out, &peer->id, &peer->addr, &local, gn_links_now(l));
     if (!gn_addr_is_usable(&peer->addr))
         return GN_E_UNREACHABLE;
-    return small ? gn_quic_dial_small(l->quic, out, &peer->id, &peer->addr, gn_links_now(l))
-                 : gn_quic_dial(l->quic, out, &peer->id, &peer->addr, NULL, gn_links_now(l));
+    return small ? gn_qengine_dial_small(l->quic, out, &peer->id, &peer->addr, gn_links_now(l))
+                 : gn_qengine_dial(l->quic, out, &peer->id, &peer->addr, NULL, gn_links_now(l));
 }
 
 enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct gn_addr *addr)
@@ -405,7 +405,7 @@ enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct g
     if (err)
         return err;
     c->peer.addr = *addr;
-    return gn_quic_set_user(c->links->quic, c->conn, c);
+    return gn_qengine_set_user(c->links->quic, c->conn, c);
 }
 
 void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_link_kind kind)
@@ -481,13 +481,13 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
 
 enum gn_err gn_link_conn_dial(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer, bool small)
 {
-    gn_quic_conn conn = 0;
+    gn_qengine_conn conn = 0;
     enum gn_err err = dial_contact(l, &conn, peer, small);
     if (err)
         return err;
     err = conn_new(l, out, conn);
     if (err) {
-        (void)gn_quic_close(l->quic, conn, GN_LINK_INTERNAL, gn_links_now(l));
+        (void)gn_qengine_close(l->quic, conn, GN_LINK_INTERNAL, gn_links_now(l));
         return err;
     }
     (*out)->peer = *peer;
@@ -574,8 +574,8 @@ static void conn_end(struct gn_link_conn *c, enum gn_err err)
 static void abandon_conn(struct gn_link_conn *c)
 {
     struct gn_links *l = c->links;
-    (void)gn_quic_set_user(l->quic, c->conn, NULL);
-    (void)gn_quic_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
+    (void)gn_qengine_set_user(l->quic, c->conn, NULL);
+    (void)gn_qengine_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
 }
 
 /* Gives up on a connection that has stopped responding. If the connection has held streams, only its other streams
@@ -598,29 +598,29 @@ static void time_out_conn(struct gn_link_conn *c)
 
 static void redial(struct gn_link_conn *c, const struct gn_contact *peer)
 {
-    gn_quic_conn conn = 0;
+    gn_qengine_conn conn = 0;
     if (dial_contact(c->links, &conn, peer, c->small))
         return; /* The new attempt could not start, so keep the earlier attempt, which may still succeed. */
     abandon_conn(c);
     c->conn = conn;
     c->peer = *peer;
     c->dialled_at = gn_links_now(c->links);
-    (void)gn_quic_set_user(c->links->quic, conn, c);
+    (void)gn_qengine_set_user(c->links->quic, conn, c);
 }
 
 bool gn_link_conn_waits(const struct gn_link_conn *c, gn_time_us since)
 {
-    struct gn_quic_info info;
+    struct gn_qengine_info info;
     if (!c->connected)
         return c->dialled_at < since;
-    return !gn_quic_conn_info(c->links->quic, &info, c->conn) && info.in_flight > 0 && info.heard_at < since;
+    return !gn_qengine_conn_info(c->links->quic, &info, c->conn) && info.in_flight > 0 && info.heard_at < since;
 }
 
 gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least)
 {
-    struct gn_quic_info info;
+    struct gn_qengine_info info;
 
-    return gn_quic_conn_info(c->links->quic, &info, c->conn) || 3U * info.rtt < least ? least : 3U * info.rtt;
+    return gn_qengine_conn_info(c->links->quic, &info, c->conn) || 3U * info.rtt < least ? least : 3U * info.rtt;
 }
 
 bool gn_link_conn_is_silent(const struct gn_link_conn *c)
@@ -628,14 +628,15 @@ bool gn_link_conn_is_silent(const struct gn_link_conn *c)
     const gn_time_us now = gn_links_now(c->links);
 
     return c->connected && gn_link_conn_waits(c, gn_time_sub(now, gn_link_conn_timeout(c, SILENCE_TIMEOUT))) &&
-           gn_time_sub(now, gn_quic_awaited_at(c->links->quic, c->conn)) >= gn_link_conn_timeout(c, RESPONSE_TIMEOUT);
+           gn_time_sub(now, gn_qengine_awaited_at(c->links->quic, c->conn)) >=
+               gn_link_conn_timeout(c, RESPONSE_TIMEOUT);
 }
 
 /* The acknowledgement of a keep-alive makes QUIC repeat the lost packets. Returns true while a short outage may last.
  */
 static bool urge_established(struct gn_link_conn *c)
 {
-    const gn_time_us awaited_at = gn_quic_awaited_at(c->links->quic, c->conn);
+    const gn_time_us awaited_at = gn_qengine_awaited_at(c->links->quic, c->conn);
     const gn_time_us waited = gn_time_sub(gn_links_now(c->links), awaited_at);
     const bool may_return_soon = awaited_at != 0 && waited < GN_LINK_SHORT_OUTAGE + GN_SECONDS(1);
     const bool is_overdue = may_return_soon && waited >= gn_link_conn_timeout(c, GN_LINK_URGE_INTERVAL);
@@ -674,7 +675,7 @@ bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_u
         if (c->closing || !gn_id_eq(&c->peer.id, &peer->id) || !gn_link_conn_waits(c, since))
             continue;
         /* An idle connection that has only just sent something is not stalled. */
-        if (c->connected && gn_quic_awaited_at(l->quic, c->conn) >= since)
+        if (c->connected && gn_qengine_awaited_at(l->quic, c->conn) >= since)
             continue;
         any = true;
         if (c->connected)
@@ -710,7 +711,7 @@ static void conn_open_waiting(struct gn_link_conn *c)
     for (struct gn_link_stream *s; (s = first_waiting_stream(c));) {
         enum gn_err err = gn_link_stream_start(s);
         if (err == GN_E_FULL)
-            return; /* GN_QUIC_STREAMS_MORE will signal when more streams can be opened. */
+            return; /* GN_QENGINE_STREAMS_MORE will signal when more streams can be opened. */
         if (err)
             gn_link_stream_end(s, err);
         else
@@ -759,7 +760,7 @@ static void evict_inbound(struct gn_links *l, struct gn_link_conn *latest)
     struct gn_link_conn *c = places ? gn_fair_pool_choose(places, list_inbound(l, places)) : latest;
     gn_alloc_free(l->alloc, places);
     c->closing = true;
-    (void)gn_quic_close(l->quic, c->conn, GN_LINK_BUSY, gn_links_now(l));
+    (void)gn_qengine_close(l->quic, c->conn, GN_LINK_BUSY, gn_links_now(l));
 }
 
 /* Moves the waiting streams of the unfinished dial `from` to the connection `to`, and frees `from`. */
@@ -780,7 +781,7 @@ static void adopt_waiting_streams(struct gn_link_conn *to, struct gn_link_conn *
 void gn_link_conn_suspect(struct gn_link_conn *c)
 {
     c->suspected_at = gn_links_now(c->links);
-    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, LIVENESS_INTERVAL);
+    (void)gn_qengine_set_keep_alive(c->links->quic, c->conn, LIVENESS_INTERVAL);
 }
 
 /* Handles the other connections to a peer that has just connected to this node. Unfinished outbound attempts hand
@@ -829,12 +830,12 @@ static void cancel_other_dials(struct gn_links *l, struct gn_link_conn *first)
     }
 }
 
-static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
+static void on_connected(struct gn_links *l, const struct gn_qengine_event *ev)
 {
     struct gn_link_conn *c = ev->conn_user;
     if (!c) {
         if (conn_new(l, &c, ev->conn)) {
-            (void)gn_quic_close(l->quic, ev->conn, GN_LINK_BUSY, gn_links_now(l));
+            (void)gn_qengine_close(l->quic, ev->conn, GN_LINK_BUSY, gn_links_now(l));
             return;
         }
         c->inbound = true;
@@ -885,70 +886,70 @@ void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err)
         conn_open_waiting(other);
 }
 
-static void on_stream_opened(struct gn_links *l, const struct gn_quic_event *ev)
+static void on_stream_opened(struct gn_links *l, const struct gn_qengine_event *ev)
 {
     struct gn_link_stream *s = NULL;
     struct gn_link_conn *c = ev->conn_user;
     if (!c || gn_link_stream_new(&s, c)) {
-        (void)gn_quic_stream_reset(l->quic, ev->conn, ev->stream, GN_LINK_BUSY);
-        (void)gn_quic_stream_stop(l->quic, ev->conn, ev->stream, GN_LINK_BUSY);
+        (void)gn_qengine_stream_reset(l->quic, ev->conn, ev->stream, GN_LINK_BUSY);
+        (void)gn_qengine_stream_stop(l->quic, ev->conn, ev->stream, GN_LINK_BUSY);
         return;
     }
     s->id = ev->stream;
     s->inbound = true;
-    (void)gn_quic_stream_set_user(l->quic, ev->conn, ev->stream, s);
+    (void)gn_qengine_stream_set_user(l->quic, ev->conn, ev->stream, s);
 }
 
-static void on_stream_event(const struct gn_quic_event *ev)
+static void on_stream_event(const struct gn_qengine_event *ev)
 {
     struct gn_link_stream *s = ev->stream_user;
     if (!s)
         return; /* The stream's owner has already ended it. */
-    if (ev->type == GN_QUIC_STREAM_RESET || ev->type == GN_QUIC_STREAM_STOPPED)
+    if (ev->type == GN_QENGINE_STREAM_RESET || ev->type == GN_QENGINE_STREAM_STOPPED)
         s->bad_request = ev->app_error == GN_LINK_BAD_REQUEST;
-    if (ev->type != GN_QUIC_STREAM_DATA && ev->type != GN_QUIC_WRITABLE)
+    if (ev->type != GN_QENGINE_STREAM_DATA && ev->type != GN_QENGINE_WRITABLE)
         s->peer_code = ev->app_error;
-    if (ev->type == GN_QUIC_STREAM_DATA)
+    if (ev->type == GN_QENGINE_STREAM_DATA)
         gn_link_stream_data(s, ev->data, ev->fin);
-    else if (ev->type == GN_QUIC_WRITABLE)
+    else if (ev->type == GN_QENGINE_WRITABLE)
         gn_link_stream_writable(s);
     /* If the peer stops a stream on which nothing is being sent, the only sign is the code in STREAM_CLOSED. */
-    else if (ev->type == GN_QUIC_STREAM_CLOSED && (s->kind != GN_LINK_SERVICE || ev->app_error == 0))
+    else if (ev->type == GN_QENGINE_STREAM_CLOSED && (s->kind != GN_LINK_SERVICE || ev->app_error == 0))
         gn_link_stream_end(s, GN_OK);
     else
         gn_link_stream_end(s, GN_E_REFUSED);
 }
 
-void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev)
+void gn_links_event(struct gn_links *l, const struct gn_qengine_event *ev)
 {
     switch (ev->type) {
-    case GN_QUIC_CONNECTED:
+    case GN_QENGINE_CONNECTED:
         on_connected(l, ev);
         return;
-    case GN_QUIC_CLOSED:
+    case GN_QENGINE_CLOSED:
         if (ev->conn_user)
             gn_link_conn_lost(ev->conn_user, ev->err);
         return;
-    case GN_QUIC_STREAM_OPENED:
+    case GN_QENGINE_STREAM_OPENED:
         on_stream_opened(l, ev);
         return;
-    case GN_QUIC_STREAM_DATA:
-    case GN_QUIC_WRITABLE:
-    case GN_QUIC_STREAM_RESET:
-    case GN_QUIC_STREAM_STOPPED:
-    case GN_QUIC_STREAM_CLOSED:
+    case GN_QENGINE_STREAM_DATA:
+    case GN_QENGINE_WRITABLE:
+    case GN_QENGINE_STREAM_RESET:
+    case GN_QENGINE_STREAM_STOPPED:
+    case GN_QENGINE_STREAM_CLOSED:
         on_stream_event(ev);
         return;
-    case GN_QUIC_RELEASED: {
+    case GN_QENGINE_RELEASED: {
         struct gn_link_lend *lend = ev->token;
         lend->released(lend);
         return;
     }
-    case GN_QUIC_STREAMS_MORE:
+    case GN_QENGINE_STREAMS_MORE:
         if (ev->conn_user)
             conn_open_waiting(ev->conn_user);
         return;
-    case GN_QUIC_PATH_CHANGED:
+    case GN_QENGINE_PATH_CHANGED:
         if (ev->conn_user)
             gn_link_info_moved(ev->conn_user, &ev->addr, gn_links_now(l));
         return;
@@ -974,7 +975,7 @@ void gn_links_pump(struct gn_links *l)
         l->driver->pump(l->ctx);
 }
 
-struct gn_quic *gn_links_quic(const struct gn_links *l)
+struct gn_qengine *gn_links_quic(const struct gn_links *l)
 {
     return l->quic;
 }
@@ -1039,9 +1040,9 @@ void gn_links_sweep(struct gn_links *l)
         if (c->is_urged) /* The stream that has urged the connection may have ended. */
             (void)urge_established(c);
         const bool is_idle = gn_list_is_empty(&c->streams) && gn_time_sub(now, c->idle_since) >= GN_LINKS_IDLE;
-        if (c->connected && !c->closing && (is_idle || gn_quic_has_stuck_stream(l->quic, c->conn, now))) {
+        if (c->connected && !c->closing && (is_idle || gn_qengine_has_stuck_stream(l->quic, c->conn, now))) {
             c->closing = true;
-            (void)gn_quic_close(l->quic, c->conn, is_idle ? GN_LINK_DONE : GN_LINK_BUSY, now);
+            (void)gn_qengine_close(l->quic, c->conn, is_idle ? GN_LINK_DONE : GN_LINK_BUSY, now);
         }
     }
     gn_links_touch(l);
@@ -1058,14 +1059,14 @@ enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *co
     l->alloc = config->quic.alloc;
     l->driver = config->driver;
     l->ctx = config->ctx;
-    uint32_t max = config->quic.conns_max ? config->quic.conns_max : GN_QUIC_CONNS_DEFAULT;
+    uint32_t max = config->quic.conns_max ? config->quic.conns_max : GN_QENGINE_CONNS_DEFAULT;
     l->inbound_max = max - max / 4U;
     gn_list_init(&l->conns);
     gn_list_init(&l->ended);
-    struct gn_quic_config quic = config->quic;
+    struct gn_qengine_config quic = config->quic;
     if (quic.conn_send_buffer == 0)
         quic.conn_send_buffer = CONN_SEND_BUFFER;
-    enum gn_err err = gn_quic_new(&l->quic, &quic, gn_links_now(l));
+    enum gn_err err = gn_qengine_new(&l->quic, &quic, gn_links_now(l));
     sodium_memzero(&quic, sizeof quic);
     if (err) {
         gn_alloc_free(l->alloc, l);
@@ -1140,9 +1141,9 @@ size_t gn_links_len(const struct gn_links *l)
     return l->len;
 }
 
-void gn_links_counters(const struct gn_links *l, struct gn_quic_counters *out)
+void gn_links_counters(const struct gn_links *l, struct gn_qengine_counters *out)
 {
-    gn_quic_counters(l->quic, out);
+    gn_qengine_counters(l->quic, out);
 }
 
 void gn_links_drain(struct gn_links *l)
@@ -1150,7 +1151,7 @@ void gn_links_drain(struct gn_links *l)
     if (l->draining)
         return;
     l->draining = true;
-    gn_quic_drain(l->quic, GN_LINK_SHUTDOWN, gn_links_now(l));
+    gn_qengine_drain(l->quic, GN_LINK_SHUTDOWN, gn_links_now(l));
     gn_links_pump(l);
 }
 
@@ -1168,7 +1169,7 @@ void gn_links_free(struct gn_links *l)
     if (!l)
         return;
     GN_CHECK(gn_list_is_empty(&l->conns) && gn_list_is_empty(&l->ended));
-    gn_quic_free(l->quic);
+    gn_qengine_free(l->quic);
     gn_link_hints_fini(&l->hints, l->alloc);
     gn_alloc_free(l->alloc, l);
 }

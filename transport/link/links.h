@@ -26,7 +26,7 @@
 #include "base/contact.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 
 #define GN_LINK_CONTROL_MAX ((size_t)64 << 10)
 #define GN_LINKS_IDLE GN_SECONDS(20)
@@ -107,7 +107,7 @@ struct gn_links_driver {
 };
 
 struct gn_links_config {
-    struct gn_quic_config quic; /* Configuration of the QUIC endpoint. It is copied. */
+    struct gn_qengine_config quic; /* Configuration of the QUIC endpoint. It is copied. */
     /* The I/O driver. The driver and its `ctx` must outlive the struct gn_links. */
     const struct gn_links_driver *driver;
     void *ctx;
@@ -122,9 +122,9 @@ void gn_links_serve(struct gn_links *l, enum gn_link_kind kind, gn_link_accept_f
 
 /* Returns the QUIC endpoint, which `l` owns. The I/O driver passes packets and the time to the endpoint and sends
  * its output. */
-struct gn_quic *gn_links_quic(const struct gn_links *l);
+struct gn_qengine *gn_links_quic(const struct gn_links *l);
 /* Handles one event of the QUIC endpoint. The driver calls this function for every event. */
-void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
+void gn_links_event(struct gn_links *l, const struct gn_qengine_event *ev);
 /* Calls `closed` for the streams that have ended. The driver calls this function soon after each `wake`, when no
  * callback is running. */
 void gn_links_rest(struct gn_links *l);
@@ -168,7 +168,7 @@ uint64_t gn_link_room(const struct gn_link_stream *s);
 uint64_t gn_link_unacked(const struct gn_link_stream *s, uint64_t *in_flight);
 /* Queues a copy of `data`. `fin` ends this side of the stream. Up to 80 KiB are buffered before the stream opens.
  * Returns GN_E_FULL if the buffer is full, in which case the caller waits for `writable`. Returns GN_E_CLOSED if the
- * stream has ended, or another error of gn_quic_stream_write. */
+ * stream has ended, or another error of gn_qengine_stream_write. */
 GN_MUST_CHECK enum gn_err gn_link_write(struct gn_link_stream *s, struct gn_slice data, bool fin);
 /* Works like gn_link_write, for a protocol of short messages that a peer has no reason to leave unread. Fails with
  * GN_E_FULL before the connection's streams of this kind have twice GN_LINK_CONTROL_MAX unacknowledged bytes, but never
@@ -229,7 +229,7 @@ bool gn_links_connected(const struct gn_links *l, const struct gn_id *peer);
 /* Returns the number of connections, including those that are still being established. */
 size_t gn_links_len(const struct gn_links *l);
 /* Copies the counters of the QUIC endpoint to `out`. */
-void gn_links_counters(const struct gn_links *l, struct gn_quic_counters *out);
+void gn_links_counters(const struct gn_links *l, struct gn_qengine_counters *out);
 /* Returns the current time of the I/O driver's clock. */
 gn_time_us gn_links_now(const struct gn_links *l);
 /* Sends all pending packets immediately. */

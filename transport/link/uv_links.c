@@ -45,7 +45,7 @@ static void wake_uv_links(void *ctx)
 
 static const struct gn_links_driver driver = {.now = links_clock, .wake = wake_uv_links, .pump = pump_links};
 
-static void on_event(void *owner, const struct gn_quic_event *ev)
+static void on_event(void *owner, const struct gn_qengine_event *ev)
 {
     struct gn_uv_links *u = owner;
     gn_links_event(u->links, ev);

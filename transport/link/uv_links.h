@@ -17,7 +17,7 @@ struct gn_uv_links_config {
     uv_loop_t *loop;
     /* The UDP port. The caller passes the QUIC datagrams that arrive on it to gn_uv_links_receive. */
     struct gn_uv_udp *udp;
-    struct gn_quic_config quic; /* Configuration of the QUIC endpoint. It is copied. */
+    struct gn_qengine_config quic; /* Configuration of the QUIC endpoint. It is copied. */
     /* Wraps packets for a relay (see struct gn_uv_quic_config). NULL if relays are not used. */
     bool (*relay)(void *relay_owner, struct gn_udp_train *train, uint8_t *buf);
     void *relay_owner;

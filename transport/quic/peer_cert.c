@@ -3,9 +3,9 @@
 
 #include "transport/quic/qconn.h"
 
-struct gn_slice gn_quic_peer_cert(const struct gn_quic *q, gn_quic_conn conn)
+struct gn_slice gn_qengine_peer_cert(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
     unsigned count = 0;
     const gnutls_datum_t *chain = link && link->session ? gnutls_certificate_get_peers(link->session, &count) : NULL;
 

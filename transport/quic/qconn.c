@@ -24,13 +24,13 @@
 #define CLOSING_PTOS 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
 
 /* Frees the connection's streams. If `keep` is true, streams with pending events remain until those are delivered. */
-static void end_streams(struct gn_quic_link *link, bool keep)
+static void end_streams(struct gn_qengine_link *link, bool keep)
 {
     uint32_t cursor = 0;
     void *value = NULL;
 
     while (gn_map_next(&link->streams, &cursor, NULL, &value)) {
-        struct gn_quic_stream *s = *(struct gn_quic_stream **)value;
+        struct gn_qstream *s = *(struct gn_qstream **)value;
 
         s->forgotten = true;
         if (!keep || !gn_list_is_linked(&s->event_node)) {
@@ -41,7 +41,7 @@ static void end_streams(struct gn_quic_link *link, bool keep)
     }
 }
 
-static void free_quic_and_tls(struct gn_quic_link *link)
+static void free_quic_and_tls(struct gn_qengine_link *link)
 {
     if (link->conn) {
         ngtcp2_conn_del(link->conn);
@@ -56,9 +56,9 @@ static void free_quic_and_tls(struct gn_quic_link *link)
     link->cred = NULL;
 }
 
-static void end_live_state(struct gn_quic_link *link)
+static void end_live_state(struct gn_qengine_link *link)
 {
-    struct gn_quic *q = link->q;
+    struct gn_qengine *q = link->q;
 
     if (link->half_open) {
         link->half_open = false;
@@ -69,11 +69,11 @@ static void end_live_state(struct gn_quic_link *link)
     gn_qtimer_stop(link);
 }
 
-void gn_qend_forget(struct gn_quic_link *link)
+void gn_qend_forget(struct gn_qengine_link *link)
 {
-    struct gn_quic *q = link->q;
+    struct gn_qengine *q = link->q;
 
-    if (link->state == GN_QUIC_LIVE) {
+    if (link->state == GN_QENGINE_LIVE) {
         end_live_state(link);
     }
     end_streams(link, false);
@@ -97,15 +97,15 @@ void gn_qend_forget(struct gn_quic_link *link)
 }
 
 /* Builds the CONNECTION_CLOSE packet. If that fails, the peer notices the close through its idle timeout. */
-static void write_close(struct gn_quic_link *link, const ngtcp2_ccerr *reason, gn_time_us now)
+static void write_close(struct gn_qengine_link *link, const ngtcp2_ccerr *reason, gn_time_us now)
 {
     ngtcp2_path_storage ps;
     ngtcp2_pkt_info pi = {0};
     uint8_t packet[GN_QMTU_MIN];
 
     ngtcp2_path_storage_zero(&ps);
-    const ngtcp2_ssize n =
-        ngtcp2_conn_write_connection_close(link->conn, &ps.path, &pi, packet, sizeof packet, reason, gn_quic_ts(now));
+    const ngtcp2_ssize n = ngtcp2_conn_write_connection_close(link->conn, &ps.path, &pi, packet, sizeof packet, reason,
+                                                              gn_qengine_ts(now));
     if (n <= 0) {
         return;
     }
@@ -120,9 +120,9 @@ static void write_close(struct gn_quic_link *link, const ngtcp2_ccerr *reason, g
     gn_qaddr_get(&link->local, &ps.path.local);
 }
 
-static void count_conn_end(struct gn_quic_link *link, const struct gn_qend *end)
+static void count_conn_end(struct gn_qengine_link *link, const struct gn_qend *end)
 {
-    struct gn_quic_counters *c = &link->q->counters;
+    struct gn_qengine_counters *c = &link->q->counters;
 
     if (!link->connected) {
         c->handshakes_failed++;
@@ -146,14 +146,14 @@ static void count_conn_end(struct gn_quic_link *link, const struct gn_qend *end)
     }
 }
 
-static void start_closing_period(struct gn_quic_link *link, gn_time_us until)
+static void start_closing_period(struct gn_qengine_link *link, gn_time_us until)
 {
-    struct gn_quic *q = link->q;
+    struct gn_qengine *q = link->q;
 
     if (q->closed_len >= q->config.conns_max) {
         struct gn_list_node *oldest = gn_list_first(&q->closed);
 
-        gn_qend_expire(GN_CONTAINER_OF(oldest, struct gn_quic_link, closed_node));
+        gn_qend_expire(GN_CONTAINER_OF(oldest, struct gn_qengine_link, closed_node));
     }
     gn_list_push_back(&q->closed, &link->closed_node);
     q->closed_len++;
@@ -163,13 +163,13 @@ static void start_closing_period(struct gn_quic_link *link, gn_time_us until)
     }
 }
 
-void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_us now)
+void gn_qend_link(struct gn_qengine_link *link, const struct gn_qend *end, gn_time_us now)
 {
-    struct gn_quic *q = link->q;
+    struct gn_qengine *q = link->q;
     const bool owed = !link->inbound || link->connected; /* True if the application expects a CLOSED event. */
     gn_time_us probe;
 
-    if (link->state != GN_QUIC_LIVE) {
+    if (link->state != GN_QENGINE_LIVE) {
         return;
     }
     count_conn_end(link, end);
@@ -184,9 +184,9 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
     free_quic_and_tls(link);
     link->err = end->err;
     link->app_error = end->app_error;
-    link->state = end->forget ? GN_QUIC_DEAD : link->close_due ? GN_QUIC_CLOSING : GN_QUIC_DRAINING;
+    link->state = end->forget ? GN_QENGINE_DEAD : link->close_due ? GN_QENGINE_CLOSING : GN_QENGINE_DRAINING;
     if (owed) {
-        gn_qconn_notify(link, GN_QUIC_WANT_CLOSED);
+        gn_qconn_notify(link, GN_QENGINE_WANT_CLOSED);
     } else {
         link->events = 0;
         gn_list_remove(&link->event_node);
@@ -201,9 +201,9 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
     }
 }
 
-void gn_qend_expire(struct gn_quic_link *link)
+void gn_qend_expire(struct gn_qengine_link *link)
 {
-    GN_CHECK(link->state != GN_QUIC_LIVE);
+    GN_CHECK(link->state != GN_QENGINE_LIVE);
     gn_qconn_remove_cids(link);
     gn_qtimer_stop(link);
     gn_list_remove(&link->ready_node);
@@ -211,24 +211,24 @@ void gn_qend_expire(struct gn_quic_link *link)
         gn_list_remove(&link->closed_node);
         link->q->closed_len--;
     }
-    link->state = GN_QUIC_DEAD;
-    if (!(link->events & GN_QUIC_WANT_CLOSED)) {
+    link->state = GN_QENGINE_DEAD;
+    if (!(link->events & GN_QENGINE_WANT_CLOSED)) {
         gn_qend_forget(link);
     }
 }
 
-void gn_qend_reported(struct gn_quic_link *link)
+void gn_qend_reported(struct gn_qengine_link *link)
 {
     link->events = 0;
     gn_list_remove(&link->event_node);
     end_streams(link, false);
-    if (link->state == GN_QUIC_DEAD) {
+    if (link->state == GN_QENGINE_DEAD) {
         gn_qend_forget(link);
     }
 }
 
 /* Converts the peer's CONNECTION_CLOSE or stateless reset into the error fields of `end`. */
-static void read_peer_error(struct gn_quic_link *link, struct gn_qend *end)
+static void read_peer_error(struct gn_qengine_link *link, struct gn_qend *end)
 {
     const ngtcp2_ccerr cc = *ngtcp2_conn_get_ccerr(link->conn);
     const bool tls = cc.error_code >= NGTCP2_CRYPTO_ERROR && cc.error_code <= (NGTCP2_CRYPTO_ERROR | 0xffU);
@@ -248,7 +248,7 @@ static void read_peer_error(struct gn_quic_link *link, struct gn_qend *end)
     }
 }
 
-void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
+void gn_qend_by(struct gn_qengine_link *link, int rv, gn_time_us now)
 {
     struct gn_qend end = {.err = GN_E_MALFORMED};
 
@@ -296,7 +296,7 @@ void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
 
 /* Installs the keys for Initial packets. Between ghostnet nodes, the keys are derived from the network id as well as
  * the connection id, so that outsiders cannot compute them. */
-static int install_initial_keys(ngtcp2_conn *conn, const struct gn_quic_link *link, const ngtcp2_cid *cid)
+static int install_initial_keys(ngtcp2_conn *conn, const struct gn_qengine_link *link, const ngtcp2_cid *cid)
 {
     ngtcp2_cid mixed;
 
@@ -343,8 +343,8 @@ static int on_crypto_data(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint
 
 static int on_handshake_completed(ngtcp2_conn *conn, void *user)
 {
-    struct gn_quic_link *link = user;
-    struct gn_quic *q = link->q;
+    struct gn_qengine_link *link = user;
+    struct gn_qengine *q = link->q;
     struct gn_id peer;
 
     /* Check the peer's id here, because GnuTLS does not call the verify callback on resumption. */
@@ -366,13 +366,13 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     if (link->inbound) {
         gn_qtls_send_ticket(link);
     }
-    gn_qconn_notify(link, GN_QUIC_WANT_CONNECTED);
+    gn_qconn_notify(link, GN_QENGINE_WANT_CONNECTED);
     return 0;
 }
 
 static int on_handshake_confirmed(ngtcp2_conn *conn, void *user)
 {
-    struct gn_quic_link *link = user;
+    struct gn_qengine_link *link = user;
 
     (void)conn;
     link->confirmed = true;
@@ -384,7 +384,7 @@ static int on_handshake_confirmed(ngtcp2_conn *conn, void *user)
 /* Supplies ngtcp2 with random bytes from the endpoint's generator. */
 static void qcallback_rand(uint8_t *out, size_t len, const ngtcp2_rand_ctx *ctx)
 {
-    struct gn_quic *q = ctx->native_handle;
+    struct gn_qengine *q = ctx->native_handle;
 
     if (q->creating && len == 1) {
         /* While it creates a connection, ngtcp2 requests one random byte to decide whether to randomize QUIC's fixed
@@ -398,8 +398,8 @@ static void qcallback_rand(uint8_t *out, size_t len, const ngtcp2_rand_ctx *ctx)
 
 static int on_new_id(ngtcp2_conn *conn, ngtcp2_cid *cid, uint8_t *token, size_t len, void *user)
 {
-    struct gn_quic_link *link = user;
-    struct gn_quic *q = link->q;
+    struct gn_qengine_link *link = user;
+    struct gn_qengine *q = link->q;
 
     (void)conn;
     if (len != GN_QCID_OWN_LEN) {
@@ -442,14 +442,14 @@ static int on_peer_id(ngtcp2_conn *conn, ngtcp2_connection_id_status_type type, 
 
 static int on_path_challenge(ngtcp2_conn *conn, uint8_t *data, void *user)
 {
-    struct gn_quic_link *link = user;
+    struct gn_qengine_link *link = user;
 
     (void)conn;
     gn_rng_bytes(&link->q->rng, data, NGTCP2_PATH_CHALLENGE_DATALEN);
     return 0;
 }
 
-static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
+static void adopt_path(struct gn_qengine_link *link, const ngtcp2_path *path)
 {
     struct gn_addr remote;
 
@@ -461,7 +461,7 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
         link->remote = remote;
         gn_qaddr_get(&link->local, &path->local);
         link->q->counters.path_changes++;
-        gn_qconn_notify(link, GN_QUIC_WANT_PATH);
+        gn_qconn_notify(link, GN_QENGINE_WANT_PATH);
     } else {
         gn_qaddr_get(&link->local, &path->local);
     }
@@ -470,7 +470,7 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
     }
 }
 
-void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
+void gn_qconn_received_on(struct gn_qengine_link *link, const ngtcp2_path *path)
 {
     if (link->path_unvalidated && ngtcp2_path_eq(path, ngtcp2_conn_get_path(link->conn))) {
         adopt_path(link, path);
@@ -479,13 +479,13 @@ void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
 
 /* ngtcp2 has no function that sends a reliable PING. Instead, the peer is allowed one more stream, which causes a
  * MAX_STREAMS frame. */
-static void send_reliable_frame(struct gn_quic_link *link)
+static void send_reliable_frame(struct gn_qengine_link *link)
 {
     ngtcp2_conn_extend_max_streams_bidi(link->conn, 1);
     link->streams_granted_early++;
 }
 
-void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now)
+void gn_qconn_timer_expired(struct gn_qengine_link *link, gn_time_us now)
 {
     if (link->inbound || !link->connected || !link->has_issued_id || link->awaited_at == 0 ||
         gn_time_sub(now, link->awaited_at) < UNANSWERED_AFTER || link->streams_granted_early >= GRANTED_EARLY_MAX) {
@@ -498,7 +498,7 @@ void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now)
 static int on_path_validation(ngtcp2_conn *, uint32_t, const ngtcp2_path *path, const ngtcp2_path *,
                               ngtcp2_path_validation_result result, void *user)
 {
-    struct gn_quic_link *link = user;
+    struct gn_qengine_link *link = user;
 
     link->is_validating = false;
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
@@ -517,7 +517,7 @@ static int on_path_validation(ngtcp2_conn *, uint32_t, const ngtcp2_path *path, 
 
 static int on_stateless_reset(ngtcp2_conn *conn, const ngtcp2_pkt_stateless_reset *sr, void *user)
 {
-    struct gn_quic_link *link = user;
+    struct gn_qengine_link *link = user;
 
     (void)conn;
     (void)sr;
@@ -529,7 +529,7 @@ static int on_stateless_reset(ngtcp2_conn *conn, const ngtcp2_pkt_stateless_rese
 
 /* Lets the peer replace its closed streams. While the peer is far below its limit, one MAX_STREAMS frame covers many
  * streams, because each frame can cost a packet and an acknowledgement. */
-static void grant_streams(struct gn_quic_link *link)
+static void grant_streams(struct gn_qengine_link *link)
 {
     if (link->streams_due + gn_map_len(&link->streams) >= link->q->config.streams_max / 8U) {
         ngtcp2_conn_extend_max_streams_bidi(link->conn, link->streams_due);
@@ -539,14 +539,14 @@ static void grant_streams(struct gn_quic_link *link)
 
 static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *user)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
 
     if (gn_qstream_new(user, &s, id) != GN_OK) {
         return NGTCP2_ERR_CALLBACK_FAILURE;
     }
     (void)ngtcp2_conn_set_stream_user_data(conn, id, s);
     s->out_over = ngtcp2_is_bidi_stream(id) == 0;
-    gn_qstream_notify(s, GN_QUIC_WANT_OPENED);
+    gn_qstream_notify(s, GN_QENGINE_WANT_OPENED);
     grant_streams(s->link);
     return 0;
 }
@@ -582,8 +582,8 @@ static int on_acked(ngtcp2_conn *conn, int64_t id, uint64_t offset, uint64_t len
 static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64_t app_error, void *user,
                            void *stream_user)
 {
-    struct gn_quic_stream *s = stream_user;
-    struct gn_quic_link *link = user;
+    struct gn_qstream *s = stream_user;
+    struct gn_qengine_link *link = user;
 
     if (ngtcp2_conn_is_local_stream(conn, id)) {
         /* Nothing to do, because the peer sets the limit for the streams that this endpoint opens. */
@@ -600,7 +600,7 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
         s->forgotten = true;
         s->close_error = flags & NGTCP2_STREAM_CLOSE_FLAG_APP_ERROR_CODE_SET ? app_error : 0;
         gn_list_remove(&s->send_node);
-        gn_qstream_notify(s, GN_QUIC_WANT_STREAM_CLOSED);
+        gn_qstream_notify(s, GN_QENGINE_WANT_STREAM_CLOSED);
     }
     return 0;
 }
@@ -608,7 +608,7 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
 static int on_stream_reset(ngtcp2_conn *conn, int64_t id, uint64_t final_size, uint64_t app_error, void *user,
                            void *stream_user)
 {
-    struct gn_quic_stream *s = stream_user;
+    struct gn_qstream *s = stream_user;
 
     (void)conn;
     (void)id;
@@ -617,7 +617,7 @@ static int on_stream_reset(ngtcp2_conn *conn, int64_t id, uint64_t final_size, u
     if (s) {
         s->reset_error = app_error;
         if (!s->in_over) {
-            gn_qstream_notify(s, GN_QUIC_WANT_RESET);
+            gn_qstream_notify(s, GN_QENGINE_WANT_RESET);
         }
         gn_qstream_drop_input(s);
     }
@@ -638,13 +638,13 @@ static int on_more_stream_data(ngtcp2_conn *conn, int64_t id, uint64_t max, void
 
 static int on_more_streams(ngtcp2_conn *conn, uint64_t max, void *user)
 {
-    struct gn_quic_link *link = user;
+    struct gn_qengine_link *link = user;
 
     (void)conn;
     (void)max;
     if (link->streams_wanted) {
         link->streams_wanted = false;
-        gn_qconn_notify(link, GN_QUIC_WANT_STREAMS);
+        gn_qconn_notify(link, GN_QENGINE_WANT_STREAMS);
     }
     return 0;
 }
@@ -654,7 +654,7 @@ static int on_more_streams(ngtcp2_conn *conn, uint64_t max, void *user)
 static void qcallback_qlog(void *user, uint32_t flags, const void *data, size_t len)
 {
     static const char name[] = "recovery:packet_lost";
-    const struct gn_quic_link *link = user;
+    const struct gn_qengine_link *link = user;
     const char *at = data, *end = at + len;
 
     (void)flags;
@@ -709,48 +709,48 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
 
 /* ---- Lookup tables ---- */
 
-static struct gn_quic_cid_key cid_key_of(const uint8_t *cid, size_t len)
+static struct gn_qengine_cid_key cid_key_of(const uint8_t *cid, size_t len)
 {
-    struct gn_quic_cid_key key = {.len = (uint8_t)len};
+    struct gn_qengine_cid_key key = {.len = (uint8_t)len};
 
     memcpy(key.data, cid, len);
     return key;
 }
 
-struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id)
+struct gn_qengine_link *gn_qconn_find(const struct gn_qengine *q, gn_qengine_conn id)
 {
-    struct gn_quic_link **found = gn_map_get(&q->links, &id);
+    struct gn_qengine_link **found = gn_map_get(&q->links, &id);
 
     return found ? *found : NULL;
 }
 
-struct gn_quic_link *gn_qconn_by_cid(const struct gn_quic *q, const uint8_t *cid, size_t len)
+struct gn_qengine_link *gn_qconn_by_cid(const struct gn_qengine *q, const uint8_t *cid, size_t len)
 {
     if (len > NGTCP2_MAX_CIDLEN) {
         return NULL;
     }
-    const struct gn_quic_cid_key key = cid_key_of(cid, len);
-    struct gn_quic_link **found = gn_map_get(&q->cids, &key);
+    const struct gn_qengine_cid_key key = cid_key_of(cid, len);
+    struct gn_qengine_link **found = gn_map_get(&q->cids, &key);
 
     return found ? *found : NULL;
 }
 
-bool gn_qconn_add_cid(struct gn_quic_link *link, const ngtcp2_cid *cid)
+bool gn_qconn_add_cid(struct gn_qengine_link *link, const ngtcp2_cid *cid)
 {
-    const struct gn_quic_cid_key key = cid_key_of(cid->data, cid->datalen);
+    const struct gn_qengine_cid_key key = cid_key_of(cid->data, cid->datalen);
     void *value = NULL;
 
-    if (link->cids_len == GN_QUIC_CIDS_MAX || gn_map_add(&link->q->cids, &value, &key) != GN_OK) {
+    if (link->cids_len == GN_QENGINE_CIDS_MAX || gn_map_add(&link->q->cids, &value, &key) != GN_OK) {
         return false;
     }
-    *(struct gn_quic_link **)value = link;
+    *(struct gn_qengine_link **)value = link;
     link->cids[link->cids_len++] = key;
     return true;
 }
 
-void gn_qconn_remove_cid(struct gn_quic_link *link, const ngtcp2_cid *cid)
+void gn_qconn_remove_cid(struct gn_qengine_link *link, const ngtcp2_cid *cid)
 {
-    const struct gn_quic_cid_key key = cid_key_of(cid->data, cid->datalen);
+    const struct gn_qengine_cid_key key = cid_key_of(cid->data, cid->datalen);
 
     for (uint32_t i = 0; i < link->cids_len; i++) {
         if (memcmp(&link->cids[i], &key, sizeof key) == 0) {
@@ -761,7 +761,7 @@ void gn_qconn_remove_cid(struct gn_quic_link *link, const ngtcp2_cid *cid)
     }
 }
 
-void gn_qconn_remove_cids(struct gn_quic_link *link)
+void gn_qconn_remove_cids(struct gn_qengine_link *link)
 {
     while (link->cids_len > 0) {
         (void)gn_map_remove(&link->q->cids, &link->cids[--link->cids_len]);
@@ -771,18 +771,18 @@ void gn_qconn_remove_cids(struct gn_quic_link *link)
     }
 }
 
-void gn_qconn_add_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN])
+void gn_qconn_add_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN])
 {
     void *value = NULL;
 
-    if (link->tokens_len == GN_QUIC_TOKENS_MAX || gn_map_add(&link->q->tokens, &value, token) != GN_OK) {
+    if (link->tokens_len == GN_QENGINE_TOKENS_MAX || gn_map_add(&link->q->tokens, &value, token) != GN_OK) {
         return;
     }
-    *(struct gn_quic_link **)value = link;
+    *(struct gn_qengine_link **)value = link;
     memcpy(link->tokens[link->tokens_len++], token, NGTCP2_STATELESS_RESET_TOKENLEN);
 }
 
-void gn_qconn_remove_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN])
+void gn_qconn_remove_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN])
 {
     for (uint32_t i = 0; i < link->tokens_len; i++) {
         if (memcmp(link->tokens[i], token, NGTCP2_STATELESS_RESET_TOKENLEN) == 0) {
@@ -793,24 +793,24 @@ void gn_qconn_remove_token(struct gn_quic_link *link, const uint8_t token[NGTCP2
     }
 }
 
-struct gn_quic_link *gn_qconn_by_token(const struct gn_quic *q, const uint8_t *packet, size_t len)
+struct gn_qengine_link *gn_qconn_by_token(const struct gn_qengine *q, const uint8_t *packet, size_t len)
 {
     if (len < NGTCP2_MIN_STATELESS_RESET_RANDLEN + NGTCP2_STATELESS_RESET_TOKENLEN) {
         return NULL;
     }
-    struct gn_quic_link **found = gn_map_get(&q->tokens, packet + len - NGTCP2_STATELESS_RESET_TOKENLEN);
+    struct gn_qengine_link **found = gn_map_get(&q->tokens, packet + len - NGTCP2_STATELESS_RESET_TOKENLEN);
 
     return found ? *found : NULL;
 }
 
-void gn_qconn_wake(struct gn_quic_link *link)
+void gn_qconn_wake(struct gn_qengine_link *link)
 {
     if (!gn_list_is_linked(&link->ready_node)) {
         gn_list_push_back(&link->q->ready, &link->ready_node);
     }
 }
 
-void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits)
+void gn_qconn_notify(struct gn_qengine_link *link, uint32_t bits)
 {
     link->events |= bits;
     if (!gn_list_is_linked(&link->event_node)) {
@@ -820,15 +820,15 @@ void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits)
 
 /* ---- Creating a connection ---- */
 
-static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, ngtcp2_transport_params *params,
+static void fill_settings(struct gn_qengine_link *link, ngtcp2_settings *settings, ngtcp2_transport_params *params,
                           gn_time_us now)
 {
-    const struct gn_quic_config *c = &link->q->config;
+    const struct gn_qengine_config *c = &link->q->config;
 
     ngtcp2_settings_default(settings);
     gn_qpath_init(link, settings);
     gn_compat_allow_late_frames(settings);
-    settings->initial_ts = gn_quic_ts(now);
+    settings->initial_ts = gn_qengine_ts(now);
     settings->max_window = c->conn_window;
     /* Disable ngtcp2's automatic growth of stream windows, because qwindow.c manages them. */
     settings->max_stream_window = 0;
@@ -857,14 +857,14 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
 
 static ngtcp2_conn *get_conn(ngtcp2_crypto_conn_ref *ref)
 {
-    const struct gn_quic_link *link = ref->user_data;
+    const struct gn_qengine_link *link = ref->user_data;
 
     return link->conn;
 }
 
-static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool inbound)
+static enum gn_err new_link(struct gn_qengine *q, struct gn_qengine_link **out, bool inbound)
 {
-    struct gn_quic_link *link = gn_alloc_zeroed(q->alloc, 1, sizeof *link);
+    struct gn_qengine_link *link = gn_alloc_zeroed(q->alloc, 1, sizeof *link);
 
     if (!link) {
         return GN_E_NO_MEMORY;
@@ -874,7 +874,7 @@ static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool i
     link->inbound = inbound;
     gn_qheap_init(&link->heap, q->alloc, &q->held);
     link->ref = (ngtcp2_crypto_conn_ref){.get_conn = get_conn, .user_data = link};
-    gn_map_init(&link->streams, q->alloc, sizeof(int64_t), sizeof(struct gn_quic_stream *), 0);
+    gn_map_init(&link->streams, q->alloc, sizeof(int64_t), sizeof(struct gn_qstream *), 0);
     gn_list_init(&link->sendable);
     gn_list_init(&link->blocked);
     gn_list_init(&link->event_streams);
@@ -889,7 +889,7 @@ static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool i
 }
 
 /* Completes the setup of an inbound or outbound connection after link->conn has been created. */
-static enum gn_err start_conn(struct gn_quic_link *link)
+static enum gn_err start_conn(struct gn_qengine_link *link)
 {
     const enum gn_err err = gn_qtls_open(link);
 
@@ -906,7 +906,7 @@ static enum gn_err start_conn(struct gn_quic_link *link)
 }
 
 /* Generates a connection id that this endpoint is not already using. */
-static void own_id(struct gn_quic *q, ngtcp2_cid *out)
+static void own_id(struct gn_qengine *q, ngtcp2_cid *out)
 {
     do {
         gn_qcid_make_own(&q->cid_keys, out, &q->rng);
@@ -915,7 +915,7 @@ static void own_id(struct gn_quic *q, ngtcp2_cid *out)
 
 /* Generates the destination connection id for a client's first packet. Between ghostnet nodes, the id contains a
  * MAC. For standard QUIC (config.foreign), it is entirely random (RFC 9000 section 7.2). */
-static void first_id(struct gn_quic *q, ngtcp2_cid *out, const struct gn_id *peer)
+static void first_id(struct gn_qengine *q, ngtcp2_cid *out, const struct gn_id *peer)
 {
     if (!q->config.foreign && q->config.hour) {
         gn_qcid_make_hidden(&q->cid_keys, out, &q->rng, peer->b, *q->config.hour);
@@ -930,7 +930,7 @@ static void first_id(struct gn_quic *q, ngtcp2_cid *out, const struct gn_id *pee
     gn_rng_bytes(&q->rng, out->data, out->datalen);
 }
 
-static enum gn_err set_target(struct gn_quic_link *link, const struct gn_qconn_target *target)
+static enum gn_err set_target(struct gn_qengine_link *link, const struct gn_qconn_target *target)
 {
     if (target->id) {
         link->peer = *target->id;
@@ -946,10 +946,10 @@ static enum gn_err set_target(struct gn_quic_link *link, const struct gn_qconn_t
     return GN_OK;
 }
 
-enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out, const struct gn_qconn_target *target,
+enum gn_err gn_qconn_dial(struct gn_qengine *q, struct gn_qengine_link **out, const struct gn_qconn_target *target,
                           const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
-    struct gn_quic_link *link;
+    struct gn_qengine_link *link;
     struct gn_qaddr_path path;
     ngtcp2_callbacks callbacks;
     ngtcp2_settings settings;
@@ -999,11 +999,11 @@ fail:
     return err;
 }
 
-enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out, const struct gn_qconn_first *first,
+enum gn_err gn_qconn_accept(struct gn_qengine *q, struct gn_qengine_link **out, const struct gn_qconn_first *first,
                             const struct gn_udp_packet *packet, gn_time_us now)
 {
     const ngtcp2_pkt_hd *hd = first->hd;
-    struct gn_quic_link *link;
+    struct gn_qengine_link *link;
     struct gn_qaddr_path path;
     ngtcp2_callbacks callbacks;
     ngtcp2_settings settings;

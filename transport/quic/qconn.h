@@ -8,12 +8,12 @@
 
 /* Call after a packet has arrived on `path`. Completes a migration whose path began to work after its validation had
  * failed. */
-void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path);
+void gn_qconn_received_on(struct gn_qengine_link *link, const ngtcp2_path *path);
 
 /* Call when the connection's timer has expired. A server follows a client to a new address only after a packet with a
  * non-probing frame (RFC 9000 section 9.1). A client that retransmits nothing but NEW_CONNECTION_ID would never be
  * followed, so this function adds another frame. */
-void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now);
+void gn_qconn_timer_expired(struct gn_qengine_link *link, gn_time_us now);
 
 /* The target of a dial: a node id, or the host name of a server. */
 struct gn_qconn_target {
@@ -22,7 +22,7 @@ struct gn_qconn_target {
     bool small; /* If true, both sides send at most 1,200 bytes per packet and skip path MTU discovery. */
 };
 /* Creates an outbound connection. Returns GN_E_NO_MEMORY or GN_E_CRYPTO on failure. */
-GN_MUST_CHECK enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out,
+GN_MUST_CHECK enum gn_err gn_qconn_dial(struct gn_qengine *q, struct gn_qengine_link **out,
                                         const struct gn_qconn_target *target, const struct gn_addr *remote,
                                         const struct gn_addr *local, gn_time_us now);
 
@@ -32,29 +32,29 @@ struct gn_qconn_first {
     const ngtcp2_cid *original; /* The client's original destination connection id. */
     bool retried;               /* True if hd->token is a valid Retry token from this endpoint. */
 };
-GN_MUST_CHECK enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out,
+GN_MUST_CHECK enum gn_err gn_qconn_accept(struct gn_qengine *q, struct gn_qengine_link **out,
                                           const struct gn_qconn_first *first, const struct gn_udp_packet *packet,
                                           gn_time_us now);
 
 /* Returns the connection with the given handle, or NULL if there is none. */
-struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id);
-struct gn_quic_link *gn_qconn_by_cid(const struct gn_quic *q, const uint8_t *cid, size_t len);
+struct gn_qengine_link *gn_qconn_find(const struct gn_qengine *q, gn_qengine_conn id);
+struct gn_qengine_link *gn_qconn_by_cid(const struct gn_qengine *q, const uint8_t *cid, size_t len);
 /* Registers a connection id. Returns false if the connection has too many ids, the id is in use, or memory is
  * exhausted. */
-bool gn_qconn_add_cid(struct gn_quic_link *link, const ngtcp2_cid *cid);
-void gn_qconn_remove_cid(struct gn_quic_link *link, const ngtcp2_cid *cid);
+bool gn_qconn_add_cid(struct gn_qengine_link *link, const ngtcp2_cid *cid);
+void gn_qconn_remove_cid(struct gn_qengine_link *link, const ngtcp2_cid *cid);
 /* Unregisters all connection ids and stateless reset tokens of the connection. */
-void gn_qconn_remove_cids(struct gn_quic_link *link);
+void gn_qconn_remove_cids(struct gn_qengine_link *link);
 /* Registers a stateless reset token of the peer (RFC 9000 section 10.3). If the token cannot be stored, the idle
  * timeout detects a restart of the peer instead. */
-void gn_qconn_add_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
-void gn_qconn_remove_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
-struct gn_quic_link *gn_qconn_by_token(const struct gn_quic *q, const uint8_t *packet, size_t len);
+void gn_qconn_add_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
+void gn_qconn_remove_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
+struct gn_qengine_link *gn_qconn_by_token(const struct gn_qengine *q, const uint8_t *packet, size_t len);
 
-/* Queues the connection for gn_quic_send. */
-void gn_qconn_wake(struct gn_quic_link *link);
-/* Sets GN_QUIC_WANT_ bits and queues the connection for gn_quic_next_event. */
-void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits);
+/* Queues the connection for gn_qengine_send. */
+void gn_qconn_wake(struct gn_qengine_link *link);
+/* Sets GN_QENGINE_WANT_ bits and queues the connection for gn_qengine_next_event. */
+void gn_qconn_notify(struct gn_qengine_link *link, uint32_t bits);
 
 /* Describes why and how a connection is closed. */
 struct gn_qend {
@@ -67,16 +67,16 @@ struct gn_qend {
     ngtcp2_ccerr reason;
 };
 /* Closes the connection. Does nothing if the connection is already closed. */
-void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_us now);
+void gn_qend_link(struct gn_qengine_link *link, const struct gn_qend *end, gn_time_us now);
 /* Closes the connection after ngtcp2 has returned the error `rv` from a read, a write or a timer. */
-void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now);
+void gn_qend_by(struct gn_qengine_link *link, int rv, gn_time_us now);
 /* Ends the closing or draining period. The connection ids are removed immediately, and the connection is freed once
  * its CLOSED event has been delivered. */
-void gn_qend_expire(struct gn_quic_link *link);
+void gn_qend_expire(struct gn_qengine_link *link);
 /* Records that the CLOSED event was delivered. The connection is freed now, or when its closing or draining period
  * ends. */
-void gn_qend_reported(struct gn_quic_link *link);
+void gn_qend_reported(struct gn_qengine_link *link);
 /* Frees the connection, whatever its state is. */
-void gn_qend_forget(struct gn_quic_link *link);
+void gn_qend_forget(struct gn_qengine_link *link);
 
 #endif

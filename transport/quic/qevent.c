@@ -4,7 +4,7 @@
 #include "transport/quic/qconn.h"
 #include "transport/quic/qstream.h"
 
-void gn_qevent_release(struct gn_quic *q)
+void gn_qevent_release(struct gn_qengine *q)
 {
     if (q->lent_chunk) {
         gn_qstream_recycle(q, q->lent_chunk);
@@ -20,18 +20,18 @@ static bool take_event_bit(uint32_t *bits, uint32_t bit)
     return had;
 }
 
-static bool data_event(struct gn_quic_stream *s, struct gn_quic_event *out)
+static bool data_event(struct gn_qstream *s, struct gn_qengine_event *out)
 {
     if (s->in_over) {
         return false;
     }
-    const struct gn_quic_chunk *chunk = gn_qstream_take(s);
+    const struct gn_qengine_chunk *chunk = gn_qstream_take(s);
     const bool last = s->fin_received && gn_list_is_empty(&s->chunks);
 
     if (!chunk && (!last || s->fin_given)) {
         return false;
     }
-    out->type = GN_QUIC_STREAM_DATA;
+    out->type = GN_QENGINE_STREAM_DATA;
     out->offset = s->given;
     out->data = gn_slice_str(""); /* A handler may pass even an empty slice to memcpy, which forbids NULL. */
     if (chunk) {
@@ -43,23 +43,23 @@ static bool data_event(struct gn_quic_stream *s, struct gn_quic_event *out)
     return true;
 }
 
-static bool stream_event(struct gn_quic_stream *s, struct gn_quic_event *out)
+static bool stream_event(struct gn_qstream *s, struct gn_qengine_event *out)
 {
     out->stream = s->id;
     out->stream_user = s->user;
-    if (take_event_bit(&s->events, GN_QUIC_WANT_OPENED)) {
-        out->type = GN_QUIC_STREAM_OPENED;
+    if (take_event_bit(&s->events, GN_QENGINE_WANT_OPENED)) {
+        out->type = GN_QENGINE_STREAM_OPENED;
     } else if (data_event(s, out)) {
         return true;
-    } else if (take_event_bit(&s->events, GN_QUIC_WANT_RESET)) {
-        out->type = GN_QUIC_STREAM_RESET;
+    } else if (take_event_bit(&s->events, GN_QENGINE_WANT_RESET)) {
+        out->type = GN_QENGINE_STREAM_RESET;
         out->app_error = s->reset_error;
-    } else if (take_event_bit(&s->events, GN_QUIC_WANT_STOPPED)) {
-        out->type = GN_QUIC_STREAM_STOPPED;
-    } else if (take_event_bit(&s->events, GN_QUIC_WANT_WRITABLE)) {
-        out->type = GN_QUIC_WRITABLE;
-    } else if (take_event_bit(&s->events, GN_QUIC_WANT_STREAM_CLOSED)) {
-        out->type = GN_QUIC_STREAM_CLOSED;
+    } else if (take_event_bit(&s->events, GN_QENGINE_WANT_STOPPED)) {
+        out->type = GN_QENGINE_STREAM_STOPPED;
+    } else if (take_event_bit(&s->events, GN_QENGINE_WANT_WRITABLE)) {
+        out->type = GN_QENGINE_WRITABLE;
+    } else if (take_event_bit(&s->events, GN_QENGINE_WANT_STREAM_CLOSED)) {
+        out->type = GN_QENGINE_STREAM_CLOSED;
         out->app_error = s->close_error;
         gn_qstream_free(s);
     } else {
@@ -68,12 +68,12 @@ static bool stream_event(struct gn_quic_stream *s, struct gn_quic_event *out)
     return true;
 }
 
-static bool any_stream_event(struct gn_quic_link *link, struct gn_quic_event *out)
+static bool any_stream_event(struct gn_qengine_link *link, struct gn_qengine_event *out)
 {
     struct gn_list_node *n;
 
     while ((n = gn_list_first(&link->event_streams)) != NULL) {
-        if (stream_event(GN_CONTAINER_OF(n, struct gn_quic_stream, event_node), out)) {
+        if (stream_event(GN_CONTAINER_OF(n, struct gn_qstream, event_node), out)) {
             return true;
         }
         gn_list_remove(n);
@@ -84,26 +84,26 @@ static bool any_stream_event(struct gn_quic_link *link, struct gn_quic_event *ou
 }
 
 /* Writes the connection's next event to `out`. Delivering CLOSED, which is the last event, may free the connection. */
-static bool link_event(struct gn_quic_link *link, struct gn_quic_event *out)
+static bool link_event(struct gn_qengine_link *link, struct gn_qengine_event *out)
 {
-    *out = (struct gn_quic_event){.conn = link->id,
-                                  .conn_user = link->user,
-                                  .stream = -1,
-                                  .peer = link->peer,
-                                  .addr = link->remote,
-                                  .inbound = link->inbound,
-                                  .small = link->small,
-                                  .resumed = link->resumed};
-    if (take_event_bit(&link->events, GN_QUIC_WANT_CONNECTED)) {
-        out->type = GN_QUIC_CONNECTED;
-    } else if (take_event_bit(&link->events, GN_QUIC_WANT_PATH)) {
-        out->type = GN_QUIC_PATH_CHANGED;
-    } else if (take_event_bit(&link->events, GN_QUIC_WANT_STREAMS)) {
-        out->type = GN_QUIC_STREAMS_MORE;
+    *out = (struct gn_qengine_event){.conn = link->id,
+                                     .conn_user = link->user,
+                                     .stream = -1,
+                                     .peer = link->peer,
+                                     .addr = link->remote,
+                                     .inbound = link->inbound,
+                                     .small = link->small,
+                                     .resumed = link->resumed};
+    if (take_event_bit(&link->events, GN_QENGINE_WANT_CONNECTED)) {
+        out->type = GN_QENGINE_CONNECTED;
+    } else if (take_event_bit(&link->events, GN_QENGINE_WANT_PATH)) {
+        out->type = GN_QENGINE_PATH_CHANGED;
+    } else if (take_event_bit(&link->events, GN_QENGINE_WANT_STREAMS)) {
+        out->type = GN_QENGINE_STREAMS_MORE;
     } else if (any_stream_event(link, out)) {
         return true;
-    } else if (take_event_bit(&link->events, GN_QUIC_WANT_CLOSED)) {
-        out->type = GN_QUIC_CLOSED;
+    } else if (take_event_bit(&link->events, GN_QENGINE_WANT_CLOSED)) {
+        out->type = GN_QENGINE_CLOSED;
         out->err = link->err;
         out->app_error = link->app_error;
         gn_qend_reported(link);
@@ -113,21 +113,21 @@ static bool link_event(struct gn_quic_link *link, struct gn_quic_event *out)
     return true;
 }
 
-static bool released_event(struct gn_quic *q, struct gn_quic_event *out)
+static bool released_event(struct gn_qengine *q, struct gn_qengine_event *out)
 {
     struct gn_list_node *n = gn_list_pop_front(&q->released);
 
     if (!n) {
         return false;
     }
-    struct gn_quic_segment *segment = GN_CONTAINER_OF(n, struct gn_quic_segment, node);
+    struct gn_qengine_segment *segment = GN_CONTAINER_OF(n, struct gn_qengine_segment, node);
 
-    *out = (struct gn_quic_event){.type = GN_QUIC_RELEASED, .stream = -1, .token = segment->token};
+    *out = (struct gn_qengine_event){.type = GN_QENGINE_RELEASED, .stream = -1, .token = segment->token};
     gn_alloc_free(q->alloc, segment);
     return true;
 }
 
-bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out)
+bool gn_qevent_next(struct gn_qengine *q, struct gn_qengine_event *out)
 {
     struct gn_list_node *n;
 
@@ -136,7 +136,7 @@ bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out)
         return true;
     }
     while ((n = gn_list_first(&q->event_links)) != NULL) {
-        if (link_event(GN_CONTAINER_OF(n, struct gn_quic_link, event_node), out)) {
+        if (link_event(GN_CONTAINER_OF(n, struct gn_qengine_link, event_node), out)) {
             return true;
         }
         gn_list_remove(n);

@@ -4,9 +4,9 @@
 
 #include "transport/quic/state.h"
 
-/* Implements gn_quic_next_event. */
-bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out);
+/* Implements gn_qengine_next_event. */
+bool gn_qevent_next(struct gn_qengine *q, struct gn_qengine_event *out);
 /* Releases the buffer that holds the data of the previous event. */
-void gn_qevent_release(struct gn_quic *q);
+void gn_qevent_release(struct gn_qengine *q);
 
 #endif

@@ -11,7 +11,7 @@
 
 #define WHY_MAX 160U
 
-enum gn_err gn_qforeign_init(struct gn_quic *q)
+enum gn_err gn_qforeign_init(struct gn_qengine *q)
 {
     const char *priority = gn_os_cpu_has_aes()
                                ? PRIORITY("+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305")
@@ -27,7 +27,7 @@ enum gn_err gn_qforeign_init(struct gn_quic *q)
     return GN_OK;
 }
 
-gnutls_certificate_credentials_t gn_qforeign_credentials(struct gn_quic_link *link)
+gnutls_certificate_credentials_t gn_qforeign_credentials(struct gn_qengine_link *link)
 {
     link->cred = gn_tls_cred_share(link->q->config.foreign);
     return gn_tls_cred_x509(link->cred);
@@ -36,7 +36,7 @@ gnutls_certificate_credentials_t gn_qforeign_credentials(struct gn_quic_link *li
 static int verify_foreign_peer(gnutls_session_t session)
 {
     const ngtcp2_crypto_conn_ref *ref = gnutls_session_get_ptr(session);
-    struct gn_quic_link *link = ref->user_data;
+    struct gn_qengine_link *link = ref->user_data;
     char why[WHY_MAX] = "";
     const int rv = gn_tls_cred_verify(link->cred, session, link->host, why, sizeof why);
 
@@ -55,7 +55,7 @@ static bool is_address(const char *host)
     return strchr(host, ':') != NULL || (len > 0 && strspn(host, "0123456789.") == len);
 }
 
-bool gn_qforeign_configure(struct gn_quic_link *link)
+bool gn_qforeign_configure(struct gn_qengine_link *link)
 {
     gnutls_session_set_verify_function(link->session, verify_foreign_peer);
     if (link->inbound && gn_tls_cred_ask_client(link->cred, link->session)) {

@@ -31,7 +31,7 @@ gn_time_us gn_qlimit_send_at(const struct gn_qlimit *l)
     return gn_time_sub(l->full_at, l->tolerance);
 }
 
-void gn_qlimit_set_lookup(struct gn_quic *q, gn_qlimit_lookup_fn lookup, void *owner)
+void gn_qlimit_set_lookup(struct gn_qengine *q, gn_qlimit_lookup_fn lookup, void *owner)
 {
     q->lookup_limit = lookup;
     q->lookup_limit_owner = owner;

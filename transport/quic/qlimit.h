@@ -11,7 +11,7 @@
 #include "base/addr.h"
 #include "base/time.h"
 
-struct gn_quic;
+struct gn_qengine;
 
 /* A token bucket that models a path's rate limit. A zeroed struct means that the path has no limit. */
 struct gn_qlimit {
@@ -31,6 +31,6 @@ gn_time_us gn_qlimit_send_at(const struct gn_qlimit *l);
 /* Calls gn_qlimit_init on `out` if the relayed path to `remote` has announced a limit. */
 typedef void (*gn_qlimit_lookup_fn)(void *owner, struct gn_qlimit *out, const struct gn_addr *remote, gn_time_us now);
 /* Sets the function that the endpoint calls to learn the limits of relayed paths. NULL removes the function. */
-void gn_qlimit_set_lookup(struct gn_quic *q, gn_qlimit_lookup_fn lookup, void *owner);
+void gn_qlimit_set_lookup(struct gn_qengine *q, gn_qlimit_lookup_fn lookup, void *owner);
 
 #endif

@@ -3,7 +3,7 @@
 #include "base/fair_pool.h"
 #include "transport/quic/qconn.h"
 
-void gn_qmemory_enforce(struct gn_quic *q)
+void gn_qmemory_enforce(struct gn_qengine *q)
 {
     if (q->held <= q->held_max + GN_QMEMORY_ALLOWANCE * q->live) {
         return;
@@ -17,9 +17,9 @@ void gn_qmemory_enforce(struct gn_quic *q)
         return; /* The next packet causes another attempt. */
     }
     while (gn_map_next(&q->links, &cursor, NULL, &value)) {
-        struct gn_quic_link *link = *(struct gn_quic_link **)value;
+        struct gn_qengine_link *link = *(struct gn_qengine_link **)value;
 
-        if (link->state == GN_QUIC_LIVE) {
+        if (link->state == GN_QENGINE_LIVE) {
             places[len] = (struct gn_fair_place){.holder = gn_addr_group(&link->remote),
                                                  .size = link->heap.bytes,
                                                  .rank = link->heap.bytes * q->live + len,

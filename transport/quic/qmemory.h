@@ -12,6 +12,6 @@
 #define GN_QMEMORY_SHARED (UINT64_C(512) << 20)
 
 /* If the endpoint exceeds its limit, closes the largest connection of the subnet that holds the most memory. */
-void gn_qmemory_enforce(struct gn_quic *q);
+void gn_qmemory_enforce(struct gn_qengine *q);
 
 #endif

@@ -16,29 +16,29 @@
 /* ngtcp2 does not repeat a lost PING, so further PINGs must distinguish that loss from a path that works one way. */
 #define ONE_WAY_KEEP_ALIVE GN_MS(500)
 
-static bool has_large_loopback_packets(const struct gn_quic_link *link)
+static bool has_large_loopback_packets(const struct gn_qengine_link *link)
 {
-    const struct gn_quic_config *c = &link->q->config;
+    const struct gn_qengine_config *c = &link->q->config;
 
-    return c->loopback_payload > GN_QUIC_PAYLOAD && gn_addr_is_loopback(&link->remote) && !c->foreign;
+    return c->loopback_payload > GN_QENGINE_PAYLOAD && gn_addr_is_loopback(&link->remote) && !c->foreign;
 }
 
-static gn_time_us probe_timeout(const struct gn_quic_link *link)
+static gn_time_us probe_timeout(const struct gn_qengine_link *link)
 {
     return ngtcp2_conn_get_pto(link->conn) / NGTCP2_MICROSECONDS;
 }
 
-void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
+void gn_qpath_init(struct gn_qengine_link *link, ngtcp2_settings *settings)
 {
-    const struct gn_quic_config *c = &link->q->config;
-    struct gn_quic_path *p = &link->path;
+    const struct gn_qengine_config *c = &link->q->config;
+    struct gn_qengine_path *p = &link->path;
 
     if (has_large_loopback_packets(link)) {
         /* Loopback needs no MTU discovery, and large packets take a third of the CPU time per byte. */
         gn_qmtu_init(&p->mtu, c->loopback_payload, c->loopback_payload);
         settings->ack_thresh = LOOPBACK_ACK_EVERY;
     } else {
-        gn_qmtu_init(&p->mtu, GN_QMTU_MIN, GN_QUIC_PAYLOAD);
+        gn_qmtu_init(&p->mtu, GN_QMTU_MIN, GN_QENGINE_PAYLOAD);
     }
     settings->no_pmtud = !(GN_COMPAT_SERVER_NEEDS_PMTUD && link->inbound);
     settings->no_tx_udp_payload_size_shaping = 1;
@@ -46,14 +46,14 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
     settings->cc_algo = NGTCP2_CC_ALGO_CUBIC;
     p->local = link->local;
     p->remote = link->remote;
-    p->uses_bbr = c->cc == GN_QUIC_CC_BBR || (c->cc == GN_QUIC_CC_AUTO && !gn_addr_is_loopback(&link->remote));
+    p->uses_bbr = c->cc == GN_QENGINE_CC_BBR || (c->cc == GN_QENGINE_CC_AUTO && !gn_addr_is_loopback(&link->remote));
     if (p->uses_bbr) {
         gn_qbbr_init(&p->bbr);
         gn_compat_lift_window(settings);
     }
 }
 
-void gn_qpath_connected(struct gn_quic_link *link)
+void gn_qpath_connected(struct gn_qengine_link *link)
 {
     if (GN_COMPAT_SERVER_NEEDS_PMTUD && link->inbound) {
         link->path.peer_payload_max = ngtcp2_conn_get_remote_transport_params(link->conn)->max_udp_payload_size;
@@ -68,23 +68,23 @@ void gn_qpath_connected(struct gn_quic_link *link)
  * A server's discovery starts only while a packet is read, and it ends immediately if the peer accepts no more than
  * 1,200 bytes. The peer's limit is therefore lowered during each read. ngtcp2's only other use of the limit is to size
  * the packets that it writes. */
-void gn_qpath_begin_read(struct gn_quic_link *link)
+void gn_qpath_begin_read(struct gn_qengine_link *link)
 {
     if (link->path.peer_payload_max > 0) {
         gn_compat_set_peer_payload_max(link->conn, GN_QMTU_MIN);
     }
 }
 
-void gn_qpath_end_read(struct gn_quic_link *link)
+void gn_qpath_end_read(struct gn_qengine_link *link)
 {
     if (link->path.peer_payload_max > 0) {
         gn_compat_set_peer_payload_max(link->conn, link->path.peer_payload_max);
     }
 }
 
-void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, const struct gn_addr *remote)
+void gn_qpath_follow(struct gn_qengine_link *link, const struct gn_addr *local, const struct gn_addr *remote)
 {
-    struct gn_quic_path *p = &link->path;
+    struct gn_qengine_path *p = &link->path;
 
     /* If only the peer's port has changed, this is a NAT rebinding and the path's state is kept (RFC 9000 section
      * 9.4). */
@@ -94,16 +94,16 @@ void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, con
     }
     p->local = *local;
     p->remote = *remote;
-    gn_qmtu_init(&p->mtu, GN_QMTU_MIN, gn_addr_is_loopback(remote) ? p->mtu.max : GN_QUIC_PAYLOAD);
+    gn_qmtu_init(&p->mtu, GN_QMTU_MIN, gn_addr_is_loopback(remote) ? p->mtu.max : GN_QENGINE_PAYLOAD);
     gn_qbbr_init(&p->bbr);
     p->limit = (struct gn_qlimit){0};
     p->ack = (struct gn_qack){0};
     p->in_flight = 0;
 }
 
-void gn_qpath_update(struct gn_quic_link *link, bool received)
+void gn_qpath_update(struct gn_qengine_link *link, bool received)
 {
-    struct gn_quic_path *p = &link->path;
+    struct gn_qengine_path *p = &link->path;
     ngtcp2_conn_info info;
 
     if (!p->uses_bbr) {
@@ -119,7 +119,7 @@ void gn_qpath_update(struct gn_quic_link *link, bool received)
     }
 }
 
-uint64_t gn_qpath_in_flight(const struct gn_quic_link *link)
+uint64_t gn_qpath_in_flight(const struct gn_qengine_link *link)
 {
     ngtcp2_conn_info info;
 
@@ -127,7 +127,7 @@ uint64_t gn_qpath_in_flight(const struct gn_quic_link *link)
     return info.bytes_in_flight;
 }
 
-void gn_qpath_apply_keep_alive(struct gn_quic_link *link)
+void gn_qpath_apply_keep_alive(struct gn_qengine_link *link)
 {
     ngtcp2_conn_set_keep_alive_timeout(link->conn, (link->is_one_way ? ONE_WAY_KEEP_ALIVE : link->keep_alive) *
                                                        NGTCP2_MICROSECONDS);
@@ -135,7 +135,7 @@ void gn_qpath_apply_keep_alive(struct gn_quic_link *link)
 
 /* After a VPN or a second interface has taken over the default route, the peer's packets still arrive on the old path,
  * although the peer's router drops this node's packets. */
-void gn_qpath_heard(struct gn_quic_link *link, uint64_t in_flight, gn_time_us now)
+void gn_qpath_heard(struct gn_qengine_link *link, uint64_t in_flight, gn_time_us now)
 {
     if (in_flight == 0 || link->q->config.foreign || !link->connected || gn_qpath_in_flight(link) < in_flight) {
         link->awaited_at = 0;
@@ -151,9 +151,9 @@ void gn_qpath_heard(struct gn_quic_link *link, uint64_t in_flight, gn_time_us no
     }
 }
 
-gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
+gn_time_us gn_qpath_send_at(const struct gn_qengine_link *link)
 {
-    const struct gn_quic_path *p = &link->path;
+    const struct gn_qengine_path *p = &link->path;
 
     if (!p->uses_bbr || !link->connected) {
         return 0;
@@ -164,9 +164,9 @@ gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
     return gn_time_max(gn_qbbr_send_at(&p->bbr), gn_qlimit_send_at(&p->limit));
 }
 
-size_t gn_qpath_begin_train(struct gn_quic_link *link)
+size_t gn_qpath_begin_train(struct gn_qengine_link *link)
 {
-    struct gn_quic_path *p = &link->path;
+    struct gn_qengine_path *p = &link->path;
     const size_t size = p->mtu.size;
 
     if (gn_qmtu_check(&p->mtu, probe_timeout(link), link->q->now)) {
@@ -189,14 +189,14 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
 
 /* Returns the stream with the most unacknowledged bytes, or NULL. Retransmissions are attributed to that stream,
  * because ngtcp2 does not report which stream they belong to. */
-static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_quic_link *link)
+static const struct gn_qstream *stream_with_most_unacked(const struct gn_qengine_link *link)
 {
-    const struct gn_quic_stream *best = NULL;
+    const struct gn_qstream *best = NULL;
     uint32_t cursor = 0;
     void *value = NULL;
 
     while (gn_map_next(&link->streams, &cursor, NULL, &value)) {
-        const struct gn_quic_stream *s = *(struct gn_quic_stream **)value;
+        const struct gn_qstream *s = *(struct gn_qstream **)value;
 
         if (!s->out_over && s->sent > s->acked && (!best || s->sent - s->acked > best->sent - best->acked)) {
             best = s;
@@ -205,7 +205,7 @@ static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_qui
     return best;
 }
 
-size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream)
+size_t gn_qpath_packet_max(const struct gn_qengine_link *link, const struct gn_qstream *stream)
 {
     const struct gn_qmtu *m = &link->path.mtu;
     const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
@@ -222,15 +222,15 @@ size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic
     return probe > 0 && stream->queued - stream->sent >= PROBE_BACKLOG * probe ? probe : m->size;
 }
 
-bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packet *packet)
+bool gn_qpath_packet_sent(struct gn_qengine_link *link, const struct gn_qpath_packet *packet)
 {
-    struct gn_quic_path *p = &link->path;
+    struct gn_qengine_path *p = &link->path;
     const bool retransmits = link->connected && packet->len > packet->fresh + PACKET_OVERHEAD_MAX;
 
     p->has_sent_connected = link->connected;
     gn_qack_sent(&p->ack, link->q->now);
     if (link->connected && gn_qmtu_wants(&p->mtu, packet->len)) {
-        const struct gn_quic_stream *s = packet->stream ? packet->stream : stream_with_most_unacked(link);
+        const struct gn_qstream *s = packet->stream ? packet->stream : stream_with_most_unacked(link);
 
         if (s) {
             gn_qmtu_sent(&p->mtu, &(struct gn_qmtu_packet){
@@ -244,9 +244,9 @@ bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packe
     return retransmits;
 }
 
-void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
+void gn_qpath_end_train(struct gn_qengine_link *link, size_t len, bool exhausted)
 {
-    struct gn_quic_path *p = &link->path;
+    struct gn_qengine_path *p = &link->path;
     ngtcp2_conn_info info;
 
     if (len > 0 && link->awaited_at == 0 && gn_qpath_in_flight(link) > 0) {
@@ -255,8 +255,8 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
     if (!p->uses_bbr) {
         /* On loopback, the round trip measures only how long both event loops were busy. Pacing by it would keep the
          * sender idle after each long callback. */
-        if (len > 0 && link->q->config.cc != GN_QUIC_CC_AUTO) {
-            ngtcp2_conn_update_pkt_tx_time(link->conn, gn_quic_ts(link->q->now));
+        if (len > 0 && link->q->config.cc != GN_QENGINE_CC_AUTO) {
+            ngtcp2_conn_update_pkt_tx_time(link->conn, gn_qengine_ts(link->q->now));
         }
         return;
     }

@@ -14,7 +14,7 @@ static_assert(GAPS_URGENT < GN_QGAPS_MAX, "every allowed gap must be recorded");
 
 /* The connection that is reading a packet. ngtcp2 passes no user data to its `decrypt` callback. The pointer is set
  * only during gn_qscreen_read, so any number of nodes can share a thread. */
-static thread_local struct gn_quic_link *reading;
+static thread_local struct gn_qengine_link *reading;
 
 /* The effect that a packet would have. */
 struct survey {
@@ -25,12 +25,12 @@ struct survey {
     bool is_routine; /* The packet changes none of the state that record_frames keeps. */
 };
 
-static struct gn_quic_stream *stream_of(const struct gn_quic_link *link, const struct gn_qframe *f)
+static struct gn_qstream *stream_of(const struct gn_qengine_link *link, const struct gn_qframe *f)
 {
     return f->type == GN_QFRAME_STREAM && f->end > f->begin ? gn_qstream_find(link, (int64_t)f->stream) : NULL;
 }
 
-static struct survey survey_frames(const struct gn_quic_link *link, struct gn_slice payload)
+static struct survey survey_frames(const struct gn_qengine_link *link, struct gn_slice payload)
 {
     struct survey out = {.is_routine = true};
     struct gn_reader r;
@@ -38,7 +38,7 @@ static struct survey survey_frames(const struct gn_quic_link *link, struct gn_sl
 
     gn_reader_init(&r, payload);
     while (gn_qframe_next(&r, &f)) {
-        const struct gn_quic_stream *s = stream_of(link, &f);
+        const struct gn_qstream *s = stream_of(link, &f);
 
         out.retires = out.retires || f.retire_prior_to > 0;
         out.is_routine = out.is_routine && f.type == GN_QFRAME_STREAM;
@@ -57,14 +57,14 @@ static struct survey survey_frames(const struct gn_quic_link *link, struct gn_sl
 }
 
 /* Returns false if memory runs out. */
-static bool record_frames(struct gn_quic_link *link, uint8_t *payload, size_t len)
+static bool record_frames(struct gn_qengine_link *link, uint8_t *payload, size_t len)
 {
     struct gn_reader r;
     struct gn_qframe f;
 
     gn_reader_init(&r, gn_slice_of(payload, len));
     while (gn_qframe_next(&r, &f)) {
-        struct gn_quic_stream *s = stream_of(link, &f);
+        struct gn_qstream *s = stream_of(link, &f);
 
         if (s && !gn_qgaps_add(&s->gaps, link->q->alloc, s->received, (struct gn_qgaps_range){f.begin, f.end})) {
             return false;
@@ -93,9 +93,9 @@ static uint64_t packet_number(struct gn_slice header, uint64_t largest)
     return number > expected + window / 2U && number >= window ? number - window : number;
 }
 
-bool gn_qscreen_admit(struct gn_quic_link *link, struct gn_slice header, uint8_t *payload, size_t len)
+bool gn_qscreen_admit(struct gn_qengine_link *link, struct gn_slice header, uint8_t *payload, size_t len)
 {
-    struct gn_quic_screen *state = &link->screen;
+    struct gn_qengine_screen *state = &link->screen;
     const uint64_t number = packet_number(header, state->largest_number);
     const struct survey s = survey_frames(link, gn_slice_of(payload, len));
 
@@ -139,13 +139,13 @@ ngtcp2_decrypt gn_qscreen_callback(void)
     return decrypt_and_screen;
 }
 
-int gn_qscreen_read(struct gn_quic_link *link, const ngtcp2_path *path, const struct gn_udp_packet *packet,
+int gn_qscreen_read(struct gn_qengine_link *link, const ngtcp2_path *path, const struct gn_udp_packet *packet,
                     gn_time_us now)
 {
     const ngtcp2_pkt_info pi = {.ecn = packet->ecn};
 
     reading = link;
-    const int rv = ngtcp2_conn_read_pkt(link->conn, path, &pi, packet->data, packet->len, gn_quic_ts(now));
+    const int rv = ngtcp2_conn_read_pkt(link->conn, path, &pi, packet->data, packet->len, gn_qengine_ts(now));
 
     reading = NULL;
     return rv;

@@ -11,12 +11,12 @@
 #include "transport/quic/state.h"
 
 /* Calls ngtcp2_conn_read_pkt with screening, and returns its result. */
-int gn_qscreen_read(struct gn_quic_link *link, const ngtcp2_path *path, const struct gn_udp_packet *packet,
+int gn_qscreen_read(struct gn_qengine_link *link, const ngtcp2_path *path, const struct gn_udp_packet *packet,
                     gn_time_us now);
 /* Returns ngtcp2's `decrypt` callback, which does the screening. */
 ngtcp2_decrypt gn_qscreen_callback(void);
 /* Returns true if ngtcp2 may process this decrypted packet, and then records its frames. `header` is a short header
  * that ends with the packet number. The type of an invalid frame is overwritten in `payload`. */
-bool gn_qscreen_admit(struct gn_quic_link *link, struct gn_slice header, uint8_t *payload, size_t len);
+bool gn_qscreen_admit(struct gn_qengine_link *link, struct gn_slice header, uint8_t *payload, size_t len);
 
 #endif

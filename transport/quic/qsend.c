@@ -24,7 +24,7 @@ struct packet {
     struct gn_qpath_packet content;
 };
 
-static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
+static struct gn_qstream *next_stream(struct gn_qengine_link *link)
 {
     struct gn_list_node *n = gn_list_first(&link->sendable);
 
@@ -33,7 +33,7 @@ static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
     if (!n || ngtcp2_conn_get_max_data_left(link->conn) == 0) {
         return NULL;
     }
-    return GN_CONTAINER_OF(n, struct gn_quic_stream, send_node);
+    return GN_CONTAINER_OF(n, struct gn_qstream, send_node);
 }
 
 /* Returns true if the bandwidth budget allows new stream data. Retransmissions and control frames are always
@@ -42,7 +42,7 @@ static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
  * A connection may overdraw the budget by the time that it has already waited. The connection that has waited longest
  * therefore sends first, and a bulk transfer cannot starve the others. The debt delays later data, so the average rate
  * holds. */
-static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
+static bool may_send_streams(struct gn_qengine_link *link, gn_time_us now)
 {
     struct gn_budget *budget = link->q->config.budget;
 
@@ -62,24 +62,24 @@ static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
 }
 
 /* Handles the peer's STOP_SENDING, to which ngtcp2 has responded with RESET_STREAM (RFC 9000 section 3.5). */
-static void on_stream_stopped(struct gn_quic_stream *s)
+static void on_stream_stopped(struct gn_qstream *s)
 {
     if (!s->out_over) {
         s->stopped = true;
-        gn_qstream_notify(s, GN_QUIC_WANT_STOPPED);
+        gn_qstream_notify(s, GN_QENGINE_WANT_STOPPED);
     }
     gn_qstream_end_output(s);
 }
 
 /* Writes one packet with stream data. Returns its length, 0 if there is nothing to write, or a negative ngtcp2
  * error. */
-static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
+static ngtcp2_ssize write_streams(struct gn_qengine_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     const bool may = allowed && may_send_streams(link, link->q->now);
 
     p->cap = gn_qpath_packet_max(link, may ? next_stream(link) : NULL);
     for (;;) {
-        struct gn_quic_stream *s = may ? next_stream(link) : NULL;
+        struct gn_qstream *s = may ? next_stream(link) : NULL;
         ngtcp2_vec vectors[VECTORS];
         ngtcp2_ssize taken = -1;
         bool fin = false;
@@ -125,7 +125,7 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, b
 }
 
 /* Writes one packet. The packet carries new application data only if `allowed` is true. */
-static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
+static ngtcp2_ssize write_packet(struct gn_qengine_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     ngtcp2_path_storage_zero(&p->ps);
     const ngtcp2_ssize n = write_streams(link, p, allowed, ts);
@@ -146,10 +146,10 @@ static void train_of(struct gn_udp_train *out, const struct packet *p, size_t le
 }
 
 /* Saves a packet for the next batch. If memory is exhausted, the packet is dropped and QUIC treats it as lost. */
-static void stash_packet(struct gn_quic *q, const struct packet *p, size_t len)
+static void stash_packet(struct gn_qengine *q, const struct packet *p, size_t len)
 {
     if (!q->stash) {
-        q->stash = gn_alloc_zeroed(q->alloc, 1, GN_QUIC_PAYLOAD_MAX);
+        q->stash = gn_alloc_zeroed(q->alloc, 1, GN_QENGINE_PAYLOAD_MAX);
     }
     if (!q->stash) {
         return;
@@ -159,7 +159,7 @@ static void stash_packet(struct gn_quic *q, const struct packet *p, size_t len)
 }
 
 /* Moves the first stream to the end of the send list, so that a long transfer does not delay a short response. */
-static void rotate_streams(struct gn_quic_link *link)
+static void rotate_streams(struct gn_qengine_link *link)
 {
     struct gn_list_node *n = gn_list_pop_front(&link->sendable);
 
@@ -168,7 +168,7 @@ static void rotate_streams(struct gn_quic_link *link)
     }
 }
 
-static size_t begin_train(struct gn_quic_link *link)
+static size_t begin_train(struct gn_qengine_link *link)
 {
     const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
     struct gn_addr local, remote;
@@ -180,14 +180,14 @@ static size_t begin_train(struct gn_quic_link *link)
     return gn_qpath_begin_train(link);
 }
 
-static bool has_data_to_send(const struct gn_quic_link *link)
+static bool has_data_to_send(const struct gn_qengine_link *link)
 {
     return !gn_list_is_empty(&link->sendable);
 }
 
 /* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may
  * have further retransmissions, which wait only for the pacer and for a relay's limit. */
-static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
+static void wait_for_controller(struct gn_qengine_link *link, bool retransmitted)
 {
     const gn_time_us at = retransmitted
                               ? gn_time_max(gn_qbbr_resend_at(&link->path.bbr), gn_qlimit_send_at(&link->path.limit))
@@ -200,11 +200,11 @@ static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
 
 /* Fills `buf` with a batch of packets from one connection. Returns the length, or 0 if there is nothing to send.
  * Stores ngtcp2's error, or 0, in `*rv`. */
-static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, int *rv,
+static size_t fill_train(struct gn_qengine_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, int *rv,
                          gn_time_us now)
 {
-    struct gn_quic *q = link->q;
-    const ngtcp2_tstamp ts = gn_quic_ts(now);
+    struct gn_qengine *q = link->q;
+    const ngtcp2_tstamp ts = gn_qengine_ts(now);
     const size_t quantum = begin_train(link);
     ngtcp2_path_storage first;
     size_t len = 0;
@@ -254,7 +254,7 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
 
 /* Returns true if a connection that only receives waits for more packets before it acknowledges them. A peer that is
  * not a ghostnet node has an unknown congestion controller, and keeps the standard rate. */
-static bool delay_acknowledgement(struct gn_quic_link *link, gn_time_us now)
+static bool delay_acknowledgement(struct gn_qengine_link *link, gn_time_us now)
 {
     const gn_time_us due = gn_qack_due(&link->path.ack, link->path.bbr.min_rtt);
 
@@ -267,11 +267,11 @@ static bool delay_acknowledgement(struct gn_quic_link *link, gn_time_us now)
 }
 
 /* Builds the connection's next batch of packets. Returns true if `*out` describes a batch. */
-static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
+static bool send_link(struct gn_qengine_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
     int rv = 0;
 
-    if (link->state == GN_QUIC_CLOSING) {
+    if (link->state == GN_QENGINE_CLOSING) {
         gn_list_remove(&link->ready_node);
         gn_qtimer_set(link, link->deadline);
         if (!link->close_due || link->close_len > cap) {
@@ -285,7 +285,7 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
         link->q->counters.bytes_out += link->close_len;
         return true;
     }
-    GN_CHECK(link->state == GN_QUIC_LIVE);
+    GN_CHECK(link->state == GN_QENGINE_LIVE);
     if (delay_acknowledgement(link, now)) {
         return false;
     }
@@ -303,7 +303,7 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
     return len > 0;
 }
 
-static bool send_reply(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf)
+static bool send_reply(struct gn_qengine *q, struct gn_udp_train *out, uint8_t *buf)
 {
     struct gn_list_node *n = gn_list_pop_front(&q->replies);
 
@@ -321,11 +321,11 @@ static bool send_reply(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf
     return true;
 }
 
-bool gn_qsend_train(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
+bool gn_qsend_train(struct gn_qengine *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
     struct gn_list_node *n;
 
-    GN_CHECK(cap >= GN_QUIC_TRAIN_MIN);
+    GN_CHECK(cap >= GN_QENGINE_TRAIN_MIN);
     *out = (struct gn_udp_train){0};
     if (q->stash_train.len > 0) {
         *out = q->stash_train;
@@ -337,7 +337,7 @@ bool gn_qsend_train(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, s
         return true;
     }
     while ((n = gn_list_first(&q->ready)) != NULL) {
-        if (send_link(GN_CONTAINER_OF(n, struct gn_quic_link, ready_node), out, buf, cap, now)) {
+        if (send_link(GN_CONTAINER_OF(n, struct gn_qengine_link, ready_node), out, buf, cap, now)) {
             return true;
         }
     }

@@ -4,7 +4,7 @@
 
 #include "transport/quic/state.h"
 
-/* Implements gn_quic_send. */
-bool gn_qsend_train(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now);
+/* Implements gn_qengine_send. */
+bool gn_qsend_train(struct gn_qengine *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now);
 
 #endif

@@ -15,14 +15,14 @@
  * divided by this number. */
 #define CROWDED_PARTS 16U
 
-static struct gn_quic_segment *segment_of(struct gn_list_node *n)
+static struct gn_qengine_segment *segment_of(struct gn_list_node *n)
 {
-    return n ? GN_CONTAINER_OF(n, struct gn_quic_segment, node) : NULL;
+    return n ? GN_CONTAINER_OF(n, struct gn_qengine_segment, node) : NULL;
 }
 
-enum gn_err gn_qstream_new(struct gn_quic_link *link, struct gn_quic_stream **out, int64_t id)
+enum gn_err gn_qstream_new(struct gn_qengine_link *link, struct gn_qstream **out, int64_t id)
 {
-    struct gn_quic_stream *s = gn_alloc_zeroed(link->q->alloc, 1, sizeof *s);
+    struct gn_qstream *s = gn_alloc_zeroed(link->q->alloc, 1, sizeof *s);
 
     if (!s) {
         return GN_E_NO_MEMORY;
@@ -42,14 +42,14 @@ enum gn_err gn_qstream_new(struct gn_quic_link *link, struct gn_quic_stream **ou
     return GN_OK;
 }
 
-struct gn_quic_stream *gn_qstream_find(const struct gn_quic_link *link, int64_t id)
+struct gn_qstream *gn_qstream_find(const struct gn_qengine_link *link, int64_t id)
 {
-    struct gn_quic_stream **found = gn_map_get(&link->streams, &id);
+    struct gn_qstream **found = gn_map_get(&link->streams, &id);
 
     return found ? *found : NULL;
 }
 
-static void release_segment(struct gn_quic *q, struct gn_quic_segment *segment)
+static void release_segment(struct gn_qengine *q, struct gn_qengine_segment *segment)
 {
     gn_list_remove(&segment->node);
     if (segment->cap == 0) {
@@ -59,9 +59,9 @@ static void release_segment(struct gn_quic *q, struct gn_quic_segment *segment)
     }
 }
 
-void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk)
+void gn_qstream_recycle(struct gn_qengine *q, struct gn_qengine_chunk *chunk)
 {
-    if (q->chunks_free_len < GN_QUIC_CHUNKS_KEPT) {
+    if (q->chunks_free_len < GN_QENGINE_CHUNKS_KEPT) {
         gn_poison(chunk->bytes, sizeof chunk->bytes);
         gn_list_push_front(&q->chunks_free, &chunk->node);
         q->chunks_free_len++;
@@ -70,34 +70,34 @@ void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk)
     }
 }
 
-void gn_qstream_trim(struct gn_quic *q)
+void gn_qstream_trim(struct gn_qengine *q)
 {
     struct gn_list_node *n;
 
     while ((n = gn_list_pop_front(&q->chunks_free)) != NULL) {
-        gn_alloc_free(q->alloc, GN_CONTAINER_OF(n, struct gn_quic_chunk, node));
+        gn_alloc_free(q->alloc, GN_CONTAINER_OF(n, struct gn_qengine_chunk, node));
     }
     q->chunks_free_len = 0;
 }
 
-void gn_qstream_drop_input(struct gn_quic_stream *s)
+void gn_qstream_drop_input(struct gn_qstream *s)
 {
     struct gn_list_node *n;
 
     s->in_over = true;
     while ((n = gn_list_pop_front(&s->chunks)) != NULL) {
-        gn_qstream_recycle(s->link->q, GN_CONTAINER_OF(n, struct gn_quic_chunk, node));
+        gn_qstream_recycle(s->link->q, GN_CONTAINER_OF(n, struct gn_qengine_chunk, node));
     }
     s->consumed = s->received;
 }
 
-void gn_qstream_end_output(struct gn_quic_stream *s)
+void gn_qstream_end_output(struct gn_qstream *s)
 {
     s->out_over = true;
     gn_list_remove(&s->send_node);
     gn_qmtu_forget(&s->link->path.mtu, s->id);
     for (; s->cursor; s->cursor_at = 0) {
-        struct gn_quic_segment *segment = segment_of(s->cursor);
+        struct gn_qengine_segment *segment = segment_of(s->cursor);
         const size_t unsent = segment->cap > 0 ? segment->len - s->cursor_at : 0;
 
         s->cursor = gn_list_next(&s->segments, s->cursor);
@@ -110,7 +110,7 @@ void gn_qstream_end_output(struct gn_quic_stream *s)
     }
 }
 
-void gn_qstream_drop_output(struct gn_quic_stream *s)
+void gn_qstream_drop_output(struct gn_qstream *s)
 {
     while (!gn_list_is_empty(&s->segments)) {
         release_segment(s->link->q, segment_of(gn_list_first(&s->segments)));
@@ -122,9 +122,9 @@ void gn_qstream_drop_output(struct gn_quic_stream *s)
     gn_list_remove(&s->send_node);
 }
 
-void gn_qstream_free(struct gn_quic_stream *s)
+void gn_qstream_free(struct gn_qstream *s)
 {
-    struct gn_quic *q = s->link->q;
+    struct gn_qengine *q = s->link->q;
 
     gn_qstream_drop_input(s);
     gn_qstream_drop_output(s);
@@ -135,7 +135,7 @@ void gn_qstream_free(struct gn_quic_stream *s)
     gn_alloc_free(q->alloc, s);
 }
 
-void gn_qstream_notify(struct gn_quic_stream *s, uint32_t bits)
+void gn_qstream_notify(struct gn_qstream *s, uint32_t bits)
 {
     s->events |= bits;
     if (!gn_list_is_linked(&s->event_node)) {
@@ -148,7 +148,7 @@ void gn_qstream_notify(struct gn_quic_stream *s, uint32_t bits)
 
 /* ---- Sending ---- */
 
-static void add_segment(struct gn_quic_stream *s, struct gn_quic_segment *segment)
+static void add_segment(struct gn_qstream *s, struct gn_qengine_segment *segment)
 {
     gn_list_push_back(&s->segments, &segment->node);
     if (!s->cursor) {
@@ -159,17 +159,17 @@ static void add_segment(struct gn_quic_stream *s, struct gn_quic_segment *segmen
 
 /* Returns the last segment if it has unused capacity, or NULL. Appending there is safe, because no packet refers to
  * the unused bytes. */
-static struct gn_quic_segment *last_with_room(struct gn_quic_stream *s)
+static struct gn_qengine_segment *last_with_room(struct gn_qstream *s)
 {
-    struct gn_quic_segment *last = segment_of(gn_list_last(&s->segments));
+    struct gn_qengine_segment *last = segment_of(gn_list_last(&s->segments));
 
     return last && last->len < last->cap ? last : NULL;
 }
 
-enum gn_err gn_qstream_append(struct gn_quic_stream *s, struct gn_slice data)
+enum gn_err gn_qstream_append(struct gn_qstream *s, struct gn_slice data)
 {
     const struct gn_alloc *alloc = s->link->q->alloc;
-    struct gn_quic_segment *last = last_with_room(s);
+    struct gn_qengine_segment *last = last_with_room(s);
     const size_t head = !last ? 0 : last->cap - last->len < data.len ? last->cap - last->len : data.len;
     struct gn_list fresh;
     size_t at = head;
@@ -177,14 +177,14 @@ enum gn_err gn_qstream_append(struct gn_quic_stream *s, struct gn_slice data)
     gn_list_init(&fresh);
     while (at < data.len) {
         const size_t left = data.len - at;
-        const size_t len = left < GN_QUIC_CHUNK ? left : GN_QUIC_CHUNK;
+        const size_t len = left < GN_QENGINE_CHUNK ? left : GN_QENGINE_CHUNK;
         const size_t cap = len < SEGMENT_MIN ? SEGMENT_MIN : len;
-        struct gn_quic_segment *segment = gn_alloc_resize(alloc, NULL, sizeof *segment + cap);
+        struct gn_qengine_segment *segment = gn_alloc_resize(alloc, NULL, sizeof *segment + cap);
 
         if (!segment) {
             goto fail;
         }
-        *segment = (struct gn_quic_segment){.data = segment->bytes, .cap = cap, .len = len};
+        *segment = (struct gn_qengine_segment){.data = segment->bytes, .cap = cap, .len = len};
         memcpy(segment->bytes, data.data + at, len);
         gn_list_push_back(&fresh, &segment->node);
         at += len;
@@ -210,9 +210,9 @@ fail:
     return GN_E_NO_MEMORY;
 }
 
-enum gn_err gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice data, void *token)
+enum gn_err gn_qstream_lend(struct gn_qstream *s, struct gn_slice data, void *token)
 {
-    struct gn_quic_segment *segment = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *segment);
+    struct gn_qengine_segment *segment = gn_alloc_zeroed(s->link->q->alloc, 1, sizeof *segment);
 
     if (!segment) {
         return GN_E_NO_MEMORY;
@@ -226,7 +226,7 @@ enum gn_err gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice data, void
     return GN_OK;
 }
 
-void gn_qstream_wake(struct gn_quic_stream *s)
+void gn_qstream_wake(struct gn_qstream *s)
 {
     const bool wants = s->cursor != NULL || (s->fin_wanted && !s->fin_sent);
 
@@ -235,7 +235,7 @@ void gn_qstream_wake(struct gn_quic_stream *s)
     }
 }
 
-size_t gn_qstream_gather(const struct gn_quic_stream *s, ngtcp2_vec *vectors, size_t max, size_t limit, bool *fin)
+size_t gn_qstream_gather(const struct gn_qstream *s, ngtcp2_vec *vectors, size_t max, size_t limit, bool *fin)
 {
     size_t count = 0;
     size_t bytes = 0;
@@ -243,7 +243,7 @@ size_t gn_qstream_gather(const struct gn_quic_stream *s, ngtcp2_vec *vectors, si
     struct gn_list_node *n = s->cursor;
 
     for (; n && count < max && bytes < limit; n = gn_list_next(&s->segments, n)) {
-        struct gn_quic_segment *segment = segment_of(n);
+        struct gn_qengine_segment *segment = segment_of(n);
         union {
             const uint8_t *in;
             uint8_t *out;
@@ -257,13 +257,13 @@ size_t gn_qstream_gather(const struct gn_quic_stream *s, ngtcp2_vec *vectors, si
     return count;
 }
 
-void gn_qstream_sent(struct gn_quic_stream *s, size_t len, bool fin)
+void gn_qstream_sent(struct gn_qstream *s, size_t len, bool fin)
 {
     s->sent += len;
     s->link->bytes_sent += len;
     s->fin_sent = s->fin_sent || fin;
     while (s->cursor) {
-        const struct gn_quic_segment *segment = segment_of(s->cursor);
+        const struct gn_qengine_segment *segment = segment_of(s->cursor);
         const size_t left = segment->len - s->cursor_at;
 
         if (len < left) {
@@ -279,7 +279,7 @@ void gn_qstream_sent(struct gn_quic_stream *s, size_t len, bool fin)
     }
 }
 
-uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link)
+uint64_t gn_qstream_send_buffer(const struct gn_qengine_link *link)
 {
     const uint64_t first = link->q->config.send_buffer;
     const uint64_t needed = link->q->send_buffer_grows ? BUFFERED_BDPS * gn_qbbr_bdp(&link->path.bbr) : 0;
@@ -287,24 +287,24 @@ uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link)
     return needed <= first ? first : needed < SEND_BUFFER_MAX ? needed : SEND_BUFFER_MAX;
 }
 
-uint64_t gn_qstream_send_max(const struct gn_quic_stream *s)
+uint64_t gn_qstream_send_max(const struct gn_qstream *s)
 {
-    const struct gn_quic_config *c = &s->link->q->config;
+    const struct gn_qengine_config *c = &s->link->q->config;
     const bool crowded = c->conn_send_buffer > 0 && s->link->unacked >= c->conn_send_buffer;
 
     return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
 }
 
-/* Returns the send buffer level below which GN_QUIC_WRITABLE is reported. A buffer that has grown beyond its
+/* Returns the send buffer level below which GN_QENGINE_WRITABLE is reported. A buffer that has grown beyond its
  * configured size is refilled in steps of half the configured size, so that it stays nearly full. */
-static uint64_t writable_below(const struct gn_quic_stream *s)
+static uint64_t writable_below(const struct gn_qstream *s)
 {
     const uint64_t max = gn_qstream_send_max(s), first = s->link->q->config.send_buffer;
 
     return max > first ? max - first / 2 : max / 2;
 }
 
-void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
+void gn_qstream_acked(struct gn_qstream *s, uint64_t len)
 {
     struct gn_list_node *n;
 
@@ -313,7 +313,7 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
     gn_qbbr_confirmed(&s->link->path.bbr, len);
     gn_qmtu_acked(&s->link->path.mtu, s->id, s->acked, s->link->q->now);
     while ((n = gn_list_first(&s->segments)) != NULL && n != s->cursor) {
-        struct gn_quic_segment *segment = segment_of(n);
+        struct gn_qengine_segment *segment = segment_of(n);
 
         if (s->first + segment->len > s->acked) {
             break;
@@ -323,20 +323,20 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
     }
     if (s->want_room && s->queued - s->acked <= writable_below(s)) {
         s->want_room = false;
-        gn_qstream_notify(s, GN_QUIC_WANT_WRITABLE);
+        gn_qstream_notify(s, GN_QENGINE_WANT_WRITABLE);
     }
 }
 
 /* ---- Receiving ---- */
 
-static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
+static struct gn_qengine_chunk *chunk_new(struct gn_qengine *q)
 {
     struct gn_list_node *n = gn_list_pop_front(&q->chunks_free);
-    struct gn_quic_chunk *chunk;
+    struct gn_qengine_chunk *chunk;
 
     if (n) {
         q->chunks_free_len--;
-        chunk = GN_CONTAINER_OF(n, struct gn_quic_chunk, node);
+        chunk = GN_CONTAINER_OF(n, struct gn_qengine_chunk, node);
     } else {
         /* The bytes are written before they are read, so they need no zeroing. */
         chunk = gn_alloc_resize(q->alloc, NULL, sizeof *chunk);
@@ -349,7 +349,7 @@ static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
     return chunk;
 }
 
-enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, size_t len, bool fin)
+enum gn_err gn_qstream_received(struct gn_qstream *s, const uint8_t *data, size_t len, bool fin)
 {
     s->received += len;
     gn_qwindow_received(s, len);
@@ -361,16 +361,16 @@ enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, s
     s->fin_received = s->fin_received || fin;
     while (len > 0) {
         struct gn_list_node *n = gn_list_last(&s->chunks);
-        struct gn_quic_chunk *chunk = n ? GN_CONTAINER_OF(n, struct gn_quic_chunk, node) : NULL;
+        struct gn_qengine_chunk *chunk = n ? GN_CONTAINER_OF(n, struct gn_qengine_chunk, node) : NULL;
 
-        if (!chunk || chunk->len == GN_QUIC_CHUNK) {
+        if (!chunk || chunk->len == GN_QENGINE_CHUNK) {
             chunk = chunk_new(s->link->q);
             if (!chunk) {
                 return GN_E_NO_MEMORY;
             }
             gn_list_push_back(&s->chunks, &chunk->node);
         }
-        const size_t room = GN_QUIC_CHUNK - chunk->len;
+        const size_t room = GN_QENGINE_CHUNK - chunk->len;
         const size_t part = len < room ? len : room;
 
         gn_unpoison(chunk->bytes + chunk->len, part);
@@ -383,14 +383,14 @@ enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, s
     return GN_OK;
 }
 
-struct gn_quic_chunk *gn_qstream_take(struct gn_quic_stream *s)
+struct gn_qengine_chunk *gn_qstream_take(struct gn_qstream *s)
 {
     struct gn_list_node *n = gn_list_pop_front(&s->chunks);
 
     if (!n) {
         return NULL;
     }
-    struct gn_quic_chunk *chunk = GN_CONTAINER_OF(n, struct gn_quic_chunk, node);
+    struct gn_qengine_chunk *chunk = GN_CONTAINER_OF(n, struct gn_qengine_chunk, node);
 
     s->given += chunk->len;
     s->link->q->lent_chunk = chunk;

@@ -1,6 +1,6 @@
 #include "transport/quic/qtimer.h"
 
-void gn_qtimer_set(struct gn_quic_link *link, gn_time_us deadline)
+void gn_qtimer_set(struct gn_qengine_link *link, gn_time_us deadline)
 {
     if (link->timed && link->deadline == deadline) {
         return;
@@ -14,7 +14,7 @@ void gn_qtimer_set(struct gn_quic_link *link, gn_time_us deadline)
     }
 }
 
-void gn_qtimer_stop(struct gn_quic_link *link)
+void gn_qtimer_stop(struct gn_qengine_link *link)
 {
     if (link->timed) {
         gn_heap_remove(&link->q->timers, &link->timer);
@@ -22,12 +22,12 @@ void gn_qtimer_stop(struct gn_quic_link *link)
     }
 }
 
-void gn_qtimer_rearm(struct gn_quic_link *link)
+void gn_qtimer_rearm(struct gn_qengine_link *link)
 {
     const ngtcp2_tstamp expiry = ngtcp2_conn_get_expiry(link->conn);
     /* Round up, so that ngtcp2's timer has always expired when the deadline is reached. */
     const gn_time_us due =
-        expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
+        expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QENGINE_EPOCH);
     gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
 
     if (link->paced_until > 0) {
@@ -40,7 +40,7 @@ void gn_qtimer_rearm(struct gn_quic_link *link)
     }
 }
 
-void gn_qtimer_hold(struct gn_quic_link *link, gn_time_us until)
+void gn_qtimer_hold(struct gn_qengine_link *link, gn_time_us until)
 {
     link->held_until = link->held_until > 0 ? gn_time_min(link->held_until, until) : until;
     if (!link->timed || link->deadline > until) {

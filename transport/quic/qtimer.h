@@ -4,11 +4,11 @@
 
 #include "transport/quic/state.h"
 
-void gn_qtimer_set(struct gn_quic_link *link, gn_time_us deadline);
-void gn_qtimer_stop(struct gn_quic_link *link);
+void gn_qtimer_set(struct gn_qengine_link *link, gn_time_us deadline);
+void gn_qtimer_stop(struct gn_qengine_link *link);
 /* Wakes the connection at `until`, when the bandwidth budget allows its streams to send and receive again. */
-void gn_qtimer_hold(struct gn_quic_link *link, gn_time_us until);
+void gn_qtimer_hold(struct gn_qengine_link *link, gn_time_us until);
 /* Sets the timer to the earliest deadline of ngtcp2, the bandwidth budget and the pacer. */
-void gn_qtimer_rearm(struct gn_quic_link *link);
+void gn_qtimer_rearm(struct gn_qengine_link *link);
 
 #endif

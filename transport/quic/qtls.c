@@ -25,7 +25,7 @@ static const uint8_t spki_prefix[SPKI_PREFIX_LEN] = {0x30, 0x2a, 0x30, 0x05, 0x0
 static const uint8_t pkcs8_prefix[PKCS8_PREFIX_LEN] = {0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
                                                        0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20};
 
-static struct gn_quic_link *link_of(gnutls_session_t session)
+static struct gn_qengine_link *link_of(gnutls_session_t session)
 {
     const ngtcp2_crypto_conn_ref *ref = gnutls_session_get_ptr(session);
 
@@ -48,7 +48,7 @@ static enum gn_err read_peer(gnutls_session_t session, struct gn_id *out)
     return GN_OK;
 }
 
-enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
+enum gn_err gn_qtls_peer(const struct gn_qengine_link *link, struct gn_id *out)
 {
     if (link->q->config.foreign) {
         /* Standard QUIC peers have no node id. A server's certificate was already verified when it arrived, because
@@ -74,7 +74,7 @@ enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
  * accepts keys of small order, for which anybody can make a signature. */
 static int verify_node_peer(gnutls_session_t session)
 {
-    struct gn_quic_link *link = link_of(session);
+    struct gn_qengine_link *link = link_of(session);
     struct gn_id peer;
 
     if (gn_qtls_peer(link, &peer) != GN_OK || !crypto_core_ed25519_is_valid_point(peer.b)) {
@@ -84,7 +84,7 @@ static int verify_node_peer(gnutls_session_t session)
     return 0;
 }
 
-static enum gn_err load_key(struct gn_quic *q)
+static enum gn_err load_key(struct gn_qengine *q)
 {
     uint8_t public_key[crypto_sign_PUBLICKEYBYTES];
     uint8_t secret_key[crypto_sign_SECRETKEYBYTES];
@@ -107,7 +107,7 @@ static enum gn_err load_key(struct gn_quic *q)
     return rv < 0 ? GN_E_CRYPTO : GN_OK;
 }
 
-enum gn_err gn_qtls_init(struct gn_quic *q)
+enum gn_err gn_qtls_init(struct gn_qengine *q)
 {
     if (q->config.foreign) {
         return gn_qforeign_init(q);
@@ -138,7 +138,7 @@ free_credentials:
     return GN_E_CRYPTO;
 }
 
-void gn_qtls_fini(struct gn_quic *q)
+void gn_qtls_fini(struct gn_qengine *q)
 {
     if (q->config.foreign) {
         gn_tls_cred_free(q->config.foreign);
@@ -154,7 +154,7 @@ void gn_qtls_fini(struct gn_quic *q)
 /* Stores a received session ticket under the id of the authenticated peer. */
 static void keep_ticket(gnutls_session_t session)
 {
-    const struct gn_quic_link *link = link_of(session);
+    const struct gn_qengine_link *link = link_of(session);
     gnutls_datum_t data = {.data = NULL};
 
     if (link->q->config.foreign || !link->connected || gnutls_session_get_data2(session, &data) < 0) {
@@ -212,14 +212,14 @@ static bool set_alpn(gnutls_session_t session, const char *name)
     return gnutls_alpn_set_protocols(session, &alpn, 1, GNUTLS_ALPN_MANDATORY) >= 0;
 }
 
-static bool configure_server(struct gn_quic_link *link)
+static bool configure_server(struct gn_qengine_link *link)
 {
     gnutls_certificate_server_set_request(link->session, GNUTLS_CERT_REQUIRE);
     return gnutls_session_ticket_enable_server(link->session, &link->q->ticket_key) >= 0 &&
            ngtcp2_crypto_gnutls_configure_server_session(link->session) == 0;
 }
 
-static bool configure_client(struct gn_quic_link *link)
+static bool configure_client(struct gn_qengine_link *link)
 {
     struct gn_qticket *ticket = gn_qticket_take(&link->q->tickets, &link->peer);
 
@@ -230,7 +230,7 @@ static bool configure_client(struct gn_quic_link *link)
     return ngtcp2_crypto_gnutls_configure_client_session(link->session) == 0;
 }
 
-static bool configure_session(struct gn_quic_link *link)
+static bool configure_session(struct gn_qengine_link *link)
 {
     if (link->q->config.foreign) {
         return gn_qforeign_configure(link);
@@ -238,14 +238,14 @@ static bool configure_session(struct gn_quic_link *link)
     return link->inbound ? configure_server(link) : configure_client(link);
 }
 
-static gnutls_certificate_credentials_t credentials_of(struct gn_quic_link *link)
+static gnutls_certificate_credentials_t credentials_of(struct gn_qengine_link *link)
 {
     return link->q->config.foreign ? gn_qforeign_credentials(link) : link->q->credentials;
 }
 
-enum gn_err gn_qtls_open(struct gn_quic_link *link)
+enum gn_err gn_qtls_open(struct gn_qengine_link *link)
 {
-    const struct gn_quic_config *config = &link->q->config;
+    const struct gn_qengine_config *config = &link->q->config;
     unsigned flags = GNUTLS_NO_END_OF_EARLY_DATA | (config->foreign ? 0 : GNUTLS_ENABLE_RAWPK);
 
     flags |= link->inbound ? GNUTLS_SERVER | GNUTLS_NO_AUTO_SEND_TICKET : GNUTLS_CLIENT;
@@ -265,7 +265,7 @@ enum gn_err gn_qtls_open(struct gn_quic_link *link)
     return GN_OK;
 }
 
-void gn_qtls_send_ticket(struct gn_quic_link *link)
+void gn_qtls_send_ticket(struct gn_qengine_link *link)
 {
     (void)gnutls_session_ticket_send(link->session, 1, 0);
 }

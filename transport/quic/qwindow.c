@@ -17,43 +17,43 @@
 #define BDPS 6U
 #define FAST 4U /* If half a window is consumed within this many round trips, the window may be the bottleneck. */
 
-uint64_t gn_qwindow_share(const struct gn_quic_config *c)
+uint64_t gn_qwindow_share(const struct gn_qengine_config *c)
 {
     const uint64_t share = gn_max(c->conn_window / c->streams_max, SHARE_MIN);
 
     return gn_min(share, gn_min(c->stream_window_first, c->stream_window));
 }
 
-uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c)
+uint64_t gn_qwindow_share_oneway(const struct gn_qengine_config *c)
 {
     return gn_min(ONEWAY, c->stream_window);
 }
 
-static void set_window(struct gn_quic_stream *s, uint64_t window)
+static void set_window(struct gn_qstream *s, uint64_t window)
 {
     s->link->windows = s->link->windows - s->window + window;
     s->window = window;
 }
 
-static void set_extra(struct gn_quic_stream *s, uint64_t extra)
+static void set_extra(struct gn_qstream *s, uint64_t extra)
 {
-    struct gn_quic_link *link = s->link;
+    struct gn_qengine_link *link = s->link;
 
     link->q->extra_windows = link->q->extra_windows - s->extra + extra;
     link->extra_windows = link->extra_windows - s->extra + extra;
     s->extra = extra;
 }
 
-void gn_qwindow_open(struct gn_quic_stream *s)
+void gn_qwindow_open(struct gn_qstream *s)
 {
-    const struct gn_quic *q = s->link->q;
+    const struct gn_qengine *q = s->link->q;
 
     s->share = ngtcp2_is_bidi_stream(s->id) ? gn_qwindow_share(&q->config) : gn_qwindow_share_oneway(&q->config);
     s->granted_at = s->metered_at = q->now;
     set_window(s, s->share);
 }
 
-void gn_qwindow_close(struct gn_quic_stream *s)
+void gn_qwindow_close(struct gn_qstream *s)
 {
     set_window(s, 0);
     set_extra(s, 0);
@@ -61,9 +61,9 @@ void gn_qwindow_close(struct gn_quic_stream *s)
 
 /* Returns the largest window that the stream may have now. The stream may use capacity that other streams leave
  * free, but all get equal shares when the connection's window is nearly used up. */
-static uint64_t largest_window(const struct gn_quic_stream *s)
+static uint64_t largest_window(const struct gn_qstream *s)
 {
-    const struct gn_quic_link *link = s->link;
+    const struct gn_qengine_link *link = s->link;
     const struct gn_budget *budget = link->q->config.budget;
     const uint64_t most = budget ? gn_budget_window(budget, GN_BUDGET_DOWN) : UINT64_MAX;
     const uint64_t all = link->q->config.conn_window, others = link->windows - s->window;
@@ -73,13 +73,13 @@ static uint64_t largest_window(const struct gn_quic_stream *s)
     return gn_max(s->share, gn_min(gn_min(room, most), link->q->config.stream_window));
 }
 
-static void extend_window(struct gn_quic_stream *s, uint64_t more)
+static void extend_window(struct gn_qstream *s, uint64_t more)
 {
     s->granted_at = s->link->q->now;
     (void)ngtcp2_conn_extend_max_stream_offset(s->link->conn, s->id, more);
 }
 
-void gn_qwindow_widen(struct gn_quic_stream *s)
+void gn_qwindow_widen(struct gn_qstream *s)
 {
     const uint64_t first = s->link->q->config.stream_window_first;
 
@@ -94,7 +94,7 @@ void gn_qwindow_widen(struct gn_quic_stream *s)
     }
 }
 
-void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len)
+void gn_qwindow_received(struct gn_qstream *s, uint64_t len)
 {
     ngtcp2_conn_extend_max_offset(s->link->conn, len);
     /* Some readers consume nothing until a whole message has arrived. */
@@ -103,7 +103,7 @@ void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len)
     }
 }
 
-static bool is_fast(const struct gn_quic_stream *s)
+static bool is_fast(const struct gn_qstream *s)
 {
     ngtcp2_conn_info info;
 
@@ -115,9 +115,9 @@ static bool is_fast(const struct gn_quic_stream *s)
 
 /* Returns true if the bandwidth limit allows the peer's flow control window to be extended now. Otherwise schedules
  * a retry. */
-static bool may_extend(const struct gn_quic_stream *s)
+static bool may_extend(const struct gn_qstream *s)
 {
-    struct gn_quic_link *link = s->link;
+    struct gn_qengine_link *link = s->link;
     const gn_time_us now = link->q->now;
     const gn_time_us at =
         link->q->config.budget ? gn_budget_ready(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, now) : now;
@@ -128,7 +128,7 @@ static bool may_extend(const struct gn_quic_stream *s)
     return at <= now;
 }
 
-void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len)
+void gn_qwindow_consumed(struct gn_qstream *s, uint64_t len)
 {
     s->consumed += len;
     s->due += len;
@@ -136,10 +136,10 @@ void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len)
 }
 
 /* Enlarges the receive window if it holds less data than the application consumes in BDPS round trips. */
-static void grow_with_bdp(struct gn_quic_stream *s)
+static void grow_with_bdp(struct gn_qstream *s)
 {
-    struct gn_quic_link *link = s->link;
-    struct gn_quic *q = link->q;
+    struct gn_qengine_link *link = s->link;
+    struct gn_qengine *q = link->q;
     const gn_time_us elapsed = gn_time_sub(q->now, s->metered_at);
     ngtcp2_conn_info info;
 
@@ -171,7 +171,7 @@ static void grow_with_bdp(struct gn_quic_stream *s)
     }
 }
 
-void gn_qwindow_resume(struct gn_quic_stream *s)
+void gn_qwindow_resume(struct gn_qstream *s)
 {
     /* Grant credit in large steps, to avoid a MAX_STREAM_DATA frame for every few bytes. */
     if (s->forgotten || s->in_over || s->due <= gn_min(s->window / 2, STEP_MAX) || !may_extend(s)) {

@@ -14,18 +14,18 @@
 #include "transport/quic/state.h"
 
 /* These functions return the initial window of a bidirectional stream and of a unidirectional stream. */
-uint64_t gn_qwindow_share(const struct gn_quic_config *c);
-uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c);
+uint64_t gn_qwindow_share(const struct gn_qengine_config *c);
+uint64_t gn_qwindow_share_oneway(const struct gn_qengine_config *c);
 /* Gives a new stream its initial window. s->id must be set. */
-void gn_qwindow_open(struct gn_quic_stream *s);
-void gn_qwindow_close(struct gn_quic_stream *s);
+void gn_qwindow_open(struct gn_qstream *s);
+void gn_qwindow_close(struct gn_qstream *s);
 /* Enlarges the window to config.stream_window_first, as far as the connection and the budget allow. */
-void gn_qwindow_widen(struct gn_quic_stream *s);
+void gn_qwindow_widen(struct gn_qstream *s);
 /* Records that `len` bytes have arrived. s->received must already include them. */
-void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len);
+void gn_qwindow_received(struct gn_qstream *s, uint64_t len);
 /* Records that the application has consumed `len` bytes. */
-void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len);
+void gn_qwindow_consumed(struct gn_qstream *s, uint64_t len);
 /* Grants the peer credit for consumed bytes, if enough have accumulated and the bandwidth budget allows it. */
-void gn_qwindow_resume(struct gn_quic_stream *s);
+void gn_qwindow_resume(struct gn_qstream *s);
 
 #endif

@@ -14,30 +14,31 @@
 #include "transport/quic/qack.h"
 #include "transport/quic/qbbr.h"
 #include "transport/quic/qcid.h"
+#include "transport/quic/qengine.h"
 #include "transport/quic/qgaps.h"
 #include "transport/quic/qheap.h"
 #include "transport/quic/qlimit.h"
 #include "transport/quic/qmtu.h"
 #include "transport/quic/qticket.h"
-#include "transport/quic/quic.h"
 
-#define GN_QUIC_CHUNK 16384U /* Size of a receive chunk, and maximum size of a copied send segment. */
+#define GN_QENGINE_CHUNK 16384U /* Size of a receive chunk, and maximum size of a copied send segment. */
 /* Number of free receive chunks that are cached, which is enough for one full read of the socket. */
-#define GN_QUIC_CHUNKS_KEPT 40U
-#define GN_QUIC_CIDS_MAX 16U  /* Maximum number of connection ids per connection. ngtcp2 uses at most 9. */
-#define GN_QUIC_TOKENS_MAX 8U /* Maximum stateless reset tokens stored per connection. */
-#define GN_QUIC_PAYLOAD 1444U /* Largest UDP payload that is probed: the PPPoE MTU minus the IPv6 and UDP headers. */
-#define GN_QUIC_PAYLOAD_MAX 16250U /* Largest UDP payload on loopback. Four such packets fill one batch. */
+#define GN_QENGINE_CHUNKS_KEPT 40U
+#define GN_QENGINE_CIDS_MAX 16U  /* Maximum number of connection ids per connection. ngtcp2 uses at most 9. */
+#define GN_QENGINE_TOKENS_MAX 8U /* Maximum stateless reset tokens stored per connection. */
+/* Largest UDP payload that is probed: the PPPoE MTU minus the IPv6 and UDP headers. */
+#define GN_QENGINE_PAYLOAD 1444U
+#define GN_QENGINE_PAYLOAD_MAX 16250U /* Largest UDP payload on loopback. Four such packets fill one batch. */
 
 /* Key of the table of connection ids. */
-struct gn_quic_cid_key {
+struct gn_qengine_cid_key {
     uint8_t len;
     uint8_t data[NGTCP2_MAX_CIDLEN];
 };
 
 /* A piece of a stream's send buffer. `data` points to `bytes` if the data was copied, or to the application's buffer
  * if it was lent. */
-struct gn_quic_segment {
+struct gn_qengine_segment {
     struct gn_list_node node;
     const uint8_t *data;
     size_t len;
@@ -47,45 +48,45 @@ struct gn_quic_segment {
 };
 
 /* A piece of a stream's receive buffer. */
-struct gn_quic_chunk {
+struct gn_qengine_chunk {
     struct gn_list_node node;
     size_t len;
-    uint8_t bytes[GN_QUIC_CHUNK];
+    uint8_t bytes[GN_QENGINE_CHUNK];
 };
 
 enum {
-    GN_QUIC_WANT_OPENED = 1U << 0,
-    GN_QUIC_WANT_WRITABLE = 1U << 1,
-    GN_QUIC_WANT_RESET = 1U << 2,
-    GN_QUIC_WANT_STOPPED = 1U << 3,
-    GN_QUIC_WANT_STREAM_CLOSED = 1U << 4,
-    GN_QUIC_WANT_CONNECTED = 1U << 5,
-    GN_QUIC_WANT_CLOSED = 1U << 6,
-    GN_QUIC_WANT_PATH = 1U << 7,
-    GN_QUIC_WANT_STREAMS = 1U << 8,
+    GN_QENGINE_WANT_OPENED = 1U << 0,
+    GN_QENGINE_WANT_WRITABLE = 1U << 1,
+    GN_QENGINE_WANT_RESET = 1U << 2,
+    GN_QENGINE_WANT_STOPPED = 1U << 3,
+    GN_QENGINE_WANT_STREAM_CLOSED = 1U << 4,
+    GN_QENGINE_WANT_CONNECTED = 1U << 5,
+    GN_QENGINE_WANT_CLOSED = 1U << 6,
+    GN_QENGINE_WANT_PATH = 1U << 7,
+    GN_QENGINE_WANT_STREAMS = 1U << 8,
 };
 
-struct gn_quic_stream {
+struct gn_qstream {
     int64_t id;
-    struct gn_quic_link *link;
+    struct gn_qengine_link *link;
     void *user;
     struct gn_list_node send_node;  /* Entry in link->sendable or link->blocked while data or a FIN is unsent. */
     struct gn_list_node event_node; /* Entry in link->event_streams while events are pending. */
-    uint32_t events;                /* Pending events, as GN_QUIC_WANT_ bits. */
+    uint32_t events;                /* Pending events, as GN_QENGINE_WANT_ bits. */
     /* State of the sending direction. */
-    struct gn_list segments;     /* Unacknowledged data, as a list of struct gn_quic_segment. */
+    struct gn_list segments;     /* Unacknowledged data, as a list of struct gn_qengine_segment. */
     struct gn_list_node *cursor; /* The first segment with unsent bytes, or NULL if everything was sent. */
     size_t cursor_at;            /* Bytes of the `cursor` segment that were already sent. */
     uint64_t queued, sent, acked;
     uint64_t first; /* Stream offset of the first segment. */
     uint64_t close_error;
-    gn_time_us stuck_since; /* See gn_quic_has_stuck_stream. It is 0 until that function has found the stream. */
+    gn_time_us stuck_since; /* See gn_qengine_has_stuck_stream. It is 0 until that function has found the stream. */
     bool fin_wanted, fin_sent;
     bool out_over; /* True if this side reset the stream or the peer stopped it. */
     bool want_room;
     bool stopped;
     /* State of the receiving direction. */
-    struct gn_list chunks; /* Undelivered data, as a list of struct gn_quic_chunk. */
+    struct gn_list chunks; /* Undelivered data, as a list of struct gn_qengine_chunk. */
     uint64_t received, given, consumed;
     struct gn_qgaps gaps;   /* The data that ngtcp2 holds back because earlier bytes are missing (see qscreen.h). */
     uint64_t window, share; /* The current and the initial receive window in bytes (see qwindow.h). */
@@ -101,15 +102,15 @@ struct gn_quic_stream {
     bool forgotten; /* True if ngtcp2 has closed the stream. */
 };
 
-enum gn_quic_link_state {
-    GN_QUIC_LIVE,
-    GN_QUIC_CLOSING,  /* This side has sent CONNECTION_CLOSE, and repeats it if more packets arrive. */
-    GN_QUIC_DRAINING, /* The peer has closed the connection, and late packets are ignored. */
-    GN_QUIC_DEAD,     /* The connection exists only to deliver its CLOSED event. */
+enum gn_qengine_link_state {
+    GN_QENGINE_LIVE,
+    GN_QENGINE_CLOSING,  /* This side has sent CONNECTION_CLOSE, and repeats it if more packets arrive. */
+    GN_QENGINE_DRAINING, /* The peer has closed the connection, and late packets are ignored. */
+    GN_QENGINE_DEAD,     /* The connection exists only to deliver its CLOSED event. */
 };
 
 /* The sending state of the path in use; see qpath.h. */
-struct gn_quic_path {
+struct gn_qengine_path {
     struct gn_addr local, remote;
     struct gn_qmtu mtu;
     uint64_t peer_payload_max; /* The client's max_udp_payload_size, once an inbound connection is established. */
@@ -123,21 +124,21 @@ struct gn_quic_path {
 };
 
 /* The state of the inspection of received packets; see qscreen.h. */
-struct gn_quic_screen {
+struct gn_qengine_screen {
     uint64_t largest_number; /* The largest packet number that was admitted. */
 };
 
 /* The state of one QUIC connection. */
-struct gn_quic_link {
-    gn_quic_conn id;
-    struct gn_quic *q;
-    ngtcp2_conn *conn;        /* NULL unless the state is GN_QUIC_LIVE. */
+struct gn_qengine_link {
+    gn_qengine_conn id;
+    struct gn_qengine *q;
+    ngtcp2_conn *conn;        /* NULL unless the state is GN_QENGINE_LIVE. */
     struct gn_qheap heap;     /* Tracks the memory that ngtcp2 allocates for `conn`. */
-    gnutls_session_t session; /* NULL unless the state is GN_QUIC_LIVE. */
+    gnutls_session_t session; /* NULL unless the state is GN_QENGINE_LIVE. */
     /* For standard QUIC (config.foreign), a reference to the X.509 credentials that the TLS session uses. */
     struct gn_tls_cred *cred;
     ngtcp2_crypto_conn_ref ref;
-    enum gn_quic_link_state state;
+    enum gn_qengine_link_state state;
     void *user;
     struct gn_id peer; /* The id that was dialled, or that the handshake authenticated. */
     /* For standard QUIC (config.foreign), a copy of the dialled host name. The connection owns the string. */
@@ -153,17 +154,17 @@ struct gn_quic_link {
     /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
      * is using. */
     bool path_unvalidated;
-    struct gn_quic_path path;
-    struct gn_quic_screen screen;
+    struct gn_qengine_path path;
+    struct gn_qengine_screen screen;
     bool inbound, connected, resumed, half_open;
     bool confirmed; /* True if the server has confirmed the handshake of an outbound connection. */
-    bool small;     /* True if the connection was dialled with gn_quic_dial_small. */
+    bool small;     /* True if the connection was dialled with gn_qengine_dial_small. */
     bool reset_received;
     bool streams_wanted; /* True if opening a stream failed, so that STREAMS_MORE must be reported later. */
     enum gn_err fail;    /* The error that made one of the ngtcp2 callbacks fail, or GN_OK. */
     enum gn_err err;     /* The error that the CLOSED event reports. */
     uint64_t app_error;
-    struct gn_map streams; /* Maps a stream id to its struct gn_quic_stream pointer. */
+    struct gn_map streams; /* Maps a stream id to its struct gn_qstream pointer. */
     struct gn_list sendable, blocked, event_streams;
     uint64_t bytes_sent, bytes_received;
     uint64_t unacked; /* Unacknowledged bytes in the send buffers of all streams. */
@@ -188,9 +189,9 @@ struct gn_quic_link {
     gn_time_us paced_until; /* Time until which the pacer delays the next batch, or 0. */
     gn_time_us held_since;  /* Time since which stream data has been waiting for the bandwidth budget, or 0. */
     gn_time_us held_until;  /* Time until which the bandwidth budget blocks the streams, or 0. */
-    struct gn_quic_cid_key cids[GN_QUIC_CIDS_MAX];
+    struct gn_qengine_cid_key cids[GN_QENGINE_CIDS_MAX];
     uint32_t cids_len;
-    uint8_t tokens[GN_QUIC_TOKENS_MAX][NGTCP2_STATELESS_RESET_TOKENLEN]; /* The peer's stateless reset tokens. */
+    uint8_t tokens[GN_QENGINE_TOKENS_MAX][NGTCP2_STATELESS_RESET_TOKENLEN]; /* The peer's stateless reset tokens. */
     uint32_t tokens_len;
     uint8_t *close_packet; /* The CONNECTION_CLOSE packet, which is kept for repetition. */
     size_t close_len;
@@ -198,8 +199,8 @@ struct gn_quic_link {
     bool close_due;
 };
 
-struct gn_quic {
-    struct gn_quic_config config;
+struct gn_qengine {
+    struct gn_qengine_config config;
     const struct gn_alloc *alloc;
     struct gn_id id;
     gn_time_us now; /* The latest time that any caller has passed in. */
@@ -211,19 +212,19 @@ struct gn_quic {
     gnutls_priority_t priority;
     gnutls_datum_t ticket_key;
     struct gn_qticket_store tickets;
-    struct gn_map links; /* Maps a gn_quic_conn handle to its connection. */
-    struct gn_map cids;  /* Maps a struct gn_quic_cid_key to its connection. */
+    struct gn_map links; /* Maps a gn_qengine_conn handle to its connection. */
+    struct gn_map cids;  /* Maps a struct gn_qengine_cid_key to its connection. */
     /* Maps a stateless reset token to its connection, because a reset has no valid connection id. */
     struct gn_map tokens;
     struct gn_list ready, event_links, closed;
-    /* Application buffers (struct gn_quic_segment) that are no longer needed and whose GN_QUIC_RELEASED event is
+    /* Application buffers (struct gn_qengine_segment) that are no longer needed and whose GN_QENGINE_RELEASED event is
      * pending. */
     struct gn_list released;
     struct gn_heap timers;
     struct gn_ratelimit_table initials;
     bool has_network_key;
     struct gn_ratelimit resets;
-    gn_quic_conn last_id;
+    gn_qengine_conn last_id;
     uint32_t live, half_open, closed_len;
     bool draining;
     gn_qlimit_lookup_fn lookup_limit;
@@ -237,21 +238,22 @@ struct gn_quic {
     bool creating; /* True while ngtcp2 is creating a connection (see qcallback_rand). */
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
-    struct gn_quic_chunk *lent_chunk; /* The receive buffer chunk that the data of the most recent event points into. */
-    struct gn_list replies;           /* Queued Retry, Version Negotiation and stateless reset packets. */
+    /* The receive buffer chunk that the data of the most recent event points into. */
+    struct gn_qengine_chunk *lent_chunk;
+    struct gn_list replies; /* Queued Retry, Version Negotiation and stateless reset packets. */
     uint32_t replies_len;
-    /* Holds a packet that did not fit into the current batch and is sent with the next batch. GN_QUIC_PAYLOAD_MAX
+    /* Holds a packet that did not fit into the current batch and is sent with the next batch. GN_QENGINE_PAYLOAD_MAX
      * bytes are allocated on first use. */
     uint8_t *stash;
     struct gn_udp_train stash_train;
-    struct gn_quic_counters counters;
+    struct gn_qengine_counters counters;
 };
 
 /* Offset that keeps timestamps away from 0, because ngtcp2 gives some small values a special meaning. */
-#define GN_QUIC_EPOCH GN_SECONDS(1)
-static inline ngtcp2_tstamp gn_quic_ts(gn_time_us now)
+#define GN_QENGINE_EPOCH GN_SECONDS(1)
+static inline ngtcp2_tstamp gn_qengine_ts(gn_time_us now)
 {
-    return (now + GN_QUIC_EPOCH) * NGTCP2_MICROSECONDS;
+    return (now + GN_QENGINE_EPOCH) * NGTCP2_MICROSECONDS;
 }
 
 #endif

@@ -44,7 +44,7 @@ enum gn_err gn_uv_quic_new(struct gn_uv_quic **out, const struct gn_uv_quic_conf
 /* Sets the timer to the endpoint's deadline, or makes it fire immediately if `more` work is pending. */
 static void arm_quic_timer(struct gn_uv_quic *g, gn_time_us now, bool more)
 {
-    const gn_time_us deadline = more ? now : gn_quic_deadline(g->config.quic);
+    const gn_time_us deadline = more ? now : gn_qengine_deadline(g->config.quic);
 
     if (deadline == GN_TIME_NEVER) {
         (void)uv_timer_stop(&g->timer);
@@ -66,7 +66,7 @@ static bool send_quic_trains(struct gn_uv_quic *g, gn_time_us now)
     while (!gn_uv_udp_blocked(g->config.udp)) {
         uint8_t *buf = gn_uv_udp_reserve(g->config.udp);
 
-        if (!gn_quic_send(g->config.quic, &train, buf, GN_UV_UDP_TRAIN_MAX - RELAY_ROOM, now)) {
+        if (!gn_qengine_send(g->config.quic, &train, buf, GN_UV_UDP_TRAIN_MAX - RELAY_ROOM, now)) {
             break;
         }
         any = true;
@@ -83,11 +83,11 @@ static bool send_quic_trains(struct gn_uv_quic *g, gn_time_us now)
 /* Delivers all pending events. Returns true if there were any. */
 static bool deliver_quic_events(struct gn_uv_quic *g)
 {
-    struct gn_quic_event event;
+    struct gn_qengine_event event;
     bool any = false;
 
     g->undelivered = 0;
-    while (!g->closing && gn_quic_next_event(g->config.quic, &event)) {
+    while (!g->closing && gn_qengine_next_event(g->config.quic, &event)) {
         g->config.event(g->config.owner, &event);
         any = true;
     }
@@ -107,8 +107,8 @@ void gn_uv_quic_pump(struct gn_uv_quic *g)
     g->now_is_fresh = false;
     now = gn_uv_quic_now();
     for (unsigned i = 0; i < ROUNDS_MAX && any; i++) {
-        if (gn_quic_deadline(g->config.quic) <= now) {
-            gn_quic_expire(g->config.quic, now);
+        if (gn_qengine_deadline(g->config.quic) <= now) {
+            gn_qengine_expire(g->config.quic, now);
         }
         any = deliver_quic_events(g);
         if (g->closing) {
@@ -147,7 +147,7 @@ void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet
         g->now = gn_uv_quic_now();
         g->now_is_fresh = true;
     }
-    gn_quic_receive(g->config.quic, packet, g->now);
+    gn_qengine_receive(g->config.quic, packet, g->now);
     g->undelivered += packet->len;
     if (!is_full || g->undelivered >= UNDELIVERED_MAX) {
         deliver_between_packets(g);

@@ -10,18 +10,18 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/time.h"
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 #include "transport/udp/uv_udp.h"
 
 struct gn_uv_quic;
 
 struct gn_uv_quic_config {
     uv_loop_t *loop;
-    struct gn_quic *quic;  /* The QUIC endpoint, which must outlive this driver. */
-    struct gn_uv_udp *udp; /* The UDP port, which must outlive this driver. */
+    struct gn_qengine *quic; /* The QUIC endpoint, which must outlive this driver. */
+    struct gn_uv_udp *udp;   /* The UDP port, which must outlive this driver. */
     const struct gn_alloc *alloc;
-    /* Receives each event. The callback may call any gn_quic function except gn_quic_free. */
-    void (*event)(void *owner, const struct gn_quic_event *event);
+    /* Receives each event. The callback may call any gn_qengine function except gn_qengine_free. */
+    void (*event)(void *owner, const struct gn_qengine_event *event);
     void *owner;
     /* Wraps a batch of packets for a relayed address (gn_addr_relayed), by rewriting `buf` and the addresses in
      * `train`. Returns false if the path no longer exists, in which case the packets are dropped. May be NULL if
@@ -35,7 +35,7 @@ GN_MUST_CHECK enum gn_err gn_uv_quic_new(struct gn_uv_quic **out, const struct g
  * call, or at the latest by the next gn_uv_quic_pump. */
 void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet);
 /* Delivers events, sends packets and sets the timer. Call this function from the port's `received` and `writable`
- * callbacks, and after any gn_quic call that is made outside the `event` callback. */
+ * callbacks, and after any gn_qengine call that is made outside the `event` callback. */
 void gn_uv_quic_pump(struct gn_uv_quic *g);
 /* Sets whether the driver's timer keeps the event loop running. */
 void gn_uv_quic_ref(struct gn_uv_quic *g, bool on);

@@ -170,7 +170,7 @@ static void on_send(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_
 
 static void on_forward(void *ctx, const struct gn_addr *to, uint64_t token, const struct gn_udp_packet *packet)
 {
-    uint8_t bytes[GN_QUIC_TRAIN_MIN];
+    uint8_t bytes[GN_QENGINE_TRAIN_MIN];
 
     memcpy(bytes, packet->data, packet->len);
     gn_store_u64(bytes + 1, token);
@@ -181,7 +181,7 @@ static void on_deliver(void *ctx, const struct gn_udp_packet *packet)
 {
     const struct node *n = ctx;
 
-    gn_quic_receive(gn_links_quic(n->links), packet, n->lab->now);
+    gn_qengine_receive(gn_links_quic(n->links), packet, n->lab->now);
 }
 
 static bool is_public(const struct node *n)
@@ -312,11 +312,11 @@ static void wake_links(void *ctx)
 
 static bool send_trains(struct node *n)
 {
-    uint8_t buf[GN_QUIC_TRAIN_MIN + GN_CIRCUITS_TRAIN_ROOM];
+    uint8_t buf[GN_QENGINE_TRAIN_MIN + GN_CIRCUITS_TRAIN_ROOM];
     struct gn_udp_train train;
     bool any = false;
 
-    while (gn_quic_send(gn_links_quic(n->links), &train, buf, GN_QUIC_TRAIN_MIN, n->lab->now)) {
+    while (gn_qengine_send(gn_links_quic(n->links), &train, buf, GN_QENGINE_TRAIN_MIN, n->lab->now)) {
         any = true;
         if (gn_addr_is_relayed(&train.remote) && !gn_traversal_engine_train(n->engine, &train, buf)) {
             continue;
@@ -332,7 +332,7 @@ static bool send_trains(struct node *n)
 static void pump_node(void *ctx)
 {
     struct node *n = ctx;
-    struct gn_quic_event ev;
+    struct gn_qengine_event ev;
 
     if (n->pumping) {
         n->awake = true;
@@ -343,7 +343,7 @@ static void pump_node(void *ctx)
         bool any = false;
 
         n->awake = false;
-        while (gn_quic_next_event(gn_links_quic(n->links), &ev)) {
+        while (gn_qengine_next_event(gn_links_quic(n->links), &ev)) {
             gn_links_event(n->links, &ev);
             any = true;
         }
@@ -464,7 +464,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
 
 static void rearm_node(struct node *n)
 {
-    gn_time_us next = gn_quic_deadline(gn_links_quic(n->links));
+    gn_time_us next = gn_qengine_deadline(gn_links_quic(n->links));
 
     next = gn_time_min(next, gn_links_len(n->links) > 0 ? n->sweep_at : GN_TIME_NEVER);
     next = gn_time_min(gn_time_min(next, n->tick_at), gn_time_min(n->published_at, n->found_at));
@@ -486,8 +486,8 @@ static void run_due_work(struct node *n)
         n->wants_tick = false;
         n->tick_at = gn_traversal_engine_tick(n->engine);
     }
-    if (gn_quic_deadline(gn_links_quic(n->links)) <= now) {
-        gn_quic_expire(gn_links_quic(n->links), now);
+    if (gn_qengine_deadline(gn_links_quic(n->links)) <= now) {
+        gn_qengine_expire(gn_links_quic(n->links), now);
     }
 }
 
@@ -515,7 +515,7 @@ static void handle_packet(struct node *n, const struct in_flight *f)
     if (f->len == PING_BYTES && (f->bytes[0] == PING || f->bytes[0] == PONG)) {
         handle_ping(n, f);
     } else if (kind == GN_DEMUX_QUIC) {
-        gn_quic_receive(gn_links_quic(n->links), &packet, n->lab->now);
+        gn_qengine_receive(gn_links_quic(n->links), &packet, n->lab->now);
     } else {
         (void)gn_traversal_engine_packet(n->engine, kind, &packet);
     }
@@ -640,7 +640,7 @@ enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim
         return err;
     }
     *number = l->len++;
-    n->id = *gn_quic_id(gn_links_quic(n->links));
+    n->id = *gn_qengine_id(gn_links_quic(n->links));
     engine.links = n->links;
     engine.self = n->id;
     gn_links_serve(n->links, GN_LINK_FILE, on_accept, n);

@@ -163,7 +163,7 @@ static void bytes_go_both_ways_and_both_sides_hear_a_good_end(void **state)
     assert_int_equal(gn_link_write(second.stream, gn_slice_of(NULL, 0), true), GN_OK);
     assert_true(world_run(&w, &second.closed));
     assert_true(second.err == GN_OK && second.len == 0 && second.fin);
-    struct gn_quic_counters counters;
+    struct gn_qengine_counters counters;
     gn_links_counters(links(0), &counters);
     assert_true(counters.packets_in > 0);
     free(e.bytes);

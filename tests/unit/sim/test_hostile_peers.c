@@ -102,7 +102,7 @@ static void an_unread_punch_request_ends_with_its_attempt(void **state)
 static struct gn_contact contact_of(uint32_t node)
 {
     return (struct gn_contact){
-        .id = *gn_quic_id(gn_links_quic(gn_lab_links(lab, node))),
+        .id = *gn_qengine_id(gn_links_quic(gn_lab_links(lab, node))),
         .addr = {.family = GN_ADDR_V4, .ip = {(uint8_t)(20U + node), 0, (uint8_t)node, 7}, .port = GN_NAT_PORT}};
 }
 
@@ -161,7 +161,7 @@ static void one_relay_cannot_fill_the_circuits_of_its_client(void **state)
     run(GN_SECONDS(2));
     const struct raw_stream *reservation = streams;
 
-    while (!gn_id_eq(&gn_link_peer(reservation->link)->id, gn_quic_id(gn_links_quic(gn_lab_links(lab, client)))))
+    while (!gn_id_eq(&gn_link_peer(reservation->link)->id, gn_qengine_id(gn_links_quic(gn_lab_links(lab, client)))))
         reservation++;
     for (; frame.token <= UINT64_C(2) * GN_CIRCUITS_MAX; frame.token++, frame.type = GN_RELAY_INCOMING)
         assert_int_equal(

@@ -42,7 +42,7 @@ static void ignore(void *ctx)
     (void)ctx;
 }
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *ev)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *ev)
 {
     (void)p;
     gn_links_event(rig.links[side], ev);
@@ -109,7 +109,7 @@ static void write_text(unsigned client, const char *text, bool fin)
 
 static void open_with(unsigned client, const char *text, bool fin)
 {
-    const struct gn_contact server = {.id = *gn_quic_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr};
+    const struct gn_contact server = {.id = *gn_qengine_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr};
     struct end *e = &rig.clients[client];
     assert_int_equal(gn_links_open(rig.links[0], &e->stream, &server, GN_LINK_FOLDER, &ops, e), GN_OK);
     write_text(client, text, fin);
@@ -164,7 +164,7 @@ static void only_a_bulk_stream_gets_a_large_window_before_its_first_message(void
     open_with(0, "", false);
     run_seconds(1);
     const struct gn_link_stream *s = rig.clients[0].stream;
-    const struct gn_quic_link *link = gn_qconn_find(rig.pair.side[0].q, s->conn->conn);
+    const struct gn_qengine_link *link = gn_qconn_find(rig.pair.side[0].q, s->conn->conn);
     assert_int_equal(ngtcp2_conn_get_max_stream_data_left(link->conn, s->id) >= 1000000,
                      rig.admission.protocol->is_bulk);
 }
@@ -250,7 +250,7 @@ static void request(const char *text)
 {
     const struct gn_link_request_config config = {
         .kind = GN_LINK_FOLDER,
-        .peer = {.id = *gn_quic_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr},
+        .peer = {.id = *gn_qengine_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr},
         .message = gn_slice_str(text),
         .reply_max = 3,
         .done = on_reply,
@@ -294,7 +294,7 @@ static void a_request_on_an_earlier_connection_is_repeated_once(void **state)
     request("yyyy");
     for (unsigned i = 0; i < 2; i++) {
         assert_non_null(rig.request);
-        gn_link_disconnect(rig.links[1], gn_quic_id(rig.pair.side[0].q));
+        gn_link_disconnect(rig.links[1], gn_qengine_id(rig.pair.side[0].q));
         run_seconds(4);
         assert_int_equal(rig.admitted, 3);
     }

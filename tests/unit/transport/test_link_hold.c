@@ -35,7 +35,7 @@ static void ignore(void *ctx)
     (void)ctx;
 }
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *ev)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *ev)
 {
     (void)p;
     gn_links_event(rig.links[side], ev);
@@ -108,7 +108,7 @@ static void open_stream(gn_time_us one_way, enum gn_link_kind kind)
         rig.pair.side[i].q = gn_links_quic(rig.links[i]);
         rig.pair.side[i].hold = true;
     }
-    rig.server = (struct gn_contact){.id = *gn_quic_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr};
+    rig.server = (struct gn_contact){.id = *gn_qengine_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr};
     gn_links_serve(rig.links[1], kind, accept_stream, NULL);
     gn_links_set_finder(rig.links[0], on_search, NULL);
     assert_int_equal(gn_links_open(rig.links[0], &rig.ends[0].stream, &rig.server, kind, &ops, rig.ends), GN_OK);

@@ -25,7 +25,7 @@ static void nothing(void *ctx) /* quic_pair_run sends what there is */
     (void)ctx;
 }
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *ev)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *ev)
 {
     (void)p;
     gn_links_event(rig.links[side], ev);
@@ -60,7 +60,7 @@ static void begin(void)
         rig.pair.side[i].hold = true;
     }
     gn_links_set_finder(rig.links[0], on_wanted, NULL);
-    const struct gn_contact peer = {.id = *gn_quic_id(rig.pair.side[1].q)};
+    const struct gn_contact peer = {.id = *gn_qengine_id(rig.pair.side[1].q)};
 
     assert_int_equal(gn_links_open(rig.links[0], &rig.stream, &peer, GN_LINK_FILE, &ops, NULL), GN_OK);
 }
@@ -77,7 +77,7 @@ static void end(void)
 
 static void go(const struct gn_addr *addr)
 {
-    gn_links_way(rig.links[0], gn_quic_id(rig.pair.side[1].q), addr);
+    gn_links_way(rig.links[0], gn_qengine_id(rig.pair.side[1].q), addr);
     (void)quic_pair_run(&rig.pair, GN_SECONDS(1), NULL);
     gn_links_rest(rig.links[0]);
     gn_links_rest(rig.links[1]);
@@ -90,10 +90,10 @@ static void a_connection_that_is_being_made_is_not_listed(void **state)
     (void)state;
     begin();
     assert_int_equal(gn_link_info_list(rig.links[0], &info, 1), 0);
-    assert_false(gn_link_info_find(rig.links[0], &info, gn_quic_id(rig.pair.side[1].q)));
+    assert_false(gn_link_info_find(rig.links[0], &info, gn_qengine_id(rig.pair.side[1].q)));
     go(&rig.pair.side[1].addr);
     assert_int_equal(gn_link_info_list(rig.links[0], NULL, 0), 1);
-    assert_true(gn_link_info_find(rig.links[0], &info, gn_quic_id(rig.pair.side[1].q)));
+    assert_true(gn_link_info_find(rig.links[0], &info, gn_qengine_id(rig.pair.side[1].q)));
     assert_true(gn_addr_eq(&info.peer.addr, &rig.pair.side[1].addr));
     assert_false(info.inbound);
     assert_in_range(info.rtt, GN_MS(40), GN_MS(80));
@@ -110,7 +110,7 @@ static void the_list_tells_since_when_a_connection_is_direct(void **state)
 
     (void)state;
     begin();
-    peer = gn_quic_id(rig.pair.side[1].q);
+    peer = gn_qengine_id(rig.pair.side[1].q);
     rig.pair.relay = gn_addr_relayed(1, 1);
     go(&rig.pair.relay);
     assert_true(gn_link_info_find(rig.links[0], &relayed, peer));

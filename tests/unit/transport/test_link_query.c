@@ -85,7 +85,7 @@ static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 static const struct gn_link_queries_ops ops = {
     .asked = on_asked, .forget = on_forget, .answered = on_answered, .failed = on_failed};
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *ev)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *ev)
 {
     struct rig *r = p->user;
 
@@ -101,7 +101,7 @@ static void begin_node(struct rig *r, unsigned i)
     assert_int_equal(gn_links_new(&n->links, &config), GN_OK);
     gn_link_queries_init(&n->queries, n->links, config.quic.alloc, &ops, n);
     r->pair.side[i].q = gn_links_quic(n->links);
-    r->nodes[1 - i].peer = gn_quic_id(r->pair.side[i].q);
+    r->nodes[1 - i].peer = gn_qengine_id(r->pair.side[i].q);
     r->pair.side[i].hold = true; /* links consume */
 }
 
@@ -133,7 +133,7 @@ static void end(struct rig *r)
 
 static void ask(struct rig *r, size_t len)
 {
-    struct gn_contact to = {.id = *gn_quic_id(gn_links_quic(r->nodes[1].links)), .addr = r->pair.side[1].addr};
+    struct gn_contact to = {.id = *gn_qengine_id(gn_links_quic(r->nodes[1].links)), .addr = r->pair.side[1].addr};
 
     gn_link_queries_send(&r->nodes[0].queries, 1, &to, gn_slice_of(big, len));
 }
@@ -170,7 +170,7 @@ static void a_large_query_and_its_answer_come_whole_over_a_bad_path(void **state
 static void a_connection_that_is_not_needed_is_closed_on_both_sides(void **state)
 {
     struct rig r = {0};
-    struct gn_quic_counters c;
+    struct gn_qengine_counters c;
 
     (void)state;
     begin(&r);
@@ -187,7 +187,7 @@ static void a_connection_that_is_not_needed_is_closed_on_both_sides(void **state
 static void a_query_fails_when_the_other_end_crashes(void **state)
 {
     struct rig r = {0};
-    struct gn_quic_counters c;
+    struct gn_qengine_counters c;
 
     (void)state;
     begin(&r);
@@ -231,7 +231,7 @@ static void queries_without_an_answer_do_not_pile_up(void **state)
 
 static bool hurry(struct rig *r)
 {
-    struct gn_contact to = {.id = *gn_quic_id(gn_links_quic(r->nodes[1].links)), .addr = r->pair.side[1].addr};
+    struct gn_contact to = {.id = *gn_qengine_id(gn_links_quic(r->nodes[1].links)), .addr = r->pair.side[1].addr};
     return gn_links_hurry(r->nodes[0].links, &to, r->pair.now - GN_SECONDS(1));
 }
 
@@ -297,8 +297,8 @@ static void endless_questions_keep_no_peer_from_asking(void **state)
     end_node(&r, 1);
     r.pair.side[1].config.streams_max = 2U * GN_LINK_QUERIES_MAX;
     begin_node(&r, 1);
-    struct gn_contact to = {.id = *gn_quic_id(gn_links_quic(r.nodes[1].links)), .addr = r.pair.side[1].addr};
-    struct gn_contact back = {.id = *gn_quic_id(gn_links_quic(r.nodes[0].links)), .addr = r.pair.side[0].addr};
+    struct gn_contact to = {.id = *gn_qengine_id(gn_links_quic(r.nodes[1].links)), .addr = r.pair.side[1].addr};
+    struct gn_contact back = {.id = *gn_qengine_id(gn_links_quic(r.nodes[0].links)), .addr = r.pair.side[0].addr};
     ask(&r, 100);
     go_on(&r, GN_MS(500));
     for (unsigned i = 0; i < GN_LINK_QUERIES_MAX + 10U; i++) {
@@ -315,8 +315,9 @@ static void endless_questions_keep_no_peer_from_asking(void **state)
 
 static void connect_from(struct gn_links *l, uint64_t conn, uint8_t net)
 {
-    const struct gn_quic_event ev = {
-        .type = GN_QUIC_CONNECTED, .conn = conn, .addr = {.family = GN_ADDR_V4, .ip = {100, net, 0, 1}, .port = 4000}};
+    const struct gn_qengine_event ev = {.type = GN_QENGINE_CONNECTED,
+                                        .conn = conn,
+                                        .addr = {.family = GN_ADDR_V4, .ip = {100, net, 0, 1}, .port = 4000}};
     gn_links_event(l, &ev);
 }
 
@@ -408,8 +409,8 @@ static void queries_travel_in_packets_that_every_path_takes(void **state)
 
     (void)state;
     begin(&r);
-    struct gn_contact to = {.id = *gn_quic_id(gn_links_quic(r.nodes[1].links)), .addr = r.pair.side[1].addr};
-    struct gn_contact back = {.id = *gn_quic_id(gn_links_quic(r.nodes[0].links)), .addr = r.pair.side[0].addr};
+    struct gn_contact to = {.id = *gn_qengine_id(gn_links_quic(r.nodes[1].links)), .addr = r.pair.side[1].addr};
+    struct gn_contact back = {.id = *gn_qengine_id(gn_links_quic(r.nodes[0].links)), .addr = r.pair.side[0].addr};
     gn_links_serve(r.nodes[0].links, GN_LINK_FILE, accept_file, &r);
     r.pair.tap = measure;
     largest = 0;
@@ -434,7 +435,7 @@ static void queries_travel_in_packets_that_every_path_takes(void **state)
 
 static void lost_packets_are_counted_where_it_was_asked_for(void **state)
 {
-    struct gn_quic_counters c;
+    struct gn_qengine_counters c;
 
     (void)state;
     for (unsigned counts = 0; counts < 2; counts++) {

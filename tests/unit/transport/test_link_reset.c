@@ -26,7 +26,7 @@ static void do_nothing(void *ctx)
     (void)ctx;
 }
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *event)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *event)
 {
     (void)p;
     gn_links_event(links[side], event);
@@ -75,7 +75,7 @@ static int send_request(void **state)
         pair.side[i].q = gn_links_quic(links[i]);
         pair.side[i].hold = true;
     }
-    const struct gn_contact server = {.id = *gn_quic_id(pair.side[1].q), .addr = pair.side[1].addr};
+    const struct gn_contact server = {.id = *gn_qengine_id(pair.side[1].q), .addr = pair.side[1].addr};
 
     gn_links_serve(links[1], GN_LINK_FILE, accept_stream, &reply);
     gn_links_serve(links[1], GN_LINK_SERVICE, accept_stream, &held_reply);
@@ -139,7 +139,7 @@ static void a_peer_that_ignores_stop_sending_cannot_keep_the_buffers(void **stat
 static void a_reset_frees_the_unsent_copies_at_once(void **state)
 {
     static const struct quic_forge_editor editor = {.packet = omit_reset};
-    static const uint8_t bytes[GN_QUIC_WRITE_MAX];
+    static const uint8_t bytes[GN_QENGINE_WRITE_MAX];
 
     (void)state;
     quic_forge_set_editor(&editor);

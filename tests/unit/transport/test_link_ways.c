@@ -33,7 +33,7 @@ static const struct gn_links_driver driver = {.now = now_of, .wake = nothing, .p
 static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_kind kind)
 {
     (void)owner;
-    assert_true(gn_id_eq(&peer->id, gn_quic_id(rig.pair.side[1].q)));
+    assert_true(gn_id_eq(&peer->id, gn_qengine_id(rig.pair.side[1].q)));
     if (kind == GN_LINK_PUNCH)
         rig.better++;
     else
@@ -41,7 +41,7 @@ static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_k
     rig.last_hint = peer->addr;
 }
 
-static void on_event(struct quic_pair *p, unsigned side, const struct gn_quic_event *ev)
+static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *ev)
 {
     (void)p;
     gn_links_event(rig.links[side], ev);
@@ -95,7 +95,7 @@ static void begin(void)
 {
     create_links();
     gn_links_set_finder(rig.links[0], on_wanted, NULL);
-    const struct gn_contact peer = {.id = *gn_quic_id(rig.pair.side[1].q)};
+    const struct gn_contact peer = {.id = *gn_qengine_id(rig.pair.side[1].q)};
 
     assert_int_equal(gn_links_open(rig.links[0], &rig.stream, &peer, GN_LINK_FILE, &ops, &rig.stream), GN_OK);
     assert_int_equal(gn_link_write(rig.stream, gn_slice_str("hello"), false), GN_OK);
@@ -121,7 +121,7 @@ static void run(gn_time_us span)
 
 static void way(const struct gn_addr *addr)
 {
-    gn_links_way(rig.links[0], gn_quic_id(rig.pair.side[1].q), addr);
+    gn_links_way(rig.links[0], gn_qengine_id(rig.pair.side[1].q), addr);
 }
 
 static struct gn_addr nowhere(unsigned last)
@@ -142,9 +142,9 @@ static void the_first_address_that_answers_takes_the_stream(void **state)
     way(&other);
     run(GN_SECONDS(1));
     assert_int_equal(rig.got, 5);
-    assert_true(gn_links_connected(rig.links[0], gn_quic_id(rig.pair.side[1].q)));
+    assert_true(gn_links_connected(rig.links[0], gn_qengine_id(rig.pair.side[1].q)));
     assert_int_equal(gn_links_len(rig.links[0]), 1); /* the other dials were given up */
-    gn_links_ways_over(rig.links[0], gn_quic_id(rig.pair.side[1].q));
+    gn_links_ways_over(rig.links[0], gn_qengine_id(rig.pair.side[1].q));
     assert_int_equal(rig.closed, 0);
     end();
 }
@@ -171,7 +171,7 @@ static void without_any_way_the_stream_ends_as_unreachable(void **state)
     (void)state;
     begin();
     way(&wrong);
-    gn_links_ways_over(rig.links[0], gn_quic_id(rig.pair.side[1].q));
+    gn_links_ways_over(rig.links[0], gn_qengine_id(rig.pair.side[1].q));
     run(GN_SECONDS(1));
     assert_int_equal(rig.closed, 0); /* the dial goes on */
     run(GN_SECONDS(12));
@@ -254,7 +254,7 @@ static void a_connection_for_queries_is_no_way_for_files(void **state)
 
     (void)state;
     begin();
-    peer = gn_quic_id(rig.pair.side[1].q);
+    peer = gn_qengine_id(rig.pair.side[1].q);
     const struct gn_contact contact = {.id = *peer, .addr = rig.pair.side[1].addr};
     gn_links_serve(rig.links[1], GN_LINK_QUERY, accept_stream, NULL);
     assert_int_equal(gn_links_open(rig.links[0], &query, &contact, GN_LINK_QUERY, &ops, &query), GN_OK);
@@ -271,7 +271,7 @@ static void a_connection_for_queries_is_no_way_for_files(void **state)
 
 static struct gn_contact peer_at(struct gn_addr addr)
 {
-    return (struct gn_contact){.id = *gn_quic_id(rig.pair.side[1].q), .addr = addr};
+    return (struct gn_contact){.id = *gn_qengine_id(rig.pair.side[1].q), .addr = addr};
 }
 
 static void open_and_write(const struct gn_contact *peer)
@@ -359,7 +359,7 @@ static void a_silent_inbound_connection_is_replaced_by_a_new_dial(void **state)
 
     (void)state;
     create_links();
-    const struct gn_contact self = {.id = *gn_quic_id(rig.pair.side[0].q), .addr = rig.pair.side[0].addr};
+    const struct gn_contact self = {.id = *gn_qengine_id(rig.pair.side[0].q), .addr = rig.pair.side[0].addr};
     const struct gn_contact peer = peer_at(rig.pair.side[1].addr);
 
     gn_links_set_finder(rig.links[0], on_wanted, NULL);

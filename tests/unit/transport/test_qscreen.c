@@ -6,8 +6,8 @@
 #include "transport/quic/qstream.h"
 
 static struct quic_pair pair;
-static struct gn_quic_link *client;
-static struct gn_quic_stream *stream;
+static struct gn_qengine_link *client;
+static struct gn_qstream *stream;
 static uint32_t next_number;
 
 static int connect_pair(void **state)
@@ -18,7 +18,7 @@ static int connect_pair(void **state)
     quic_pair_init(&pair, 1);
     quic_pair_start(&pair);
     assert_true(quic_pair_connect(&pair));
-    assert_int_equal(gn_quic_stream_open(pair.side[0].q, &id, pair.side[0].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(pair.side[0].q, &id, pair.side[0].conn), GN_OK);
     client = gn_qconn_find(pair.side[0].q, pair.side[0].conn);
     stream = gn_qstream_find(client, id);
     next_number = 100;

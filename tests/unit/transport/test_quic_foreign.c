@@ -61,19 +61,20 @@ static struct quic_pair *begin(uint64_t seed, bool trusting)
 
 static bool closed0(struct quic_pair *p)
 {
-    return p->side[0].events[GN_QUIC_CLOSED] > 0;
+    return p->side[0].events[GN_QENGINE_CLOSED] > 0;
 }
 
 static bool both_connected(struct quic_pair *p)
 {
-    return p->side[0].events[GN_QUIC_CONNECTED] > 0 && p->side[1].events[GN_QUIC_CONNECTED] > 0;
+    return p->side[0].events[GN_QENGINE_CONNECTED] > 0 && p->side[1].events[GN_QENGINE_CONNECTED] > 0;
 }
 
 static void dial(struct quic_pair *p, const char *host)
 {
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
-    assert_int_equal(gn_quic_dial_host(p->side[0].q, &conn, host, &p->side[1].addr, &p->side[0].addr, p->now), GN_OK);
+    assert_int_equal(gn_qengine_dial_host(p->side[0].q, &conn, host, &p->side[1].addr, &p->side[0].addr, p->now),
+                     GN_OK);
 }
 
 static void a_client_reaches_the_host_of_the_certificate(void **state)
@@ -86,7 +87,7 @@ static void a_client_reaches_the_host_of_the_certificate(void **state)
 
         dial(p, hosts[i]);
         assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
-        assert_true(gn_id_is_zero(&p->side[1].last[GN_QUIC_CONNECTED].peer));
+        assert_true(gn_id_is_zero(&p->side[1].last[GN_QENGINE_CONNECTED].peer));
         (void)quic_pair_send(p, 0, 100000);
         (void)quic_pair_run(p, GN_SECONDS(5), NULL);
         assert_true(quic_pair_got(p, 1, 100000));
@@ -104,9 +105,9 @@ static void a_certificate_for_another_name_or_without_an_issuer_is_refused(void 
         dial(p, i == 0 ? "example.org" : "localhost");
         assert_true(quic_pair_run(p, GN_SECONDS(5), closed0));
         (void)quic_pair_run(p, GN_SECONDS(5), NULL);
-        assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_AUTH);
-        assert_int_equal(p->side[0].events[GN_QUIC_CONNECTED], 0);
-        assert_int_equal(p->side[1].events[GN_QUIC_CONNECTED], 0);
+        assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_AUTH);
+        assert_int_equal(p->side[0].events[GN_QENGINE_CONNECTED], 0);
+        assert_int_equal(p->side[1].events[GN_QENGINE_CONNECTED], 0);
         quic_pair_fini(p);
     }
 }
@@ -138,8 +139,8 @@ static void a_server_that_wants_certificates_of_clients_lets_no_others_in(void *
         }
         dial(&pair, "localhost");
         assert_int_equal(quic_pair_run(&pair, GN_SECONDS(5), both_connected), good);
-        assert_int_equal(pair.side[1].events[GN_QUIC_CONNECTED], good);
-        assert_int_equal(pair.side[0].events[GN_QUIC_CLOSED], !good);
+        assert_int_equal(pair.side[1].events[GN_QENGINE_CONNECTED], good);
+        assert_int_equal(pair.side[0].events[GN_QENGINE_CLOSED], !good);
         quic_pair_fini(&pair);
     }
 }
@@ -191,8 +192,8 @@ static void a_peer_that_names_no_protocol_is_refused(void **state)
         assert_true(quic_pair_run(p, GN_SECONDS(5), closed0));
         (void)quic_pair_run(p, GN_SECONDS(5), NULL);
         assert_non_null(lax);
-        assert_int_equal(p->side[1 - side].events[GN_QUIC_CONNECTED], 0);
-        assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_REFUSED);
+        assert_int_equal(p->side[1 - side].events[GN_QENGINE_CONNECTED], 0);
+        assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_REFUSED);
         lax = NULL;
         quic_pair_fini(p);
     }
@@ -207,15 +208,16 @@ static void one_way_streams_carry_bytes_one_way(void **state)
     (void)state;
     dial(p, "localhost");
     assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
-    assert_int_equal(gn_quic_stream_open_oneway(p->side[0].q, &up, p->side[0].conn), GN_OK);
-    assert_int_equal(gn_quic_stream_open_oneway(p->side[1].q, &down, p->side[1].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open_oneway(p->side[0].q, &up, p->side[0].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open_oneway(p->side[1].q, &down, p->side[1].conn), GN_OK);
     assert_int_equal(up, 2);
     assert_int_equal(down, 3);
-    assert_int_equal(gn_quic_stream_write(p->side[0].q, p->side[0].conn, up, gn_slice_str("hello"), false), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(p->side[0].q, p->side[0].conn, up, gn_slice_str("hello"), false), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
     assert_int_equal(p->side[1].got_len, 5);
-    assert_int_equal(gn_quic_stream_write(p->side[1].q, p->side[1].conn, up, gn_slice_str("no"), false), GN_E_INVALID);
-    assert_int_equal(gn_quic_stream_finish(p->side[0].q, p->side[0].conn, up), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(p->side[1].q, p->side[1].conn, up, gn_slice_str("no"), false),
+                     GN_E_INVALID);
+    assert_int_equal(gn_qengine_stream_finish(p->side[0].q, p->side[0].conn, up), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
     assert_true(p->side[1].fin);
     quic_pair_fini(p);
@@ -230,7 +232,7 @@ static void one_way_streams_of_the_peer_are_bounded(void **state)
     (void)state;
     dial(p, "localhost");
     assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
-    while (gn_quic_stream_open_oneway(p->side[0].q, &stream, p->side[0].conn) == GN_OK) {
+    while (gn_qengine_stream_open_oneway(p->side[0].q, &stream, p->side[0].conn) == GN_OK) {
         opened++;
     }
     assert_int_equal(opened, 16);
@@ -245,13 +247,13 @@ static void a_new_certificate_serves_new_connections_and_old_ones_go_on(void **s
     (void)state;
     dial(p, "localhost");
     assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
-    gn_quic_set_foreign(p->side[1].q, fresh);
+    gn_qengine_set_foreign(p->side[1].q, fresh);
     gn_tls_cred_free(fresh);
     (void)quic_pair_send(p, 0, 1000);
     (void)quic_pair_run(p, GN_SECONDS(5), NULL);
     assert_true(quic_pair_got(p, 1, 1000));
-    p->side[0].events[GN_QUIC_CONNECTED] = 0;
-    p->side[1].events[GN_QUIC_CONNECTED] = 0;
+    p->side[0].events[GN_QENGINE_CONNECTED] = 0;
+    p->side[1].events[GN_QENGINE_CONNECTED] = 0;
     dial(p, "localhost");
     assert_true(quic_pair_run(p, GN_SECONDS(5), both_connected));
     quic_pair_fini(p);
@@ -261,15 +263,15 @@ static void each_kind_of_endpoint_dials_its_own_kind_only(void **state)
 {
     struct quic_pair *p = begin(6, true);
     const struct gn_id id = {.b = {1}};
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     (void)state;
-    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, &id, &p->side[1].addr, NULL, p->now), GN_E_UNSUPPORTED);
-    assert_int_equal(gn_quic_dial_host(p->side[0].q, &conn, "", &p->side[1].addr, NULL, p->now), GN_E_INVALID);
+    assert_int_equal(gn_qengine_dial(p->side[0].q, &conn, &id, &p->side[1].addr, NULL, p->now), GN_E_UNSUPPORTED);
+    assert_int_equal(gn_qengine_dial_host(p->side[0].q, &conn, "", &p->side[1].addr, NULL, p->now), GN_E_INVALID);
     quic_pair_fini(p);
     quic_pair_init(p, 6);
     quic_pair_start(p);
-    assert_int_equal(gn_quic_dial_host(p->side[0].q, &conn, "localhost", &p->side[1].addr, NULL, p->now),
+    assert_int_equal(gn_qengine_dial_host(p->side[0].q, &conn, "localhost", &p->side[1].addr, NULL, p->now),
                      GN_E_UNSUPPORTED);
     quic_pair_fini(p);
 }

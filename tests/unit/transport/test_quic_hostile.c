@@ -59,11 +59,11 @@ static void dial(void)
 
     memset(client->events, 0, sizeof client->events);
     memset(server->events, 0, sizeof server->events);
-    assert_int_equal(
-        client->config.foreign
-            ? gn_quic_dial_host(client->q, &client->conn, "localhost", &server->addr, &client->addr, pair.now)
-            : gn_quic_dial(client->q, &client->conn, gn_quic_id(server->q), &server->addr, &client->addr, pair.now),
-        GN_OK);
+    assert_int_equal(client->config.foreign ? gn_qengine_dial_host(client->q, &client->conn, "localhost", &server->addr,
+                                                                   &client->addr, pair.now)
+                                            : gn_qengine_dial(client->q, &client->conn, gn_qengine_id(server->q),
+                                                              &server->addr, &client->addr, pair.now),
+                     GN_OK);
     run_for(GN_SECONDS(1));
 }
 
@@ -79,7 +79,7 @@ static void expect_working_connection(void)
 static void expect_only_the_connection_closed(void)
 {
     run_for(GN_SECONDS(1));
-    assert_int_equal(gn_quic_conns(victim->q), 0);
+    assert_int_equal(gn_qengine_conns(victim->q), 0);
     dial();
     expect_working_connection();
     quic_pair_fini(&pair);
@@ -103,7 +103,7 @@ static void a_handshake_without_transport_parameters_fails(void **state)
         quic_forge_set_editor(&editor);
         dial();
         quic_forge_set_editor(NULL);
-        assert_int_equal(victim->events[GN_QUIC_CONNECTED], 0);
+        assert_int_equal(victim->events[GN_QENGINE_CONNECTED], 0);
         expect_only_the_connection_closed();
     }
 }
@@ -206,13 +206,13 @@ static void the_largest_holder_loses_its_connection_when_memory_runs_short(void 
         start_pair(i);
         victim->q->held_max = 0; /* Only the allowance of each connection remains. */
         dial();
-        const gn_quic_conn honest = attacker->conn;
+        const gn_qengine_conn honest = attacker->conn;
 
         dial();
         send_bytes_behind_gaps(2);
-        assert_int_equal(gn_quic_conns(victim->q), 2);
+        assert_int_equal(gn_qengine_conns(victim->q), 2);
         send_bytes_behind_gaps(20);
-        assert_int_equal(gn_quic_conns(victim->q), 1);
+        assert_int_equal(gn_qengine_conns(victim->q), 1);
         attacker->conn = honest;
         expect_working_connection();
         quic_pair_fini(&pair);

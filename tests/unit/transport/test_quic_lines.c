@@ -43,10 +43,10 @@ static bool is_connected(struct quic_pair *p)
 }
 
 /* `rate` is in bytes per millisecond. */
-static struct quic_pair *connect_over(enum gn_quic_cc cc, unsigned rate, gn_time_us rtt)
+static struct quic_pair *connect_over(enum gn_qengine_cc cc, unsigned rate, gn_time_us rtt)
 {
     struct quic_pair *p = &pair;
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     quic_pair_init(p, 7);
     line.mtu = line.largest = 0;
@@ -57,7 +57,7 @@ static struct quic_pair *connect_over(enum gn_quic_cc cc, unsigned rate, gn_time
     p->side[0].config.cc = cc;
     p->side[0].config.send_buffer = UINT64_C(64) << 20U;
     quic_pair_start(p);
-    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
+    assert_int_equal(gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
                      GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(30), is_connected));
     return p;
@@ -81,7 +81,7 @@ static void a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows(
     (void)state;
     for (unsigned i = 0; i < 6; i++) {
         const gn_time_us rtt = i < 3 ? GN_MS(20) : GN_MS(600);
-        struct quic_pair *p = connect_over(i % 2 ? GN_QUIC_CC_CUBIC : GN_QUIC_CC_BBR, 50, rtt);
+        struct quic_pair *p = connect_over(i % 2 ? GN_QENGINE_CC_CUBIC : GN_QENGINE_CC_BBR, 50, rtt);
 
         (void)quic_pair_send(p, 0, 3000000);
         assert_false(quic_pair_run(p, GN_SECONDS(5), has_fin));
@@ -103,17 +103,18 @@ static void a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows(
 
 static void a_black_hole_is_detected_while_small_messages_still_arrive(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_BBR, 1000, GN_MS(20));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_BBR, 1000, GN_MS(20));
     int64_t chat;
 
     (void)state;
     (void)transfer(p, 100000);
     p->side[1].fin = false;
     line.mtu = 1300;
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &chat, p->side[0].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &chat, p->side[0].conn), GN_OK);
     (void)quic_pair_send(p, 0, 3000);
     for (unsigned i = 0; i < 100 && !quic_pair_run(p, GN_MS(10), has_fin); i++) {
-        assert_int_equal(gn_quic_stream_write(p->side[0].q, p->side[0].conn, chat, gn_slice_of("x", 1), false), GN_OK);
+        assert_int_equal(gn_qengine_stream_write(p->side[0].q, p->side[0].conn, chat, gn_slice_of("x", 1), false),
+                         GN_OK);
     }
     assert_true(has_fin(p));
     quic_pair_fini(p);
@@ -141,7 +142,7 @@ static void fill_links(bool follows_replies)
                  {250, 600, 300, 40, 100}, {16, 100, 3000, 60, 700}, {60, 2500, 1000, 120, 500}};
 
     for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
-        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
+        struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
         const size_t len = (size_t)links[i].rate * links[i].seconds * 1000U;
 
         line.queue = GN_MS(links[i].queue_ms);
@@ -178,7 +179,7 @@ static void only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements(v
 
     (void)state;
     for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
-        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
+        struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
 
         p->loss = links[i].loss;
         assert_in_range(transfer(p, 8000000), 75, 100);
@@ -189,7 +190,7 @@ static void only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements(v
 
 static void an_idle_connection_adapts_to_a_much_longer_round_trip(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_BBR, 2000, GN_MS(30));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_BBR, 2000, GN_MS(30));
 
     (void)state;
     (void)transfer(p, 100000);
@@ -205,7 +206,7 @@ static void an_idle_connection_adapts_to_a_much_longer_round_trip(void **state)
 /* This also fails if a version of ngtcp2 applies its own congestion window again. */
 static void random_loss_does_not_slow_a_transfer(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(150));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 1250, GN_MS(150));
 
     (void)state;
     p->loss = 20;
@@ -220,7 +221,7 @@ static void heavy_random_loss_does_not_slow_a_fast_transfer(void **state)
     if (!GN_COMPAT_BUILT_IN) {
         skip(); /* See gn_compat_lift_window. */
     }
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 12500, GN_MS(150));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 12500, GN_MS(150));
 
     p->loss = 50;
     line.queue = GN_MS(75);
@@ -230,7 +231,7 @@ static void heavy_random_loss_does_not_slow_a_fast_transfer(void **state)
 
 static void slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 25000, GN_MS(600));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 25000, GN_MS(600));
 
     (void)state;
     line.queue = GN_MS(100);
@@ -241,7 +242,7 @@ static void slow_start_does_not_overflow_the_queue_of_a_long_and_fast_line(void 
 
 static void delayed_short_replies_do_not_slow_the_next_transfer(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 2500, GN_MS(40));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 2500, GN_MS(40));
 
     (void)state;
     line.queue = GN_MS(50);
@@ -252,7 +253,7 @@ static void delayed_short_replies_do_not_slow_the_next_transfer(void **state)
 
 static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(40));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 1250, GN_MS(40));
 
     (void)state;
     line.queue = GN_MS(50);
@@ -272,7 +273,7 @@ static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
 /* Everything in flight is lost at once, so the sender retransmits for many round trips at a reduced rate. */
 static void a_backlog_of_retransmissions_is_not_mistaken_for_new_loss(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 5000, GN_MS(200));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 5000, GN_MS(200));
 
     (void)state;
     line.queue = GN_MS(50);
@@ -304,7 +305,7 @@ static void a_stream_survives_more_gaps_than_ngtcp2_allows(void **state)
 {
     (void)state;
     for (unsigned reorders = 0; reorders < 2; reorders++) {
-        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 12500, GN_MS(600));
+        struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 12500, GN_MS(600));
 
         burst.reorders = reorders;
         burst.packets = 0;
@@ -325,7 +326,7 @@ static bool has_large_window(struct quic_pair *p)
 /* Newer versions of ngtcp2 also limit the frames that wait for retransmission. */
 static void a_stream_survives_the_loss_of_a_large_window(void **state)
 {
-    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 100000, GN_MS(300));
+    struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, 100000, GN_MS(300));
 
     (void)state;
     (void)quic_pair_send(p, 0, 50000000);

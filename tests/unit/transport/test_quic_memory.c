@@ -11,33 +11,33 @@ static struct quic_pair pair;
 static void live(struct quic_pair *p)
 {
     static const uint8_t bytes[3000];
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     int64_t stream;
 
-    if (gn_quic_new(&p->side[0].q, &p->side[0].config, p->now) != GN_OK ||
-        gn_quic_new(&p->side[1].q, &p->side[1].config, p->now) != GN_OK) {
+    if (gn_qengine_new(&p->side[0].q, &p->side[0].config, p->now) != GN_OK ||
+        gn_qengine_new(&p->side[1].q, &p->side[1].config, p->now) != GN_OK) {
         return;
     }
     for (unsigned i = 0; i < 2; i++) {
-        if (gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr, p->now) !=
-            GN_OK) {
+        if (gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr,
+                            p->now) != GN_OK) {
             continue;
         }
         (void)quic_pair_run(p, GN_MS(500), NULL);
-        if (gn_quic_stream_open(p->side[0].q, &stream, conn) == GN_OK) {
+        if (gn_qengine_stream_open(p->side[0].q, &stream, conn) == GN_OK) {
             for (unsigned k = 0; k < 20; k++) {
-                if (gn_quic_stream_write(p->side[0].q, conn, stream, gn_slice_of(bytes, sizeof bytes), false) !=
+                if (gn_qengine_stream_write(p->side[0].q, conn, stream, gn_slice_of(bytes, sizeof bytes), false) !=
                     GN_OK) {
                     break;
                 }
             }
-            if (gn_quic_stream_lend(p->side[0].q, conn, stream, gn_slice_of(bytes, sizeof bytes), NULL) == GN_OK &&
-                gn_quic_stream_finish(p->side[0].q, conn, stream) != GN_OK) {
+            if (gn_qengine_stream_lend(p->side[0].q, conn, stream, gn_slice_of(bytes, sizeof bytes), NULL) == GN_OK &&
+                gn_qengine_stream_finish(p->side[0].q, conn, stream) != GN_OK) {
                 fail(); /* it allocates nothing */
             }
         }
         (void)quic_pair_run(p, GN_MS(500), NULL);
-        (void)gn_quic_close(p->side[0].q, conn, 0, p->now);
+        (void)gn_qengine_close(p->side[0].q, conn, 0, p->now);
         (void)quic_pair_run(p, GN_SECONDS(3), NULL);
     }
 }

@@ -12,10 +12,10 @@ static void both_sides_learn_the_id_that_the_other_proved(void **state)
     quic_pair_init(&p, 1);
     quic_pair_start(&p);
     assert_true(quic_pair_connect(&p));
-    assert_memory_equal(p.side[0].last[GN_QUIC_CONNECTED].peer.b, gn_quic_id(p.side[1].q)->b, 32);
-    assert_memory_equal(p.side[1].last[GN_QUIC_CONNECTED].peer.b, gn_quic_id(p.side[0].q)->b, 32);
-    assert_false(p.side[0].last[GN_QUIC_CONNECTED].inbound);
-    assert_true(p.side[1].last[GN_QUIC_CONNECTED].inbound);
+    assert_memory_equal(p.side[0].last[GN_QENGINE_CONNECTED].peer.b, gn_qengine_id(p.side[1].q)->b, 32);
+    assert_memory_equal(p.side[1].last[GN_QENGINE_CONNECTED].peer.b, gn_qengine_id(p.side[0].q)->b, 32);
+    assert_false(p.side[0].last[GN_QENGINE_CONNECTED].inbound);
+    assert_true(p.side[1].last[GN_QENGINE_CONNECTED].inbound);
     quic_pair_fini(&p);
 }
 
@@ -26,7 +26,7 @@ static bool echoed(struct quic_pair *p)
 
 static void a_first_answer_takes_round_trips_and_no_pause(void **state)
 {
-    static const enum gn_quic_cc kinds[] = {GN_QUIC_CC_CUBIC, GN_QUIC_CC_BBR};
+    static const enum gn_qengine_cc kinds[] = {GN_QENGINE_CC_CUBIC, GN_QENGINE_CC_BBR};
     struct quic_pair p;
 
     (void)state;
@@ -58,8 +58,8 @@ static void a_stream_is_echoed_with_its_end(void **state)
     assert_true(quic_pair_run(&p, GN_SECONDS(10), echoed));
     assert_true(quic_pair_got(&p, 0, 300000));
     (void)quic_pair_run(&p, GN_SECONDS(1), NULL);
-    assert_int_equal(p.side[0].events[GN_QUIC_STREAM_CLOSED], 1);
-    assert_int_equal(p.side[1].events[GN_QUIC_STREAM_CLOSED], 1);
+    assert_int_equal(p.side[0].events[GN_QENGINE_STREAM_CLOSED], 1);
+    assert_int_equal(p.side[1].events[GN_QENGINE_STREAM_CLOSED], 1);
     quic_pair_fini(&p);
 }
 
@@ -68,7 +68,7 @@ static bool look_ahead(struct quic_pair *p, unsigned from, uint8_t *data, size_t
 {
     (void)data;
     (void)len;
-    gn_quic_expire(p->side[from].q, p->now + GN_MS(3));
+    gn_qengine_expire(p->side[from].q, p->now + GN_MS(3));
     return true;
 }
 
@@ -97,16 +97,16 @@ static void a_close_is_sent_after_a_stall_that_outlasts_the_closing_period(void 
     quic_pair_start(&p);
     assert_true(quic_pair_connect(&p));
     (void)quic_pair_run(&p, GN_SECONDS(1), NULL);
-    assert_int_equal(gn_quic_close(p.side[1].q, p.side[1].conn, 7, p.now), GN_OK);
+    assert_int_equal(gn_qengine_close(p.side[1].q, p.side[1].conn, 7, p.now), GN_OK);
     p.now += GN_SECONDS(2);
-    gn_quic_expire(p.side[1].q, p.now);
+    gn_qengine_expire(p.side[1].q, p.now);
     quic_pair_pump(&p);
-    const gn_time_us expiry = gn_quic_deadline(p.side[1].q);
+    const gn_time_us expiry = gn_qengine_deadline(p.side[1].q);
     (void)quic_pair_run(&p, GN_SECONDS(1), NULL);
-    assert_int_equal(p.side[0].events[GN_QUIC_CLOSED], 1);
-    assert_int_equal(p.side[0].last[GN_QUIC_CLOSED].app_error, 7);
+    assert_int_equal(p.side[0].events[GN_QENGINE_CLOSED], 1);
+    assert_int_equal(p.side[0].last[GN_QENGINE_CLOSED].app_error, 7);
     assert_true(expiry < p.now); /* The closed connection still expires. */
-    assert_int_equal(gn_quic_deadline(p.side[1].q), GN_TIME_NEVER);
+    assert_int_equal(gn_qengine_deadline(p.side[1].q), GN_TIME_NEVER);
     quic_pair_fini(&p);
 }
 

@@ -47,7 +47,7 @@ static struct quic_walk begin_with_unheard_server(bool is_h3)
 static void expect_closed(const struct quic_walk *w, unsigned closed)
 {
     quic_walk_wait(GN_SECONDS(1));
-    assert_int_equal(w->victim->events[GN_QUIC_CLOSED], closed);
+    assert_int_equal(w->victim->events[GN_QENGINE_CLOSED], closed);
     quic_walk_end();
 }
 
@@ -90,10 +90,10 @@ static int64_t send_on_new_stream(const struct quic_side *side, struct gn_slice 
 {
     int64_t stream = 0;
 
-    assert_int_equal(is_request ? gn_quic_stream_open(side->q, &stream, side->conn)
-                                : gn_quic_stream_open_oneway(side->q, &stream, side->conn),
+    assert_int_equal(is_request ? gn_qengine_stream_open(side->q, &stream, side->conn)
+                                : gn_qengine_stream_open_oneway(side->q, &stream, side->conn),
                      GN_OK);
-    assert_int_equal(gn_quic_stream_write(side->q, side->conn, stream, bytes, is_request), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(side->q, side->conn, stream, bytes, is_request), GN_OK);
     return stream;
 }
 
@@ -115,9 +115,9 @@ static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_drop
 
         h3_pair_run(&p, GN_SECONDS(1));
         if (is_stopped)
-            assert_int_equal(gn_quic_stream_stop(client->q, client->conn, stream, 0), GN_OK);
+            assert_int_equal(gn_qengine_stream_stop(client->q, client->conn, stream, 0), GN_OK);
         h3_pair_run(&p, GN_SECONDS(1));
-        assert_int_equal(server->events[GN_QUIC_STREAM_CLOSED], is_stopped);
+        assert_int_equal(server->events[GN_QENGINE_STREAM_CLOSED], is_stopped);
         assert_int_equal(p.requests, 0);
         (void)send_on_new_stream(client, encoder_stream, false);
         h3_pair_run(&p, GN_SECONDS(1));
@@ -232,8 +232,8 @@ static void a_client_with_a_table_of_64_kib_can_decode_every_response(void **sta
         assert_true(nghttp3_qpack_decoder_read_encoder(decoder, client->got, client->got_len - p.raw_len) >= 0);
         assert_int_equal(decode_response(decoder, &p, stream), 1);
         nghttp3_qpack_decoder_write_decoder(decoder, &reply);
-        assert_int_equal(gn_quic_stream_write(client->q, client->conn, decoder_stream,
-                                              gn_slice_of(bytes, nghttp3_buf_len(&reply)), false),
+        assert_int_equal(gn_qengine_stream_write(client->q, client->conn, decoder_stream,
+                                                 gn_slice_of(bytes, nghttp3_buf_len(&reply)), false),
                          GN_OK);
     }
     nghttp3_qpack_decoder_del(decoder);
@@ -264,8 +264,8 @@ static void dropped_fields_count_towards_the_size_of_a_header_section(void **sta
         (void)send_on_new_stream(&p.quic.side[0], gn_slice_of(bytes, len), true);
         h3_pair_run(&p, GN_SECONDS(2));
         assert_int_equal(p.requests, !is_hostile);
-        assert_int_equal(p.quic.side[0].events[GN_QUIC_STREAM_RESET], is_hostile);
-        assert_int_equal(p.quic.side[0].events[GN_QUIC_CLOSED], 0);
+        assert_int_equal(p.quic.side[0].events[GN_QENGINE_STREAM_RESET], is_hostile);
+        assert_int_equal(p.quic.side[0].events[GN_QENGINE_CLOSED], 0);
         h3_pair_finish(&p);
     }
 }
@@ -288,8 +288,8 @@ static void an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_c
         quic_walk_wait(GN_MS(1200));
         step(QUIC_WALK_OUTAGE, 0);
         quic_walk_wait(GN_SECONDS(3));
-        assert_int_equal(w.victim->events[GN_QUIC_CONNECTED], 1);
-        assert_int_equal(w.victim->events[GN_QUIC_CLOSED], 0);
+        assert_int_equal(w.victim->events[GN_QENGINE_CONNECTED], 1);
+        assert_int_equal(w.victim->events[GN_QENGINE_CLOSED], 0);
         step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS);
         quic_walk_wait(GN_SECONDS(3600));
         expect_closed(&w, 1);
@@ -298,7 +298,7 @@ static void an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_c
 
 static void write_byte(const struct quic_side *side, int64_t stream)
 {
-    assert_int_equal(gn_quic_stream_write(side->q, side->conn, stream, BYTES("x"), false), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(side->q, side->conn, stream, BYTES("x"), false), GN_OK);
 }
 
 /* The packet with only a FIN is overtaken. One acknowledgement declares it lost, and the next one covers it before the
@@ -313,12 +313,12 @@ static void a_late_acknowledgement_of_a_fin_does_not_stop_other_streams(void **s
     step(QUIC_WALK_CONNECT, 0);
     quic_walk_wait(GN_SECONDS(1));
     for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(gn_quic_stream_open(w.victim->q, &streams[i], w.victim->conn), GN_OK);
+        assert_int_equal(gn_qengine_stream_open(w.victim->q, &streams[i], w.victim->conn), GN_OK);
         write_byte(w.victim, streams[i]);
     }
     quic_walk_wait(GN_SECONDS(1));
     quic_walk_step(QUIC_WALK_KEEP, 3, none);
-    assert_int_equal(gn_quic_stream_write(w.victim->q, w.victim->conn, streams[0], none, true), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(w.victim->q, w.victim->conn, streams[0], none, true), GN_OK);
     quic_walk_wait(GN_MS(5));
     write_byte(w.victim, streams[1]);
     quic_walk_step(QUIC_WALK_KEEP, 2, none);
@@ -328,11 +328,11 @@ static void a_late_acknowledgement_of_a_fin_does_not_stop_other_streams(void **s
     quic_walk_wait(GN_MS(10));
     quic_walk_step(QUIC_WALK_REPLAY, 1, none);
     quic_walk_step(QUIC_WALK_REPLAY, 0, none);
-    const unsigned deliveries = w.peer->events[GN_QUIC_STREAM_DATA];
+    const unsigned deliveries = w.peer->events[GN_QENGINE_STREAM_DATA];
 
     write_byte(w.victim, streams[1]);
     quic_walk_wait(GN_SECONDS(1));
-    assert_int_equal(w.peer->events[GN_QUIC_STREAM_DATA], deliveries + 1);
+    assert_int_equal(w.peer->events[GN_QENGINE_STREAM_DATA], deliveries + 1);
     expect_closed(&w, 0);
 }
 
@@ -346,7 +346,7 @@ static void writes_at_the_amplification_limit_do_not_delay_the_validation_of_a_p
 
     step(QUIC_WALK_CONNECT, 0);
     quic_walk_wait(GN_SECONDS(1));
-    assert_int_equal(gn_quic_stream_open(w.victim->q, &stream, w.victim->conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(w.victim->q, &stream, w.victim->conn), GN_OK);
     step(QUIC_WALK_OUTAGE, SERVER_DATAGRAMS);
     quic_walk_step(QUIC_WALK_MOVE, 1, gn_slice_of(NULL, 0));
     quic_walk_wait(GN_MS(1));
@@ -364,7 +364,7 @@ static void writes_at_the_amplification_limit_do_not_delay_the_validation_of_a_p
         step(QUIC_WALK_MOVE, 1);
         quic_walk_wait(GN_MS(500));
     }
-    assert_int_equal(w.victim->events[GN_QUIC_PATH_CHANGED], 1);
+    assert_int_equal(w.victim->events[GN_QENGINE_PATH_CHANGED], 1);
     expect_closed(&w, 0);
 }
 
@@ -386,7 +386,7 @@ static void fill_table_of_retirements(const struct quic_walk *w, bool is_h3)
 {
     issue_ids(is_h3 ? 15 : 9, true);
     issue_ids(is_h3 ? 1 : 6, false);
-    assert_int_equal(w->victim->events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(w->victim->events[GN_QENGINE_CLOSED], 0);
 }
 
 static void a_move_with_too_many_unacknowledged_retirements_closes_the_connection(void **state)
@@ -476,9 +476,9 @@ static void initial_packets_in_reverse_order_are_harmless(void **state)
         quic_walk_step(QUIC_WALK_KEEP, 2, gn_slice_of(NULL, 0));
         quic_walk_step(QUIC_WALK_OUTAGE, SERVER_DATAGRAMS, gn_slice_of(NULL, 0));
         step(QUIC_WALK_CONNECT, 0);
-        while (gn_quic_conns(w.victim->q) == 0 && w.peer->events[GN_QUIC_CLOSED] == 0)
+        while (gn_qengine_conns(w.victim->q) == 0 && w.peer->events[GN_QENGINE_CLOSED] == 0)
             quic_walk_wait(GN_MS(5));
-        assert_int_equal(gn_quic_conns(w.victim->q), 1);
+        assert_int_equal(gn_qengine_conns(w.victim->q), 1);
         step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS);
         step(QUIC_WALK_REPLAY, 0);
         expect_closed(&w, 0);

@@ -15,11 +15,11 @@ static struct quic_pair *begin(uint64_t seed)
     return &pair;
 }
 
-static struct gn_quic_counters counters(struct quic_pair *p, unsigned side)
+static struct gn_qengine_counters counters(struct quic_pair *p, unsigned side)
 {
-    struct gn_quic_counters c;
+    struct gn_qengine_counters c;
 
-    gn_quic_counters(p->side[side].q, &c);
+    gn_qengine_counters(p->side[side].q, &c);
     return c;
 }
 
@@ -30,12 +30,12 @@ static bool got_fin1(struct quic_pair *p)
 
 static bool closed0(struct quic_pair *p)
 {
-    return p->side[0].events[GN_QUIC_CLOSED] > 0;
+    return p->side[0].events[GN_QENGINE_CLOSED] > 0;
 }
 
 static bool closed1(struct quic_pair *p)
 {
-    return p->side[1].events[GN_QUIC_CLOSED] > 0;
+    return p->side[1].events[GN_QENGINE_CLOSED] > 0;
 }
 
 /* 200 handshakes, dial and redial with ticket: no packet may lack the fixed bit (RFC 9443 section 3), or our own
@@ -51,7 +51,7 @@ static void two_hundred_handshakes_never_clear_the_fixed_bit(void **state)
         assert_true(quic_pair_connect(p));
         (void)quic_pair_send(p, 0, 2000);
         (void)quic_pair_run(p, GN_MS(200), NULL);
-        assert_int_equal(gn_quic_close(p->side[0].q, p->side[0].conn, 0, p->now), GN_OK);
+        assert_int_equal(gn_qengine_close(p->side[0].q, p->side[0].conn, 0, p->now), GN_OK);
         (void)quic_pair_run(p, GN_MS(200), NULL);
     }
     assert_int_equal(p->without_fixed_bit, 0);
@@ -61,7 +61,7 @@ static void two_hundred_handshakes_never_clear_the_fixed_bit(void **state)
     quic_pair_fini(p);
 }
 
-static void transfer_over(struct quic_pair *p, enum gn_quic_cc cc, size_t len, gn_time_us limit)
+static void transfer_over(struct quic_pair *p, enum gn_qengine_cc cc, size_t len, gn_time_us limit)
 {
     for (unsigned i = 0; i < 2; i++) {
         p->side[i].config.cc = cc;
@@ -82,7 +82,7 @@ static void cubic_delivers_everything_over_a_path_that_loses_doubles_and_reorder
     p->loss = 30;
     p->doubled = 20;
     p->jitter = GN_MS(15);
-    transfer_over(p, GN_QUIC_CC_CUBIC, 500000, GN_SECONDS(60));
+    transfer_over(p, GN_QENGINE_CC_CUBIC, 500000, GN_SECONDS(60));
     quic_pair_fini(p);
 }
 
@@ -94,7 +94,7 @@ static void bbr_delivers_everything_over_a_path_that_loses_doubles_and_reorders(
     p->loss = 30;
     p->doubled = 20;
     p->jitter = GN_MS(15);
-    transfer_over(p, GN_QUIC_CC_BBR, 500000, GN_SECONDS(60));
+    transfer_over(p, GN_QENGINE_CC_BBR, 500000, GN_SECONDS(60));
     quic_pair_fini(p);
 }
 
@@ -111,7 +111,7 @@ static void bbr_is_faster_than_cubic_when_one_packet_in_a_hundred_is_lost(void *
         p->loss = 10;
         p->delay = GN_MS(30);
         start = p->now;
-        transfer_over(p, i == 0 ? GN_QUIC_CC_BBR : GN_QUIC_CC_CUBIC, 4000000, GN_SECONDS(120));
+        transfer_over(p, i == 0 ? GN_QENGINE_CC_BBR : GN_QENGINE_CC_CUBIC, 4000000, GN_SECONDS(120));
         took[i] = p->now - start;
         quic_pair_fini(p);
     }
@@ -136,10 +136,10 @@ static void a_transfer_survives_a_nat_that_changes_the_port_in_the_middle(void *
     }
     assert_true(quic_pair_run(p, GN_SECONDS(60), got_fin1));
     assert_true(quic_pair_got(p, 1, len));
-    changes = p->side[1].events[GN_QUIC_PATH_CHANGED];
+    changes = p->side[1].events[GN_QENGINE_PATH_CHANGED];
     assert_true(changes >= 1);
-    assert_int_equal(p->side[1].last[GN_QUIC_PATH_CHANGED].addr.port, 20003);
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(p->side[1].last[GN_QENGINE_PATH_CHANGED].addr.port, 20003);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED] + p->side[1].events[GN_QENGINE_CLOSED], 0);
     quic_pair_fini(p);
 }
 
@@ -153,7 +153,7 @@ static struct gn_addr other_local(void)
 
 static bool moved0(struct quic_pair *p)
 {
-    return p->side[0].events[GN_QUIC_PATH_CHANGED] > 0;
+    return p->side[0].events[GN_QENGINE_PATH_CHANGED] > 0;
 }
 
 /* Through a relay, then directly, and back when the direct path has died: one stream, no byte twice or missing. */
@@ -168,26 +168,26 @@ static void a_transfer_goes_on_while_its_connection_moves_to_another_path_and_ba
     p->delay = GN_MS(10);
     p->relay = gn_addr_relayed(1, 1);
     quic_pair_start(p);
-    assert_int_equal(gn_quic_dial(p->side[0].q, &p->side[0].conn, gn_quic_id(p->side[1].q), &p->relay, &local, p->now),
-                     GN_OK);
+    assert_int_equal(
+        gn_qengine_dial(p->side[0].q, &p->side[0].conn, gn_qengine_id(p->side[1].q), &p->relay, &local, p->now), GN_OK);
     assert_false(quic_pair_run(p, GN_MS(200), got_fin1));
-    assert_int_equal(p->side[0].events[GN_QUIC_CONNECTED], 1);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CONNECTED], 1);
     (void)quic_pair_send(p, 0, len);
     assert_false(quic_pair_run(p, GN_MS(200), got_fin1));
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now), GN_OK);
+    assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(1), moved0));
-    assert_true(gn_addr_eq(&p->side[0].last[GN_QUIC_PATH_CHANGED].addr, &p->side[1].addr));
+    assert_true(gn_addr_eq(&p->side[0].last[GN_QENGINE_PATH_CHANGED].addr, &p->side[1].addr));
     p->cut[1] = true; /* the relay has died */
     assert_false(quic_pair_run(p, GN_MS(500), got_fin1));
-    assert_true(gn_addr_eq(&p->side[1].last[GN_QUIC_PATH_CHANGED].addr, &p->side[0].addr));
+    assert_true(gn_addr_eq(&p->side[1].last[GN_QENGINE_PATH_CHANGED].addr, &p->side[0].addr));
     p->cut[1] = false;
     p->cut[0] = true;
-    p->side[0].events[GN_QUIC_PATH_CHANGED] = 0;
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
+    p->side[0].events[GN_QENGINE_PATH_CHANGED] = 0;
+    assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(5), moved0));
     assert_true(quic_pair_run(p, GN_SECONDS(30), got_fin1));
     assert_true(quic_pair_got(p, 1, len));
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED] + p->side[1].events[GN_QENGINE_CLOSED], 0);
     quic_pair_fini(p);
 }
 
@@ -200,13 +200,13 @@ static void requests_that_come_faster_than_the_round_trip_do_not_restart_a_migra
     p->delay = GN_MS(150);
     p->relay = gn_addr_relayed(1, 1);
     quic_pair_start(p);
-    assert_int_equal(gn_quic_dial(p->side[0].q, &p->side[0].conn, gn_quic_id(p->side[1].q), &p->relay, &local, p->now),
-                     GN_OK);
+    assert_int_equal(
+        gn_qengine_dial(p->side[0].q, &p->side[0].conn, gn_qengine_id(p->side[1].q), &p->relay, &local, p->now), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(2), NULL);
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now), GN_OK);
+    assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now), GN_OK);
     for (unsigned i = 0; i < 2; i++) {
         assert_false(quic_pair_run(p, GN_MS(100), moved0));
-        assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now),
+        assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now),
                          GN_E_AGAIN);
     }
     assert_true(quic_pair_run(p, GN_MS(150), moved0));
@@ -225,10 +225,10 @@ static void a_reset_for_the_previous_path_is_ignored(void **state)
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_MS(200), NULL);
-    const struct gn_quic_link *link = gn_qconn_find(p->side[0].q, p->side[0].conn);
+    const struct gn_qengine_link *link = gn_qconn_find(p->side[0].q, p->side[0].conn);
     assert_int_equal(link->tokens_len, 1);
     memcpy(reset + sizeof reset - sizeof link->tokens[0], link->tokens[0], sizeof link->tokens[0]);
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
+    assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(1), moved0));
     quic_pair_inject(p, 0, &p->side[1].addr, reset, sizeof reset);
     assert_false(quic_pair_run(p, GN_SECONDS(1), closed0));
@@ -250,15 +250,16 @@ static void a_path_that_leads_nowhere_changes_nothing(void **state)
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_MS(200), NULL);
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
+    assert_int_equal(gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->relay, &local, false, p->now), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(5), NULL);
     (void)quic_pair_send(p, 0, 300000);
     assert_true(quic_pair_run(p, GN_SECONDS(5), got_fin1));
-    assert_int_equal(p->side[0].events[GN_QUIC_PATH_CHANGED] + p->side[0].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(p->side[0].events[GN_QENGINE_PATH_CHANGED] + p->side[0].events[GN_QENGINE_CLOSED], 0);
     /* Only the side that dialled can move, and only away from where it is. */
-    assert_int_equal(gn_quic_migrate(p->side[1].q, p->side[1].conn, &p->relay, &local, false, p->now), GN_E_INVALID);
-    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, &p->side[0].addr, false, p->now),
-                     GN_E_INVALID);
+    assert_int_equal(gn_qengine_migrate(p->side[1].q, p->side[1].conn, &p->relay, &local, false, p->now), GN_E_INVALID);
+    assert_int_equal(
+        gn_qengine_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, &p->side[0].addr, false, p->now),
+        GN_E_INVALID);
     quic_pair_fini(p);
 }
 
@@ -270,13 +271,13 @@ static void a_silent_connection_is_closed_after_the_idle_time_on_both_sides(void
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_SECONDS(25), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED], 0);
     (void)quic_pair_run(p, GN_SECONDS(15), NULL);
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_TIMEOUT);
-    assert_int_equal(p->side[1].last[GN_QUIC_CLOSED].err, GN_E_TIMEOUT);
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_TIMEOUT);
+    assert_int_equal(p->side[1].last[GN_QENGINE_CLOSED].err, GN_E_TIMEOUT);
     assert_int_equal(counters(p, 0).closed_idle, 1);
-    assert_int_equal(gn_quic_conns(p->side[0].q), 0);
-    assert_true(gn_quic_deadline(p->side[0].q) == GN_TIME_NEVER);
+    assert_int_equal(gn_qengine_conns(p->side[0].q), 0);
+    assert_true(gn_qengine_deadline(p->side[0].q) == GN_TIME_NEVER);
     quic_pair_fini(p);
 }
 
@@ -289,10 +290,10 @@ static void a_keep_alive_holds_a_silent_connection_until_it_is_turned_off(void *
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_SECONDS(200), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
-    assert_int_equal(gn_quic_set_keep_alive(p->side[0].q, p->side[0].conn, 0), GN_OK);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED] + p->side[1].events[GN_QENGINE_CLOSED], 0);
+    assert_int_equal(gn_qengine_set_keep_alive(p->side[0].q, p->side[0].conn, 0), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(60), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED], 1);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED], 1);
     quic_pair_fini(p);
 }
 
@@ -300,15 +301,15 @@ static void a_dial_into_silence_ends_after_the_handshake_time(void **state)
 {
     struct quic_pair *p = begin(38);
     struct gn_addr nobody = {.family = GN_ADDR_V4, .ip = {10, 9, 9, 9}, .port = 9};
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     gn_time_us start;
 
     (void)state;
     quic_pair_start(p);
     start = p->now;
-    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &nobody, NULL, p->now), GN_OK);
+    assert_int_equal(gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &nobody, NULL, p->now), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(30), closed0));
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_TIMEOUT);
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_TIMEOUT);
     assert_in_range(p->now - start, GN_SECONDS(9), GN_SECONDS(11));
     assert_int_equal(counters(p, 0).handshakes_timed_out, 1);
     quic_pair_fini(p);
@@ -324,17 +325,17 @@ static void the_code_of_a_close_reaches_the_peer_and_late_packets_get_it_again(v
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
     p->loss = 1000; /* the CONNECTION_CLOSE is lost */
-    assert_int_equal(gn_quic_close(p->side[0].q, p->side[0].conn, 4711, p->now), GN_OK);
-    assert_int_equal(gn_quic_close(p->side[0].q, p->side[0].conn, 4711, p->now), GN_E_CLOSED);
+    assert_int_equal(gn_qengine_close(p->side[0].q, p->side[0].conn, 4711, p->now), GN_OK);
+    assert_int_equal(gn_qengine_close(p->side[0].q, p->side[0].conn, 4711, p->now), GN_E_CLOSED);
     quic_pair_pump(p);
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_CANCELLED);
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_CANCELLED);
     p->loss = 0;
     before = p->bytes[0];
     (void)quic_pair_send(p, 1, 100); /* the peer does not know yet */
     assert_true(quic_pair_run(p, GN_SECONDS(1), closed1));
     assert_true(p->bytes[0] > before);
-    assert_int_equal(p->side[1].last[GN_QUIC_CLOSED].err, GN_OK);
-    assert_int_equal(p->side[1].last[GN_QUIC_CLOSED].app_error, 4711);
+    assert_int_equal(p->side[1].last[GN_QENGINE_CLOSED].err, GN_OK);
+    assert_int_equal(p->side[1].last[GN_QENGINE_CLOSED].app_error, 4711);
     (void)quic_pair_run(p, GN_SECONDS(10), NULL); /* the tombstones go */
     assert_int_equal(gn_map_len(&p->side[0].q->links), 0);
     assert_int_equal(gn_map_len(&p->side[0].q->cids), 0);
@@ -353,7 +354,7 @@ static void a_crashed_listener_resets_the_connections_of_its_former_life(void **
     quic_pair_restart(p, 1);
     (void)quic_pair_send(p, 0, 100);
     assert_true(quic_pair_run(p, GN_SECONDS(2), closed0));
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_CLOSED);
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_CLOSED);
     assert_int_equal(counters(p, 1).resets_sent, 1);
     assert_int_equal(counters(p, 0).resets_received, 1);
     assert_int_equal(p->without_fixed_bit, 0);
@@ -394,12 +395,12 @@ static bool save_first(struct quic_pair *p, unsigned from, uint8_t *data, size_t
 static struct gn_slice first_packet(struct quic_pair *p)
 {
     static struct gn_slice saved;
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     saved = gn_slice_of(NULL, 0);
     p->tap = save_first;
     p->tap_data = &saved;
-    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
+    assert_int_equal(gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
                      GN_OK);
     quic_pair_pump(p);
     p->tap = NULL;
@@ -476,7 +477,7 @@ static void many_half_open_handshakes_lead_to_retry_and_then_to_silence(void **s
     flood(p, 40, true);
     assert_int_equal(counters(p, 1).accepted, 8);
     assert_int_equal(counters(p, 1).retries_sent, 32);
-    assert_int_equal(gn_quic_conns(p->side[1].q), 8);
+    assert_int_equal(gn_qengine_conns(p->side[1].q), 8);
     quic_pair_pump(p);
     assert_int_equal(p->without_fixed_bit, 0);
     /* An honest dialler gets through: it answers the Retry. */
@@ -484,8 +485,8 @@ static void many_half_open_handshakes_lead_to_retry_and_then_to_silence(void **s
     assert_int_equal(counters(p, 1).accepted, 9);
     assert_int_equal(counters(p, 1).retries_bad, 0);
     (void)quic_pair_run(p, GN_SECONDS(20), NULL); /* the half-open ones time out, without an event */
-    assert_int_equal(gn_quic_conns(p->side[1].q), 1);
-    assert_int_equal(p->side[1].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(gn_qengine_conns(p->side[1].q), 1);
+    assert_int_equal(p->side[1].events[GN_QENGINE_CLOSED], 0);
     quic_pair_fini(p);
 }
 
@@ -502,14 +503,14 @@ static void a_retry_leads_nobody_past_the_limit_of_connections(void **state)
     quic_pair_start(p);
     flood(p, 8, true);
     for (unsigned i = 0; i < 3; i++) { /* at once: there is a place for each when it gets its Retry */
-        gn_quic_conn conn;
+        gn_qengine_conn conn;
 
-        assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
-                         GN_OK);
+        assert_int_equal(
+            gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, NULL, p->now), GN_OK);
     }
     (void)quic_pair_run(p, GN_SECONDS(2), NULL);
     assert_true(counters(p, 1).retries_sent >= 3);
-    assert_int_equal(gn_quic_conns(p->side[1].q), 10);
+    assert_int_equal(gn_qengine_conns(p->side[1].q), 10);
     quic_pair_fini(p);
     gn_budget_free(budget);
 }
@@ -517,7 +518,7 @@ static void a_retry_leads_nobody_past_the_limit_of_connections(void **state)
 static void a_full_endpoint_takes_no_more(void **state)
 {
     struct quic_pair *p = begin(45);
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     (void)state;
     p->side[1].config.conns_max = 1;
@@ -526,7 +527,7 @@ static void a_full_endpoint_takes_no_more(void **state)
     assert_true(quic_pair_connect(p));
     assert_false(quic_pair_connect(p));
     assert_true(counters(p, 1).dropped_initial_full > 0);
-    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
+    assert_int_equal(gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
                      GN_E_FULL);
     quic_pair_fini(p);
 }
@@ -534,17 +535,17 @@ static void a_full_endpoint_takes_no_more(void **state)
 static void a_draining_endpoint_says_goodbye_and_answers_no_peer(void **state)
 {
     struct quic_pair *p = begin(46);
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     uint64_t before;
 
     (void)state;
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
-    gn_quic_drain(p->side[1].q, 99, p->now);
+    gn_qengine_drain(p->side[1].q, 99, p->now);
     assert_true(quic_pair_run(p, GN_SECONDS(1), closed0));
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].app_error, 99);
-    assert_int_equal(gn_quic_conns(p->side[1].q), 0);
-    assert_int_equal(gn_quic_dial(p->side[1].q, &conn, gn_quic_id(p->side[0].q), &p->side[0].addr, NULL, p->now),
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].app_error, 99);
+    assert_int_equal(gn_qengine_conns(p->side[1].q), 0);
+    assert_int_equal(gn_qengine_dial(p->side[1].q, &conn, gn_qengine_id(p->side[0].q), &p->side[0].addr, NULL, p->now),
                      GN_E_CLOSED);
     (void)quic_pair_run(p, GN_SECONDS(5), NULL);
     before = p->bytes[1];
@@ -568,7 +569,7 @@ static void damaged_packets_are_as_good_as_lost_ones(void **state)
 
     (void)state;
     p->tap = flip_some;
-    transfer_over(p, GN_QUIC_CC_BBR, 300000, GN_SECONDS(60));
+    transfer_over(p, GN_QENGINE_CC_BBR, 300000, GN_SECONDS(60));
     quic_pair_fini(p);
 }
 
@@ -579,13 +580,13 @@ static void a_connection_survives_one_lost_keep_alive(void **state)
     (void)state;
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
-    assert_int_equal(gn_quic_set_keep_alive(p->side[0].q, p->side[0].conn, GN_SECONDS(17)), GN_OK);
+    assert_int_equal(gn_qengine_set_keep_alive(p->side[0].q, p->side[0].conn, GN_SECONDS(17)), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(10), NULL);
     p->cut[0] = true;
     (void)quic_pair_run(p, GN_SECONDS(8), NULL);
     p->cut[0] = false;
     (void)quic_pair_run(p, GN_SECONDS(60), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED] + p->side[1].events[GN_QENGINE_CLOSED], 0);
     quic_pair_fini(p);
 }
 

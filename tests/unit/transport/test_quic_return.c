@@ -39,13 +39,14 @@ static struct quic_pair *connect_pair(uint64_t seed)
     quic_pair_start(p);
     assert_true(quic_pair_connect(p));
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &chat_stream, p->side[0].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &chat_stream, p->side[0].conn), GN_OK);
     return p;
 }
 
 static void send_byte(struct quic_pair *p)
 {
-    assert_int_equal(gn_quic_stream_write(p->side[0].q, p->side[0].conn, chat_stream, gn_slice_str("x"), false), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(p->side[0].q, p->side[0].conn, chat_stream, gn_slice_str("x"), false),
+                     GN_OK);
 }
 
 /* Makes the client's NAT use address number `n`. Number 0 is the original address, and number 1 differs from it only
@@ -73,9 +74,9 @@ static void assert_server_follows(struct quic_pair *p, gn_time_us within)
     (void)quic_pair_send(p, 1, DOWNLOAD_BYTES);
     assert_true(quic_pair_run(p, within, download_finished));
     assert_true(quic_pair_got(p, 0, DOWNLOAD_BYTES));
-    assert_in_range(largest_from_server, GN_QMTU_MIN + 1U, GN_QUIC_PAYLOAD);
-    assert_true(gn_addr_eq(server->events[GN_QUIC_PATH_CHANGED] > 0 ? &server->last[GN_QUIC_PATH_CHANGED].addr
-                                                                    : &p->side[0].addr,
+    assert_in_range(largest_from_server, GN_QMTU_MIN + 1U, GN_QENGINE_PAYLOAD);
+    assert_true(gn_addr_eq(server->events[GN_QENGINE_PATH_CHANGED] > 0 ? &server->last[GN_QENGINE_PATH_CHANGED].addr
+                                                                       : &p->side[0].addr,
                            &p->mapped));
 }
 
@@ -127,7 +128,8 @@ static void move_at_random(struct quic_pair *p, bool migrates)
     const struct quic_side *client = &p->side[0];
 
     if (migrates && gn_rng_below(&p->rng, 2) == 0) {
-        const enum gn_err err = gn_quic_restart_path(client->q, client->conn, &p->side[1].addr, &client->addr, p->now);
+        const enum gn_err err =
+            gn_qengine_restart_path(client->q, client->conn, &p->side[1].addr, &client->addr, p->now);
 
         assert_true(err == GN_OK || err == GN_E_AGAIN);
     }
@@ -150,7 +152,7 @@ static void no_order_of_moves_and_outages_closes_the_connection(void **state)
             p->loss = step < 12 && seed % 3U == 2U ? 200 : 0;
             move_at_random(p, seed % 2U == 1U);
             (void)quic_pair_run(p, GN_MS(ms), NULL);
-            assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
+            assert_int_equal(p->side[0].events[GN_QENGINE_CLOSED] + p->side[1].events[GN_QENGINE_CLOSED], 0);
         }
         /* A late failure can have sent the server back to an old address, which only a new packet corrects. */
         send_byte(p);

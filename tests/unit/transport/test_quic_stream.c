@@ -34,13 +34,13 @@ static int64_t open_stream(struct quic_pair *p, unsigned side)
 {
     int64_t stream = -1;
 
-    assert_int_equal(gn_quic_stream_open(p->side[side].q, &stream, p->side[side].conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(p->side[side].q, &stream, p->side[side].conn), GN_OK);
     return stream;
 }
 
 static enum gn_err put(struct quic_pair *p, unsigned side, int64_t stream, const char *text, bool fin)
 {
-    return gn_quic_stream_write(p->side[side].q, p->side[side].conn, stream, gn_slice_str(text), fin);
+    return gn_qengine_stream_write(p->side[side].q, p->side[side].conn, stream, gn_slice_str(text), fin);
 }
 
 static void nothing_more_arrives_than_the_application_has_room_for(void **state)
@@ -60,12 +60,12 @@ static void nothing_more_arrives_than_the_application_has_room_for(void **state)
     assert_int_equal(p->side[1].got_len, 100000);
     (void)quic_pair_run(p, GN_SECONDS(5), NULL);
     assert_int_equal(p->side[1].got_len, 100000);
-    assert_int_equal(gn_quic_stream_consume(p->side[1].q, p->side[1].conn, stream, 100001), GN_E_INVALID);
-    assert_int_equal(gn_quic_stream_consume(p->side[1].q, p->side[1].conn, stream, 80000), GN_OK);
+    assert_int_equal(gn_qengine_stream_consume(p->side[1].q, p->side[1].conn, stream, 100001), GN_E_INVALID);
+    assert_int_equal(gn_qengine_stream_consume(p->side[1].q, p->side[1].conn, stream, 80000), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(5), NULL);
     assert_int_equal(p->side[1].got_len, 180000);
     p->side[1].hold = false;
-    assert_int_equal(gn_quic_stream_consume(p->side[1].q, p->side[1].conn, stream, 100000), GN_OK);
+    assert_int_equal(gn_qengine_stream_consume(p->side[1].q, p->side[1].conn, stream, 100000), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(60), got_fin1));
     assert_true(quic_pair_got(p, 1, len));
     quic_pair_fini(p);
@@ -116,13 +116,13 @@ static void credit_of_streams_that_were_never_consumed_comes_back_when_they_end(
         (void)quic_pair_run(p, GN_SECONDS(1), NULL);
         assert_int_equal(p->side[1].got_len, before + 50000);
         if (i % 2 == 0) {
-            assert_int_equal(gn_quic_stream_finish(p->side[1].q, p->side[1].conn, stream), GN_OK);
+            assert_int_equal(gn_qengine_stream_finish(p->side[1].q, p->side[1].conn, stream), GN_OK);
         } else {
-            assert_int_equal(gn_quic_stream_stop(p->side[1].q, p->side[1].conn, stream, 1), GN_OK);
-            assert_int_equal(gn_quic_stream_reset(p->side[1].q, p->side[1].conn, stream, 1), GN_OK);
+            assert_int_equal(gn_qengine_stream_stop(p->side[1].q, p->side[1].conn, stream, 1), GN_OK);
+            assert_int_equal(gn_qengine_stream_reset(p->side[1].q, p->side[1].conn, stream, 1), GN_OK);
         }
         (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-        assert_int_equal(p->side[1].events[GN_QUIC_STREAM_CLOSED], i + 1);
+        assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_CLOSED], i + 1);
     }
     quic_pair_fini(p);
 }
@@ -141,10 +141,10 @@ static void credit_of_streams_reset_by_the_peer_comes_back(void **state)
         const int64_t stream = quic_pair_send(p, 0, 60000);
 
         (void)quic_pair_run(p, GN_MS(35), NULL);
-        assert_int_equal(gn_quic_stream_reset(p->side[0].q, p->side[0].conn, stream, 5), GN_OK);
+        assert_int_equal(gn_qengine_stream_reset(p->side[0].q, p->side[0].conn, stream, 5), GN_OK);
         (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-        if (p->side[1].events[GN_QUIC_STREAM_OPENED] > i) {
-            const enum gn_err err = gn_quic_stream_finish(p->side[1].q, p->side[1].conn, stream);
+        if (p->side[1].events[GN_QENGINE_STREAM_OPENED] > i) {
+            const enum gn_err err = gn_qengine_stream_finish(p->side[1].q, p->side[1].conn, stream);
 
             assert_true(err == GN_OK || err == GN_E_NOT_FOUND);
         }
@@ -178,38 +178,38 @@ static void a_writer_is_told_full_and_then_writable_and_can_finish(void **state)
             piece[i] = quic_pair_byte(written + i);
         }
         const enum gn_err err =
-            gn_quic_stream_write(p->side[0].q, p->side[0].conn, stream, gn_slice_of(piece, sizeof piece), false);
+            gn_qengine_stream_write(p->side[0].q, p->side[0].conn, stream, gn_slice_of(piece, sizeof piece), false);
 
         if (err == GN_OK) {
             written += sizeof piece;
             continue;
         }
         assert_int_equal(err, GN_E_FULL);
-        assert_int_equal(gn_quic_stream_room(p->side[0].q, p->side[0].conn, stream), 0);
+        assert_int_equal(gn_qengine_stream_room(p->side[0].q, p->side[0].conn, stream), 0);
         full++;
-        const unsigned before = p->side[0].events[GN_QUIC_WRITABLE];
+        const unsigned before = p->side[0].events[GN_QENGINE_WRITABLE];
 
-        while (p->side[0].events[GN_QUIC_WRITABLE] == before) {
+        while (p->side[0].events[GN_QENGINE_WRITABLE] == before) {
             (void)quic_pair_run(p, GN_MS(1), NULL);
         }
-        assert_true(gn_quic_stream_room(p->side[0].q, p->side[0].conn, stream) >= 100000);
+        assert_true(gn_qengine_stream_room(p->side[0].q, p->side[0].conn, stream) >= 100000);
     }
-    assert_int_equal(gn_quic_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_OK);
-    assert_int_equal(gn_quic_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_E_INVALID);
+    assert_int_equal(gn_qengine_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_OK);
+    assert_int_equal(gn_qengine_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_E_INVALID);
     assert_true(quic_pair_run(p, GN_SECONDS(10), got_fin1));
     assert_true(quic_pair_got(p, 1, 2000000));
     assert_true(full >= 10);
-    assert_int_equal(p->side[0].events[GN_QUIC_WRITABLE], full);
+    assert_int_equal(p->side[0].events[GN_QENGINE_WRITABLE], full);
     quic_pair_fini(p);
 }
 
 static unsigned released;
 static unsigned released_wrong;
 
-static void on_release(struct quic_pair *p, unsigned side, const struct gn_quic_event *e)
+static void on_release(struct quic_pair *p, unsigned side, const struct gn_qengine_event *e)
 {
     (void)p;
-    if (e->type == GN_QUIC_RELEASED) {
+    if (e->type == GN_QENGINE_RELEASED) {
         uint8_t *bytes = e->token;
 
         released_wrong += side != 0;
@@ -237,9 +237,10 @@ static void lent_bytes_are_released_once_and_only_when_not_needed(void **state)
             bytes[i][k] = quic_pair_byte(i * 10000 + k);
         }
         assert_int_equal(
-            gn_quic_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_of(bytes[i], 10000), bytes[i]), GN_OK);
+            gn_qengine_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_of(bytes[i], 10000), bytes[i]),
+            GN_OK);
     }
-    assert_int_equal(gn_quic_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_OK);
+    assert_int_equal(gn_qengine_stream_finish(p->side[0].q, p->side[0].conn, stream), GN_OK);
     assert_true(quic_pair_run(p, GN_SECONDS(30), got_fin1));
     assert_true(quic_pair_got(p, 1, 400000));
     (void)quic_pair_run(p, GN_SECONDS(2), NULL);
@@ -263,12 +264,13 @@ static void lent_bytes_are_released_when_the_connection_dies(void **state)
 
     for (size_t i = 0; i < 8; i++) {
         assert_int_equal(
-            gn_quic_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_of(bytes[i], 10000), bytes[i]), GN_OK);
+            gn_qengine_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_of(bytes[i], 10000), bytes[i]),
+            GN_OK);
     }
     (void)quic_pair_run(p, GN_SECONDS(2), NULL);
     assert_int_equal(released, 0);
     (void)quic_pair_run(p, GN_SECONDS(60), NULL);
-    assert_int_equal(p->side[0].last[GN_QUIC_CLOSED].err, GN_E_TIMEOUT);
+    assert_int_equal(p->side[0].last[GN_QENGINE_CLOSED].err, GN_E_TIMEOUT);
     assert_int_equal(released, 8);
     quic_pair_fini(p);
 }
@@ -281,18 +283,18 @@ static void a_reset_reaches_the_peer_with_its_code(void **state)
     (void)state;
     assert_int_equal(put(p, 0, stream, "some", false), GN_OK);
     (void)quic_pair_run(p, GN_MS(100), NULL);
-    assert_int_equal(gn_quic_stream_reset(p->side[0].q, p->side[0].conn, stream, 77), GN_OK);
+    assert_int_equal(gn_qengine_stream_reset(p->side[0].q, p->side[0].conn, stream, 77), GN_OK);
     assert_int_equal(put(p, 0, stream, "more", false), GN_E_INVALID);
     (void)quic_pair_run(p, GN_MS(100), NULL);
-    assert_int_equal(p->side[1].events[GN_QUIC_STREAM_RESET], 1);
-    assert_int_equal(p->side[1].last[GN_QUIC_STREAM_RESET].app_error, 77);
-    assert_int_equal(p->side[1].last[GN_QUIC_STREAM_RESET].stream, stream);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_RESET], 1);
+    assert_int_equal(p->side[1].last[GN_QENGINE_STREAM_RESET].app_error, 77);
+    assert_int_equal(p->side[1].last[GN_QENGINE_STREAM_RESET].stream, stream);
     /* The other direction is still open. */
     assert_int_equal(put(p, 1, stream, "sorry", true), GN_OK);
     (void)quic_pair_run(p, GN_MS(100), NULL);
     assert_int_equal(p->side[0].got_len, 5);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAM_CLOSED], 1);
-    assert_int_equal(p->side[1].events[GN_QUIC_STREAM_CLOSED], 1);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAM_CLOSED], 1);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_CLOSED], 1);
     assert_int_equal(put(p, 0, stream, "x", false), GN_E_NOT_FOUND);
     quic_pair_fini(p);
 }
@@ -306,16 +308,16 @@ static void a_reader_that_has_enough_stops_the_writer(void **state)
     const int64_t stream = quic_pair_send(p, 0, 3000000);
 
     (void)quic_pair_run(p, GN_MS(500), NULL);
-    assert_int_equal(gn_quic_stream_stop(p->side[1].q, p->side[1].conn, stream, 88), GN_OK);
+    assert_int_equal(gn_qengine_stream_stop(p->side[1].q, p->side[1].conn, stream, 88), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(3), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAM_STOPPED], 1);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAM_STOPPED], 1);
     assert_true(p->side[1].got_len < 1000000);
     assert_int_equal(put(p, 0, stream, "more", false), GN_E_CANCELLED);
-    assert_int_equal(p->side[1].events[GN_QUIC_STREAM_RESET], 0); /* it was us who stopped */
-    assert_int_equal(gn_quic_stream_finish(p->side[1].q, p->side[1].conn, stream), GN_OK);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_RESET], 0); /* it was us who stopped */
+    assert_int_equal(gn_qengine_stream_finish(p->side[1].q, p->side[1].conn, stream), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(3), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAM_CLOSED], 1);
-    assert_int_equal(p->side[0].last[GN_QUIC_STREAM_CLOSED].app_error, 88);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAM_CLOSED], 1);
+    assert_int_equal(p->side[0].last[GN_QENGINE_STREAM_CLOSED].app_error, 88);
     quic_pair_fini(p);
 }
 
@@ -334,13 +336,13 @@ static void the_peers_limit_of_streams_is_told_and_grows_when_streams_end(void *
         first = i == 0 ? stream : first;
         assert_int_equal(put(p, 0, stream, "x", true), GN_OK);
     }
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_E_FULL);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_E_FULL);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAMS_MORE], 0);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAMS_MORE], 0);
     assert_int_equal(put(p, 1, first, "done", true), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAMS_MORE], 1);
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_OK);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAMS_MORE], 1);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_OK);
     quic_pair_fini(p);
 }
 
@@ -361,7 +363,7 @@ static void closed_streams_are_granted_again_before_the_peer_reaches_its_limit(v
             assert_int_equal(put(p, 1, stream, "done", true), GN_OK);
         }
     }
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_E_FULL);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_E_FULL);
     quic_pair_fini(p);
 }
 
@@ -383,27 +385,28 @@ static void many_streams_share_a_connection_and_all_arrive(void **state)
     }
     (void)quic_pair_run(p, GN_SECONDS(20), NULL);
     assert_int_equal(p->side[0].got_len, total);
-    assert_int_equal(p->side[1].events[GN_QUIC_STREAM_OPENED], 200);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAM_CLOSED], 200);
-    assert_int_equal(p->side[1].events[GN_QUIC_STREAM_CLOSED], 200);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_OPENED], 200);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAM_CLOSED], 200);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_CLOSED], 200);
     quic_pair_fini(p);
 }
 
 static void a_stream_that_is_asked_for_too_early_is_announced_later(void **state)
 {
     struct quic_pair *p = begin(62);
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     int64_t stream;
 
     (void)state;
     quic_pair_start(p);
     assert_int_equal(
-        gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr, p->now), GN_OK);
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, conn), GN_E_FULL);
+        gn_qengine_dial(p->side[0].q, &conn, gn_qengine_id(p->side[1].q), &p->side[1].addr, &p->side[0].addr, p->now),
+        GN_OK);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &stream, conn), GN_E_FULL);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
-    assert_int_equal(p->side[0].events[GN_QUIC_CONNECTED], 1);
-    assert_int_equal(p->side[0].events[GN_QUIC_STREAMS_MORE], 1);
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, conn), GN_OK);
+    assert_int_equal(p->side[0].events[GN_QENGINE_CONNECTED], 1);
+    assert_int_equal(p->side[0].events[GN_QENGINE_STREAMS_MORE], 1);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &stream, conn), GN_OK);
     quic_pair_fini(p);
 }
 
@@ -415,34 +418,34 @@ static void what_the_peer_sent_before_it_closed_is_still_delivered(void **state)
     (void)state;
     assert_int_equal(put(p, 0, stream, "last words", true), GN_OK);
     quic_pair_pump(p);
-    assert_int_equal(gn_quic_close(p->side[0].q, p->side[0].conn, 1, p->now), GN_OK);
+    assert_int_equal(gn_qengine_close(p->side[0].q, p->side[0].conn, 1, p->now), GN_OK);
     (void)quic_pair_run(p, GN_SECONDS(1), NULL);
     assert_int_equal(p->side[1].got_len, 10);
-    assert_int_equal(p->side[1].events[GN_QUIC_CLOSED], 1);
+    assert_int_equal(p->side[1].events[GN_QENGINE_CLOSED], 1);
     quic_pair_fini(p);
 }
 
 static void calls_on_what_is_gone_are_refused(void **state)
 {
     struct quic_pair *p = connected(64);
-    struct gn_quic_info info;
-    const gn_quic_conn conn = p->side[0].conn;
+    struct gn_qengine_info info;
+    const gn_qengine_conn conn = p->side[0].conn;
     const int64_t stream = open_stream(p, 0);
     int64_t other;
 
     (void)state;
-    assert_int_equal(gn_quic_conn_info(p->side[0].q, &info, conn), GN_OK);
+    assert_int_equal(gn_qengine_conn_info(p->side[0].q, &info, conn), GN_OK);
     assert_true(info.connected && !info.closing && info.rtt >= GN_MS(19) && info.mtu >= 1200);
-    assert_int_equal(gn_quic_stream_write(p->side[0].q, conn, 400, gn_slice_str("x"), false), GN_E_NOT_FOUND);
-    static const uint8_t huge[GN_QUIC_WRITE_MAX + 1];
-    assert_int_equal(gn_quic_stream_write(p->side[0].q, conn, stream, gn_slice_of(huge, sizeof huge), false),
+    assert_int_equal(gn_qengine_stream_write(p->side[0].q, conn, 400, gn_slice_str("x"), false), GN_E_NOT_FOUND);
+    static const uint8_t huge[GN_QENGINE_WRITE_MAX + 1];
+    assert_int_equal(gn_qengine_stream_write(p->side[0].q, conn, stream, gn_slice_of(huge, sizeof huge), false),
                      GN_E_LIMIT);
-    assert_int_equal(gn_quic_close(p->side[0].q, conn, 0, p->now), GN_OK);
-    assert_int_equal(gn_quic_stream_write(p->side[0].q, conn, stream, gn_slice_str("x"), false), GN_E_CLOSED);
-    assert_int_equal(gn_quic_stream_open(p->side[0].q, &other, conn), GN_E_CLOSED);
+    assert_int_equal(gn_qengine_close(p->side[0].q, conn, 0, p->now), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(p->side[0].q, conn, stream, gn_slice_str("x"), false), GN_E_CLOSED);
+    assert_int_equal(gn_qengine_stream_open(p->side[0].q, &other, conn), GN_E_CLOSED);
     (void)quic_pair_run(p, GN_SECONDS(10), NULL);
-    assert_int_equal(gn_quic_conn_info(p->side[0].q, &info, conn), GN_E_CLOSED);
-    assert_int_equal(gn_quic_set_user(p->side[0].q, conn, NULL), GN_E_CLOSED);
+    assert_int_equal(gn_qengine_conn_info(p->side[0].q, &info, conn), GN_E_CLOSED);
+    assert_int_equal(gn_qengine_set_user(p->side[0].q, conn, NULL), GN_E_CLOSED);
     quic_pair_fini(p);
 }
 
@@ -457,7 +460,8 @@ static void many_small_pieces_that_were_lost_are_merged_and_their_memory_comes_b
     for (unsigned packet = 0; packet < 4; packet++) {
         for (unsigned i = 0; i < 6; i++) {
             assert_int_equal(
-                gn_quic_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_str("some words "), NULL), GN_OK);
+                gn_qengine_stream_lend(p->side[0].q, p->side[0].conn, stream, gn_slice_str("some words "), NULL),
+                GN_OK);
         }
         quic_pair_pump(p);
     }

@@ -142,8 +142,8 @@ static void walk_with_honest_peer(const struct quic_walk *w)
     dial();
     quic_walk_wait(GN_MS(200));
     take_random_steps(HONEST_CHOICES);
-    GN_CHECK(w->victim->events[GN_QUIC_CONNECTED] == 1);
-    GN_CHECK(w->victim->events[GN_QUIC_CLOSED] + w->peer->events[GN_QUIC_CLOSED] == 0);
+    GN_CHECK(w->victim->events[GN_QENGINE_CONNECTED] == 1);
+    GN_CHECK(w->victim->events[GN_QENGINE_CLOSED] + w->peer->events[GN_QENGINE_CLOSED] == 0);
 }
 
 /* quic_walk_end has the assertions of this case. */

@@ -15,10 +15,10 @@
 
 struct node {
     struct gn_uv_udp *udp;
-    struct gn_quic *quic;
+    struct gn_qengine *quic;
     struct gn_uv_quic *driver;
     struct gn_addr addr;
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
     int64_t stream;
     size_t written, echoed;
     bool wrong, done;
@@ -72,8 +72,8 @@ static void write_more(struct node *n)
         for (size_t i = 0; i < PIECE; i++) {
             piece[i] = byte_at(n->written + i);
         }
-        const enum gn_err err = gn_quic_stream_write(n->quic, n->conn, n->stream, gn_slice_of(piece, PIECE),
-                                                     n->written + PIECE == TRANSFER);
+        const enum gn_err err = gn_qengine_stream_write(n->quic, n->conn, n->stream, gn_slice_of(piece, PIECE),
+                                                        n->written + PIECE == TRANSFER);
 
         if (err == GN_E_FULL) {
             return;
@@ -83,25 +83,25 @@ static void write_more(struct node *n)
     }
 }
 
-static void on_client_event(void *owner, const struct gn_quic_event *e)
+static void on_client_event(void *owner, const struct gn_qengine_event *e)
 {
     struct node *n = owner;
 
     switch ((int)e->type) {
-    case GN_QUIC_CONNECTED:
+    case GN_QENGINE_CONNECTED:
         n->conn = e->conn;
-        assert_int_equal(gn_quic_stream_open(n->quic, &n->stream, e->conn), GN_OK);
+        assert_int_equal(gn_qengine_stream_open(n->quic, &n->stream, e->conn), GN_OK);
         write_more(n);
         break;
-    case GN_QUIC_WRITABLE:
+    case GN_QENGINE_WRITABLE:
         write_more(n);
         break;
-    case GN_QUIC_STREAM_DATA:
+    case GN_QENGINE_STREAM_DATA:
         for (size_t i = 0; i < e->data.len; i++) {
             n->wrong = n->wrong || e->data.data[i] != byte_at(e->offset + i);
         }
         n->echoed += e->data.len;
-        assert_int_equal(gn_quic_stream_consume(n->quic, e->conn, e->stream, e->data.len), GN_OK);
+        assert_int_equal(gn_qengine_stream_consume(n->quic, e->conn, e->stream, e->data.len), GN_OK);
         if (e->fin) {
             n->done = true;
             stop_all(n->world);
@@ -112,13 +112,13 @@ static void on_client_event(void *owner, const struct gn_quic_event *e)
     }
 }
 
-static void on_server_event(void *owner, const struct gn_quic_event *e)
+static void on_server_event(void *owner, const struct gn_qengine_event *e)
 {
     struct node *n = owner;
 
-    if (e->type == GN_QUIC_STREAM_DATA) {
-        assert_int_equal(gn_quic_stream_consume(n->quic, e->conn, e->stream, e->data.len), GN_OK);
-        const enum gn_err err = gn_quic_stream_write(n->quic, e->conn, e->stream, e->data, e->fin);
+    if (e->type == GN_QENGINE_STREAM_DATA) {
+        assert_int_equal(gn_qengine_stream_consume(n->quic, e->conn, e->stream, e->data.len), GN_OK);
+        const enum gn_err err = gn_qengine_stream_write(n->quic, e->conn, e->stream, e->data, e->fin);
 
         assert_int_equal(err, GN_OK);
     }
@@ -170,7 +170,7 @@ static void start_node(struct world *w, unsigned i, const struct gn_addr *any, e
                                          .no_gso = plain,
                                          .no_gro = plain,
                                          .calls = way == STUBBORN ? &stubborn : NULL};
-    struct gn_quic_config quic = {.alloc = gn_alloc_default(), .send_buffer = UINT64_C(64) * 1024 * 1024};
+    struct gn_qengine_config quic = {.alloc = gn_alloc_default(), .send_buffer = UINT64_C(64) * 1024 * 1024};
 
     n->world = w;
     memset(quic.seed, (int)(i + 1), sizeof quic.seed);
@@ -182,7 +182,7 @@ static void start_node(struct world *w, unsigned i, const struct gn_addr *any, e
     assert_int_equal(gn_uv_udp_new(&n->udp, &udp), GN_OK);
     assert_int_equal(gn_uv_udp_open(n->udp, any), GN_OK);
     assert_int_equal(gn_uv_udp_bound(n->udp, &n->addr, any->family), GN_OK);
-    assert_int_equal(gn_quic_new(&n->quic, &quic, gn_uv_quic_now()), GN_OK);
+    assert_int_equal(gn_qengine_new(&n->quic, &quic, gn_uv_quic_now()), GN_OK);
     const struct gn_uv_quic_config driver = {.loop = &w->loop,
                                              .quic = n->quic,
                                              .udp = n->udp,
@@ -196,7 +196,7 @@ static void start_node(struct world *w, unsigned i, const struct gn_addr *any, e
 static void transfer(const struct gn_addr *loopback, enum way way)
 {
     struct world w = {.gave_up = false};
-    gn_quic_conn conn;
+    gn_qengine_conn conn;
 
     assert_int_equal(uv_loop_init(&w.loop), 0);
     assert_int_equal(gn_uv_udp_pool_new(&w.pool, &w.loop, gn_alloc_default()), GN_OK);
@@ -206,7 +206,7 @@ static void transfer(const struct gn_addr *loopback, enum way way)
     start_node(&w, 0, loopback, way);
     start_node(&w, 1, loopback, way);
     assert_int_equal(
-        gn_quic_dial(w.node[0].quic, &conn, gn_quic_id(w.node[1].quic), &w.node[1].addr, NULL, gn_uv_quic_now()),
+        gn_qengine_dial(w.node[0].quic, &conn, gn_qengine_id(w.node[1].quic), &w.node[1].addr, NULL, gn_uv_quic_now()),
         GN_OK);
     gn_uv_quic_pump(w.node[0].driver);
     assert_int_equal(uv_run(&w.loop, UV_RUN_DEFAULT), 0);
@@ -215,7 +215,7 @@ static void transfer(const struct gn_addr *loopback, enum way way)
     assert_false(w.node[0].wrong);
     assert_int_equal(w.node[0].echoed, TRANSFER);
     for (unsigned i = 0; i < 2; i++) {
-        gn_quic_free(w.node[i].quic);
+        gn_qengine_free(w.node[i].quic);
     }
     assert_int_equal(uv_loop_close(&w.loop), 0);
 }

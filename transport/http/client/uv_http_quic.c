@@ -24,7 +24,7 @@ struct gn_http_quic {
     struct gn_http_client *client;
     struct gn_uv_udp_pool *pool;
     struct gn_uv_udp *udp;
-    struct gn_quic *quic;
+    struct gn_qengine *quic;
     struct gn_uv_quic *driver;
     size_t busy; /* Number of QUIC connections that are busy or connecting. They keep the event loop running. */
     bool closing;
@@ -32,7 +32,7 @@ struct gn_http_quic {
 
 /* ---- UDP socket ---- */
 
-static void on_event(void *owner, const struct gn_quic_event *e);
+static void on_event(void *owner, const struct gn_qengine_event *e);
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
 {
@@ -52,18 +52,19 @@ static enum gn_err make_client_quic(struct gn_http_quic *q)
 {
     const struct gn_http_client_config *c = &q->client->config;
     const uint64_t conns = (uint64_t)c->links_max * GN_EYEBALLS_MAX;
-    struct gn_quic_config config = {.alloc = c->alloc,
-                                    .conns_max = conns < GN_H3_QUIC_CONNS_MAX ? (uint32_t)conns : GN_H3_QUIC_CONNS_MAX,
-                                    .idle_timeout = gn_time_min(c->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
-                                    .handshake_timeout = gn_time_min(c->connect_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
-                                    .no_inbound = true,
-                                    .alpn = "h3"};
+    struct gn_qengine_config config = {.alloc = c->alloc,
+                                       .conns_max =
+                                           conns < GN_H3_QUIC_CONNS_MAX ? (uint32_t)conns : GN_H3_QUIC_CONNS_MAX,
+                                       .idle_timeout = gn_time_min(c->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+                                       .handshake_timeout = gn_time_min(c->connect_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+                                       .no_inbound = true,
+                                       .alpn = "h3"};
     enum gn_err err = gn_http_link_cred(&config.foreign, q->client, GN_HTTP_3);
     if (!err)
         err = gn_os_random_fill(config.seed, sizeof config.seed);
     if (!err)
         err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
-    return err ? err : gn_quic_new(&q->quic, &config, gn_uv_quic_now());
+    return err ? err : gn_qengine_new(&q->quic, &config, gn_uv_quic_now());
 }
 
 static enum gn_err make_client_port(struct gn_http_quic *q)
@@ -104,7 +105,7 @@ static enum gn_err get_port(struct gn_http_client *c)
     if (err) {
         gn_uv_udp_close(q->udp, NULL, NULL);
         gn_uv_udp_pool_close(q->pool);
-        gn_quic_free(q->quic);
+        gn_qengine_free(q->quic);
         gn_alloc_free(c->config.alloc, q);
         return err;
     }
@@ -117,7 +118,7 @@ static void on_udp_closed(void *data)
     struct gn_http_quic *q = data;
     struct gn_http_client *c = q->client;
     gn_uv_udp_pool_close(q->pool);
-    gn_quic_free(q->quic);
+    gn_qengine_free(q->quic);
     gn_alloc_free(c->config.alloc, q);
     c->quic = NULL;
     c->part_closed(c);
@@ -146,7 +147,7 @@ void gn_http_quic_close(struct gn_http_client *c)
 static void ping_while_busy(const struct gn_http_link *l)
 {
     if (l->state == GN_HTTP_LINK_READY)
-        (void)gn_quic_set_keep_alive(l->client->quic->quic, l->quic[0], l->quic_busy ? PING_AFTER : 0);
+        (void)gn_qengine_set_keep_alive(l->client->quic->quic, l->quic[0], l->quic_busy ? PING_AFTER : 0);
 }
 
 /* Marks the connection as busy or idle. Only busy connections keep the event loop running. */
@@ -170,9 +171,9 @@ static void set_busy(struct gn_http_link *l, bool busy)
 
 static void close_quic_attempt(struct gn_http_link *l, size_t i)
 {
-    struct gn_quic *quic = l->client->quic->quic;
-    (void)gn_quic_set_user(quic, l->quic[i], NULL);
-    (void)gn_quic_close(quic, l->quic[i], 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+    struct gn_qengine *quic = l->client->quic->quic;
+    (void)gn_qengine_set_user(quic, l->quic[i], NULL);
+    (void)gn_qengine_close(quic, l->quic[i], 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
     l->quic[i] = l->quic[--l->quic_len];
 }
 
@@ -196,14 +197,14 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
 {
     const gn_time_us now = gn_http_turns_now(&l->client->turns);
     const struct gn_addr *addr;
-    struct gn_quic *quic = l->client->quic->quic;
+    struct gn_qengine *quic = l->client->quic->quic;
     while (l->quic_len < GN_EYEBALLS_MAX && (addr = gn_eyeballs_next(&l->eyeballs, now)) != NULL) {
-        gn_quic_conn conn;
-        if (gn_quic_dial_host(quic, &conn, l->origin->tls_name, addr, NULL, gn_uv_quic_now())) {
+        gn_qengine_conn conn;
+        if (gn_qengine_dial_host(quic, &conn, l->origin->tls_name, addr, NULL, gn_uv_quic_now())) {
             gn_eyeballs_fail(&l->eyeballs, now);
             continue;
         }
-        (void)gn_quic_set_user(quic, conn, l);
+        (void)gn_qengine_set_user(quic, conn, l);
         l->quic[l->quic_len++] = conn;
     }
     if (gn_eyeballs_is_over(&l->eyeballs)) {
@@ -226,7 +227,7 @@ static void dial_quic(struct gn_http_link *l)
         gn_http_link_close(l, err, gn_http_link_cred_why(err));
         return;
     }
-    gn_quic_set_foreign(l->client->quic->quic, cred); /* The client certificate may have changed. */
+    gn_qengine_set_foreign(l->client->quic->quic, cred); /* The client certificate may have changed. */
     l->handles++;
     set_busy(l, true);
     l->origin->quic_raced = false;
@@ -237,7 +238,7 @@ static void dial_quic(struct gn_http_link *l)
     gn_http_link_unref(l);
 }
 
-static void on_connected(struct gn_http_link *l, const struct gn_quic_event *e)
+static void on_connected(struct gn_http_link *l, const struct gn_qengine_event *e)
 {
     const struct gn_http_client_config *c = &l->client->config;
     const struct gn_session_config config = {.alloc = c->alloc,
@@ -262,7 +263,7 @@ static void on_connected(struct gn_http_link *l, const struct gn_quic_event *e)
     ping_while_busy(l);
 }
 
-static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
+static void on_closed(struct gn_http_link *l, const struct gn_qengine_event *e)
 {
     for (size_t i = l->quic_len; i-- > 0;)
         if (l->quic[i] == e->conn)
@@ -282,13 +283,13 @@ static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
     dial_due_quic_addrs(l);
 }
 
-static void handle_link_event(struct gn_http_link *l, const struct gn_quic_event *e)
+static void handle_link_event(struct gn_http_link *l, const struct gn_qengine_event *e)
 {
     l->heard_at = gn_http_turns_now(&l->client->turns);
     l->moved_at = l->heard_at;
-    if (e->type == GN_QUIC_CONNECTED) {
+    if (e->type == GN_QENGINE_CONNECTED) {
         on_connected(l, e);
-    } else if (e->type == GN_QUIC_CLOSED) {
+    } else if (e->type == GN_QENGINE_CLOSED) {
         on_closed(l, e);
     } else if (l->session) {
         gn_session_h3_event(l->session, e);
@@ -297,7 +298,7 @@ static void handle_link_event(struct gn_http_link *l, const struct gn_quic_event
     }
 }
 
-static void on_event(void *owner, const struct gn_quic_event *e)
+static void on_event(void *owner, const struct gn_qengine_event *e)
 {
     struct gn_http_link *l = e->conn_user;
     (void)owner;
@@ -355,8 +356,8 @@ static void on_quic_timer(struct gn_http_link *l)
 
 static gn_time_us quic_unanswered_for(const struct gn_http_link *l)
 {
-    struct gn_quic_info info;
-    if (gn_quic_conn_info(l->at.quic, &info, l->at.id) || info.in_flight == 0)
+    struct gn_qengine_info info;
+    if (gn_qengine_conn_info(l->at.quic, &info, l->at.id) || info.in_flight == 0)
         return 0;
     return gn_time_sub(gn_uv_quic_now(), info.heard_at);
 }

@@ -222,7 +222,7 @@ struct gn_http_link {
     bool is_quic;
     bool quic_busy;
     /* The parallel QUIC connection attempts. Once one of them succeeds, only that one remains. */
-    gn_quic_conn quic[GN_EYEBALLS_MAX];
+    gn_qengine_conn quic[GN_EYEBALLS_MAX];
     size_t quic_len;
     gn_time_us quic_race_at;
     struct gn_h3_quic_conn at;

@@ -288,14 +288,14 @@ static void see_stream(struct gn_h3 *h, uint64_t number)
     nghttp3_conn_set_max_client_streams_bidi(h->core.conn, number + h->streams_max);
 }
 
-void gn_h3_event(struct gn_h3 *h, const struct gn_quic_event *event, uint64_t now_ms)
+void gn_h3_event(struct gn_h3 *h, const struct gn_qengine_event *event, uint64_t now_ms)
 {
     gn_http_streams_enter(&h->streams, now_ms);
     gn_h3_core_event(&h->core, event);
-    if (event->stream % 4 == 0 && !h->core.over) { /* Client-initiated bidirectional streams carry requests. */
-        if (event->type == GN_QUIC_STREAM_RESET)   /* The client cancelled the request (RFC 9114 section 4.1.1). */
+    if (event->stream % 4 == 0 && !h->core.over) {  /* Client-initiated bidirectional streams carry requests. */
+        if (event->type == GN_QENGINE_STREAM_RESET) /* The client cancelled the request (RFC 9114 section 4.1.1). */
             gn_h3_core_abandon(&h->core, event->stream, NGHTTP3_H3_REQUEST_CANCELLED);
-        else if (event->type == GN_QUIC_STREAM_OPENED)
+        else if (event->type == GN_QENGINE_STREAM_OPENED)
             see_stream(h, (uint64_t)event->stream / 4 + 1);
     }
     gn_http_streams_turn(&h->streams);

@@ -32,9 +32,9 @@ struct gn_h3_config {
 GN_MUST_CHECK enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config);
 void gn_h3_free(struct gn_h3 *h); /* Does nothing if the argument is NULL. */
 
-/* Processes one QUIC event. `now_ms` is a monotonic time. The caller handles GN_QUIC_CONNECTED and GN_QUIC_CLOSED
+/* Processes one QUIC event. `now_ms` is a monotonic time. The caller handles GN_QENGINE_CONNECTED and GN_QENGINE_CLOSED
  * itself. */
-void gn_h3_event(struct gn_h3 *h, const struct gn_quic_event *event, uint64_t now_ms);
+void gn_h3_event(struct gn_h3 *h, const struct gn_qengine_event *event, uint64_t now_ms);
 /* Writes as much pending output as QUIC accepts. */
 void gn_h3_write(struct gn_h3 *h, uint64_t now_ms);
 /* Sends GOAWAY. Requests in progress may finish. Later requests are rejected, so that the client retries them

@@ -170,7 +170,7 @@ static void feed_nghttp3(struct gn_h3_core *c, int64_t stream, struct gn_slice d
 }
 
 /* The screen edits the bytes of a unidirectional stream, so it needs a copy. */
-static void screen_and_feed(struct gn_h3_core *c, const struct gn_quic_event *e)
+static void screen_and_feed(struct gn_h3_core *c, const struct gn_qengine_event *e)
 {
     uint8_t piece[512];
     size_t at = 0;
@@ -187,7 +187,7 @@ static void screen_and_feed(struct gn_h3_core *c, const struct gn_quic_event *e)
     } while (at < e->data.len && !c->over);
 }
 
-static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
+static void read_stream(struct gn_h3_core *c, const struct gn_qengine_event *e)
 {
     if (e->stream % 4 >= 2)
         screen_and_feed(c, e);
@@ -199,37 +199,37 @@ static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
 }
 
 /* Closes a stream in nghttp3. Closing a control or QPACK stream is a connection error (RFC 9114 section 6.2.1). */
-static void close_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
+static void close_stream(struct gn_h3_core *c, const struct gn_qengine_event *e)
 {
     int rv = nghttp3_conn_close_stream(c->conn, e->stream, e->app_error);
     if (rv != 0 && rv != NGHTTP3_ERR_STREAM_NOT_FOUND)
         gn_h3_core_fail(c, rv);
 }
 
-void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e)
+void gn_h3_core_event(struct gn_h3_core *c, const struct gn_qengine_event *e)
 {
     int rv = 0;
     if (c->over)
         return;
     switch ((int)e->type) {
-    case GN_QUIC_STREAM_DATA:
+    case GN_QENGINE_STREAM_DATA:
         read_stream(c, e);
         break;
-    case GN_QUIC_WRITABLE:
+    case GN_QENGINE_WRITABLE:
         rv = nghttp3_conn_unblock_stream(c->conn, e->stream);
         gn_h3_core_resume(c, e->stream);
         break;
-    case GN_QUIC_STREAM_STOPPED:
+    case GN_QENGINE_STREAM_STOPPED:
         if (e->stream % 4 >= 2)
             rv = NGHTTP3_ERR_H3_CLOSED_CRITICAL_STREAM;
         else
             nghttp3_conn_shutdown_stream_write(c->conn, e->stream);
         break;
-    case GN_QUIC_STREAM_RESET: /* The caller handles resets of request streams with gn_h3_core_abandon. */
+    case GN_QENGINE_STREAM_RESET: /* The caller handles resets of request streams with gn_h3_core_abandon. */
         if (e->stream % 4 >= 2)
             close_stream(c, e);
         break;
-    case GN_QUIC_STREAM_CLOSED:
+    case GN_QENGINE_STREAM_CLOSED:
         close_stream(c, e);
         break;
     default:
@@ -242,7 +242,7 @@ void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e)
 /* ---- Output ---- */
 
 /* A stream is resumed only if it has send space, because nghttp3 0.8 requests data even from blocked streams.
- * GN_QUIC_WRITABLE resumes the others later. */
+ * GN_QENGINE_WRITABLE resumes the others later. */
 void gn_h3_core_resume(struct gn_h3_core *c, int64_t stream)
 {
     if (c->quic.room(c->quic.ctx, stream) > 0 && nghttp3_conn_resume_stream(c->conn, stream) != 0)

@@ -45,7 +45,7 @@ void gn_h3_core_fini(struct gn_h3_core *c);
 void gn_h3_core_fail(struct gn_h3_core *c, int rv);
 void gn_h3_core_close(struct gn_h3_core *c, uint64_t code);
 /* Processes a QUIC stream event. Resets of request streams are left to the caller. */
-void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e);
+void gn_h3_core_event(struct gn_h3_core *c, const struct gn_qengine_event *e);
 /* Writes as much pending output as QUIC accepts. */
 void gn_h3_core_write(struct gn_h3_core *c);
 /* Implements nghttp3's read_data callback and returns its result. Points `vec` at the next unsent part of `out` and

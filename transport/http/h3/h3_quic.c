@@ -7,43 +7,44 @@
 static enum gn_err open_quic_stream(void *ctx, int64_t *stream, bool oneway)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    return oneway ? gn_quic_stream_open_oneway(c->quic, stream, c->id) : gn_quic_stream_open(c->quic, stream, c->id);
+    return oneway ? gn_qengine_stream_open_oneway(c->quic, stream, c->id)
+                  : gn_qengine_stream_open(c->quic, stream, c->id);
 }
 
 static enum gn_err write_pieces(void *ctx, int64_t stream, const struct gn_slice *pieces, size_t len, bool fin)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    return gn_quic_stream_write_pieces(c->quic, c->id, stream, pieces, len, fin);
+    return gn_qengine_stream_write_pieces(c->quic, c->id, stream, pieces, len, fin);
 }
 
 static uint64_t quic_stream_room(void *ctx, int64_t stream)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    return gn_quic_stream_room(c->quic, c->id, stream);
+    return gn_qengine_stream_room(c->quic, c->id, stream);
 }
 
 static void consume_quic_stream(void *ctx, int64_t stream, uint64_t len)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    (void)gn_quic_stream_consume(c->quic, c->id, stream, len);
+    (void)gn_qengine_stream_consume(c->quic, c->id, stream, len);
 }
 
 static void stop_quic_stream(void *ctx, int64_t stream, uint64_t code)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    (void)gn_quic_stream_stop(c->quic, c->id, stream, code);
+    (void)gn_qengine_stream_stop(c->quic, c->id, stream, code);
 }
 
 static void reset_quic_stream(void *ctx, int64_t stream, uint64_t code)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    (void)gn_quic_stream_reset(c->quic, c->id, stream, code);
+    (void)gn_qengine_stream_reset(c->quic, c->id, stream, code);
 }
 
 static void close_quic_conn(void *ctx, uint64_t code)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    (void)gn_quic_close(c->quic, c->id, code, c->now());
+    (void)gn_qengine_close(c->quic, c->id, code, c->now());
 }
 
 struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c)

@@ -1,12 +1,12 @@
 /* transport/http/h3/h3_quic.h - the QUIC operations that HTTP/3 needs.
  *
- * In the other direction, QUIC reports to HTTP/3 with struct gn_quic_event. `ctx` must outlive the HTTP/3
+ * In the other direction, QUIC reports to HTTP/3 with struct gn_qengine_event. `ctx` must outlive the HTTP/3
  * connection.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_QUIC_H
 #define GN_TRANSPORT_HTTP_H3_H3_QUIC_H
 
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 
 /* Larger settings of a server or client, such as GN_TIME_NEVER, are reduced to these values for QUIC. */
 #define GN_H3_QUIC_TIMEOUT_MAX GN_HOURS(24 * 365)
@@ -14,7 +14,7 @@
 
 struct gn_h3_quic {
     void *ctx;
-    /* These operations behave like the similarly named functions in quic.h. */
+    /* These operations behave like the similarly named functions in qengine.h. */
     enum gn_err (*open)(void *ctx, int64_t *stream, bool oneway);
     enum gn_err (*write)(void *ctx, int64_t stream, const struct gn_slice *pieces, size_t len, bool fin);
     uint64_t (*room)(void *ctx, int64_t stream);
@@ -26,8 +26,8 @@ struct gn_h3_quic {
 
 /* Identifies one connection of a QUIC endpoint. */
 struct gn_h3_quic_conn {
-    struct gn_quic *quic;
-    gn_quic_conn id;
+    struct gn_qengine *quic;
+    gn_qengine_conn id;
     gn_time_us (*now)(void);
 };
 /* Returns the QUIC operations bound to the connection `c`. `c` must stay valid while they are used. */

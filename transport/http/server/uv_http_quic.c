@@ -39,7 +39,7 @@ struct gn_uv_http_quic {
     struct gn_uv_http_base *base;
     struct gn_uv_udp_pool *pool;
     struct gn_uv_udp *udp;
-    struct gn_quic *quic;
+    struct gn_qengine *quic;
     struct gn_uv_quic *driver;
     uv_idle_t kick; /* Idle handle that sends pending output. It is active while the list `kicked` is not empty. */
     struct gn_list conns;
@@ -91,11 +91,11 @@ static struct gn_slice quic_client_cert(void *conn)
     return gn_buffer_slice(&c->client_cert);
 }
 
-static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
+static bool begin_h3_conn(struct conn *c, const struct gn_qengine_event *e)
 {
     struct gn_uv_http_base *b = c->q->base;
-    struct gn_quic_info info;
-    if (gn_quic_conn_info(c->q->quic, &info, e->conn) != GN_OK)
+    struct gn_qengine_info info;
+    if (gn_qengine_conn_info(c->q->quic, &info, e->conn) != GN_OK)
         return false;
     c->at = (struct gn_h3_quic_conn){.quic = c->q->quic, .id = e->conn, .now = gn_uv_quic_now};
     struct gn_h3_config h3 = {
@@ -106,14 +106,14 @@ static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
     h3.http.peer = e->addr;
     h3.http.local = info.local;
     h3.http.client_cert = quic_client_cert;
-    const struct gn_slice cert = gn_quic_peer_cert(c->q->quic, e->conn);
+    const struct gn_slice cert = gn_qengine_peer_cert(c->q->quic, e->conn);
     if (gn_buffer_append(&c->client_cert, b->config.alloc, cert.data, cert.len) && gn_h3_new(&c->h3, &h3) == GN_OK)
         return true;
     gn_buffer_fini(&c->client_cert, b->config.alloc);
     return false;
 }
 
-static void on_connected(struct gn_uv_http_quic *q, const struct gn_quic_event *e)
+static void on_connected(struct gn_uv_http_quic *q, const struct gn_qengine_event *e)
 {
     struct gn_uv_http_base *b = q->base;
     struct conn *c = q->draining ? NULL : gn_alloc_zeroed(b->config.alloc, 1, sizeof *c);
@@ -122,10 +122,10 @@ static void on_connected(struct gn_uv_http_quic *q, const struct gn_quic_event *
     if (!c || !begin_h3_conn(c, e)) {
         gn_alloc_free(b->config.alloc, c);
         b->counters.rejected++;
-        (void)gn_quic_close(q->quic, e->conn, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+        (void)gn_qengine_close(q->quic, e->conn, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
         return;
     }
-    (void)gn_quic_set_user(q->quic, e->conn, c);
+    (void)gn_qengine_set_user(q->quic, e->conn, c);
     gn_list_push_back(&q->conns, &c->node);
     q->conns_len++;
     b->counters.accepted++;
@@ -146,15 +146,15 @@ static void end_h3_conn(struct conn *c)
     gn_alloc_free(q->base->config.alloc, c);
 }
 
-static void on_event(void *owner, const struct gn_quic_event *e)
+static void on_event(void *owner, const struct gn_qengine_event *e)
 {
     struct gn_uv_http_quic *q = owner;
     struct conn *c = e->conn_user;
-    if (e->type == GN_QUIC_CONNECTED) {
+    if (e->type == GN_QENGINE_CONNECTED) {
         on_connected(q, e);
     } else if (!c) {
         return;
-    } else if (e->type == GN_QUIC_CLOSED) {
+    } else if (e->type == GN_QENGINE_CLOSED) {
         end_h3_conn(c);
     } else {
         gn_h3_event(c->h3, e, now_ms(q));
@@ -169,7 +169,7 @@ static void on_udp_closed(void *data)
     struct gn_uv_http_quic *q = data;
     struct gn_uv_http_base *b = q->base;
     gn_uv_udp_pool_close(q->pool);
-    gn_quic_free(q->quic);
+    gn_qengine_free(q->quic);
     gn_list_remove(&q->node);
     gn_alloc_free(b->config.alloc, q);
     gn_uv_http_base_closed(b);
@@ -192,8 +192,8 @@ static void close_h3_conns(struct gn_uv_http_quic *q)
     if (q->closing)
         return;
     q->closing = true;
-    gn_quic_drain(q->quic, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
-    gn_uv_quic_pump(q->driver);                      /* This delivers the close event of every connection. */
+    gn_qengine_drain(q->quic, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+    gn_uv_quic_pump(q->driver);                         /* This delivers the close event of every connection. */
     GN_CHECK(gn_list_is_empty(&q->conns));
     uv_close((uv_handle_t *)&q->kick, on_kick_closed);
 }
@@ -239,7 +239,7 @@ static void on_pump(void *owner)
 
 void gn_uv_http_quic_set_tls(struct gn_uv_http_quic *q, struct gn_tls_cred *cred)
 {
-    gn_quic_set_foreign(q->quic, cred);
+    gn_qengine_set_foreign(q->quic, cred);
 }
 
 /* Derives the seed for connection ids and stateless reset tokens (RFC 9000 section 10.3). The seed survives a
@@ -257,7 +257,7 @@ static enum gn_err derive_quic_seed(uint8_t out[32], const struct gn_uv_http_bas
 static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_addr *bound)
 {
     const struct gn_uv_http_server_config *s = &q->base->config;
-    struct gn_quic_config config = {
+    struct gn_qengine_config config = {
         .alloc = s->alloc,
         .log = s->log,
         .conns_max = s->connections_max < GN_H3_QUIC_CONNS_MAX ? (uint32_t)s->connections_max : GN_H3_QUIC_CONNS_MAX,
@@ -277,7 +277,7 @@ static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_a
     if (derive_quic_seed(config.seed, q->base, bound) != GN_OK ||
         gn_os_random_fill(config.rng_seed, sizeof config.rng_seed) != GN_OK)
         return GN_E_SYSTEM;
-    return gn_quic_new(&q->quic, &config, gn_uv_quic_now());
+    return gn_qengine_new(&q->quic, &config, gn_uv_quic_now());
 }
 
 static enum gn_err make_server_port(struct gn_uv_http_quic *q, struct gn_addr *bound, const struct gn_addr *addr)
@@ -318,7 +318,7 @@ enum gn_err gn_uv_http_quic_open(struct gn_uv_http_base *b, struct gn_addr *boun
     if (err) {
         gn_uv_udp_close(q->udp, NULL, NULL);
         gn_uv_udp_pool_close(q->pool);
-        gn_quic_free(q->quic);
+        gn_qengine_free(q->quic);
         gn_alloc_free(alloc, q);
         return err;
     }

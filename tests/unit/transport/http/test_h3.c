@@ -182,7 +182,7 @@ static void a_drain_answers_what_is_under_way_and_hands_back_the_rest(void **sta
     gn_h3_sweep(p->server, p->quic.now / 1000, 10000, 10000);
     h3_pair_run(p, GN_SECONDS(1));
     assert_null(p->server); /* closed, with H3_NO_ERROR */
-    assert_int_equal(p->quic.side[0].last[GN_QUIC_CLOSED].app_error, 0x100);
+    assert_int_equal(p->quic.side[0].last[GN_QENGINE_CLOSED].app_error, 0x100);
     assert_true(p->client->type->is_over(p->client));
     h3_pair_finish(p);
 }
@@ -208,7 +208,7 @@ static void a_client_that_takes_back_a_thousand_requests_is_sent_away(void **sta
             h3_pair_run(p, GN_MS(45));
         }
         assert_null(p->server);
-        assert_int_equal(p->quic.side[0].last[GN_QUIC_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
+        assert_int_equal(p->quic.side[0].last[GN_QENGINE_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
         h3_pair_finish(p);
     }
 }
@@ -261,16 +261,17 @@ static void priorities_of_closed_streams_occupy_no_memory(void **state)
     p->config.http.alloc = &memory.alloc;
     assert_true(h3_pair_start(p));
     struct quic_side *client = &p->quic.side[0];
-    assert_int_equal(gn_quic_stream_open_oneway(client->q, &control, client->conn), GN_OK);
-    assert_int_equal(gn_quic_stream_write(client->q, client->conn, control, gn_slice_of("\0\4\0", 3), false), GN_OK);
+    assert_int_equal(gn_qengine_stream_open_oneway(client->q, &control, client->conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(client->q, client->conn, control, gn_slice_of("\0\4\0", 3), false), GN_OK);
     for (unsigned i = 0; i < 1000; i++) {
-        assert_int_equal(gn_quic_stream_open(client->q, &stream, client->conn), GN_OK);
-        assert_int_equal(gn_quic_stream_finish(client->q, client->conn, stream), GN_OK);
+        assert_int_equal(gn_qengine_stream_open(client->q, &stream, client->conn), GN_OK);
+        assert_int_equal(gn_qengine_stream_finish(client->q, client->conn, stream), GN_OK);
         h3_pair_run(p, GN_MS(100));
         const uint8_t update[] = {0x80, 0x0f, 0x07, 0, 5, (uint8_t)(0x40 | stream >> 8), (uint8_t)stream,
                                   'u',  '=',  '1'};
         assert_int_equal(
-            gn_quic_stream_write(client->q, client->conn, control, gn_slice_of(update, sizeof update), false), GN_OK);
+            gn_qengine_stream_write(client->q, client->conn, control, gn_slice_of(update, sizeof update), false),
+            GN_OK);
     }
     assert_in_range(memory.bytes, 0, 100000);
     h3_pair_finish(p);
@@ -343,12 +344,12 @@ static void cheap_heads_that_mean_megabytes_end_the_connection(void **state)
     h3_pair_begin(&pair, 22);
     pair.raw = true;
     assert_true(h3_pair_start(&pair));
-    assert_int_equal(gn_quic_stream_open(me->q, &id, me->conn), GN_OK);
+    assert_int_equal(gn_qengine_stream_open(me->q, &id, me->conn), GN_OK);
     memset(bytes + 7, 0xfe, sizeof bytes - 7); /* x-xss-protection: 1; mode=block */
-    assert_int_equal(gn_quic_stream_write(me->q, me->conn, id, gn_slice_of(bytes, sizeof bytes), true), GN_OK);
+    assert_int_equal(gn_qengine_stream_write(me->q, me->conn, id, gn_slice_of(bytes, sizeof bytes), true), GN_OK);
     h3_pair_run(&pair, GN_SECONDS(1));
-    assert_int_equal(me->events[GN_QUIC_CLOSED], 1);
-    assert_int_equal(me->last[GN_QUIC_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
+    assert_int_equal(me->events[GN_QENGINE_CLOSED], 1);
+    assert_int_equal(me->last[GN_QENGINE_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
     assert_int_equal(pair.requests, 0);
     h3_pair_finish(&pair);
 }

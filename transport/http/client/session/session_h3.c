@@ -177,7 +177,7 @@ static enum gn_err open_h3_request_stream(struct h3_session *h, int64_t *id)
 {
     enum gn_err err = h->core.quic.open(h->core.quic.ctx, id, false);
     if (err == GN_E_FULL)
-        /* This flag is cleared when the event GN_QUIC_STREAMS_MORE reports that more streams can be opened. */
+        /* This flag is cleared when the event GN_QENGINE_STREAMS_MORE reports that more streams can be opened. */
         h->full = true;
     return err == GN_E_CLOSED ? GN_E_FULL : err;
 }
@@ -233,7 +233,7 @@ static bool h3_is_over(const struct gn_session *base)
 
 /* ---- Functions for the driver ---- */
 
-static void reset_by_server(struct h3_session *h, const struct gn_quic_event *e)
+static void reset_by_server(struct h3_session *h, const struct gn_qengine_event *e)
 {
     GN_LIST_FOR (node, &h->mux.streams) {
         struct gn_session_mux_stream *s = GN_CONTAINER_OF(node, struct gn_session_mux_stream, node);
@@ -245,13 +245,13 @@ static void reset_by_server(struct h3_session *h, const struct gn_quic_event *e)
     }
 }
 
-void gn_session_h3_event(struct gn_session *base, const struct gn_quic_event *event)
+void gn_session_h3_event(struct gn_session *base, const struct gn_qengine_event *event)
 {
     struct h3_session *s = h3_session_of(base);
     gn_h3_core_event(&s->core, event);
-    if (event->type == GN_QUIC_STREAMS_MORE)
+    if (event->type == GN_QENGINE_STREAMS_MORE)
         s->full = false;
-    else if (event->type == GN_QUIC_STREAM_RESET && event->stream % 4 == 0)
+    else if (event->type == GN_QENGINE_STREAM_RESET && event->stream % 4 == 0)
         reset_by_server(s, event);
     if (s->core.over)
         gn_session_mux_end_all(&s->mux, GN_E_MALFORMED);

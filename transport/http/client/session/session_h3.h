@@ -14,7 +14,7 @@
  * that HTTP/3 needs. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_session_h3(struct gn_session **out, const struct gn_session_config *config,
                                         const struct gn_h3_quic *quic);
-void gn_session_h3_event(struct gn_session *base, const struct gn_quic_event *event);
+void gn_session_h3_event(struct gn_session *base, const struct gn_qengine_event *event);
 /* Writes as much pending output as QUIC accepts, and calls on_room for streams that have queue space again. */
 void gn_session_h3_write(struct gn_session *base);
 

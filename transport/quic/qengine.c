@@ -1,4 +1,4 @@
-#include "transport/quic/quic.h"
+#include "transport/quic/qengine.h"
 #include "transport/quic/qaddr.h"
 
 #include <sodium.h>
@@ -49,9 +49,9 @@ static uint64_t default_u64(uint64_t value, uint64_t otherwise)
     return value != 0 ? value : otherwise;
 }
 
-static void set_defaults(struct gn_quic_config *c)
+static void set_defaults(struct gn_qengine_config *c)
 {
-    c->conns_max = default_u32(c->conns_max, GN_QUIC_CONNS_DEFAULT);
+    c->conns_max = default_u32(c->conns_max, GN_QENGINE_CONNS_DEFAULT);
     c->half_open_max = default_u32(c->half_open_max, HALF_OPEN_DEFAULT);
     c->retry_above = default_u32(c->retry_above, RETRY_DEFAULT);
     c->initials_per_second = default_u32(c->initials_per_second, INITIALS_DEFAULT);
@@ -63,9 +63,9 @@ static void set_defaults(struct gn_quic_config *c)
     c->stream_window_first = default_u64(c->stream_window_first, STREAM_FIRST_DEFAULT);
     c->send_buffer = default_u64(c->send_buffer, SEND_BUFFER_DEFAULT);
     c->oneway_max = default_u32(c->oneway_max, c->foreign ? FOREIGN_ONEWAY_DEFAULT : 0);
-    c->loopback_payload = c->loopback_payload < GN_QUIC_PAYLOAD       ? GN_QUIC_PAYLOAD
-                          : c->loopback_payload > GN_QUIC_PAYLOAD_MAX ? GN_QUIC_PAYLOAD_MAX
-                                                                      : c->loopback_payload;
+    c->loopback_payload = c->loopback_payload < GN_QENGINE_PAYLOAD       ? GN_QENGINE_PAYLOAD
+                          : c->loopback_payload > GN_QENGINE_PAYLOAD_MAX ? GN_QENGINE_PAYLOAD_MAX
+                                                                         : c->loopback_payload;
     c->idle_timeout = gn_time_min(default_u64(c->idle_timeout, IDLE_DEFAULT), TIME_MAX);
     c->handshake_timeout = gn_time_min(default_u64(c->handshake_timeout, HANDSHAKE_DEFAULT), TIME_MAX);
     c->keep_alive = gn_time_min(c->keep_alive, TIME_MAX);
@@ -73,25 +73,25 @@ static void set_defaults(struct gn_quic_config *c)
 
 static bool timer_before(const struct gn_heap_node *a, const struct gn_heap_node *b)
 {
-    const struct gn_quic_link *x =
-        (const struct gn_quic_link *)(const void *)((const char *)a - offsetof(struct gn_quic_link, timer));
-    const struct gn_quic_link *y =
-        (const struct gn_quic_link *)(const void *)((const char *)b - offsetof(struct gn_quic_link, timer));
+    const struct gn_qengine_link *x =
+        (const struct gn_qengine_link *)(const void *)((const char *)a - offsetof(struct gn_qengine_link, timer));
+    const struct gn_qengine_link *y =
+        (const struct gn_qengine_link *)(const void *)((const char *)b - offsetof(struct gn_qengine_link, timer));
 
     return x->deadline != y->deadline ? x->deadline < y->deadline : x->id < y->id;
 }
 
-static void init_tables(struct gn_quic *q, gn_time_us now)
+static void init_tables(struct gn_qengine *q, gn_time_us now)
 {
-    const struct gn_quic_config *c = &q->config;
+    const struct gn_qengine_config *c = &q->config;
     uint8_t hash_key[16];
 
     /* The table also holds closing and draining connections, of which there are at most conns_max. */
-    gn_map_init(&q->links, q->alloc, sizeof(gn_quic_conn), sizeof(struct gn_quic_link *), 0);
-    gn_map_init(&q->cids, q->alloc, sizeof(struct gn_quic_cid_key), sizeof(struct gn_quic_link *), 0);
+    gn_map_init(&q->links, q->alloc, sizeof(gn_qengine_conn), sizeof(struct gn_qengine_link *), 0);
+    gn_map_init(&q->cids, q->alloc, sizeof(struct gn_qengine_cid_key), sizeof(struct gn_qengine_link *), 0);
     gn_rng_bytes(&q->rng, hash_key, sizeof hash_key);
     gn_map_set_hash_key(&q->cids, hash_key);
-    gn_map_init(&q->tokens, q->alloc, NGTCP2_STATELESS_RESET_TOKENLEN, sizeof(struct gn_quic_link *), 0);
+    gn_map_init(&q->tokens, q->alloc, NGTCP2_STATELESS_RESET_TOKENLEN, sizeof(struct gn_qengine_link *), 0);
     gn_map_set_hash_key(&q->tokens, hash_key);
     gn_list_init(&q->ready);
     gn_list_init(&q->event_links);
@@ -107,9 +107,9 @@ static void init_tables(struct gn_quic *q, gn_time_us now)
     gn_qticket_init(&q->tickets, q->alloc, c->tickets_max);
 }
 
-enum gn_err gn_quic_new(struct gn_quic **out, const struct gn_quic_config *config, gn_time_us now)
+enum gn_err gn_qengine_new(struct gn_qengine **out, const struct gn_qengine_config *config, gn_time_us now)
 {
-    struct gn_quic *q = gn_alloc_zeroed(config->alloc, 1, sizeof *q);
+    struct gn_qengine *q = gn_alloc_zeroed(config->alloc, 1, sizeof *q);
 
     if (!q) {
         return GN_E_NO_MEMORY;
@@ -137,7 +137,7 @@ enum gn_err gn_quic_new(struct gn_quic **out, const struct gn_quic_config *confi
     return GN_OK;
 }
 
-static void free_nodes(const struct gn_quic *q, struct gn_list *list, size_t offset)
+static void free_nodes(const struct gn_qengine *q, struct gn_list *list, size_t offset)
 {
     struct gn_list_node *n;
 
@@ -146,7 +146,7 @@ static void free_nodes(const struct gn_quic *q, struct gn_list *list, size_t off
     }
 }
 
-void gn_quic_free(struct gn_quic *q)
+void gn_qengine_free(struct gn_qengine *q)
 {
     uint32_t cursor = 0;
     void *value = NULL;
@@ -155,10 +155,10 @@ void gn_quic_free(struct gn_quic *q)
         return;
     }
     while (gn_map_next(&q->links, &cursor, NULL, &value)) {
-        gn_qend_forget(*(struct gn_quic_link **)value);
+        gn_qend_forget(*(struct gn_qengine_link **)value);
     }
     gn_qevent_release(q);
-    free_nodes(q, &q->released, offsetof(struct gn_quic_segment, node));
+    free_nodes(q, &q->released, offsetof(struct gn_qengine_segment, node));
     free_nodes(q, &q->replies, offsetof(struct gn_qreceive_reply, node));
     gn_qstream_trim(q);
     gn_alloc_free(q->alloc, q->stash);
@@ -176,44 +176,44 @@ void gn_quic_free(struct gn_quic *q)
     gn_alloc_free(alloc, q);
 }
 
-const struct gn_id *gn_quic_id(const struct gn_quic *q)
+const struct gn_id *gn_qengine_id(const struct gn_qengine *q)
 {
     return &q->id;
 }
 
 /* Returns a time that never decreases. ngtcp2 requires this, but callers read the clock at different points of a
  * loop iteration. */
-static gn_time_us advance_clock(struct gn_quic *q, gn_time_us now)
+static gn_time_us advance_clock(struct gn_qengine *q, gn_time_us now)
 {
     q->now = gn_time_max(q->now, now);
     return q->now;
 }
 
-void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now)
+void gn_qengine_receive(struct gn_qengine *q, const struct gn_udp_packet *packet, gn_time_us now)
 {
     gn_qreceive_packet(q, packet, advance_clock(q, now));
     gn_qmemory_enforce(q);
 }
 
-bool gn_quic_send(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
+bool gn_qengine_send(struct gn_qengine *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
     return gn_qsend_train(q, out, buf, cap, advance_clock(q, now));
 }
 
-bool gn_quic_next_event(struct gn_quic *q, struct gn_quic_event *out)
+bool gn_qengine_next_event(struct gn_qengine *q, struct gn_qengine_event *out)
 {
     return gn_qevent_next(q, out);
 }
 
-gn_time_us gn_quic_deadline(const struct gn_quic *q)
+gn_time_us gn_qengine_deadline(const struct gn_qengine *q)
 {
     struct gn_heap_node *n = gn_heap_peek(&q->timers);
 
-    return n ? GN_CONTAINER_OF(n, struct gn_quic_link, timer)->deadline : GN_TIME_NEVER;
+    return n ? GN_CONTAINER_OF(n, struct gn_qengine_link, timer)->deadline : GN_TIME_NEVER;
 }
 
 /* Resumes the connection's streams if the delay that the bandwidth budget imposed has passed. */
-static void end_hold(struct gn_quic_link *link, gn_time_us now)
+static void end_hold(struct gn_qengine_link *link, gn_time_us now)
 {
     uint32_t cursor = 0;
     void *value = NULL;
@@ -223,32 +223,32 @@ static void end_hold(struct gn_quic_link *link, gn_time_us now)
     }
     link->held_until = 0;
     while (gn_map_next(&link->streams, &cursor, NULL, &value)) {
-        gn_qwindow_resume(*(struct gn_quic_stream **)value);
+        gn_qwindow_resume(*(struct gn_qstream **)value);
     }
 }
 
-void gn_quic_expire(struct gn_quic *q, gn_time_us now)
+void gn_qengine_expire(struct gn_qengine *q, gn_time_us now)
 {
     struct gn_heap_node *n;
 
     now = advance_clock(q, now);
     while ((n = gn_heap_peek(&q->timers)) != NULL) {
-        struct gn_quic_link *link = GN_CONTAINER_OF(n, struct gn_quic_link, timer);
+        struct gn_qengine_link *link = GN_CONTAINER_OF(n, struct gn_qengine_link, timer);
 
         if (link->deadline > now) {
             return;
         }
-        if (link->state == GN_QUIC_CLOSING && gn_list_is_linked(&link->ready_node)) {
-            gn_qtimer_stop(link); /* CONNECTION_CLOSE must be sent first. gn_quic_send restarts the timer. */
+        if (link->state == GN_QENGINE_CLOSING && gn_list_is_linked(&link->ready_node)) {
+            gn_qtimer_stop(link); /* CONNECTION_CLOSE must be sent first. gn_qengine_send restarts the timer. */
             continue;
         }
-        if (link->state != GN_QUIC_LIVE) {
+        if (link->state != GN_QENGINE_LIVE) {
             gn_qend_expire(link);
             continue;
         }
-        gn_qtimer_stop(link); /* The timer is restarted later, by gn_quic_send. */
-        const bool due = ngtcp2_conn_get_expiry(link->conn) <= gn_quic_ts(now);
-        const int rv = due ? ngtcp2_conn_handle_expiry(link->conn, gn_quic_ts(now)) : 0;
+        gn_qtimer_stop(link); /* The timer is restarted later, by gn_qengine_send. */
+        const bool due = ngtcp2_conn_get_expiry(link->conn) <= gn_qengine_ts(now);
+        const int rv = due ? ngtcp2_conn_handle_expiry(link->conn, gn_qengine_ts(now)) : 0;
 
         if (rv != 0) {
             gn_qend_by(link, rv, now);
@@ -265,10 +265,10 @@ static bool is_dialable(const struct gn_addr *remote)
     return gn_addr_is_usable(remote) || gn_addr_is_relayed(remote);
 }
 
-static enum gn_err dial_addr(struct gn_quic *q, gn_quic_conn *out, const struct gn_qconn_target *target,
+static enum gn_err dial_addr(struct gn_qengine *q, gn_qengine_conn *out, const struct gn_qconn_target *target,
                              const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
-    struct gn_quic_link *link;
+    struct gn_qengine_link *link;
     const struct gn_addr any = {.family = remote->family};
 
     if (!is_dialable(remote) || (local && local->family != remote->family)) {
@@ -290,7 +290,7 @@ static enum gn_err dial_addr(struct gn_quic *q, gn_quic_conn *out, const struct 
     return err;
 }
 
-static enum gn_err dial_node(struct gn_quic *q, gn_quic_conn *out, const struct gn_qconn_target *target,
+static enum gn_err dial_node(struct gn_qengine *q, gn_qengine_conn *out, const struct gn_qconn_target *target,
                              const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
     if (q->config.foreign) {
@@ -300,20 +300,20 @@ static enum gn_err dial_node(struct gn_quic *q, gn_quic_conn *out, const struct 
                                                                      : dial_addr(q, out, target, remote, local, now);
 }
 
-enum gn_err gn_quic_dial(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id, const struct gn_addr *remote,
-                         const struct gn_addr *local, gn_time_us now)
+enum gn_err gn_qengine_dial(struct gn_qengine *q, gn_qengine_conn *out, const struct gn_id *id,
+                            const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
     return dial_node(q, out, &(struct gn_qconn_target){.id = id}, remote, local, now);
 }
 
-enum gn_err gn_quic_dial_small(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id,
-                               const struct gn_addr *remote, gn_time_us now)
+enum gn_err gn_qengine_dial_small(struct gn_qengine *q, gn_qengine_conn *out, const struct gn_id *id,
+                                  const struct gn_addr *remote, gn_time_us now)
 {
     return dial_node(q, out, &(struct gn_qconn_target){.id = id, .small = true}, remote, NULL, now);
 }
 
-enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out, const char *host, const struct gn_addr *remote,
-                              const struct gn_addr *local, gn_time_us now)
+enum gn_err gn_qengine_dial_host(struct gn_qengine *q, gn_qengine_conn *out, const char *host,
+                                 const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
     const struct gn_qconn_target target = {.host = host};
     const size_t len = strlen(host);
@@ -324,12 +324,12 @@ enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out, const char *
     return len == 0 || len > HOST_MAX ? GN_E_INVALID : dial_addr(q, out, &target, remote, local, now);
 }
 
-void gn_quic_set_keyed(struct gn_quic *q, bool has_network_key)
+void gn_qengine_set_keyed(struct gn_qengine *q, bool has_network_key)
 {
     q->has_network_key = has_network_key;
 }
 
-void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred)
+void gn_qengine_set_foreign(struct gn_qengine *q, struct gn_tls_cred *cred)
 {
     GN_CHECK(q->config.foreign && cred);
     struct gn_tls_cred *old = q->config.foreign;
@@ -338,14 +338,14 @@ void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred)
     gn_tls_cred_free(old);
 }
 
-static struct gn_quic_link *find_live_link(const struct gn_quic *q, gn_quic_conn conn)
+static struct gn_qengine_link *find_live_link(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    struct gn_quic_link *link = gn_qconn_find(q, conn);
+    struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
-    return link && link->state == GN_QUIC_LIVE ? link : NULL;
+    return link && link->state == GN_QENGINE_LIVE ? link : NULL;
 }
 
-static void close_quic_link(struct gn_quic_link *link, uint64_t app_error, gn_time_us now)
+static void close_quic_link(struct gn_qengine_link *link, uint64_t app_error, gn_time_us now)
 {
     struct gn_qend end = {.err = GN_E_CANCELLED, .drop_streams = true};
 
@@ -354,9 +354,9 @@ static void close_quic_link(struct gn_quic_link *link, uint64_t app_error, gn_ti
     gn_qend_link(link, &end, now);
 }
 
-enum gn_err gn_quic_close(struct gn_quic *q, gn_quic_conn conn, uint64_t app_error, gn_time_us now)
+enum gn_err gn_qengine_close(struct gn_qengine *q, gn_qengine_conn conn, uint64_t app_error, gn_time_us now)
 {
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
 
     if (!link) {
         return GN_E_CLOSED;
@@ -365,21 +365,21 @@ enum gn_err gn_quic_close(struct gn_quic *q, gn_quic_conn conn, uint64_t app_err
     return GN_OK;
 }
 
-void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now)
+void gn_qengine_drain(struct gn_qengine *q, uint64_t app_error, gn_time_us now)
 {
     uint32_t cursor = 0;
     void *value = NULL;
 
     q->draining = true;
     while (gn_map_next(&q->links, &cursor, NULL, &value)) {
-        close_quic_link(*(struct gn_quic_link **)value, app_error, advance_clock(q, now));
+        close_quic_link(*(struct gn_qengine_link **)value, app_error, advance_clock(q, now));
     }
 }
 
 /* Gives every new path a local port of its own, which the driver ignores. ngtcp2 migrates only to another local
  * address. From version 1.12, it also returns to a recent path without validating it and without any report. */
-static enum gn_err start_migration(struct gn_quic_link *link, const struct gn_addr *remote, const struct gn_addr *local,
-                                   bool dead, gn_time_us now)
+static enum gn_err start_migration(struct gn_qengine_link *link, const struct gn_addr *remote,
+                                   const struct gn_addr *local, bool dead, gn_time_us now)
 {
     struct gn_addr source = *local;
     struct gn_qaddr_path path;
@@ -389,7 +389,7 @@ static enum gn_err start_migration(struct gn_quic_link *link, const struct gn_ad
     }
     source.port = (uint16_t)(link->last_port % UINT16_MAX + 1U);
     gn_qaddr_path_set(&path, &source, remote);
-    const ngtcp2_tstamp ts = gn_quic_ts(advance_clock(link->q, now));
+    const ngtcp2_tstamp ts = gn_qengine_ts(advance_clock(link->q, now));
     const int rv = dead ? ngtcp2_conn_initiate_immediate_migration(link->conn, &path.path, ts)
                         : ngtcp2_conn_initiate_migration(link->conn, &path.path, ts);
 
@@ -409,7 +409,7 @@ static enum gn_err start_migration(struct gn_quic_link *link, const struct gn_ad
 }
 
 /* Returns true if the caller gave `local` for the validated path, or for the path that ngtcp2 is already using. */
-static bool is_current_source(const struct gn_quic_link *link, const struct gn_addr *local)
+static bool is_current_source(const struct gn_qengine_link *link, const struct gn_addr *local)
 {
     struct gn_addr current;
 
@@ -417,11 +417,11 @@ static bool is_current_source(const struct gn_quic_link *link, const struct gn_a
     return gn_addr_eq(local, &link->given) || (current.port == link->last_port && gn_addr_eq(local, &link->last_given));
 }
 
-enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
-                            const struct gn_addr *local, bool dead, gn_time_us now)
+enum gn_err gn_qengine_migrate(struct gn_qengine *q, gn_qengine_conn conn, const struct gn_addr *remote,
+                               const struct gn_addr *local, bool dead, gn_time_us now)
 {
     const struct gn_addr any = {.family = remote->family};
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
 
     if (!link) {
         return GN_E_CLOSED;
@@ -435,18 +435,18 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
     return is_current_source(link, local) ? GN_E_INVALID : start_migration(link, remote, local, dead, now);
 }
 
-enum gn_err gn_quic_restart_path(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
-                                 const struct gn_addr *local, gn_time_us now)
+enum gn_err gn_qengine_restart_path(struct gn_qengine *q, gn_qengine_conn conn, const struct gn_addr *remote,
+                                    const struct gn_addr *local, gn_time_us now)
 {
     const struct gn_addr any = {.family = remote->family};
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
 
     return link ? start_migration(link, remote, local ? local : &any, true, now) : GN_E_CLOSED;
 }
 
-enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn)
+enum gn_err gn_qengine_conn_info(const struct gn_qengine *q, struct gn_qengine_info *out, gn_qengine_conn conn)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     memset(out, 0, sizeof *out);
     if (!link) {
@@ -458,7 +458,7 @@ enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out,
     out->inbound = link->inbound;
     out->connected = link->connected;
     out->resumed = link->resumed;
-    out->closing = link->state != GN_QUIC_LIVE;
+    out->closing = link->state != GN_QENGINE_LIVE;
     out->streams = gn_map_len(&link->streams);
     out->heard_at = link->heard_at;
     out->bytes_sent = link->bytes_sent;
@@ -476,30 +476,30 @@ enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out,
     return GN_OK;
 }
 
-gn_time_us gn_quic_awaited_at(const struct gn_quic *q, gn_quic_conn conn)
+gn_time_us gn_qengine_awaited_at(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     return link ? link->awaited_at : 0;
 }
 
-bool gn_quic_is_confirmed(const struct gn_quic *q, gn_quic_conn conn)
+bool gn_qengine_is_confirmed(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     return link && (link->inbound ? link->connected : link->confirmed);
 }
 
-gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn)
+gn_time_us gn_qengine_pto(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     return link && link->conn ? ngtcp2_conn_get_pto(link->conn) / NGTCP2_MICROSECONDS : 0;
 }
 
-enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user)
+enum gn_err gn_qengine_set_user(struct gn_qengine *q, gn_qengine_conn conn, void *user)
 {
-    struct gn_quic_link *link = gn_qconn_find(q, conn);
+    struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
     if (!link) {
         return GN_E_CLOSED;
@@ -510,7 +510,7 @@ enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user)
 
 /* Returns the smaller of both sides' idle timeouts (RFC 9000 section 10.1), or the local timeout during the
  * handshake. */
-static gn_time_us agreed_idle_timeout(const struct gn_quic_link *link)
+static gn_time_us agreed_idle_timeout(const struct gn_qengine_link *link)
 {
     const ngtcp2_transport_params *peer = link->connected ? ngtcp2_conn_get_remote_transport_params(link->conn) : NULL;
     const gn_time_us own = link->q->config.idle_timeout;
@@ -518,9 +518,9 @@ static gn_time_us agreed_idle_timeout(const struct gn_quic_link *link)
     return peer && peer->max_idle_timeout > 0 ? gn_time_min(own, peer->max_idle_timeout / NGTCP2_MICROSECONDS) : own;
 }
 
-enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time_us interval)
+enum gn_err gn_qengine_set_keep_alive(struct gn_qengine *q, gn_qengine_conn conn, gn_time_us interval)
 {
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_qengine_link *link = find_live_link(q, conn);
 
     if (!link) {
         return GN_E_CLOSED;
@@ -533,12 +533,12 @@ enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time
     return GN_OK;
 }
 
-void gn_quic_counters(const struct gn_quic *q, struct gn_quic_counters *out)
+void gn_qengine_counters(const struct gn_qengine *q, struct gn_qengine_counters *out)
 {
     *out = q->counters;
 }
 
-uint32_t gn_quic_conns(const struct gn_quic *q)
+uint32_t gn_qengine_conns(const struct gn_qengine *q)
 {
     return q->live;
 }

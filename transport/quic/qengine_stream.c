@@ -2,24 +2,25 @@
 
 #include "base/check.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qengine.h"
+#include "transport/quic/qengine_stream.h"
 #include "transport/quic/qstream.h"
-#include "transport/quic/quic.h"
-#include "transport/quic/quic_stream.h"
 #include "transport/quic/qwindow.h"
 
 /* A reset stream may outlast the idle timeout by this long, so that a connection survives the same outages. */
 #define STUCK_MARGIN GN_SECONDS(10)
 
-static struct gn_quic_link *find_stream_link(const struct gn_quic *q, gn_quic_conn conn)
+static struct gn_qengine_link *find_stream_link(const struct gn_qengine *q, gn_qengine_conn conn)
 {
-    struct gn_quic_link *link = gn_qconn_find(q, conn);
+    struct gn_qengine_link *link = gn_qconn_find(q, conn);
 
-    return link && link->state == GN_QUIC_LIVE ? link : NULL;
+    return link && link->state == GN_QENGINE_LIVE ? link : NULL;
 }
 
-static enum gn_err find_live_stream(const struct gn_quic *q, struct gn_quic_stream **out, gn_quic_conn conn, int64_t id)
+static enum gn_err find_live_stream(const struct gn_qengine *q, struct gn_qstream **out, gn_qengine_conn conn,
+                                    int64_t id)
 {
-    const struct gn_quic_link *link = find_stream_link(q, conn);
+    const struct gn_qengine_link *link = find_stream_link(q, conn);
 
     *out = link ? gn_qstream_find(link, id) : NULL;
     if (!link) {
@@ -28,10 +29,10 @@ static enum gn_err find_live_stream(const struct gn_quic *q, struct gn_quic_stre
     return *out ? GN_OK : GN_E_NOT_FOUND;
 }
 
-static enum gn_err open_stream(struct gn_quic *q, int64_t *out, gn_quic_conn conn, bool oneway)
+static enum gn_err open_stream(struct gn_qengine *q, int64_t *out, gn_qengine_conn conn, bool oneway)
 {
-    struct gn_quic_link *link = find_stream_link(q, conn);
-    struct gn_quic_stream *s;
+    struct gn_qengine_link *link = find_stream_link(q, conn);
+    struct gn_qstream *s;
     int64_t id = -1;
 
     if (!link) {
@@ -59,17 +60,17 @@ static enum gn_err open_stream(struct gn_quic *q, int64_t *out, gn_quic_conn con
     return GN_OK;
 }
 
-enum gn_err gn_quic_stream_open(struct gn_quic *q, int64_t *out, gn_quic_conn conn)
+enum gn_err gn_qengine_stream_open(struct gn_qengine *q, int64_t *out, gn_qengine_conn conn)
 {
     return open_stream(q, out, conn, false);
 }
 
-enum gn_err gn_quic_stream_open_oneway(struct gn_quic *q, int64_t *out, gn_quic_conn conn)
+enum gn_err gn_qengine_stream_open_oneway(struct gn_qengine *q, int64_t *out, gn_qengine_conn conn)
 {
     return open_stream(q, out, conn, true);
 }
 
-static enum gn_err may_write(struct gn_quic_stream *s)
+static enum gn_err may_write(struct gn_qstream *s)
 {
     if (s->stopped) {
         return GN_E_CANCELLED;
@@ -84,21 +85,22 @@ static enum gn_err may_write(struct gn_quic_stream *s)
     return GN_OK;
 }
 
-static void wake_stream(struct gn_quic_stream *s)
+static void wake_stream(struct gn_qstream *s)
 {
     gn_qstream_wake(s);
     gn_qconn_wake(s->link);
 }
 
-enum gn_err gn_quic_stream_write(struct gn_quic *q, gn_quic_conn conn, int64_t stream, struct gn_slice data, bool fin)
+enum gn_err gn_qengine_stream_write(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, struct gn_slice data,
+                                    bool fin)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
         return err;
     }
-    if (data.len > GN_QUIC_WRITE_MAX) {
+    if (data.len > GN_QENGINE_WRITE_MAX) {
         return GN_E_LIMIT;
     }
     err = may_write(s);
@@ -116,10 +118,10 @@ enum gn_err gn_quic_stream_write(struct gn_quic *q, gn_quic_conn conn, int64_t s
     return GN_OK;
 }
 
-enum gn_err gn_quic_stream_write_pieces(struct gn_quic *q, gn_quic_conn conn, int64_t stream,
-                                        const struct gn_slice *pieces, size_t len, bool fin)
+enum gn_err gn_qengine_stream_write_pieces(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream,
+                                           const struct gn_slice *pieces, size_t len, bool fin)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     enum gn_err err = find_live_stream(q, &s, conn, stream);
     size_t total = 0;
 
@@ -129,7 +131,7 @@ enum gn_err gn_quic_stream_write_pieces(struct gn_quic *q, gn_quic_conn conn, in
     for (size_t i = 0; i < len; i++) {
         total += pieces[i].len;
     }
-    err = total > GN_QUIC_WRITE_MAX ? GN_E_LIMIT : may_write(s);
+    err = total > GN_QENGINE_WRITE_MAX ? GN_E_LIMIT : may_write(s);
     for (size_t i = 0; err == GN_OK && i < len; i++) {
         err = pieces[i].len > 0 ? gn_qstream_append(s, pieces[i]) : GN_OK;
     }
@@ -142,15 +144,16 @@ enum gn_err gn_quic_stream_write_pieces(struct gn_quic *q, gn_quic_conn conn, in
     return GN_OK;
 }
 
-enum gn_err gn_quic_stream_lend(struct gn_quic *q, gn_quic_conn conn, int64_t stream, struct gn_slice data, void *token)
+enum gn_err gn_qengine_stream_lend(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, struct gn_slice data,
+                                   void *token)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
         return err;
     }
-    if (data.len > GN_QUIC_WRITE_MAX || data.len == 0) {
+    if (data.len > GN_QENGINE_WRITE_MAX || data.len == 0) {
         return data.len == 0 ? GN_E_INVALID : GN_E_LIMIT;
     }
     err = may_write(s);
@@ -165,9 +168,9 @@ enum gn_err gn_quic_stream_lend(struct gn_quic *q, gn_quic_conn conn, int64_t st
     return GN_OK;
 }
 
-enum gn_err gn_quic_stream_finish(struct gn_quic *q, gn_quic_conn conn, int64_t stream)
+enum gn_err gn_qengine_stream_finish(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     const enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
@@ -184,9 +187,9 @@ enum gn_err gn_quic_stream_finish(struct gn_quic *q, gn_quic_conn conn, int64_t 
     return GN_OK;
 }
 
-uint64_t gn_quic_stream_room(const struct gn_quic *q, gn_quic_conn conn, int64_t stream)
+uint64_t gn_qengine_stream_room(const struct gn_qengine *q, gn_qengine_conn conn, int64_t stream)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
 
     if (find_live_stream(q, &s, conn, stream) != GN_OK || s->out_over || s->forgotten || s->fin_wanted) {
         return 0;
@@ -197,18 +200,19 @@ uint64_t gn_quic_stream_room(const struct gn_quic *q, gn_quic_conn conn, int64_t
     return used < max ? max - used : 0;
 }
 
-uint64_t gn_quic_stream_unacked(const struct gn_quic *q, uint64_t *in_flight, gn_quic_conn conn, int64_t stream)
+uint64_t gn_qengine_stream_unacked(const struct gn_qengine *q, uint64_t *in_flight, gn_qengine_conn conn,
+                                   int64_t stream)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     const bool sending = find_live_stream(q, &s, conn, stream) == GN_OK && !s->out_over && !s->forgotten;
 
     *in_flight = sending ? s->sent - s->acked : 0;
     return sending ? s->queued - s->acked : 0;
 }
 
-enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t bytes)
+enum gn_err gn_qengine_stream_consume(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t bytes)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     const enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
@@ -226,9 +230,9 @@ enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t
     return GN_OK;
 }
 
-void gn_quic_stream_widen(struct gn_quic *q, gn_quic_conn conn, int64_t stream)
+void gn_qengine_stream_widen(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
 
     if (find_live_stream(q, &s, conn, stream) == GN_OK) {
         gn_qwindow_widen(s);
@@ -236,9 +240,9 @@ void gn_quic_stream_widen(struct gn_quic *q, gn_quic_conn conn, int64_t stream)
     }
 }
 
-enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error)
+enum gn_err gn_qengine_stream_reset(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t app_error)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     const enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
@@ -253,14 +257,14 @@ enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t s
     return GN_OK;
 }
 
-bool gn_quic_has_stuck_stream(struct gn_quic *q, gn_quic_conn conn, gn_time_us now)
+bool gn_qengine_has_stuck_stream(struct gn_qengine *q, gn_qengine_conn conn, gn_time_us now)
 {
-    const struct gn_quic_link *link = find_stream_link(q, conn);
+    const struct gn_qengine_link *link = find_stream_link(q, conn);
     uint32_t cursor = 0;
     void *value = NULL;
 
     while (link && link->unacked > 0 && gn_map_next(&link->streams, &cursor, NULL, &value)) {
-        struct gn_quic_stream *s = *(struct gn_quic_stream **)value;
+        struct gn_qstream *s = *(struct gn_qstream **)value;
 
         if (!s->out_over || s->forgotten || s->acked == s->queued || ngtcp2_conn_is_local_stream(link->conn, s->id)) {
             continue;
@@ -273,9 +277,9 @@ bool gn_quic_has_stuck_stream(struct gn_quic *q, gn_quic_conn conn, gn_time_us n
     return false;
 }
 
-enum gn_err gn_quic_stream_stop(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error)
+enum gn_err gn_qengine_stream_stop(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t app_error)
 {
-    struct gn_quic_stream *s;
+    struct gn_qstream *s;
     const enum gn_err err = find_live_stream(q, &s, conn, stream);
 
     if (err != GN_OK) {
@@ -292,10 +296,10 @@ enum gn_err gn_quic_stream_stop(struct gn_quic *q, gn_quic_conn conn, int64_t st
     return GN_OK;
 }
 
-enum gn_err gn_quic_stream_set_user(struct gn_quic *q, gn_quic_conn conn, int64_t stream, void *user)
+enum gn_err gn_qengine_stream_set_user(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, void *user)
 {
-    const struct gn_quic_link *link = gn_qconn_find(q, conn);
-    struct gn_quic_stream *s = link ? gn_qstream_find(link, stream) : NULL;
+    const struct gn_qengine_link *link = gn_qconn_find(q, conn);
+    struct gn_qstream *s = link ? gn_qstream_find(link, stream) : NULL;
 
     if (!s) {
         return link ? GN_E_NOT_FOUND : GN_E_CLOSED;
