@@ -125,6 +125,11 @@ static void quic_end_stream(void *ctx, int64_t stream, uint64_t code)
     GN_CHECK(code != 0);
 }
 
+static void quic_set_urgency(void *, int64_t, uint32_t urgency)
+{
+    GN_CHECK(urgency <= GN_QENGINE_URGENCY_MAX);
+}
+
 static void quic_close(void *ctx, uint64_t code)
 {
     struct app *a = ctx;
@@ -152,7 +157,8 @@ static struct gn_h3 *new_engine(struct app *a)
                  .consume = quic_consume,
                  .stop = quic_end_stream,
                  .reset = quic_end_stream,
-                 .close = quic_close},
+                 .close = quic_close,
+                 .set_urgency = quic_set_urgency},
         .streams_max = STREAMS_MAX,
     };
     const enum gn_err err = gn_h3_new(&h, &config);

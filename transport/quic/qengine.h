@@ -94,7 +94,8 @@ struct gn_qengine_config {
      * MiB, and grows with the bandwidth-delay product up to 32 MiB. */
     uint64_t send_buffer;
     /* Limit on the written but unacknowledged bytes per connection (default: no limit). Above this limit,
-     * gn_qengine_stream_room allows each stream only a sixteenth of send_buffer. */
+     * gn_qengine_stream_room allows each stream only a sixteenth of send_buffer. The bytes of less urgent streams do
+     * not count against a stream. */
     uint64_t conn_send_buffer;
     gn_time_us idle_timeout;      /* A connection closes after this much silence (default 30 s). */
     gn_time_us keep_alive;        /* A PING is sent after this much silence (default: never). */
@@ -335,6 +336,11 @@ enum gn_err gn_qengine_stream_consume(struct gn_qengine *q, gn_qengine_conn conn
 enum gn_err gn_qengine_stream_reset(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t app_error);
 /* Asks the peer to stop sending, with STOP_SENDING and `app_error`. Data that still arrives is discarded. */
 enum gn_err gn_qengine_stream_stop(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t app_error);
+/* Sets the stream's urgency (RFC 9218). Streams with a lower number send first, and equal ones take turns. Numbers
+ * above GN_QENGINE_URGENCY_MAX count as that value. */
+void gn_qengine_stream_set_urgency(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint32_t urgency);
+#define GN_QENGINE_URGENCY_DEFAULT 3U
+#define GN_QENGINE_URGENCY_MAX 7U
 /* Sets the pointer that the stream's events carry in stream_user. */
 enum gn_err gn_qengine_stream_set_user(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, void *user);
 

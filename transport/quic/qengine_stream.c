@@ -296,6 +296,15 @@ enum gn_err gn_qengine_stream_stop(struct gn_qengine *q, gn_qengine_conn conn, i
     return GN_OK;
 }
 
+void gn_qengine_stream_set_urgency(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint32_t urgency)
+{
+    struct gn_qstream *s;
+
+    if (find_live_stream(q, &s, conn, stream) == GN_OK) {
+        gn_qstream_set_urgency(s, urgency < GN_QENGINE_URGENCY_MAX ? urgency : GN_QENGINE_URGENCY_MAX);
+    }
+}
+
 enum gn_err gn_qengine_stream_set_user(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, void *user)
 {
     const struct gn_qengine_link *link = gn_qconn_find(q, conn);

@@ -158,13 +158,13 @@ static void stash_packet(struct gn_qengine *q, const struct packet *p, size_t le
     train_of(&q->stash_train, p, len);
 }
 
-/* Moves the first stream to the end of the send list, so that a long transfer does not delay a short response. */
+/* Lets streams of equal urgency take turns, so that a long transfer does not delay a short response. */
 static void rotate_streams(struct gn_qengine_link *link)
 {
     struct gn_list_node *n = gn_list_pop_front(&link->sendable);
 
     if (n) {
-        gn_list_push_back(&link->sendable, n);
+        gn_qstream_enqueue(GN_CONTAINER_OF(n, struct gn_qstream, send_node));
     }
 }
 

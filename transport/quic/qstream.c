@@ -20,6 +20,18 @@ static struct gn_qengine_segment *segment_of(struct gn_list_node *n)
     return n ? GN_CONTAINER_OF(n, struct gn_qengine_segment, node) : NULL;
 }
 
+static void add_unacked(struct gn_qstream *s, uint64_t len)
+{
+    s->link->unacked += len;
+    s->link->unacked_by_urgency[s->urgency] += len;
+}
+
+static void remove_unacked(struct gn_qstream *s, uint64_t len)
+{
+    s->link->unacked -= len;
+    s->link->unacked_by_urgency[s->urgency] -= len;
+}
+
 enum gn_err gn_qstream_new(struct gn_qengine_link *link, struct gn_qstream **out, int64_t id)
 {
     struct gn_qstream *s = gn_alloc_zeroed(link->q->alloc, 1, sizeof *s);
@@ -29,6 +41,7 @@ enum gn_err gn_qstream_new(struct gn_qengine_link *link, struct gn_qstream **out
     }
     s->id = id;
     s->link = link;
+    s->urgency = GN_QENGINE_URGENCY_DEFAULT;
     gn_list_init(&s->segments);
     gn_list_init(&s->chunks);
     const enum gn_err err = gn_map_set(&link->streams, &id, &s);
@@ -102,7 +115,7 @@ void gn_qstream_end_output(struct gn_qstream *s)
 
         s->cursor = gn_list_next(&s->segments, s->cursor);
         s->queued -= unsent;
-        s->link->unacked -= unsent;
+        remove_unacked(s, unsent);
         segment->len -= unsent;
         if (segment->len == 0) {
             release_segment(s->link->q, segment);
@@ -116,7 +129,7 @@ void gn_qstream_drop_output(struct gn_qstream *s)
         release_segment(s->link->q, segment_of(gn_list_first(&s->segments)));
     }
     s->cursor = NULL;
-    s->link->unacked -= s->queued - s->acked;
+    remove_unacked(s, s->queued - s->acked);
     s->acked = s->queued;
     s->out_over = true;
     gn_list_remove(&s->send_node);
@@ -201,7 +214,7 @@ enum gn_err gn_qstream_append(struct gn_qstream *s, struct gn_slice data)
         add_segment(s, segment_of(n));
     }
     s->queued += data.len;
-    s->link->unacked += data.len;
+    add_unacked(s, data.len);
     return GN_OK;
 fail:
     for (struct gn_list_node *n; (n = gn_list_pop_front(&fresh)) != NULL;) {
@@ -222,8 +235,23 @@ enum gn_err gn_qstream_lend(struct gn_qstream *s, struct gn_slice data, void *to
     segment->token = token;
     add_segment(s, segment);
     s->queued += data.len;
-    s->link->unacked += data.len;
+    add_unacked(s, data.len);
     return GN_OK;
+}
+
+void gn_qstream_enqueue(struct gn_qstream *s)
+{
+    struct gn_list *list = &s->link->sendable;
+    struct gn_list_node *n = gn_list_last(list);
+
+    while (n && GN_CONTAINER_OF(n, struct gn_qstream, send_node)->urgency > s->urgency) {
+        n = gn_list_prev(list, n);
+    }
+    if (n) {
+        gn_list_insert_before(n->next, &s->send_node);
+    } else {
+        gn_list_push_front(list, &s->send_node);
+    }
 }
 
 void gn_qstream_wake(struct gn_qstream *s)
@@ -231,8 +259,18 @@ void gn_qstream_wake(struct gn_qstream *s)
     const bool wants = s->cursor != NULL || (s->fin_wanted && !s->fin_sent);
 
     if (wants && !s->out_over && !s->forgotten && !gn_list_is_linked(&s->send_node)) {
-        gn_list_push_back(&s->link->sendable, &s->send_node);
+        gn_qstream_enqueue(s);
     }
+}
+
+void gn_qstream_set_urgency(struct gn_qstream *s, uint32_t urgency)
+{
+    GN_CHECK(urgency <= GN_QENGINE_URGENCY_MAX);
+    remove_unacked(s, s->queued - s->acked);
+    s->urgency = urgency;
+    add_unacked(s, s->queued - s->acked);
+    gn_list_remove(&s->send_node);
+    gn_qstream_wake(s);
 }
 
 size_t gn_qstream_gather(const struct gn_qstream *s, ngtcp2_vec *vectors, size_t max, size_t limit, bool *fin)
@@ -287,10 +325,22 @@ uint64_t gn_qstream_send_buffer(const struct gn_qengine_link *link)
     return needed <= first ? first : needed < SEND_BUFFER_MAX ? needed : SEND_BUFFER_MAX;
 }
 
+/* Returns the unacknowledged bytes of all streams that are at least as urgent as `s`. The other streams do not count,
+ * because their data waits for `s` and would keep its buffer small. */
+static uint64_t competing_bytes(const struct gn_qstream *s)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t urgency = 0; urgency <= s->urgency; urgency++) {
+        sum += s->link->unacked_by_urgency[urgency];
+    }
+    return sum;
+}
+
 uint64_t gn_qstream_send_max(const struct gn_qstream *s)
 {
     const struct gn_qengine_config *c = &s->link->q->config;
-    const bool crowded = c->conn_send_buffer > 0 && s->link->unacked >= c->conn_send_buffer;
+    const bool crowded = c->conn_send_buffer > 0 && competing_bytes(s) >= c->conn_send_buffer;
 
     return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
 }
@@ -309,7 +359,7 @@ void gn_qstream_acked(struct gn_qstream *s, uint64_t len)
     struct gn_list_node *n;
 
     s->acked += len;
-    s->link->unacked -= len;
+    remove_unacked(s, len);
     gn_qbbr_confirmed(&s->link->path.bbr, len);
     gn_qmtu_acked(&s->link->path.mtu, s->id, s->acked, s->link->q->now);
     while ((n = gn_list_first(&s->segments)) != NULL && n != s->cursor) {

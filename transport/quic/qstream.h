@@ -21,6 +21,9 @@ GN_MUST_CHECK enum gn_err gn_qstream_append(struct gn_qstream *s, struct gn_slic
 GN_MUST_CHECK enum gn_err gn_qstream_lend(struct gn_qstream *s, struct gn_slice data, void *token);
 /* Adds the stream to its connection's send list if the stream has data or a FIN to send. */
 void gn_qstream_wake(struct gn_qstream *s);
+/* Adds the stream to link->sendable, after all streams that are at least as urgent. */
+void gn_qstream_enqueue(struct gn_qstream *s);
+void gn_qstream_set_urgency(struct gn_qstream *s, uint32_t urgency);
 /* Fills up to `max` vectors with about `limit` unsent bytes, and returns the number of vectors. Sets `*fin` if these
  * bytes end the stream. */
 size_t gn_qstream_gather(const struct gn_qstream *s, ngtcp2_vec *vectors, size_t max, size_t limit, bool *fin);

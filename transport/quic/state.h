@@ -81,6 +81,7 @@ struct gn_qstream {
     uint64_t first; /* Stream offset of the first segment. */
     uint64_t close_error;
     gn_time_us stuck_since; /* See gn_qengine_has_stuck_stream. It is 0 until that function has found the stream. */
+    uint32_t urgency;
     bool fin_wanted, fin_sent;
     bool out_over; /* True if this side reset the stream or the peer stopped it. */
     bool want_room;
@@ -164,10 +165,12 @@ struct gn_qengine_link {
     enum gn_err fail;    /* The error that made one of the ngtcp2 callbacks fail, or GN_OK. */
     enum gn_err err;     /* The error that the CLOSED event reports. */
     uint64_t app_error;
-    struct gn_map streams; /* Maps a stream id to its struct gn_qstream pointer. */
-    struct gn_list sendable, blocked, event_streams;
+    struct gn_map streams;   /* Maps a stream id to its struct gn_qstream pointer. */
+    struct gn_list sendable; /* Sorted by urgency. */
+    struct gn_list blocked, event_streams;
     uint64_t bytes_sent, bytes_received;
     uint64_t unacked; /* Unacknowledged bytes in the send buffers of all streams. */
+    uint64_t unacked_by_urgency[GN_QENGINE_URGENCY_MAX + 1];
     uint64_t windows; /* Sum of the receive windows of all streams. */
     /* The sum of the streams' `extra` windows, and the highest value that this sum has had. */
     uint64_t extra_windows, extra_credit;

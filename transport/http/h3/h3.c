@@ -78,9 +78,10 @@ static int on_trailer(nghttp3_conn *conn, int64_t id, int32_t token, nghttp3_rcb
 
 static int on_end_headers(nghttp3_conn *conn, int64_t id, int fin, void *user, void *stream_user)
 {
-    (void)conn;
-    (void)id;
-    (void)user;
+    const struct gn_h3_core *c = user;
+    nghttp3_pri priority;
+    if (nghttp3_conn_get_stream_priority(conn, &priority, id) == 0)
+        c->quic.set_urgency(c->quic.ctx, id, priority.urgency);
     gn_mux_stream_begin(stream_user, "3", fin == 0);
     return 0;
 }

@@ -98,6 +98,10 @@ static enum gn_err bind_streams(struct gn_h3_core *c)
     if (c->quic.open(c->quic.ctx, &control, true) || c->quic.open(c->quic.ctx, &encoder, true) ||
         c->quic.open(c->quic.ctx, &decoder, true))
         return GN_E_REFUSED;
+    /* Requests may depend on these streams, so no response must delay them. */
+    c->quic.set_urgency(c->quic.ctx, control, 0);
+    c->quic.set_urgency(c->quic.ctx, encoder, 0);
+    c->quic.set_urgency(c->quic.ctx, decoder, 0);
     bool bound = nghttp3_conn_bind_control_stream(c->conn, control) == 0 &&
                  nghttp3_conn_bind_qpack_streams(c->conn, encoder, decoder) == 0;
     return bound ? GN_OK : GN_E_NO_MEMORY;

@@ -47,6 +47,12 @@ static void close_quic_conn(void *ctx, uint64_t code)
     (void)gn_qengine_close(c->quic, c->id, code, c->now());
 }
 
+static void set_stream_urgency(void *ctx, int64_t stream, uint32_t urgency)
+{
+    const struct gn_h3_quic_conn *c = ctx;
+    gn_qengine_stream_set_urgency(c->quic, c->id, stream, urgency);
+}
+
 struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c)
 {
     return (struct gn_h3_quic){
@@ -58,5 +64,6 @@ struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c)
         .stop = stop_quic_stream,
         .reset = reset_quic_stream,
         .close = close_quic_conn,
+        .set_urgency = set_stream_urgency,
     };
 }

@@ -22,6 +22,7 @@ struct gn_h3_quic {
     void (*stop)(void *ctx, int64_t stream, uint64_t code);
     void (*reset)(void *ctx, int64_t stream, uint64_t code);
     void (*close)(void *ctx, uint64_t code);
+    void (*set_urgency)(void *ctx, int64_t stream, uint32_t urgency);
 };
 
 /* Identifies one connection of a QUIC endpoint. */

@@ -369,6 +369,44 @@ static void an_answer_304_has_no_body(void **state)
     h3_pair_finish(p);
 }
 
+static size_t bytes_of_first_responses(const struct h3_pair *p, size_t count)
+{
+    size_t sum = 0;
+    for (size_t i = 0; i < count; i++)
+        sum += p->asks[i].got;
+    return sum;
+}
+
+/* Returns how many bytes of eight downloads arrive while a response of 300 kB is awaited, at 10 Mbit/s and 40 ms. */
+static size_t bytes_ahead_of_a_response(const char *priority)
+{
+    static const uint8_t body[300000];
+    h3_pair_begin(&pair, 21);
+    pair.quic.rate = 1250;
+    pair.quic.delay = GN_MS(20);
+    assert_true(h3_pair_start(&pair));
+    struct h3_pair *p = &pair;
+    p->wanted = 32U << 20;
+    for (unsigned i = 0; i < 8; i++)
+        (void)h3_pair_ask(p, "GET", "/stream", 0, NULL);
+    struct h3_pair_ask *a = h3_pair_ask(p, "GET", "/late", 0, (const char *const[]){"priority", priority, NULL});
+    h3_pair_run(p, GN_SECONDS(2));
+    const size_t before = bytes_of_first_responses(p, 8);
+    gn_exchange_respond(p->late, 200, (struct gn_http_headers){}, gn_slice_of(body, sizeof body));
+    for (unsigned i = 0; i < 1000 && !a->ended; i++)
+        h3_pair_run(p, GN_MS(10));
+    assert_int_equal(a->got, sizeof body);
+    const size_t ahead = bytes_of_first_responses(p, 8) - before;
+    h3_pair_finish(p);
+    return ahead;
+}
+
+static void an_urgent_response_overtakes_others_and_equal_ones_take_turns(void **)
+{
+    assert_in_range(bytes_ahead_of_a_response("u=1"), 0, 100000);
+    assert_in_range(bytes_ahead_of_a_response("u=3"), 1500000, 3500000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -389,6 +427,7 @@ int main(void)
         cmocka_unit_test(interim_answers_come_first),
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
         cmocka_unit_test(a_client_that_ignores_a_reset_does_not_keep_the_handler),
+        cmocka_unit_test(an_urgent_response_overtakes_others_and_equal_ones_take_turns),
         cmocka_unit_test(priorities_of_closed_streams_occupy_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
