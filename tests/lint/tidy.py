@@ -4,6 +4,9 @@
 A file that passed is remembered in BUILD/tidy-cache under the hash of everything that could change the answer: the file,
 all our headers that it reaches, its compile command and .clang-tidy.
 
+GN_TIDY_SINCE names a commit in which every file has passed, and CI sets it to the last release. Then only the files that
+differ from that commit are checked, and one file for each changed header. `./dev lint` checks all files.
+
 The analyzer follows a function's paths until it has seen so many states: 225,000 with GN_TIDY_DEEP, as `./dev lint` sets it,
 else 10,000, which takes a tenth of the time and finds what lies a few branches deep."""
 import functools
@@ -16,7 +19,7 @@ import shutil
 import subprocess
 import sys
 
-from _lint import BUILD, FOLDERS, ROOT, finish, must_refuse, skip, text
+from _lint import BUILD, FOLDERS, ROOT, finish, must_accept, must_refuse, output_of, skip, text
 from _unity import check_joined, compiler_commands, findings_by_file
 
 if shutil.which("clang-tidy-22") is None:
@@ -54,6 +57,25 @@ def fingerprint(path, command):
     return digest.hexdigest()
 
 
+def changed_since(commit: str) -> set[str]:
+    git = ["git", "-C", ROOT]
+    return {*output_of(*git, "diff", "--name-only", commit).splitlines(), *output_of(*git, "ls-files", "--others", "--exclude-standard").splitlines()}
+
+
+def covering(changed: set[str], paths: list[str]) -> set[str]:
+    """Returns the files among `paths` that must be checked so that clang-tidy reads every changed file."""
+    if ".clang-tidy" in changed:
+        return set(paths)
+    chosen, unread = set(), set(changed)
+    for path in sorted(paths, key=lambda path: path not in changed):
+        seen: list[str] = []
+        reached(path, seen)
+        if unread.intersection(seen):
+            chosen.add(path)
+            unread.difference_update(seen)
+    return chosen
+
+
 def is_constant_product(finding):
     """A widening of a constant such as MAX (64U * 1024U): the compiler would tell if it overflowed."""
     match = re.match(r"(\S+?):(\d+):(\d+): .*implicit-widening-of-multiplication", finding)
@@ -83,6 +105,10 @@ for lines in tidy(UNTIDY, ["cc", "-std=c23"]), check_joined(tidy, [UNTIDY], ["cc
     for name in "function-size", "identifier-naming", "DivideZero":
         must_refuse([line for line in lines if name in line], f"a file that fails the check {name}")
 
+must_refuse(covering({"base/heap.c"}, ["base/heap.c"]), "a changed file without a check")
+must_refuse(covering({"base/heap.h"}, ["base/heap.c"]), "a changed header without a check")
+must_accept(sorted(covering({"base/heap.c"}, ["base/hash.c"])), "an unchanged file")
+
 CACHE.mkdir(parents=True, exist_ok=True)
 commands = compiler_commands()
 entries = {}
@@ -91,7 +117,9 @@ for path, command in commands.items():
     named = path in sys.argv[1:]  # new_files.py names tests
     if (named or path.split("/")[0] in FOLDERS) and chosen:
         entries[path] = CACHE / fingerprint(path, command)
-found = findings_by_file(tidy, {path: commands[path] for path, known in entries.items() if not known.exists()})
+since = os.environ.get("GN_TIDY_SINCE")
+due = covering(changed_since(since), list(entries)) if since else set(entries)
+found = findings_by_file(tidy, {path: commands[path] for path, known in entries.items() if path in due and not known.exists()})
 for path, problems in found.items():
     if not problems:
         entries[path].touch()
