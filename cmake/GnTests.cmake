@@ -114,7 +114,7 @@ if(GN_TEST_WRAPPER)
 endif()
 
 set(test_environment
-    "ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1"
+    "ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1:handle_sigill=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=second_deadlock_stack=1"
     "PYTHONDONTWRITEBYTECODE=" # Otherwise, each of several hundred cases would compile the tests' modules again.
     "GN_PROGRAM=${program}"
@@ -130,6 +130,12 @@ string(JOIN "|" extended_tests
     # They are long variants or further seeds of other tests.
     "unit_node_spaces_(lenders|parts)" "step_gossip_workloads" "step_swarm_(merge|rejoin|sizes|trouble)" "world_(plan_.*|fleet|history|sweep_long)"
     "sim_(attack|cli|experiments|fresh|groups|idle|plan|rehearsal|replay|scenarios|sealed|shards|slow_member|streams|verdict|workloads)")
+
+# CI has no time for these extended tests. Each repeats a test that CI runs with further seeds, or tests the tests themselves.
+string(JOIN "|" long_tests "world_plan_.*_ten_seeds" "world_sweep_long" "sim_(fresh|lock_rules|mutants)")
+
+# With sanitizers, only `./dev soak` has time for these tests. The plain build runs them.
+string(JOIN "|" soak_tests "sim_(attack|scenarios)" "world_fleet" "world_plan_(wait_covers_more_than_32_members|poll_finds_moved_members)")
 
 # gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.
 function(gn_register name label timeout)
@@ -154,7 +160,10 @@ function(gn_register name label timeout)
         endif()
         list(APPEND label extended)
     endif()
-    if(GN_SANITIZE AND name MATCHES "^sim_(attack|scenarios)$") # With sanitizers, only `./dev soak` has time for these.
+    if(name MATCHES "^(${long_tests})$")
+        list(APPEND label long)
+    endif()
+    if(GN_SANITIZE AND name MATCHES "^(${soak_tests})$")
         list(APPEND label soak)
     endif()
     add_test(NAME ${name} COMMAND ${command})

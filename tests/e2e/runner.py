@@ -58,7 +58,7 @@ def a_timeout_fails_although_the_test_then_exits_with_0():
 @extended
 def each_case_of_a_script_is_a_test_and_a_broken_script_fails():
     with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "echo {}; test $# = 1", "script": "exit 77"}) as folder:
-        expect(folder, "dev --without extended", 0, "skipped script:skips", "1 passed, 0 failed, 1 skipped")
+        expect(folder, "dev --without long,extended", 0, "skipped script:skips", "1 passed, 0 failed, 1 skipped")
         expect(folder, "dev -R script:skips", 1, "script:skips: a tool is missing", "0 passed, 0 failed, 1 skipped")
         expect(folder, "dev asan", 1, "FAILED script:fails", "FAILED broken@asan", "1 passed, 2 failed, 2 skipped")
         (folder / "none.json").write_text("[]")

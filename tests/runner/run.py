@@ -36,7 +36,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("-R", "--match", metavar="TEST[:CASE]", type=parse_selection, default="",
                         help="run the tests and cases whose names match these regular expressions")
     parser.add_argument("-L", "--labels", metavar="A,B", help="run the tests that have one of these labels")
-    parser.add_argument("--without", metavar="LABEL", help="omit the tests that have this label")
+    parser.add_argument("--without", metavar="A,B", default="", help="omit the tests that have one of these labels")
     parser.add_argument("--repeat", metavar="N", type=int, default=1, help="run each test N times; every run must pass")
     parser.add_argument("--results", metavar="FILE", type=pathlib.Path, help="write the results and times to this JSON file")
     parser.add_argument("--complete", metavar="FILE", type=pathlib.Path,
@@ -57,7 +57,7 @@ def select_tests(args: argparse.Namespace, earlier: list[Record]) -> list[Test]:
              if test_pattern.search(test.name) and (not args.labels or test.labels & set(args.labels.split(",")))]
     passed = {(record["name"], record["build"]) for record in earlier if record["status"] == "passed"}
     tests = [test for test in split_into_cases(tests, args.cores) if case_pattern.search(test.name.partition(":")[2])
-             and args.without not in test.labels and (test.name, test.build) not in passed]
+             and test.labels.isdisjoint(args.without.split(",")) and (test.name, test.build) not in passed]
     return sorted(tests, key=lambda test: [label not in test.labels for label in ORDER])
 
 
