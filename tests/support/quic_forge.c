@@ -60,14 +60,28 @@ void quic_forge_set_editor(const struct quic_forge_editor *new_editor)
     editor = new_editor;
 }
 
+static ngtcp2_ssize edit_parameters(bool is_server, uint8_t *dest, ngtcp2_ssize len, size_t destlen)
+{
+    if (len < 0 || !editor || !editor->parameters)
+        return len;
+    return (ngtcp2_ssize)editor->parameters(editor->user, is_server, dest, (size_t)len, destlen);
+}
+
+#if GN_COMPAT_BUILT_IN
 ngtcp2_ssize REPLACEMENT(ngtcp2_conn_encode_local_transport_params)(ngtcp2_conn *conn, uint8_t *dest, size_t destlen)
 {
     const ngtcp2_ssize len = ORIGINAL(ngtcp2_conn_encode_local_transport_params)(conn, dest, destlen);
 
-    if (len < 0 || !editor || !editor->parameters)
-        return len;
-    return (ngtcp2_ssize)editor->parameters(editor->user, ngtcp2_conn_is_server(conn) != 0, dest, (size_t)len, destlen);
+    return edit_parameters(ngtcp2_conn_is_server(conn) != 0, dest, len, destlen);
 }
+#else
+ngtcp2_ssize ngtcp2_conn_encode_local_transport_params2(const ngtcp2_conn *conn, uint8_t *dest, size_t destlen)
+{
+    const ngtcp2_ssize len = ORIGINAL(ngtcp2_conn_encode_local_transport_params2)(conn, dest, destlen);
+
+    return edit_parameters(ngtcp2_conn_is_server2(conn) != 0, dest, len, destlen);
+}
+#endif
 
 static void erase_marker(uint8_t *frames, size_t len, struct gn_slice text, size_t header_len)
 {

@@ -650,10 +650,10 @@ static int on_more_streams(ngtcp2_conn *conn, uint64_t max, void *user)
 }
 
 /* Counts lost packets, which ngtcp2 reports only in its qlog output. Each call carries one event, named as in
- * draft-ietf-quic-qlog-quic-events. */
+ * draft-ietf-quic-qlog-quic-events. The category before that name differs between ngtcp2's versions. */
 static void qcallback_qlog(void *user, uint32_t flags, const void *data, size_t len)
 {
-    static const char name[] = "recovery:packet_lost";
+    static const char name[] = "packet_lost";
     const struct gn_qengine_link *link = user;
     const char *at = data, *end = at + len;
 

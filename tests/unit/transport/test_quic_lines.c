@@ -182,7 +182,9 @@ static void only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements(v
         struct quic_pair *p = connect_over(GN_QENGINE_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
 
         p->loss = links[i].loss;
-        assert_in_range(transfer(p, 8000000), 75, 100);
+        /* A later version of ngtcp2 skips packet numbers, often at first, and the receiver takes each gap for a loss.
+         */
+        assert_in_range(transfer(p, GN_COMPAT_BUILT_IN ? 8000000 : 30000000), 75, 100);
         assert_in_range(100U * line.replies / line.packets, links[i].percent_min, links[i].percent_max);
         quic_pair_fini(p);
     }

@@ -64,7 +64,11 @@ static void a_long_header_with_a_length_near_4_gib_is_malformed(void **state)
     assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), HEADER_BYTES);
     assert_int_equal(hd.len, sizeof packet - HEADER_BYTES);
     gn_store_u32(packet + HEADER_BYTES - 4, UINT32_MAX - HEADER_BYTES + 1U);
-    assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet), NGTCP2_ERR_INVALID_ARGUMENT);
+    /* A later version refuses the length here only if the sum would wrap. */
+    const bool is_refused = GN_COMPAT_BUILT_IN || sizeof(size_t) < sizeof(uint64_t);
+
+    assert_int_equal(ngtcp2_pkt_decode_hd_long(&hd, packet, sizeof packet),
+                     is_refused ? NGTCP2_ERR_INVALID_ARGUMENT : HEADER_BYTES);
 }
 
 /* A peer needs 2^31 packets to reach the last packet number, so the test calls this internal function of ngtcp2. */
@@ -121,14 +125,17 @@ static void a_response_on_a_stream_that_closed_while_it_waited_for_qpack_is_drop
         assert_int_equal(p.requests, 0);
         (void)send_on_new_stream(client, encoder_stream, false);
         h3_pair_run(&p, GN_SECONDS(1));
-        assert_int_equal(p.closed, 1);
+        /* A later version frees the closed stream without calling the handler. */
+        const bool is_handled = GN_COMPAT_BUILT_IN || !is_stopped;
+
+        assert_int_equal(p.closed, is_handled);
         assert_int_equal(p.raw_len == 0, is_stopped);
 
         p.raw_len = 0;
         (void)send_on_new_stream(client, request, true);
         h3_pair_run(&p, GN_SECONDS(1));
         assert_int_not_equal(p.raw_len, 0);
-        assert_int_equal(p.incomplete, is_stopped);
+        assert_int_equal(p.incomplete, is_stopped && is_handled);
         h3_pair_finish(&p);
     }
 }
@@ -289,7 +296,8 @@ static void an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_c
         step(QUIC_WALK_OUTAGE, 0);
         quic_walk_wait(GN_SECONDS(3));
         assert_int_equal(w.victim->events[GN_QENGINE_CONNECTED], 1);
-        assert_int_equal(w.victim->events[GN_QENGINE_CLOSED], 0);
+        /* A later version closes the connection at once. */
+        assert_int_equal(w.victim->events[GN_QENGINE_CLOSED], is_hostile && !GN_COMPAT_BUILT_IN);
         step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS);
         quic_walk_wait(GN_SECONDS(3600));
         expect_closed(&w, 1);
@@ -399,7 +407,7 @@ static void a_move_with_too_many_unacknowledged_retirements_closes_the_connectio
         step(QUIC_WALK_MOVE, 1);
         step(is_h3 ? QUIC_WALK_MIGRATE : QUIC_WALK_MOVE, 2);
         quic_walk_wait(GN_SECONDS(5));
-        expect_closed(&w, 1);
+        expect_closed(&w, GN_COMPAT_BUILT_IN || !is_h3); /* A later version keeps the HTTP/3 connection. */
     }
 }
 

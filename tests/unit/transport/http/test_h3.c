@@ -1,4 +1,5 @@
 /* tests/unit/transport/http/test_h3.c - HTTP/3, client and server of ours on QUIC under virtual time. */
+#include <nghttp3/nghttp3.h>
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
@@ -208,7 +209,11 @@ static void a_client_that_takes_back_a_thousand_requests_is_sent_away(void **sta
             h3_pair_run(p, GN_MS(45));
         }
         assert_null(p->server);
-        assert_int_equal(p->quic.side[0].last[GN_QENGINE_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
+        /* A later version of nghttp3 closes the connection after the first malformed request. */
+        const bool ends_early = !GN_COMPAT_BUILT_IN && strcmp(cases[c].path, "malformed") == 0;
+
+        assert_int_equal(p->quic.side[0].last[GN_QENGINE_CLOSED].app_error,
+                         ends_early ? NGHTTP3_H3_MESSAGE_ERROR : NGHTTP3_H3_EXCESSIVE_LOAD);
         h3_pair_finish(p);
     }
 }
@@ -292,7 +297,10 @@ static void heads_of_http3_have_limits(void **state)
     value[9000] = 0;
     struct h3_pair_ask *b = h3_pair_ask(p, "GET", value, 0, NULL);
     h3_pair_run(p, GN_SECONDS(2));
-    assert_int_equal(a->status, 431);
+    if (GN_COMPAT_BUILT_IN)
+        assert_int_equal(a->status, 431);
+    else /* A later version of nghttp3 resets the stream itself. */
+        assert_true(a->ended && a->err != GN_OK);
     assert_int_equal(b->status, 414);
     h3_pair_finish(p);
 }
@@ -348,8 +356,11 @@ static void cheap_heads_that_mean_megabytes_end_the_connection(void **state)
     memset(bytes + 7, 0xfe, sizeof bytes - 7); /* x-xss-protection: 1; mode=block */
     assert_int_equal(gn_qengine_stream_write(me->q, me->conn, id, gn_slice_of(bytes, sizeof bytes), true), GN_OK);
     h3_pair_run(&pair, GN_SECONDS(1));
-    assert_int_equal(me->events[GN_QENGINE_CLOSED], 1);
-    assert_int_equal(me->last[GN_QENGINE_CLOSED].app_error, 0x107); /* H3_EXCESSIVE_LOAD */
+    /* A later version of nghttp3 stops decoding at the limit, so it only resets the stream. */
+    const enum gn_qengine_event_type refusal = GN_COMPAT_BUILT_IN ? GN_QENGINE_CLOSED : GN_QENGINE_STREAM_RESET;
+
+    assert_int_equal(me->events[refusal], 1);
+    assert_int_equal(me->last[refusal].app_error, NGHTTP3_H3_EXCESSIVE_LOAD);
     assert_int_equal(pair.requests, 0);
     h3_pair_finish(&pair);
 }
