@@ -117,9 +117,23 @@ def tls_files(requests: int, rounds: int) -> Iterator[Row]:
         yield Row(f"100 kB over TLS, HTTP/{version}", "requests/CPU-s", "as nginx", ours, theirs)
 
 
+def can_emulate_lines() -> bool:
+    if os.geteuid() == 0 and os.path.exists("/dev/net/tun"):
+        return True
+    print("The rows for an emulated line are omitted, because they need root and /dev/net/tun.", file=sys.stderr)
+    return False
+
+
+def priorities(rounds: int) -> Iterator[Row]:
+    if not can_emulate_lines():
+        return
+    times = library_transfers.urgent_times(rounds)
+    yield Row("urgent response in Chromium, HTTP/2", "s", "half of nginx", times["h2"], times["nginx"])
+    yield Row("urgent response in Chromium, HTTP/3", "s", "", times["h3"])
+
+
 def distance() -> Iterator[Row]:
-    if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
-        print("The rows for a distant line are omitted, because they need root and /dev/net/tun.", file=sys.stderr)
+    if not can_emulate_lines():
         return
     for direction, ratio in library_transfers.distant_ratios():
         yield Row(f"HTTP/2 {direction} at 100 Mbit/s and 50 ms", "share of HTTP/1.1", "0.9", [ratio])
@@ -158,11 +172,11 @@ def main() -> None:
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--requests", type=int, default=100000, help="the number of requests in one round")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--only", action="append", choices=["requests", "tls", "distance", "proxy", "connections"])
+    parser.add_argument("--only", action="append", choices=["requests", "tls", "distance", "priorities", "proxy", "connections"])
     args = parser.parse_args()
     os.sched_setaffinity(0, {int(CLIENT_CORE)})
     parts = {"requests": request_rates(args.requests, args.rounds), "tls": tls_files(args.requests, args.rounds), "distance": distance(),
-             "proxy": proxied_websockets(), "connections": connections(args.rounds)}
+             "priorities": priorities(args.rounds), "proxy": proxied_websockets(), "connections": connections(args.rounds)}
     rows = (row for name in args.only or parts for row in parts[name])
     if args.json:
         for row in rows:
