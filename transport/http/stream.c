@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/prefetch.h"
 #include "transport/http/backlog.h"
 #include "transport/tls/tls_identity.h"
@@ -557,12 +558,14 @@ static void sweep_stream(struct gn_http_stream *s, uint64_t body_ms, uint64_t wr
     }
     if (s->progress_ms == AT_NEXT_SWEEP)
         s->progress_ms = m->now_ms;
+    /* Over HTTP/2, even the end of an empty response needs the client's window. */
+    const bool has_output = s->waiting > 0 || s->response == GN_RESPONSE_ENDED;
+    if (has_output && m->wire->advanced_ms) /* A response that waits for its turn has not stalled. */
+        s->progress_ms = gn_max(s->progress_ms, m->wire->advanced_ms(s));
     uint64_t stalled_ms = m->now_ms - s->progress_ms;
     bool body = s->request == GN_REQUEST_BODY && s->use != TUNNEL && !s->paused && stalled_ms >= body_ms;
     bool head = s->request == GN_REQUEST_HEAD && s->response == GN_RESPONSE_AWAITED && stalled_ms >= body_ms;
-    /* Over HTTP/2, even the end of an empty response needs the client's window. */
-    bool response =
-        (s->waiting > 0 || s->response == GN_RESPONSE_ENDED) && !gn_http_stream_is_lasting(s) && stalled_ms >= write_ms;
+    bool response = has_output && !gn_http_stream_is_lasting(s) && stalled_ms >= write_ms;
     if (s->response == GN_RESPONSE_LINGERING && stalled_ms >= m->config.linger_ms) {
         reset_stream(s, GN_HTTP_BODY_UNWANTED);
     } else if (body && s->response == GN_RESPONSE_AWAITED) {

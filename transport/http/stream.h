@@ -88,6 +88,8 @@ struct gn_http_wire {
     void (*want)(struct gn_http_stream *s, uint64_t max);
     /* Gives the client flow control credit for `len` bytes. May be NULL. */
     void (*consume)(struct gn_http_stream *s, size_t len);
+    /* Returns the last time at which the response of `s` advanced, or a response for which it waits. May be NULL. */
+    uint64_t (*advanced_ms)(const struct gn_http_stream *s);
     /* True if requests arrive one after another, as in HTTP/1.1, so that an unfinished body blocks the entire
      * connection. */
     bool in_order;
@@ -129,8 +131,8 @@ static inline void gn_http_streams_turn(struct gn_http_streams *m)
 /* Calls on_drain once for each exchange whose response has not ended. */
 void gn_http_streams_drain(struct gn_http_streams *m);
 /* Enforces the stream timeouts. A stream times out if its request headers, or a body that the handler waits for,
- * make no progress for `body_ms`. It also times out if its response makes no progress for `write_ms`. Streams that
- * have discarded an unwanted body for linger_ms are reset. */
+ * make no progress for `body_ms`. It also times out if its response makes no progress for `write_ms`, unless it only
+ * waits for other responses that do. Streams that have discarded an unwanted body for linger_ms are reset. */
 void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms);
 
 /* How much of the request has arrived. */

@@ -37,6 +37,11 @@ void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict)
         set_socket_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, limit / interval * interval * 1000U - 200U);
 }
 
+void gn_uv_http_socket_limit_unsent(int fd, unsigned bytes)
+{
+    set_socket_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
+}
+
 void gn_uv_http_socket_reset_on_close(int fd)
 {
     const struct linger linger = {.l_onoff = 1, .l_linger = 0};

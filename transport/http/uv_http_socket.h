@@ -25,6 +25,8 @@ GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, 
 void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict);
 /* Returns true if the peer has closed its sending side or the connection has failed, even if input is still unread. */
 bool gn_uv_http_socket_has_hung_up(int fd);
+/* Makes the socket refuse writes while it holds `bytes` that it has not sent yet. Errors are ignored. */
+void gn_uv_http_socket_limit_unsent(int fd, unsigned bytes);
 /* Makes the socket send a TCP reset when it is closed. */
 void gn_uv_http_socket_reset_on_close(int fd);
 

@@ -19,6 +19,13 @@
 #define RESETS_BURST 1000U
 #define RESETS_RATE 33U
 #define SETTINGS_NO_RFC7540_PRIORITIES 9 /* Setting identifier from RFC 9218 section 2.1. */
+/* The driver stops reading when this many frames other than DATA wait. Each stream may have two of them. */
+#define QUEUED_FRAMES_MAX (2U * STREAMS_MAX)
+
+/* Without a Priority field, responses take turns. RFC 9218 would finish them in order, but most programs send no such
+ * field, and their small requests would then wait for a whole download. */
+static const nghttp2_extpri shared_priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+static const nghttp2_extpri top_priority = {.urgency = NGHTTP2_EXTPRI_URGENCY_HIGH};
 
 struct gn_h2 {
     struct gn_http_streams streams;
@@ -33,6 +40,8 @@ struct gn_h2 {
     size_t out_max;
     uint32_t streams_max;
     size_t fields_max;
+    uint64_t data_sent_ms; /* The time at which the last DATA frame was written. */
+    bool has_had_tunnel;
     bool draining;
     /* Number of free bytes in the memory block that follows this struct. nghttp2 allocates from that block only
      * while its session is being created. */
@@ -44,6 +53,13 @@ struct gn_h2 {
 static struct gn_h2 *h2_of(const struct gn_mux_stream *m)
 {
     return GN_CONTAINER_OF(m->all, struct gn_h2, streams);
+}
+
+/* A request's Priority field replaces a priority that is set before that field arrives. */
+static void set_priority(const struct gn_mux_stream *m, const nghttp2_extpri *priority)
+{
+    int rc = nghttp2_session_change_extpri_stream_priority(h2_of(m)->session, (int32_t)m->id, priority, 0);
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
 /* ---- nghttp2 callbacks ---- */
@@ -80,6 +96,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     if (!m)
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     h->last = m;
+    set_priority(m, &shared_priority);
     return nghttp2_session_set_stream_user_data(session, id, m) == 0 ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
@@ -180,6 +197,8 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
                 (frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS);
     if (frame->hd.type == NGHTTP2_RST_STREAM)
         return on_reset_sent(user, frame->rst_stream.error_code);
+    if (m && frame->hd.type == NGHTTP2_DATA && gn_http_stream_is_tunnel(m->s))
+        set_priority(m, &shared_priority); /* The tunnel has had the frame that promote_tunnels grants. */
     if (!m || !ends || gn_http_stream_request(m->s) >= GN_REQUEST_COMPLETE)
         return 0;
     if (gn_http_stream_is_tunnel(m->s))
@@ -238,7 +257,7 @@ static ssize_t on_read_data(nghttp2_session *session, int32_t id, uint8_t *out, 
 static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head, size_t len,
                         nghttp2_data_source *source, void *user)
 {
-    const struct gn_h2 *h = user;
+    struct gn_h2 *h = user;
     struct gn_mux_stream *m = source->ptr;
     const struct gn_alloc *alloc = h->streams.config.alloc;
     (void)session;
@@ -252,7 +271,10 @@ static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const ui
                 gn_buffer_append(h->out, alloc, gn_buffer_slice(&m->out).data, len);
     GN_CHECK(fits);
     gn_mux_stream_sent(m, len);
-    return 0;
+    h->data_sent_ms = h->streams.now_ms;
+    /* The handler must refill an empty queue before nghttp2 chooses a less urgent stream. */
+    const bool needs_refill = m->out.len == 0 && gn_http_streams_want_turn(&h->streams);
+    return needs_refill ? NGHTTP2_ERR_PAUSE : 0;
 }
 
 /* Converts a field for nghttp2, which never modifies it and copies it unless `flags` says otherwise. */
@@ -283,6 +305,7 @@ static enum gn_err start_h2_response(struct gn_http_stream *s, unsigned status, 
     if (err)
         return err;
     fill_nv(nv, &response);
+    h2_of(m)->has_had_tunnel |= status == 101;
     int rc = nghttp2_submit_response(h2_of(m)->session, (int32_t)m->id, nv, response.len, &body);
     return rc == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_OK;
 }
@@ -325,6 +348,14 @@ static void consume_h2_body(struct gn_http_stream *s, size_t len)
     if (rc == 0 && size > 0)
         rc = nghttp2_session_set_local_window_size(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, (int32_t)size);
     (void)rc; /* If memory ran out, the next read or write reports the error. */
+}
+
+/* A response whose window is open waits only for the others. */
+static uint64_t h2_advanced_ms(const struct gn_http_stream *s)
+{
+    const struct gn_mux_stream *m = gn_http_stream_wire(s);
+    const struct gn_h2 *h = h2_of(m);
+    return nghttp2_session_get_stream_remote_window_size(h->session, (int32_t)m->id) > 0 ? h->data_sent_ms : 0;
 }
 
 static void reset_h2_stream(struct gn_http_stream *s, enum gn_http_reset why)
@@ -442,7 +473,8 @@ enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config)
                                              .end = resume_h2_response,
                                              .reset = reset_h2_stream,
                                              .inform = inform_h2_client,
-                                             .consume = consume_h2_body};
+                                             .consume = consume_h2_body,
+                                             .advanced_ms = h2_advanced_ms};
     const struct gn_alloc *home = config->home ? config->home : config->http.alloc;
     struct gn_h2 *h = gn_alloc_resize(home, NULL, GN_H2_ARENA);
     *out = NULL;
@@ -532,6 +564,7 @@ enum gn_err gn_h2_upgrade(struct gn_h2 *h, const struct gn_exchange_request *req
     struct gn_mux_stream *m = gn_mux_stream_new(&h->streams, 1);
     bool ok = m && copy_head(h, m, request) && nghttp2_session_set_stream_user_data(h->session, 1, m) == 0;
     if (ok) {
+        set_priority(m, &shared_priority);
         gn_mux_stream_begin(m, "2", false);
         gn_http_stream_end(m->s);
     }
@@ -565,6 +598,17 @@ static bool append_frame(struct gn_h2 *h, struct gn_slice frame)
            gn_buffer_append(h->out, alloc, frame.data, frame.len);
 }
 
+/* Lets each tunnel send one frame ahead of the other responses, as RFC 9218 section 10.1 advises. A WebSocket would
+ * otherwise miss its heartbeat during an urgent download. */
+static void promote_tunnels(const struct gn_h2 *h)
+{
+    for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
+        const struct gn_mux_stream *m = gn_http_stream_wire(s);
+        if (gn_http_stream_is_tunnel(s) && !m->asleep)
+            set_priority(m, &top_priority);
+    }
+}
+
 enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint64_t now_ms)
 {
     enum gn_err err = GN_OK;
@@ -572,6 +616,8 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
     h->out_max = max;
     gn_http_streams_enter(&h->streams, now_ms);
     gn_http_streams_turn(&h->streams);
+    if (h->has_had_tunnel)
+        promote_tunnels(h);
     while (!err && out->len < max) {
         const uint8_t *data = NULL;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);
@@ -590,6 +636,11 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
 bool gn_h2_wants_write(const struct gn_h2 *h)
 {
     return nghttp2_session_want_write(h->session) != 0 || gn_http_streams_want_turn(&h->streams);
+}
+
+bool gn_h2_is_backed_up(const struct gn_h2 *h)
+{
+    return nghttp2_session_get_outbound_queue_size(h->session) >= QUEUED_FRAMES_MAX;
 }
 
 bool gn_h2_is_over(const struct gn_h2 *h)

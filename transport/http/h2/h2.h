@@ -9,8 +9,9 @@
  * other allocations use config.library.
  *
  * There are limits on concurrent streams, header size, buffered body bytes, unacknowledged frames, CONTINUATION
- * frames, and the resets that a client sends or provokes. The driver must stop reading while the client does not read,
- * because the queue of those resets has no other limit. A response with over 64 KiB of fields resets its stream.
+ * frames, and the resets that a client sends or provokes. The driver must stop reading while it cannot write and
+ * gn_h2_is_backed_up is true, because the queue of those resets has no other limit. A response with over 64 KiB of
+ * fields resets its stream.
  */
 #ifndef GN_TRANSPORT_HTTP_H2_H2_H
 #define GN_TRANSPORT_HTTP_H2_H2_H
@@ -74,6 +75,8 @@ GN_MUST_CHECK enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uin
 /* Appends frames while `out` holds fewer than `max` bytes. After GN_E_NO_MEMORY, the connection can only be freed. */
 GN_MUST_CHECK enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint64_t now_ms);
 bool gn_h2_wants_write(const struct gn_h2 *h);
+/* Returns true if many frames other than DATA wait to be written. */
+bool gn_h2_is_backed_up(const struct gn_h2 *h);
 /* Returns true if there is nothing more to read or write, so the caller should close the connection. */
 bool gn_h2_is_over(const struct gn_h2 *h);
 /* Sends GOAWAY. Open streams may finish, but new streams are not accepted. */

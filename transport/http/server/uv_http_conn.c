@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/fair_pool.h"
+#include "base/minmax.h"
 #include "base/prefetch.h"
 #include "transport/http/h1/h1_server.h"
 #include "transport/http/h2/h2.h"
@@ -32,6 +33,13 @@
  */
 #define HELD_MAX 16384U
 #define SEAL_STEP 49152U /* Three TLS records are sent at a time, so the ciphertext needs only a small buffer. */
+/* An urgent HTTP/2 response cannot overtake the unsent bytes in the kernel. The socket therefore holds only UNSENT_MS
+ * of output at the connection's rate, which is measured over at least RATE_MS. A fixed limit would either delay a slow
+ * line, or wake the server too often for a fast one. */
+#define UNSENT_MS 10U
+#define RATE_MS 50U
+#define UNSENT_MIN 65536U
+#define UNSENT_MAX (16U << 20)
 #define EXTRA_MAX 16U
 #define TLS_HANDSHAKE 22U /* The content type with which a TLS client starts (RFC 8446 section 5.1). */
 /* A stream holds its request's header fields until the response has been read. This allows 5 KiB for each stream. */
@@ -86,7 +94,8 @@ struct conn {
     struct gn_addr local;
     struct gn_addr peer;
     uint64_t unacknowledged; /* The length of the socket's send queue when the receipts were last checked. */
-    unsigned probe_s;        /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
+    uint64_t rate_since_ms, rate_since_written; /* The time and `written` when the rate was last measured. */
+    unsigned probe_s;                           /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
     bool is_unix;
     bool may_skip_tls; /* The first byte decides whether the connection uses TLS, and has not arrived yet. */
     /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
@@ -259,6 +268,21 @@ static void empty_buffer(const struct conn *c, struct gn_buffer *b)
     gn_buffer_fini(b, &c->base->pool.alloc);
 }
 
+static void limit_unsent(struct conn *c, uint64_t bytes)
+{
+    c->rate_since_ms = now_ms(c);
+    c->rate_since_written = c->written;
+    if (!c->is_unix)
+        gn_uv_http_socket_limit_unsent(c->fd, (unsigned)gn_min(gn_max(bytes, UNSENT_MIN), UNSENT_MAX));
+}
+
+static void adapt_unsent_limit(struct conn *c)
+{
+    const uint64_t elapsed_ms = now_ms(c) - c->rate_since_ms;
+    if (elapsed_ms >= RATE_MS)
+        limit_unsent(c, (c->written - c->rate_since_written) * UNSENT_MS / elapsed_ms);
+}
+
 static void on_write(uv_write_t *req, int status)
 {
     struct conn *c = GN_CONTAINER_OF(req, struct conn, write);
@@ -267,6 +291,8 @@ static void on_write(uv_write_t *req, int status)
     empty_buffer(c, &c->flight);
     if (status >= 0)
         locate_receipts(c);
+    if (c->phase == HTTP_2)
+        adapt_unsent_limit(c);
     c->out.flight = 0;
     c->flight_left = 0;
     c->progress_ms = now_ms(c);
@@ -488,6 +514,7 @@ static bool begin_http2(struct conn *c)
                                         .library = &c->base->library_pool.alloc,
                                         .home = sanitized ? NULL : &c->base->h2_arenas.alloc};
     c->phase = HTTP_2;
+    limit_unsent(c, UNSENT_MIN);
     return gn_h2_new(&c->h2, &config) == GN_OK;
 }
 
@@ -534,14 +561,14 @@ static void detect_version(struct conn *c, struct gn_slice in)
 /* ---- Input ---- */
 
 /* Returns true if the socket should be read. Reading stops for a paused body or too many pipelined requests, which
- * slows the client down through TCP. HTTP/2 has its own flow control, but stops reading while a write is pending so
- * that a client that does not read cannot send more requests. */
+ * slows the client down through TCP. HTTP/2 has its own flow control, and must receive requests and cancellations
+ * during a download. It stops only if a client that does not read has provoked many frames. */
 static bool wants_input(const struct conn *c)
 {
     if (c->eof || c->stash.len >= GN_UV_HTTP_STASH_MAX)
         return false;
     if (c->phase == HTTP_2)
-        return c->flight.len == 0;
+        return c->flight.len == 0 || !gn_h2_is_backed_up(c->h2);
     return c->phase != HTTP_1 || c->stash.len == 0 || !gn_h1_server_is_paused(c->h1);
 }
 
@@ -593,7 +620,8 @@ static bool pump_http2(struct conn *c, struct gn_slice *in)
     if (in->len > 0) {
         enum gn_err err = gn_h2_read(c->h2, *in, now);
         *in = gn_slice_of(in->data + in->len, 0);
-        c->progress_ms = now;
+        if (c->flight.len == 0) /* Input must not postpone the write timeout of a client that does not read. */
+            c->progress_ms = now;
         if (err)
             return false;
     }

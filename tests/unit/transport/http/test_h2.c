@@ -532,6 +532,70 @@ static void the_priority_field_orders_the_responses(void **state)
     gn_h2_peer_finish(&p);
 }
 
+/* Passes on all frames of the client, but only about one DATA frame of the server. */
+static void carry_one_frame(void)
+{
+    struct gn_buffer out = {0};
+    const uint8_t *data;
+    ssize_t n;
+    while ((n = nghttp2_session_mem_send(p.client, &data)) > 0)
+        assert_int_equal(gn_h2_read(p.server, gn_slice_of(data, (size_t)n), p.now_ms), GN_OK);
+    assert_int_equal(gn_h2_write(p.server, &out, 16384, p.now_ms), GN_OK);
+    assert_int_equal(nghttp2_session_mem_recv(p.client, gn_buffer_slice(&out).data, out.len), out.len);
+    gn_buffer_fini(&out, p.config.http.alloc);
+}
+
+/* Starts a download that never waits for the client's windows. */
+static size_t start_endless_download(const char *priority)
+{
+    p.wanted = 1U << 30;
+    const size_t i = gn_h2_peer_ask(&p, "GET", "/stream", 0, (const char *const[]){"priority", priority, NULL});
+    carry_one_frame();
+    assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, 0, 1 << 30), 0);
+    assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, (int32_t)(2 * i + 1), 1 << 30), 0);
+    return i;
+}
+
+static void a_response_that_waits_for_its_turn_does_not_time_out(void **)
+{
+    static const uint8_t body[100000];
+    start();
+    p.hold_windows = true;
+    const size_t unread = gn_h2_peer_ask(&p, "GET", "/late", 0, NULL);
+    gn_h2_peer_run(&p);
+    gn_exchange_respond(p.late, 200, (struct gn_http_headers){}, gn_slice_of(body, sizeof body));
+    gn_h2_peer_run(&p);
+    const size_t urgent = start_endless_download("u=0");
+    const size_t waiting = gn_h2_peer_ask(&p, "GET", "/hello", 0, NULL);
+    for (; p.now_ms < 300; p.now_ms += 10) {
+        carry_one_frame();
+        gn_h2_sweep(p.server, p.now_ms, 30, 60);
+    }
+    assert_true(p.streams[unread].closed && p.streams[unread].code == NGHTTP2_CANCEL);
+    assert_false(p.streams[urgent].closed || p.streams[waiting].closed);
+    assert_int_equal(p.streams[waiting].got, 0);
+
+    p.now_ms += 60; /* Now the client reads nothing at all. */
+    gn_h2_sweep(p.server, p.now_ms, 30, 60);
+    gn_h2_peer_run(&p);
+    assert_true(p.streams[waiting].closed && p.streams[waiting].code == NGHTTP2_CANCEL);
+    gn_h2_peer_finish(&p);
+}
+
+static void a_tunnel_advances_during_an_urgent_download(void **)
+{
+    static const char *const ws[] = {":protocol", "websocket", NULL};
+    start();
+    const size_t download = start_endless_download("u=0, i");
+    p.no_end = true;
+    const size_t tunnel = gn_h2_peer_ask(&p, "CONNECT", "/tunnel", 3000, ws);
+    for (unsigned i = 0; i < 10; i++)
+        carry_one_frame();
+    assert_int_equal(p.streams[tunnel].got, 3000);
+    assert_true(p.streams[download].got > 100000);
+    gn_h2_peer_finish(&p);
+}
+
 static void tunnels_carry_bytes_both_ways(void **state)
 {
     static const char *const connect[] = {":authority", "a", ":protocol", "websocket", NULL};
@@ -763,6 +827,8 @@ int main(void)
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
         cmocka_unit_test(priorities_announced_before_cancelled_requests_do_no_harm),
         cmocka_unit_test(the_priority_field_orders_the_responses),
+        cmocka_unit_test(a_response_that_waits_for_its_turn_does_not_time_out),
+        cmocka_unit_test(a_tunnel_advances_during_an_urgent_download),
         cmocka_unit_test(tunnels_carry_bytes_both_ways),
         cmocka_unit_test(a_drain_lets_answers_finish),
         cmocka_unit_test(a_drain_asks_tunnels_to_end),
