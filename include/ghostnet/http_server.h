@@ -528,9 +528,23 @@ GN_EXPORT struct uv_loop_s *gn_uv_app_loop(const struct gn_exchange *x);
  * the client left before the response. The histogram http_response_seconds has the labels method and route, and
  * measures the time until the response starts. A request is counted when it ends. If it has reached no route, its
  * method and route are empty.
+ *
+ * The following metrics describe the server that has received `x`. The counts of its other threads are up to one second
+ * old.
+ * - http_connections and http_connections_accepted_total count the open and the accepted connections.
+ * - http_connections_failed_total has the label reason. It is "rejected" if the server was full, "tls" after an error
+ *   of TLS, or "timeout" if the client did not finish its handshake or did not read. The last two cover only TCP.
+ * - http_received_bytes_total and http_sent_bytes_total include TLS, but not the overhead of the QUIC packets that the
+ *   server sends.
+ * - websocket_connections counts the open WebSockets, and websocket_messages_total their messages, with the direction
+ *   "in" or "out".
+ *
+ * The process has the standard metrics process_cpu_seconds_total, process_resident_memory_bytes,
+ * process_start_time_seconds, process_open_fds and process_max_fds.
  */
 GN_EXPORT void gn_uv_app_metrics(struct gn_exchange *x, const struct gn_router_match *match);
-/* Responds like gn_uv_app_metrics, and appends `own`, which holds complete lines with the program's own metrics. */
+/* Responds like gn_uv_app_metrics, and appends `own`, which holds complete lines with the program's own metrics. Those
+ * replace the metrics of the server or the process that have the same name. */
 GN_EXPORT void gn_uv_app_metrics_with(struct gn_exchange *x, struct gn_slice own);
 /* Closes the application. No server may pass it further requests. The event loop frees the memory after the open
  * exchanges and jobs have ended. `a` may be NULL. */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_process_metrics.h"
 #include "node/api/api.h"
 #include "node/api/folders.h"
 #include "node/api/mainline.h"
@@ -11,7 +12,6 @@
 #include "node/doctor/health.h"
 #include "node/events/events.h"
 #include "node/streams/streams.h"
-#include "node/system/os_process.h"
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
@@ -267,20 +267,12 @@ static void emit_disk(struct gn_node *n, gn_api_metric_fn emit, void *data)
         emit(data, &metrics[i]);
 }
 
-/* Emits the process metrics under the standard Prometheus names, so that generic dashboards work. */
 static void emit_process(gn_api_metric_fn emit, void *data)
 {
-    struct gn_process_use p;
-    gn_os_process_use(&p);
-    emit_counter(emit, data, "process_cpu_seconds_total", "User and system CPU time.", p.cpu_s);
-    if (p.started_s > 0)
-        emit_gauge(emit, data, "process_start_time_seconds", "Start time of the process, in seconds since 1970.",
-                   p.started_s);
-    if (p.resident_bytes > 0)
-        emit_gauge(emit, data, "process_resident_memory_bytes", "Resident memory of the process.", p.resident_bytes);
-    if (p.descriptors > 0)
-        emit_gauge(emit, data, "process_open_fds", "Open file descriptors.", p.descriptors);
-    emit_gauge(emit, data, "process_max_fds", "Maximum number of open file descriptors.", p.descriptors_max);
+    struct gn_process_metric metrics[GN_PROCESS_METRICS_MAX];
+    const size_t len = gn_os_process_metrics(metrics);
+    for (const struct gn_process_metric *m = metrics; m < metrics + len; m++)
+        (m->is_counter ? emit_counter : emit_gauge)(emit, data, m->name, m->help, m->value);
 }
 
 static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *data)

@@ -1,87 +1,14 @@
-/* node/system/os_process.c - reads the resource usage of this process from /proc/self, as described in proc(5). */
+/* node/system/os_process.c - prepares the heap of this process for large simulations. */
 #include "node/system/os_process.h"
 
-#include <dirent.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include "base/os_malloc.h"
 
 #define LARGE_PAGE ((size_t)2 << 20)
-#define MAPS_MAX 65536   /* The default value of M_MMAP_MAX in glibc. */
-#define STARTED_FIELD 22 /* The position of `starttime` in /proc/self/stat, counted from 1. */
-
-static double seconds_of(struct timeval t)
-{
-    return (double)t.tv_sec + (double)t.tv_usec / 1e6;
-}
-
-static double read_resident_bytes(void)
-{
-    unsigned long long all = 0, pages = 0;
-    FILE *f = fopen("/proc/self/statm", "re");
-    if (!f)
-        return 0;
-    /* NOLINTNEXTLINE(cert-err34-c,bugprone-unchecked-string-to-number-conversion): the kernel writes numbers */
-    bool read = fscanf(f, "%llu %llu", &all, &pages) == 2;
-    (void)fclose(f);
-    return read ? (double)pages * (double)sysconf(_SC_PAGESIZE) : 0;
-}
-
-static double boot_time(void)
-{
-    char line[256];
-    double at = 0;
-    FILE *f = fopen("/proc/stat", "re");
-    while (f && at == 0 && fgets(line, sizeof line, f))
-        if (strncmp(line, "btime ", 6) == 0)
-            at = strtod(line + 6, NULL);
-    if (f)
-        (void)fclose(f);
-    return at;
-}
-
-static double process_start_time(void)
-{
-    char text[1024] = "";
-    const double boot = boot_time();
-    FILE *f = fopen("/proc/self/stat", "re");
-    /* Skip the command name, which may contain spaces. */
-    const char *at = f && fgets(text, sizeof text, f) ? strrchr(text, ')') : NULL;
-    for (int field = 2; at && field < STARTED_FIELD; field++)
-        at = strchr(at + 1, ' ');
-    if (f)
-        (void)fclose(f);
-    return at && boot > 0 ? boot + strtod(at + 1, NULL) / (double)sysconf(_SC_CLK_TCK) : 0;
-}
-
-static double count_descriptors(void)
-{
-    double n = 0;
-    DIR *dir = opendir("/proc/self/fd");
-    while (dir && readdir(dir))
-        n++;
-    if (dir)
-        (void)closedir(dir);
-    return n > 3 ? n - 3 : 0; /* Do not count ".", ".." and the descriptor that opendir used. */
-}
-
-void gn_os_process_use(struct gn_process_use *out)
-{
-    struct rusage use;
-    struct rlimit limit;
-    *out = (struct gn_process_use){
-        .started_s = process_start_time(), .resident_bytes = read_resident_bytes(), .descriptors = count_descriptors()};
-    if (getrusage(RUSAGE_SELF, &use) == 0)
-        out->cpu_s = seconds_of(use.ru_utime) + seconds_of(use.ru_stime);
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        out->descriptors_max = (double)limit.rlim_cur;
-}
+#define MAPS_MAX 65536 /* The default value of M_MMAP_MAX in glibc. */
 
 void gn_os_expect_memory(size_t bytes)
 {

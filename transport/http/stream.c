@@ -483,6 +483,11 @@ uint64_t gn_http_stream_backlog(const struct gn_exchange *x, const struct gn_exc
     return (s->all->wire->in_order ? 0 : s->waiting) + (config->backlog ? config->backlog(config->conn) : 0);
 }
 
+struct gn_http_traffic *gn_http_stream_traffic(const struct gn_exchange *x, const struct gn_exchange_carrier *inner)
+{
+    return inner == &carrier ? stream_of(x)->all->config.traffic : NULL;
+}
+
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len)
 {
     if (len < s->waiting)

@@ -20,6 +20,7 @@
 #include "base/slice.h"
 #include "transport/http/exchange.h"
 #include "transport/http/receipt.h"
+#include "transport/http/traffic.h"
 
 struct gn_http_stream;
 
@@ -57,8 +58,9 @@ struct gn_http_streams_config {
     /* Returns the client's verified certificate in DER, or an empty slice if it has none. May be NULL. */
     struct gn_slice (*client_cert)(void *conn);
     void *conn;
-    size_t *window_growth; /* The total that gn_window_consume updates, or NULL for fixed HTTP/2 windows. */
-    void *server_app;      /* Application pointer that handlers receive as x->server_app. */
+    size_t *window_growth;           /* The total that gn_window_consume updates, or NULL for fixed HTTP/2 windows. */
+    struct gn_http_traffic *traffic; /* The counts of the server. May be NULL. */
+    void *server_app;                /* Application pointer that handlers receive as x->server_app. */
     /* Whether the connection uses a Unix socket, and whether it uses TLS. Both are copied into each
      * gn_exchange_request. */
     bool from_unix, secure;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "transport/http/backlog.h"
+#include "transport/http/traffic.h"
 
 #define HEARTBEAT GN_SECONDS(30)
 #define BACKLOG_CHECKS \
@@ -21,12 +22,13 @@ struct gn_uv_ws {
     struct gn_ws *engine;
     const struct gn_uv_ws_handler *handler;
     void *app;
-    uint64_t received_ms; /* Time at which the last byte arrived from the peer. */
-    uint64_t flushed;     /* The bytes of output that the tunnel has accepted. */
-    bool over;            /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
-    bool paused;          /* The exchange is paused. */
-    bool app_pause;       /* The application has paused message delivery. */
-    bool full;            /* The send queue has been full, so on_room must be called when it has space again. */
+    struct gn_http_traffic *traffic; /* The counts of the server, or NULL for a client. */
+    uint64_t received_ms;            /* Time at which the last byte arrived from the peer. */
+    uint64_t flushed;                /* The bytes of output that the tunnel has accepted. */
+    bool over;                       /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
+    bool paused;                     /* The exchange is paused. */
+    bool app_pause;                  /* The application has paused message delivery. */
+    bool full; /* The send queue has been full, so on_room must be called when it has space again. */
     /* True on the client side. A client keeps reading when its send queue is full, because both sides could
      * otherwise deadlock. */
     bool client;
@@ -131,6 +133,8 @@ static void process_messages(struct gn_uv_ws *ws, struct gn_slice *in)
         gn_ws_read(ws->engine, &ev, in);
         if (ev.type == GN_WS_MORE)
             break;
+        if (ev.type == GN_WS_MESSAGE && ev.last && ws->traffic)
+            ws->traffic->counts[GN_HTTP_TRAFFIC_MESSAGES_IN]++;
         if (ev.type == GN_WS_MESSAGE && ws->handler->on_message)
             ws->handler->on_message(ws, &ev);
         else if (ev.type == GN_WS_CLOSED || ev.type == GN_WS_FAILED)
@@ -189,6 +193,8 @@ enum gn_err gn_uv_ws_send(struct gn_uv_ws *ws, bool text, struct gn_slice data, 
         return GN_E_CLOSED;
     enum gn_err err = gn_ws_send(ws->engine, text, data, first, last);
     ws->broken = err == GN_E_NO_MEMORY;
+    if (!err && last && ws->traffic)
+        ws->traffic->counts[GN_HTTP_TRAFFIC_MESSAGES_OUT]++;
     if (!err && !ws->reading)
         flush_ws(ws);
     if (ws->broken) /* on_close must run from the event loop, not from inside the caller. */
@@ -286,6 +292,8 @@ static void on_close(struct gn_exchange *x, bool complete)
     struct gn_uv_ws *ws = x->app;
     (void)complete;
     ws->ended = true;
+    if (ws->traffic)
+        ws->traffic->counts[GN_HTTP_TRAFFIC_WEBSOCKETS]--;
     ws->handler->on_close(ws, ws->over ? ws->code : GN_WS_CODE_ABNORMAL, gn_slice_of(ws->reason, ws->reason_len));
     ws->x = NULL;
     uv_close((uv_handle_t *)&ws->timer, on_timer_closed);
@@ -431,6 +439,9 @@ enum gn_err gn_uv_ws_accept_from(struct gn_uv_ws **out, struct gn_exchange *x, c
         x->app = app_before;
         return err;
     }
+    (*out)->traffic = gn_middle_traffic(x);
+    if ((*out)->traffic)
+        (*out)->traffic->counts[GN_HTTP_TRAFFIC_WEBSOCKETS]++;
     gn_uv_ws_set_backlog(*out, gn_middle_backlog);
     gn_uv_ws_handle(*out, handler, app);
     return GN_OK;

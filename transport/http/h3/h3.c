@@ -305,12 +305,15 @@ void gn_h3_event(struct gn_h3 *h, const struct gn_qengine_event *event, uint64_t
 
 void gn_h3_write(struct gn_h3 *h, uint64_t now_ms)
 {
+    const uint64_t written = h->core.written;
     gn_http_streams_enter(&h->streams, now_ms);
     do {
         gn_http_streams_turn(&h->streams);
         gn_h3_core_write(&h->core);
     } while (gn_http_streams_want_turn(&h->streams)); /* Sending may have freed queue space for the handlers. */
     gn_http_streams_leave(&h->streams);
+    if (h->streams.config.traffic)
+        h->streams.config.traffic->counters->bytes_out += h->core.written - written;
 }
 
 void gn_h3_drain(struct gn_h3 *h, uint64_t now_ms)

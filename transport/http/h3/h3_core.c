@@ -290,6 +290,7 @@ static bool send_pieces(struct gn_h3_core *c, int64_t id, const nghttp3_vec *vec
         gn_h3_core_close(c, NGHTTP3_H3_INTERNAL_ERROR);
         return false;
     }
+    c->written += total;
     if (fin)
         c->on_written(c, id);
     else if (c->quic.room(c->quic.ctx, id) == 0)

@@ -19,6 +19,7 @@ struct gn_h3_core {
     nghttp3_conn *conn;
     struct gn_h3_screen screen;
     void (*on_written)(struct gn_h3_core *c, int64_t stream);
+    uint64_t written;  /* The bytes that QUIC has accepted. */
     bool over;         /* The connection has been closed. */
     bool stream_empty; /* The stream that nghttp3 last polled had nothing to send. */
 };

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "transport/http/backlog.h"
 #include "transport/http/stream.h"
+#include "transport/http/traffic.h"
 #include <ghostnet/http_server.h>
 
 /* ---- Response compression ---- */
@@ -543,7 +544,17 @@ void gn_middle_refuse(struct gn_exchange *x, unsigned status, const char *detail
     gn_exchange_refuse(x, status, detail);
 }
 
+static const struct gn_exchange_carrier *inner_carrier(const struct gn_exchange *x)
+{
+    return x->carrier == &middle_carrier ? x->middle->carrier : x->carrier;
+}
+
 uint64_t gn_middle_backlog(const struct gn_exchange *x)
 {
-    return gn_http_stream_backlog(x, x->carrier == &middle_carrier ? x->middle->carrier : x->carrier);
+    return gn_http_stream_backlog(x, inner_carrier(x));
+}
+
+struct gn_http_traffic *gn_middle_traffic(const struct gn_exchange *x)
+{
+    return gn_http_stream_traffic(x, inner_carrier(x));
 }

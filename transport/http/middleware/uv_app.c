@@ -14,6 +14,7 @@
 #include "transport/http/middleware/app.h"
 #include "transport/http/middleware/middleware.h"
 #include "transport/http/middleware/route_metrics.h"
+#include "transport/http/middleware/server_metrics.h"
 #include "transport/http/middleware/uv_jobs.h"
 #include "transport/http/middleware/validate.h"
 
@@ -263,6 +264,17 @@ void gn_uv_app_cancel_jobs(struct gn_uv_app *a)
     gn_uv_jobs_cancel(&a->jobs);
 }
 
+static bool print_server_metrics(struct gn_buffer *out, const struct gn_uv_app *a, const struct gn_exchange *x,
+                                 struct gn_slice own)
+{
+    struct gn_server_metrics metrics = {0};
+    struct gn_http_traffic *traffic = gn_middle_traffic(x);
+    if (traffic)
+        gn_http_traffic_read(traffic, metrics.traffic);
+    metrics.process_len = gn_os_process_metrics(metrics.process);
+    return gn_server_metrics_print(out, a->config.alloc, &metrics, own);
+}
+
 void gn_uv_app_metrics_with(struct gn_exchange *x, struct gn_slice own)
 {
     const struct gn_http_header type = gn_http_header_of("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
@@ -275,7 +287,8 @@ void gn_uv_app_metrics_with(struct gn_exchange *x, struct gn_slice own)
     uv_mutex_lock(&a->original->mutex);
     const bool is_printed = gn_route_metrics_print(&text, a->original->metrics, &a->config);
     uv_mutex_unlock(&a->original->mutex);
-    if (is_printed && (own.len == 0 || gn_buffer_append(&text, a->config.alloc, own.data, own.len)))
+    if (is_printed && print_server_metrics(&text, a, x, own) &&
+        (own.len == 0 || gn_buffer_append(&text, a->config.alloc, own.data, own.len)))
         gn_exchange_respond(x, 200, (struct gn_http_headers){&type, 1}, gn_buffer_slice(&text));
     else
         gn_exchange_refuse(x, 503, "out of memory");

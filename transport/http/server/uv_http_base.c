@@ -138,6 +138,7 @@ struct gn_http_streams_config gn_uv_http_base_streams(struct gn_uv_http_base *b,
                                            .on_request = extra ? on_extra_request : on_request,
                                            .count = on_count,
                                            .ctx = b,
+                                           .traffic = &b->traffic,
                                            .server_app = c->app,
                                            .secure = secure};
 }

@@ -46,6 +46,7 @@ struct gn_uv_http_base {
     bool admits_plaintext;               /* See gn_uv_http_server_admit_plaintext. */
     size_t exempt[2]; /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
+    struct gn_http_traffic traffic;
     bool draining;
     size_t window_growth;           /* The bytes by which the HTTP/2 windows of all connections have grown. */
     struct gn_list conns;           /* uv_http_conn.c manages this list and the next three fields. */
@@ -68,8 +69,9 @@ struct gn_uv_http_base {
     char date[GN_H1_DATE_LEN + 1];
 };
 
-/* Sets the server's index among the threads that share its ports. Call it before the server listens. */
-void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread);
+/* Sets the server's index among the threads that share its ports, and borrows the sum of their traffic. Call it
+ * before the server listens. */
+void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread, struct gn_http_traffic_sum *sum);
 /* Protects a server that is open to the internet. Each client (gn_addr_client) may have `client_max` TCP
  * connections. When connections_max is reached, the oldest connection without a running request is closed in favor
  * of a new one. Each accept scans the open connections, so this suits hundreds of connections but not thousands. */

@@ -770,6 +770,7 @@ static void fail_tls(struct conn *c, const char *reason)
     GN_LOG(c->base->config.log, GN_LOG_DEBUG, "http.tls.failed", GN_F_STR("reason", reason),
            GN_F_ADDR("peer", &c->peer));
     c->base->counters.refused++;
+    c->base->traffic.counts[GN_HTTP_TRAFFIC_TLS_FAILED]++;
     free_http(c);
     empty_buffer(c, &c->out.bytes);
     begin_lingering(c); /* Wait for the client to close the connection, so that it receives the TLS alert. */
@@ -998,6 +999,8 @@ static void sweep_conn(struct conn *c, uint64_t now)
     }
     if (timeout > 0 && now - c->progress_ms >= timeout) {
         c->base->counters.timeouts += c->phase != LINGERING;
+        const bool is_unused = c->phase == OPENING && !c->tls;
+        c->base->traffic.counts[GN_HTTP_TRAFFIC_TIMED_OUT] += c->phase != LINGERING && !is_unused;
         close_conn(c);
     } else if (timeout == 0 && c->phase == HTTP_2) {
         sweep_http2(c, now);

@@ -98,6 +98,7 @@ static void on_sweep(uv_timer_t *handle)
         gn_uv_http_quic_sweep(gn_uv_http_quic_of(quic), now, force);
         quic_conns += gn_uv_http_quic_conns(gn_uv_http_quic_of(quic));
     }
+    gn_http_traffic_publish(&s->base.traffic);
     if (gn_list_is_empty(&s->base.conns) && quic_conns == 0 && !s->base.draining)
         (void)uv_timer_stop(handle); /* Stop the timer so that an idle node does not wake up. */
 }
@@ -265,6 +266,7 @@ enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct g
     gn_http_pool_init(&s->base.pool, s->base.config.alloc);
     gn_http_pool_init(&s->base.library_pool, NULL);
     gn_os_blocks_init(&s->base.h2_arenas, GN_H2_ARENA);
+    s->base.traffic.counters = &s->base.counters;
     s->base.on_opened = on_conn_opened;
     s->base.on_closed = on_handle_closed;
     gn_os_io_reserve_standard_streams();
@@ -368,9 +370,10 @@ fail:
     return err;
 }
 
-void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread)
+void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread, struct gn_http_traffic_sum *sum)
 {
     s->base.thread = thread;
+    s->base.traffic.sum = sum;
 }
 
 void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, gn_uv_http_client_max_fn client_max)

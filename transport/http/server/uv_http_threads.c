@@ -37,6 +37,7 @@ struct gn_uv_http_threads {
     gn_time_us deadline;
     const struct gn_log *log;
     struct gn_uv_http_threads_hooks hooks;
+    struct gn_http_traffic_sum traffic;
     struct worker workers[];
 };
 
@@ -114,7 +115,7 @@ static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_thre
     if (!err)
         err = gn_uv_http_server_new(&w->thread.server, &server);
     if (!err)
-        gn_uv_http_server_set_thread(w->thread.server, w->thread.index);
+        gn_uv_http_server_set_thread(w->thread.server, w->thread.index, &w->all->traffic);
     if (!err && config->tls) {
         struct gn_tls_cred *cred;
         err = gn_tls_cred_new(&cred, config->tls);

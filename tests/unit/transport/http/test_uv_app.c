@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -169,6 +170,11 @@ static void collect_body(struct gn_exchange *x, const struct gn_router_match *ma
     GN_CHECK(gn_exchange_collect(x, max) == GN_OK);
 }
 
+static void add_own_metrics(struct gn_exchange *x, const struct gn_router_match *)
+{
+    gn_uv_app_metrics_with(x, gn_slice_str("http_connections{pool=\"a\"} 7\nprocess_open_fds 9\n"));
+}
+
 static struct gn_ratelimit_table buckets;
 static const struct gn_middle_rate rate = {.table = &buckets};
 static const struct gn_middle_timeout soon = {GN_MS(2)};
@@ -188,6 +194,7 @@ static const struct gn_uv_app_route routes[] = {
     {GN_HTTP_GET, "/remote/{type}", publish_remote, compressed},
     {GN_HTTP_POST, "/upload/{max}", collect_body, after_test},
     {GN_HTTP_GET, "/metrics", gn_uv_app_metrics, NULL},
+    {GN_HTTP_GET, "/own", add_own_metrics, NULL},
 };
 
 static void ignore_tick(uv_timer_t *timer)
@@ -427,6 +434,98 @@ static void threads_share_routes_rate_limits_and_metrics(void **state)
     assert_int_equal(gn_uv_app_run(&(struct gn_uv_app_config){.loop = &r->loop}, &second), GN_E_IN_USE);
     stop_server(r);
     gn_ratelimit_table_fini(&buckets);
+}
+
+static double read_metric(struct rig *r, const char *series, enum gn_http_version version)
+{
+    struct response got;
+    char line[128];
+    (void)snprintf(line, sizeof line, "\n%s ", series);
+    send_request(r, &got, "/metrics", (struct gn_http_request){.version = version});
+    expect_response(r, &got, 200, line);
+    return strtod(strstr(got.text, line) + strlen(line), NULL);
+}
+
+/* Other threads publish their counts with a delay. */
+static void await_metric(struct rig *r, const char *series, unsigned value)
+{
+    const gn_time_us deadline = gn_os_clock_now() + GN_SECONDS(30);
+    while ((unsigned)read_metric(r, series, GN_HTTP_2) != value) {
+        if (gn_os_clock_now() > deadline)
+            fail_msg("expected %s to become %u", series, value);
+        uv_sleep(10);
+    }
+}
+
+static void metrics_count_the_connections_and_websockets_of_all_threads(void **state)
+{
+    /* A ping, and a text message in two frames. */
+    static const char frames[] = "\x89\x80\0\0\0\0\x01\x81\0\0\0\0x\x80\x81\0\0\0\0y";
+    static struct gn_http_peer peers[12];
+    struct gn_uv_remote *remotes[GN_ARRAY_LEN(peers)];
+    struct rig *r = *state;
+    start_server(r, 3, false);
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++) {
+        remotes[i] = open_websocket(r, &peers[i]);
+        assert_true(gn_http_peer_send(&peers[i], frames, sizeof frames - 1));
+        for (unsigned j = 0; j < 2; j++)
+            assert_int_equal(gn_uv_remote_send(remotes[i], true, gn_slice_str("news")), GN_OK);
+    }
+    await_metric(r, "websocket_connections", 12);
+    await_metric(r, "websocket_messages_total{direction=\"in\"}", 12);
+    await_metric(r, "websocket_messages_total{direction=\"out\"}", 24);
+    await_metric(r, "http_connections", 13);
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++) {
+        gn_http_peer_close(&peers[i]);
+        gn_uv_remote_free(remotes[i]);
+    }
+    await_metric(r, "websocket_connections", 0);
+    await_metric(r, "http_connections", 1);
+    await_metric(r, "http_connections_accepted_total", 13);
+    await_metric(r, "http_connections_failed_total{reason=\"timeout\"}", 0);
+}
+
+static void metrics_count_bytes_and_describe_the_process(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    start_server(r, 0, true);
+    for (size_t i = 0; i < GN_ARRAY_LEN(versions); i++) {
+        const double received = read_metric(r, "http_received_bytes_total", versions[i]);
+        assert_true(read_metric(r, "http_received_bytes_total", versions[i]) > received);
+        const double sent = read_metric(r, "http_sent_bytes_total", versions[i]);
+        assert_true(read_metric(r, "http_sent_bytes_total", versions[i]) > sent + 1000);
+    }
+    assert_true(read_metric(r, "process_resident_memory_bytes", GN_HTTP_2) > 1e6);
+    const double cpu_before = (double)clock() / CLOCKS_PER_SEC;
+    const double cpu = read_metric(r, "process_cpu_seconds_total", GN_HTTP_2);
+    assert_true(cpu > cpu_before - 0.1 && cpu < (double)clock() / CLOCKS_PER_SEC + 0.1);
+
+    send_request(r, &got, "/own", (struct gn_http_request){0});
+    expect_response(r, &got, 200, "\nhttp_connections_accepted_total ");
+    assert_null(strstr(got.text, "TYPE http_connections "));
+    assert_null(strstr(got.text, "TYPE process_open_fds "));
+}
+
+static void metrics_tell_why_connections_failed(void **state)
+{
+    static struct gn_http_peer peers[2];
+    struct rig *r = *state;
+    r->options.server.connections_max = 2;
+    r->options.server.head_timeout_us = GN_SECONDS(2);
+    start_server(r, 0, true);
+    await_metric(r, "http_connections", 1);
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++)
+        assert_true(gn_http_peer_tcp(&peers[i], &r->loop, &r->addr));
+    await_metric(r, "http_connections_failed_total{reason=\"rejected\"}", 1);
+    await_metric(r, "http_connections_failed_total{reason=\"timeout\"}", 1);
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++)
+        gn_http_peer_close(&peers[i]);
+    await_metric(r, "http_connections", 1);
+    assert_true(gn_http_peer_tcp(&peers[0], &r->loop, &r->addr));
+    assert_true(gn_http_peer_say(&peers[0], "GET / HTTP/1.0\r\n\r\n"));
+    await_metric(r, "http_connections_failed_total{reason=\"tls\"}", 1);
+    gn_http_peer_close(&peers[0]);
 }
 
 static void waiting_middleware_keeps_the_body_in_every_version(void **state)
@@ -790,6 +889,9 @@ int main(void)
         WITH_RIG(a_forgotten_timer_does_not_outlast_the_drain_time),
         WITH_RIG(event_streams_and_long_polls_end_in_every_version),
         WITH_RIG(threads_share_routes_rate_limits_and_metrics),
+        WITH_RIG(metrics_count_the_connections_and_websockets_of_all_threads),
+        WITH_RIG(metrics_count_bytes_and_describe_the_process),
+        WITH_RIG(metrics_tell_why_connections_failed),
         WITH_RIG(waiting_middleware_keeps_the_body_in_every_version),
         WITH_RIG(a_job_that_outlives_its_request_gets_no_exchange),
         WITH_RIG(the_drain_deadline_skips_waiting_jobs_but_awaits_running_jobs),
