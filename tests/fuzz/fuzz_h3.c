@@ -154,6 +154,7 @@ static struct gn_h3 *new_engine(struct app *a)
                  .open = quic_open,
                  .write = quic_write,
                  .room = quic_room,
+                 .unacked = quic_room, /* Any number that varies will do. */
                  .consume = quic_consume,
                  .stop = quic_end_stream,
                  .reset = quic_end_stream,

@@ -2,6 +2,7 @@
 #include "transport/http/h3/h3.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/ratelimit.h"
 #include "transport/http/h3/h3_core.h"
 #include "transport/http/mux/mux.h"
@@ -22,6 +23,7 @@ struct gn_h3 {
     uint32_t streams_max;
     uint64_t streams_seen;
     uint64_t drain_ms;
+    uint64_t advanced_ms[NGHTTP3_URGENCY_LEVELS]; /* The time at which a response of each urgency last advanced. */
     bool draining;
 };
 
@@ -126,6 +128,43 @@ static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *
     return 0;
 }
 
+/* ---- Progress of the responses ---- */
+
+static uint32_t urgency_of(const struct gn_mux_stream *m)
+{
+    nghttp3_pri priority;
+    const int rv = nghttp3_conn_get_stream_priority(h3_of(m)->core.conn, &priority, m->id);
+    return rv == 0 ? priority.urgency : NGHTTP3_DEFAULT_URGENCY;
+}
+
+static void note_advance(struct gn_mux_stream *m, uint64_t now_ms)
+{
+    m->advanced_ms = now_ms;
+    h3_of(m)->advanced_ms[urgency_of(m)] = now_ms;
+}
+
+/* On a slow line, QUIC sends from its own buffers for a long time before it accepts more data. */
+static void note_acknowledgements(struct gn_h3 *h, uint64_t now_ms)
+{
+    for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
+        struct gn_mux_stream *m = gn_http_stream_wire(s);
+        const uint64_t unacked = h->core.quic.unacked(h->core.quic.ctx, m->id);
+        if (unacked != m->unacked)
+            note_advance(m, now_ms);
+        m->unacked = unacked;
+    }
+}
+
+/* A response waits only for more urgent ones, because equal ones take turns. */
+static uint64_t h3_advanced_ms(const struct gn_http_stream *s)
+{
+    const struct gn_mux_stream *m = gn_http_stream_wire(s);
+    uint64_t latest = m->advanced_ms;
+    for (uint32_t urgency = urgency_of(m); urgency-- > 0;)
+        latest = gn_max(latest, h3_of(m)->advanced_ms[urgency]);
+    return latest;
+}
+
 /* ---- Output ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp3 gives the parameters */
@@ -147,6 +186,7 @@ static int on_acked(nghttp3_conn *conn, int64_t id, uint64_t len, void *user, vo
     (void)id;
     (void)user;
     m->lent -= (size_t)len;
+    note_advance(m, m->all->now_ms);
     gn_mux_stream_sent(m, (size_t)len);
     return 0;
 }
@@ -243,7 +283,8 @@ enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config)
                                              .end = resume_h3_response,
                                              .reset = reset_h3_stream,
                                              .inform = inform_h3_client,
-                                             .consume = consume_h3_body};
+                                             .consume = consume_h3_body,
+                                             .advanced_ms = h3_advanced_ms};
     struct gn_h3 *h = gn_alloc_zeroed(config->http.alloc, 1, sizeof *h);
     *out = NULL;
     if (!h)
@@ -329,6 +370,7 @@ void gn_h3_drain(struct gn_h3 *h, uint64_t now_ms)
 
 void gn_h3_sweep(struct gn_h3 *h, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms)
 {
+    note_acknowledgements(h, now_ms);
     gn_http_streams_sweep(&h->streams, now_ms, body_ms, write_ms);
     if (h->draining)
         /* Call on_drain for the handlers that were set after the graceful shutdown started. */

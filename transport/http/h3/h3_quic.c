@@ -23,6 +23,13 @@ static uint64_t quic_stream_room(void *ctx, int64_t stream)
     return gn_qengine_stream_room(c->quic, c->id, stream);
 }
 
+static uint64_t quic_stream_unacked(void *ctx, int64_t stream)
+{
+    const struct gn_h3_quic_conn *c = ctx;
+    uint64_t in_flight;
+    return gn_qengine_stream_unacked(c->quic, &in_flight, c->id, stream);
+}
+
 static void consume_quic_stream(void *ctx, int64_t stream, uint64_t len)
 {
     const struct gn_h3_quic_conn *c = ctx;
@@ -60,6 +67,7 @@ struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c)
         .open = open_quic_stream,
         .write = write_pieces,
         .room = quic_stream_room,
+        .unacked = quic_stream_unacked,
         .consume = consume_quic_stream,
         .stop = stop_quic_stream,
         .reset = reset_quic_stream,

@@ -37,6 +37,8 @@ struct gn_mux_stream {
     struct gn_buffer out;    /* Response bytes that have not been sent. */
     size_t lent;             /* Bytes at the start of `out` that nghttp3 is about to send. */
     struct gn_window window; /* HTTP/2 only: the receive window of the request body. */
+    /* HTTP/3 only: QUIC's unacknowledged bytes at the last sweep, and the time at which the response last advanced. */
+    uint64_t unacked, advanced_ms;
 };
 
 /* Creates a stream. Returns NULL if memory runs out. */

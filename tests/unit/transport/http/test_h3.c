@@ -228,13 +228,79 @@ static void silence_ends_requests_and_answers(void **state)
     struct h3_pair_ask *download = h3_pair_ask(p, "GET", "/stream", 0, NULL);
     h3_pair_run(p, GN_MS(30));
     download->stream.session->type->pause(&download->stream, true);
-    h3_pair_run(p, GN_SECONDS(2));
-    gn_h3_sweep(p->server, p->quic.now / 1000, 1000, 1000);
+    for (unsigned i = 0; i < 2; i++) { /* The first sweep finds the last acknowledgements. */
+        h3_pair_run(p, GN_SECONDS(1));
+        gn_h3_sweep(p->server, p->quic.now / 1000, 1000, 1000);
+    }
     h3_pair_run(p, GN_SECONDS(1));
     assert_int_equal(upload->status, 408);
     assert_true(download->ended);
     assert_int_equal(download->err, GN_E_CLOSED);
     assert_int_equal(p->closed, 2);
+    h3_pair_finish(p);
+}
+
+static void run_with_sweeps(struct h3_pair *p, unsigned seconds)
+{
+    for (unsigned i = 0; i < 4 * seconds; i++) {
+        h3_pair_run(p, GN_MS(250));
+        gn_h3_sweep(p->server, p->quic.now / 1000, 2000, 2000);
+    }
+}
+
+/* The urgent response fits into QUIC's buffer at once, and then needs eight seconds on the line. */
+static void a_response_that_waits_for_its_turn_does_not_time_out(void **)
+{
+    static const uint8_t body[400000];
+    struct h3_pair *p = &pair;
+    h3_pair_begin(p, 22);
+    p->quic.rate = 50;
+    assert_true(h3_pair_start(p));
+    p->wanted = 32U << 20;
+    struct h3_pair_ask *urgent = h3_pair_ask(p, "GET", "/late", 0, (const char *const[]){"priority", "u=0", NULL});
+    h3_pair_run(p, GN_MS(200));
+    gn_exchange_respond(p->late, 200, (struct gn_http_headers){}, gn_slice_of(body, sizeof body));
+    struct h3_pair_ask *waiting = h3_pair_ask(p, "GET", "/stream", 0, NULL);
+    run_with_sweeps(p, 6);
+    assert_false(urgent->ended || waiting->ended);
+    assert_int_equal(waiting->got, 0);
+    run_with_sweeps(p, 8);
+    assert_int_equal(urgent->got, sizeof body);
+    assert_true(waiting->got > 0 && !waiting->ended);
+    assert_int_equal(p->incomplete, 0);
+    h3_pair_finish(p);
+}
+
+static void an_unread_response_times_out_beside_others(void **)
+{
+    struct h3_pair *p = start(23);
+    p->wanted = 32U << 20;
+    struct h3_pair_ask *unread = h3_pair_ask(p, "GET", "/stream", 0, NULL);
+    h3_pair_run(p, GN_MS(30));
+    p->client->type->pause(&unread->stream, true);
+    for (unsigned i = 0; i < 5; i++) {
+        (void)h3_pair_ask(p, "GET", "/hello", 0, NULL);
+        run_with_sweeps(p, 1);
+    }
+    assert_int_equal(p->incomplete, 1);
+    h3_pair_finish(p);
+}
+
+static void a_cancellation_takes_effect_during_a_download(void **)
+{
+    struct h3_pair *p = &pair;
+    h3_pair_begin(p, 24);
+    p->quic.rate = 1250;
+    assert_true(h3_pair_start(p));
+    p->wanted = 32U << 20;
+    struct h3_pair_ask *download = h3_pair_ask(p, "GET", "/stream", 0, (const char *const[]){"priority", "u=0", NULL});
+    h3_pair_run(p, GN_SECONDS(1));
+    const uint64_t before = p->quic.bytes[0] + p->quic.bytes[1];
+    p->client->type->cancel(&download->stream);
+    struct h3_pair_ask *next = h3_pair_ask(p, "GET", "/hello", 0, NULL);
+    h3_pair_run(p, GN_SECONDS(2));
+    assert_string_equal(next->body, "Hello, world!");
+    assert_in_range(p->quic.bytes[0] + p->quic.bytes[1] - before, 1, 100000);
     h3_pair_finish(p);
 }
 
@@ -435,6 +501,9 @@ int main(void)
         cmocka_unit_test(heads_of_http3_have_limits),
         cmocka_unit_test(a_head_request_gets_a_length_and_no_body),
         cmocka_unit_test(an_answer_304_has_no_body),
+        cmocka_unit_test(a_response_that_waits_for_its_turn_does_not_time_out),
+        cmocka_unit_test(an_unread_response_times_out_beside_others),
+        cmocka_unit_test(a_cancellation_takes_effect_during_a_download),
         cmocka_unit_test(interim_answers_come_first),
         cmocka_unit_test(cheap_heads_that_mean_megabytes_end_the_connection),
         cmocka_unit_test(a_client_that_ignores_a_reset_does_not_keep_the_handler),
