@@ -483,9 +483,14 @@ uint64_t gn_http_stream_backlog(const struct gn_exchange *x, const struct gn_exc
     return (s->all->wire->in_order ? 0 : s->waiting) + (config->backlog ? config->backlog(config->conn) : 0);
 }
 
-struct gn_http_traffic *gn_http_stream_traffic(const struct gn_exchange *x, const struct gn_exchange_carrier *inner)
+bool gn_http_stream_is_carrier(const struct gn_exchange_carrier *inner)
 {
-    return inner == &carrier ? stream_of(x)->all->config.traffic : NULL;
+    return inner == &carrier;
+}
+
+struct gn_http_traffic *gn_http_stream_traffic(const struct gn_exchange *x)
+{
+    return stream_of(x)->all->config.traffic;
 }
 
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len)

@@ -180,6 +180,10 @@ bool gn_http_stream_is_paused(const struct gn_http_stream *s);
 /* Returns true if the handler asked for the request body and has not ended its response. */
 bool gn_http_stream_wants_body(const struct gn_http_stream *s);
 
+/* Returns true if an exchange that has the carrier `inner` without middleware is a stream of this module. */
+bool gn_http_stream_is_carrier(const struct gn_exchange_carrier *inner);
+/* Returns config.traffic of the connection of `x`. */
+struct gn_http_traffic *gn_http_stream_traffic(const struct gn_exchange *x);
 /* Exempts the response of `x` from the write timeout, because it lasts for as long as the client likes. */
 void gn_http_stream_set_lasting(struct gn_exchange *x);
 bool gn_http_stream_is_lasting(const struct gn_http_stream *s);

@@ -46,7 +46,5 @@ void gn_http_traffic_read(struct gn_http_traffic *t, uint64_t out[GN_HTTP_TRAFFI
 
 /* Returns the traffic of the server that has received `x`, or NULL if the program carries `x` itself. */
 struct gn_http_traffic *gn_middle_traffic(const struct gn_exchange *x);
-/* Implements gn_middle_traffic. `inner` is the carrier that `x` has without middleware. */
-struct gn_http_traffic *gn_http_stream_traffic(const struct gn_exchange *x, const struct gn_exchange_carrier *inner);
 
 #endif

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "transport/http/backlog.h"
 #include "transport/http/stream.h"
-#include "transport/http/traffic.h"
 #include <ghostnet/http_server.h>
 
 /* ---- Response compression ---- */
@@ -556,5 +555,11 @@ uint64_t gn_middle_backlog(const struct gn_exchange *x)
 
 struct gn_http_traffic *gn_middle_traffic(const struct gn_exchange *x)
 {
-    return gn_http_stream_traffic(x, inner_carrier(x));
+    return gn_http_stream_is_carrier(inner_carrier(x)) ? gn_http_stream_traffic(x) : NULL;
+}
+
+void gn_middle_limit_queue(struct gn_exchange *x, size_t bytes)
+{
+    if (gn_http_stream_is_carrier(inner_carrier(x)))
+        gn_http_stream_limit_queue(x, bytes);
 }

@@ -89,6 +89,8 @@ gn_time_us gn_middle_sweep(struct gn_middle_host *host);
 struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x);
 /* Returns true if a chain runs on `x`, as the built-in middleware requires. Otherwise responds with 500. */
 bool gn_middle_require_chain(struct gn_exchange *x);
+/* Lowers the size of the send queue of `x`, unless the program carries `x` itself. */
+void gn_middle_limit_queue(struct gn_exchange *x, size_t bytes);
 
 /* Starts to compress the response if its type and length make that worthwhile, and updates the ETag in `fields`.
  * Returns false if the response stays uncompressed. */

@@ -16,6 +16,7 @@
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"
+#include "transport/http/middleware/middleware.h"
 #include "transport/http/uri.h"
 
 #define PIECE 32768U
@@ -345,6 +346,10 @@ static void send_through_memory(const struct gn_uv_http_files *files, struct gn_
     }
     x->handler = &handler;
     x->app = s;
+    /* A file can refill its queue without delay. Short queues stay in the CPU's cache while the streams of HTTP/2 take
+     * turns. */
+    if (x->request.version && strcmp(x->request.version, "2") == 0)
+        gn_middle_limit_queue(x, PIECE);
     send_file_pieces(x);
 }
 

@@ -248,7 +248,7 @@ static void run_with_sweeps(struct h3_pair *p, unsigned seconds)
     }
 }
 
-/* The urgent response fits into QUIC's buffer at once, and then needs eight seconds on the line. */
+/* QUIC's buffer holds the whole urgent response, which then needs eight seconds on the line. */
 static void a_response_that_waits_for_its_turn_does_not_time_out(void **)
 {
     static const uint8_t body[400000];

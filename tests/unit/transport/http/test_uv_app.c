@@ -41,7 +41,7 @@ struct response {
     enum gn_err err;
     unsigned status;
     size_t len;
-    char text[8192];
+    char text[16384];
 };
 
 static const struct gn_http_headers no_fields = {NULL, 0};
