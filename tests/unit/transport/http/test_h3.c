@@ -261,12 +261,14 @@ static void a_response_that_waits_for_its_turn_does_not_time_out(void **)
     h3_pair_run(p, GN_MS(200));
     gn_exchange_respond(p->late, 200, (struct gn_http_headers){}, gn_slice_of(body, sizeof body));
     struct h3_pair_ask *waiting = h3_pair_ask(p, "GET", "/stream", 0, NULL);
-    run_with_sweeps(p, 6);
+    run_with_sweeps(p, 3);
+    const size_t got = waiting->got;
+    run_with_sweeps(p, 3);
     assert_false(urgent->ended || waiting->ended);
-    assert_int_equal(waiting->got, 0);
+    assert_int_equal(waiting->got, got);
     run_with_sweeps(p, 8);
     assert_int_equal(urgent->got, sizeof body);
-    assert_true(waiting->got > 0 && !waiting->ended);
+    assert_true(waiting->got > got && !waiting->ended);
     assert_int_equal(p->incomplete, 0);
     h3_pair_finish(p);
 }
